@@ -137,7 +137,7 @@ const selectedLabel = 'batch.kubernetes.io/controller-uid';
 function ownLabels(metadata: JsonMap): JsonMap {
   return {
     ...Object.fromEntries(uidLabels.map((label) => [label, metadata['uid']])),
-    ...Object.fromEntries(nameLabels.map((label) => [label, metadata['name']])),
+    ...Object.fromEntries(nameLabels.map((label) => [label, textOf(metadata['name'])])),
   };
 }
 

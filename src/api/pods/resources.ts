@@ -2,7 +2,13 @@ import type { FieldErrors } from '../field-errors.ts';
 import { isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsLabelProblems, qualifiedNameProblems } from '../names.ts';
-import { addQuantities, compareQuantities, formatQuantity, mustParseQuantity } from '../quantity.ts';
+import {
+  addQuantities,
+  compareQuantities,
+  formatQuantity,
+  mustParseQuantity,
+  parseQuantity,
+} from '../quantity.ts';
 import type { Quantity } from '../quantity.ts';
 import { isExtendedResource, isStandardResource } from '../resource-names.ts';
 import { eachAt } from './each.ts';
@@ -63,9 +69,9 @@ function checkAmount(
   if (isExtendedResource(name) && mustParseQuantity(amount).nanos % unitNanos !== 0n)
     errors.invalid(field, 'must be an integer', amount);
   if (!name.startsWith(hugePagesPrefix)) return;
-  const size = mustParseQuantity(name.slice(hugePagesPrefix.length)).nanos;
+  const size = parseQuantity(name.slice(hugePagesPrefix.length));
   const { nanos } = mustParseQuantity(amount);
-  if (size > 0n && nanos % size !== 0n)
+  if (!size.ok || size.value.nanos <= 0n || nanos % size.value.nanos !== 0n)
     errors.invalid(field, `${amount} is not positive integer multiple of ${name}`, amount);
 }
 
