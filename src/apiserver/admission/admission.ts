@@ -6,6 +6,7 @@ import type { Companions } from '../registry/companions.ts';
 import type { Registries } from '../registry/registries.ts';
 import type { WriteOptions } from '../requests/write-options.ts';
 import type { CachedObjects } from './cached-objects.ts';
+import { deviceAdminAccess } from './device-admin-access.ts';
 import type { PodSecurityOptions } from './pod-security.ts';
 import { admissionPlugins } from './plugins.ts';
 import { roleEscalation } from './role-escalation.ts';
@@ -107,8 +108,8 @@ export class Admission {
     const enabled = admissionPlugins
       .filter(({ name, isDefault }) => (isDefault || enable.includes(name)) && !disable.includes(name))
       .map(({ create }) => create(context));
-    // No plugin by name, so that nobody can switch it off. It sees what the others made of the role.
-    this.#plugins = [...enabled, roleEscalation(context)];
+    // No plugins by name, so that nobody can switch them off. They see what the others made of the object.
+    this.#plugins = [...enabled, roleEscalation(context), deviceAdminAccess(context)];
   }
 
   /** The object as the plugins want it. Rejects with ApiError. */
