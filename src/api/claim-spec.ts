@@ -1,8 +1,9 @@
 import type { FieldErrors } from './field-errors.ts';
 import { isMap, listOf, mapOf, textOf } from './json.ts';
 import type { JsonMap } from './json.ts';
-import { checkLabelSelector, checkLabels } from './label-selector.ts';
-import { dnsSubdomainProblems, qualifiedNameProblems } from './names.ts';
+import { checkLabelSelector } from './label-selector.ts';
+import { dnsSubdomainProblems } from './names.ts';
+import { checkTemplateMeta } from './object-meta.ts';
 import { fractionWarnings } from './resource-names.ts';
 
 /** The rules for what a claim asks of a volume: a PersistentVolumeClaim's, and those made from templates. */
@@ -24,7 +25,7 @@ export function checkClaimSpec(spec: JsonMap, path: string, errors: FieldErrors)
   if (storageClass !== '')
     errors.problems(`${path}.storageClassName`, storageClass, dnsSubdomainProblems(storageClass));
   const { volumeMode } = spec;
-  if (volumeMode !== undefined) errors.oneOf(`${path}.volumeMode`, volumeMode, ['Block', 'Filesystem']);
+  errors.among(`${path}.volumeMode`, volumeMode, ['Block', 'Filesystem']);
   checkDataSources(spec, path, errors);
   const attributes = textOf(spec['volumeAttributesClassName']);
   if (attributes !== '')
@@ -69,16 +70,9 @@ function checkDataSources(spec: JsonMap, path: string, errors: FieldErrors): voi
   }
 }
 
-/** A claim that is made with its pod: of its metadata, only labels and annotations are taken over. */
+/** A claim that is made with its pod. */
 export function checkClaimTemplate(template: JsonMap, path: string, errors: FieldErrors): void {
-  const metadata = mapOf(template['metadata']);
-  for (const key of Object.keys(mapOf(metadata['annotations'])))
-    errors.problems(`${path}.metadata.annotations`, key, qualifiedNameProblems(key.toLowerCase()));
-  checkLabels(metadata['labels'], `${path}.metadata.labels`, errors);
-  for (const field of Object.keys(metadata)) {
-    if (field !== 'annotations' && field !== 'labels' && metadata[field] !== null)
-      errors.forbidden(`${path}.metadata.${field}`, 'cannot be set');
-  }
+  checkTemplateMeta(mapOf(template['metadata']), `${path}.metadata`, errors);
   checkClaimSpec(mapOf(template['spec']), `${path}.spec`, errors);
 }
 

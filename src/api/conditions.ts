@@ -25,8 +25,7 @@ export function checkConditions(conditions: unknown, path: string, errors: Field
       const detail = 'must be greater than or equal to zero';
       errors.invalid(`${at}.observedGeneration`, detail, observedGeneration);
     }
-    if (textOf(condition['lastTransitionTime']) === '')
-      errors.required(`${at}.lastTransitionTime`, 'must be set');
+    if (textOf(condition['lastTransitionTime']) === '') errors.required(`${at}.lastTransitionTime`);
     checkReason(textOf(condition['reason']), `${at}.reason`, errors);
     if (textOf(condition['message']).length > messageMaxBytes)
       errors.tooLong(`${at}.message`, messageMaxBytes);
@@ -35,7 +34,7 @@ export function checkConditions(conditions: unknown, path: string, errors: Field
 
 function checkReason(reason: string, path: string, errors: FieldErrors): void {
   if (reason === '') {
-    errors.required(path, 'must be set');
+    errors.required(path);
     return;
   }
   if (!reasonForm.test(reason)) {

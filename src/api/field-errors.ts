@@ -52,7 +52,13 @@ export class FieldErrors {
   /** A value that must be there, and one of those supported. */
   oneOf(field: string, value: unknown, supported: readonly string[]): void {
     if (value === undefined || value === '') this.required(field);
-    else if (!supported.includes(value as string)) this.notSupported(field, value, supported);
+    else this.among(field, value, supported);
+  }
+
+  /** A value that may be absent; an empty one is not. */
+  among(field: string, value: unknown, supported: readonly string[]): void {
+    if (value !== undefined && !supported.includes(value as string))
+      this.notSupported(field, value, supported);
   }
 
   tooMany(field: string, count: number, max: number): void {
@@ -72,6 +78,6 @@ export class FieldErrors {
 
   /** `value` is shown as `shown` where Go would print another form of it. */
   immutable(field: string, value: unknown, old: unknown, shown: unknown = value): void {
-    if (!equalJson(value, old)) this.invalid(field, 'field is immutable', shown);
+    if (!equalJson(value, old)) this.invalid(field, 'field is immutable', shown ?? null);
   }
 }

@@ -1,5 +1,5 @@
 import { compareStrings } from '../base/order.ts';
-import type { FieldErrors } from './field-errors.ts';
+import { FieldErrors } from './field-errors.ts';
 import { isMap, listOf, mapOf, textOf } from './json.ts';
 import type { JsonMap } from './json.ts';
 import { labelValueProblems, qualifiedNameProblems } from './names.ts';
@@ -55,20 +55,11 @@ export function isEmptySelector(selector: JsonMap): boolean {
 /** What a selector makes of labels; `broken` where it cannot be asked. An absent selector selects nothing. */
 export function selects(selector: unknown, labels: unknown): boolean | 'broken' {
   if (!isMap(selector)) return false;
-  for (const requirement of listOf(selector['matchExpressions']).map(mapOf)) {
-    const count = listOf(requirement['values']).length;
-    const wants: unknown = valuesWanted[textOf(requirement['operator'])];
-    if (wants === undefined || wants !== count > 0) return 'broken';
-  }
+  const errors = new FieldErrors();
+  checkLabelSelector(selector, '', errors);
+  if (errors.list.length > 0) return 'broken';
   return matchesLabelSelector(selector as LabelSelector, mapOf(labels) as Labels);
 }
-
-const valuesWanted: Readonly<Record<string, boolean>> = {
-  In: true,
-  NotIn: true,
-  Exists: false,
-  DoesNotExist: false,
-};
 
 /** `a=b,c in (d,e),!f`, as tables and scales show a selector; '' selects everything, or nothing if it is absent. */
 export function selectorText(selector: unknown): string {

@@ -4,7 +4,7 @@ import { FieldErrors } from './field-errors.ts';
 import { equalJson, listOf, mapOf, textOf } from './json.ts';
 import type { JsonMap } from './json.ts';
 import { checkLabels } from './label-selector.ts';
-import { qualifiedNameProblems } from './names.ts';
+import { pathSegmentProblems, qualifiedNameProblems } from './names.ts';
 
 /** The rules for metadata (apimachinery's `validation.ValidateObjectMeta`). */
 export interface ObjectMetaRules {
@@ -26,6 +26,9 @@ const immutableFields = [
 
 /** All annotations together. */
 const annotationsMaxBytes = 256 * 1024;
+
+/** Of an entry of managedFields, in bytes. */
+const managerBounds = Object.entries({ manager: 128, subresource: 256 });
 
 /** Finalizers that need no domain. */
 export const standardFinalizers: ReadonlySet<string> = new Set([
@@ -60,16 +63,22 @@ export function validateObjectMeta(object: JsonMap, rules: ObjectMetaRules): Fie
   if (!rules.namespaced && namespace !== '') {
     errors.push({ type: 'Forbidden', field: 'metadata.namespace', detail: 'not allowed on this type' });
   }
+  const { generation } = metadata;
+  if (Number(generation) < 0) {
+    const detail = 'must be greater than or equal to 0';
+    errors.push({ type: 'Invalid', field: 'metadata.generation', value: generation, detail });
+  }
   errors.push(
     ...validateLabels(metadata['labels'], 'metadata.labels'),
     ...validateAnnotations(metadata['annotations'], 'metadata.annotations'),
     ...validateOwnerReferences(metadata['ownerReferences']),
+    ...validateManagers(metadata['managedFields']),
     ...validateFinalizers(metadata['finalizers'], rules.plainFinalizers === true),
   );
   return errors;
 }
 
-/** The same, and what may not change. */
+/** The same, and what may not change. A name that was taken stays good. */
 export function validateObjectMetaUpdate(
   object: JsonMap,
   old: JsonMap,
@@ -95,7 +104,16 @@ export function validateObjectMetaUpdate(
       });
     }
   }
-  return [...errors, ...validateObjectMeta(object, rules)];
+  return [...errors, ...validateObjectMeta(object, { ...rules, nameProblems: pathSegmentProblems })];
+}
+
+/** Of the metadata of a claim's template only labels and annotations are taken over. */
+export function checkTemplateMeta(metadata: JsonMap, path: string, errors: FieldErrors): void {
+  const { annotations, labels, ...others } = metadata;
+  errors.addAll(validateAnnotations(annotations, `${path}.annotations`));
+  checkLabels(labels, `${path}.labels`, errors);
+  for (const [field, value] of Object.entries(others))
+    if (value !== null) errors.forbidden(`${path}.${field}`, 'cannot be set');
 }
 
 export function validateLabels(labels: unknown, field: string): readonly FieldError[] {
@@ -148,6 +166,17 @@ function validateOwnerReferences(references: unknown): FieldError[] {
     controller = shown;
   }
   return errors;
+}
+
+function validateManagers(entries: unknown): readonly FieldError[] {
+  const errors = new FieldErrors();
+  for (const [index, entry] of listOf(entries).entries()) {
+    for (const [field, bytesMax] of managerBounds) {
+      if (utf8Length(textOf(mapOf(entry)[field])) > bytesMax)
+        errors.tooLong(`metadata.managedFields[${index}].${field}`, bytesMax);
+    }
+  }
+  return errors.list;
 }
 
 function validateFinalizers(finalizers: unknown, mayBePlain: boolean): FieldError[] {

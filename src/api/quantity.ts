@@ -117,6 +117,15 @@ export function canonicalQuantityText(text: string): string | undefined {
   return canonical;
 }
 
+/** A canonical text, rounded away from zero to thousandths: nothing counts resources more finely. */
+export function inThousandths(text: string): string {
+  const parsed = /[un]$|e-/.test(text) ? parseQuantity(text) : undefined;
+  if (parsed?.ok !== true) return text;
+  const { nanos, format } = parsed.value;
+  const step = (nanos < 0n ? -nanosPerUnit : nanosPerUnit) / 1000n;
+  return formatQuantity({ nanos: (nanos / step + (nanos % step === 0n ? 0n : 1n)) * step, format });
+}
+
 /** Negative, zero or positive. */
 export function compareQuantities(a: Quantity, b: Quantity): number {
   return a.nanos < b.nanos ? -1 : a.nanos > b.nanos ? 1 : 0;

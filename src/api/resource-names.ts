@@ -32,7 +32,9 @@ export function isStandardResource(name: string): boolean {
 
 /** `example.com/gpu`: a domain that is not Kubernetes' own. */
 export function isExtendedResource(name: string): boolean {
-  return name.includes('/') && !name.includes('kubernetes.io/') && !name.startsWith('requests.');
+  const isForeign = name.includes('/') && !name.includes('kubernetes.io/') && !name.startsWith('requests.');
+  // A quota must be able to name it.
+  return isForeign && qualifiedNameProblems(`requests.${name}`).length === 0;
 }
 
 /** A qualified name that is known, or has a domain. */

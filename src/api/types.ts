@@ -241,8 +241,13 @@ export interface Container {
   readonly imagePullPolicy?: string;
   readonly terminationMessagePath?: string;
   readonly terminationMessagePolicy?: string;
-  /** `Always` makes an init container a sidecar. */
+  /** Instead of its pod's. `Always` makes an init container a sidecar. */
   readonly restartPolicy?: string;
+  /** Ends after which it is started again whatever the policy. */
+  readonly restartPolicyRules?: readonly {
+    readonly action: 'Restart' | 'RestartAllContainers';
+    readonly exitCodes: { readonly operator: 'In' | 'NotIn'; readonly values?: readonly number[] };
+  }[];
 }
 
 /** What happens around a container's life. */

@@ -1,4 +1,5 @@
 import { isSidecar } from '../api/pods/all-containers.ts';
+import { restartsAfter } from '../api/pods/restarts.ts';
 import type { Container, Pod } from '../api/types.ts';
 import type { PodSandbox, RuntimeContainer } from './runtime/runtime.ts';
 
@@ -60,8 +61,9 @@ export function latestAttempts(containers: readonly RuntimeContainer[]): Map<str
 export function wantsRestart({ spec }: Pod, name: string, exitCode: number): boolean {
   const { restartPolicy: policy = 'Always', initContainers = [] } = spec;
   const init = initContainers.find((each) => each.name === name);
-  if (init !== undefined) return isSidecar(init) || (exitCode !== 0 && policy !== 'Never');
-  return policy === 'Always' || (policy === 'OnFailure' && exitCode !== 0);
+  // An init container that has done its work has done it for good.
+  if (init !== undefined && !isSidecar(init) && exitCode === 0) return false;
+  return restartsAfter(exitCode, init ?? spec.containers.find((each) => each.name === name) ?? {}, policy);
 }
 
 /** Whether all that comes before the pod's own containers is done; it is not done again when they have begun. */

@@ -112,7 +112,8 @@ function checkClientConfig({ url, service }: JsonMap, path: string, errors: Fiel
 function checkUrl(text: string, field: string, errors: FieldErrors): void {
   const form = '; desired format: https://host[/path]';
   const [address = '', fragment = ''] = text.split(/#(.*)/s);
-  const parsed = parseUrl(address);
+  // What has no scheme is read as a path.
+  const parsed = parseUrl(address.includes(':') ? address : `/${address}`);
   if (!parsed.ok) {
     const detail = `url must be a valid URL: parse ${JSON.stringify(text)}: ${parsed.error}${form}`;
     return errors.required(field, detail);
@@ -127,8 +128,8 @@ function checkUrl(text: string, field: string, errors: FieldErrors): void {
 }
 
 function checkService({ name, namespace, path, port }: JsonMap, at: string, errors: FieldErrors): void {
-  if (textOf(name) === '') errors.required(`${at}.name`, 'service name is required');
-  if (textOf(namespace) === '') errors.required(`${at}.namespace`, 'service namespace is required');
+  if (textOf(name) === '') errors.required(`${at}.name`);
+  if (textOf(namespace) === '') errors.required(`${at}.namespace`);
   if (Number(port) < 1 || Number(port) > portMax) {
     errors.invalid(`${at}.port`, `port is not valid: must be between 1 and ${portMax}, inclusive`, port);
   }

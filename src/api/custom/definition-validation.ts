@@ -47,7 +47,7 @@ function checkSpec(spec: JsonMap, old: JsonMap | undefined, errors: FieldErrors)
   if (!isMap(mapOf(spec['validation'])['openAPIV3Schema'])) {
     for (const [index, version] of versions.entries()) {
       if (isMap(mapOf(version['schema'])['openAPIV3Schema'])) continue;
-      errors.required(`spec.versions[${index}].schema.openAPIV3Schema`, 'schemas are required');
+      errors.required(`spec.versions[${index}].schema.openAPIV3Schema`);
     }
   }
   const oldVersions = listOf(old?.['versions']).map(mapOf);
@@ -164,7 +164,8 @@ function checkDeprecationWarning(version: JsonMap, field: string, errors: FieldE
 
 function checkNames(names: JsonMap, field: string, errors: FieldErrors): void {
   const check = (place: string, name: string, shown = name, prefix = ''): void => {
-    const problems = name === '' ? [] : dns1035LabelProblems(name);
+    // A name may be absent; an item of a list is not.
+    const problems = name === '' && !place.endsWith(']') ? [] : dns1035LabelProblems(name);
     if (problems.length > 0) errors.invalid(`${field}.${place}`, prefix + problems.join(','), shown);
   };
   const mixed = 'may have mixed case, but should otherwise match: ';

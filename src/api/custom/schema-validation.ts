@@ -358,6 +358,6 @@ function checkRuleTexts(rule: JsonMap, schema: JsonMap, field: string, errors: F
   if (/[\n\r]/.test(path))
     errors.invalid(`${field}.fieldPath`, 'fieldPath must not contain line breaks', path);
   if (!parseFieldPath(path, schema).ok) {
-    errors.invalid(`${field}.fieldPath`, 'fieldPath must be a valid path', path);
+    errors.invalid(`${field}.fieldPath`, 'must be a valid path', path);
   }
 }

@@ -58,7 +58,8 @@ function checkConditions(patterns: unknown, path: string, errors: FieldErrors): 
   atMost(patterns, path, maxPatterns, errors);
   eachAt(patterns, path, ({ type, status }, patternPath) => {
     errors.problems(`${patternPath}.type`, type, qualifiedNameProblems(textOf(type)));
-    checkOneOf(status, `${patternPath}.status`, statuses, errors);
+    // A CronJob's has none until a Job is made of it.
+    if (textOf(status) !== '') errors.among(`${patternPath}.status`, status, statuses);
   });
 }
 

@@ -1,6 +1,6 @@
 import { FieldErrors } from '../field-errors.ts';
 import { isMap, listOf } from '../json.ts';
-import { checkLabelSelector } from '../label-selector.ts';
+import { checkLabelSelector, selects } from '../label-selector.ts';
 import { pathSegmentProblems } from '../names.ts';
 import type { Resource } from '../resource.ts';
 import { define } from './define.ts';
@@ -22,6 +22,8 @@ export const clusterRoles: Resource = define('rbac.authorization.k8s.io/v1', 'cl
     }
     for (const [index, selector] of selectors.entries()) {
       checkLabelSelector(selector, `${field}[${index}]`, errors);
+      if (selects(selector, {}) === 'broken')
+        errors.invalid(`${field}[${index}]`, 'invalid label selector.', null);
     }
     return errors.list;
   },

@@ -40,7 +40,7 @@ export const csiNodes: Resource = define('storage.k8s.io/v1', 'csinodes', {
       for (const driver of listOf(mapOf(object['spec'])['drivers']).map(mapOf)) {
         if (driver['name'] !== before['name'] || equalJson(fixed(driver), fixed(before))) continue;
         const shown = internalForm(driver, 'storage.k8s.io/v1.CSINodeDriver');
-        errors.invalid('CSINodeDriver', 'field is immutable', shown);
+        errors.invalid('spec.drivers', 'field is immutable', shown);
       }
     }
     return errors.list;

@@ -30,8 +30,6 @@ export const endpoints: Resource = define('v1', 'endpoints', {
     });
     return withParts(object, subsets.length === 0 ? {} : { subsets });
   },
-  prepareForCreate: repacked,
-  prepareForUpdate: repacked,
   validate: (object) => problemsOf(object).list,
   warnings(object) {
     const warnings: string[] = [];
@@ -84,13 +82,6 @@ function checkEndpointPort(port: JsonMap, isOneOfMany: boolean, field: string, e
   if (typeof appProtocol === 'string') {
     errors.problems(`${field}.appProtocol`, appProtocol, qualifiedNameProblems(appProtocol));
   }
-}
-
-/** What is broken is left as it is, so that the errors speak of what was sent. */
-function repacked(object: JsonMap): JsonMap {
-  const subsets = listOf(object['subsets']);
-  if (subsets.length === 0 || problemsOf(object).list.length > 0) return object;
-  return withParts(object, { subsets: canonicalSubsets(subsets) });
 }
 
 /** Addresses that have the same ports stand together, each once; an address that is not ready somewhere is not ready (RepackSubsets). */

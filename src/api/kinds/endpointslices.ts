@@ -59,6 +59,8 @@ export const endpointSlices: Resource = define('discovery.k8s.io/v1', 'endpoints
     errors.immutable('addressType', addressType, old['addressType']);
     return errors.list;
   },
+  warnings: ({ addressType }, old) =>
+    addressType === 'FQDN' && old === undefined ? ['spec.addressType: FQDN endpoints are deprecated'] : [],
 });
 
 function someOf(values: readonly string[], nothing: string): string {
@@ -77,7 +79,7 @@ function checkPorts(ports: readonly unknown[], errors: FieldErrors): void {
     if (name !== '') errors.problems(`${field}.name`, name, dnsLabelProblems(name));
     if (names.has(name)) errors.duplicate(`${field}.name`, name);
     names.add(name);
-    errors.oneOf(`${field}.protocol`, port['protocol'], ['SCTP', 'TCP', 'UDP']);
+    errors.among(`${field}.protocol`, port['protocol'], ['SCTP', 'TCP', 'UDP']);
     if (typeof appProtocol === 'string') {
       errors.problems(`${field}.appProtocol`, appProtocol, qualifiedNameProblems(appProtocol));
     }

@@ -5,6 +5,7 @@ import { dnsSubdomainProblems, pathSegmentProblems, qualifiedNameProblems } from
 import { must } from '../../base/assert.ts';
 import { validateObjectMeta, validateObjectMetaUpdate } from '../object-meta.ts';
 import type { Resource } from '../resource.ts';
+import { goName, internalForm } from '../schema/internal-form.ts';
 import type { ApiObject } from '../types.ts';
 import { nameOf, sinceText } from './cells.ts';
 import { defineVersion } from './define-version.ts';
@@ -128,9 +129,10 @@ function changeProblems(event: JsonMap, old: JsonMap): FieldErrors {
   if (!equalJson(event['series'], old['series'])) checkSeries(event['series'], errors);
   const fixed =
     'involvedObject reason message source firstTimestamp lastTimestamp count type eventTime action related reportingComponent reportingInstance';
+  const shown = mapOf(internalForm(event, 'v1.Event'));
   for (const name of fixed.split(' ')) {
     const field = name === 'reportingComponent' ? 'reportingController' : name;
-    errors.immutable(field, event[name], old[name]);
+    errors.immutable(field, event[name], old[name], shown[goName(name)]);
   }
   return errors;
 }

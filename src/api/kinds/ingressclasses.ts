@@ -44,7 +44,7 @@ export const ingressClasses: Resource = define('networking.k8s.io/v1', 'ingressc
   validateUpdate(object, old) {
     const errors = new FieldErrors();
     const { controller } = mapOf(object['spec']);
-    errors.immutable('spec.controller', controller, mapOf(old['spec'])['controller']);
+    errors.immutable('spec.controller', controller, mapOf(old['spec'])['controller'], textOf(controller));
     return errors.list;
   },
 });

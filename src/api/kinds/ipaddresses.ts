@@ -4,6 +4,7 @@ import { isMap, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems, pathSegmentProblems } from '../names.ts';
 import type { Resource } from '../resource.ts';
+import { internalForm } from '../schema/internal-form.ts';
 import { ageOf, nameOf, none } from './cells.ts';
 import { define } from './define.ts';
 
@@ -31,7 +32,12 @@ export const ipAddresses: Resource = define('networking.k8s.io/v1', 'ipaddresses
   validateUpdate(object, old) {
     const errors = new FieldErrors();
     const { parentRef } = mapOf(object['spec']);
-    errors.immutable('spec.parentRef', parentRef, mapOf(old['spec'])['parentRef']);
+    errors.immutable(
+      'spec.parentRef',
+      parentRef,
+      mapOf(old['spec'])['parentRef'],
+      internalForm(parentRef, 'networking.k8s.io/v1.ParentReference'),
+    );
     return errors.list;
   },
 });

@@ -24,6 +24,7 @@ export const namespaces: Resource = define('v1', 'namespaces', {
         name === ''
           ? metadata
           : { ...metadata, labels: { ...mapOf(metadata['labels']), 'kubernetes.io/metadata.name': name } },
+      status: { phase: 'Active', ...mapOf(object['status']) },
     });
   },
   prepareForCreate(object) {

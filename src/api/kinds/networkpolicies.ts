@@ -90,7 +90,7 @@ function checkPolicyPort({ protocol, port, endPort }: JsonMap, path: string, err
   if (typeof port === 'number') {
     checkPort(port, `${path}.port`, errors);
     if (endPort === undefined) return;
-    if (Number(endPort) < port) errors.invalid(field, 'must be greater than or equal to `port`', endPort);
+    if (Number(endPort) < port) errors.invalid(field, 'must be greater than or equal to `port`', port);
     checkPort(endPort, field, errors);
   } else if (port === undefined) {
     if (endPort !== undefined)

@@ -26,10 +26,6 @@ export const nodes: Resource = define('v1', 'nodes', {
     const errors = new FieldErrors();
     checkTaints(mapOf(node['spec'])['taints'], errors);
     checkAmounts(mapOf(node['status']), errors);
-    return errors.list;
-  },
-  validateCreate(node) {
-    const errors = new FieldErrors();
     checkPodCidrs(mapOf(node['spec']), errors);
     return errors.list;
   },
@@ -39,6 +35,10 @@ export const nodes: Resource = define('v1', 'nodes', {
     checkAmounts(mapOf(node['status']), errors);
     return errors.list;
   },
+  warnings: ({ spec }) =>
+    mapOf(spec)['externalID'] === undefined
+      ? []
+      : ['spec.externalID: this field is deprecated, and is unused by Kubernetes'],
 });
 
 /** The first of the pods' networks has a field of its own; what can be used is what there is, if nobody says less. */

@@ -36,12 +36,20 @@ export const persistentVolumeClaims: Resource = define('v1', 'persistentvolumecl
   warnings: (claim) => [...classAnnotationWarnings(claim), ...claimWarnings(mapOf(claim['spec']), 'spec')],
 });
 
+const olderSources: ReadonlySet<string> = new Set([
+  'PersistentVolumeClaim.',
+  'VolumeSnapshot.snapshot.storage.k8s.io',
+]);
+
 /** The source of the data has two fields, and they follow each other. */
 function withBothSources(claim: JsonMap): JsonMap {
   const spec = mapOf(claim['spec']);
   const { dataSource, dataSourceRef } = spec;
   if (isMap(dataSource) && dataSourceRef === undefined) {
-    return withParts(claim, { spec: { ...spec, dataSourceRef: dataSource } });
+    // The older one has always forgotten what it does not know.
+    const isKnown = olderSources.has(`${textOf(dataSource['kind'])}.${textOf(dataSource['apiGroup'])}`);
+    const { dataSource: _, ...without } = spec;
+    return withParts(claim, { spec: isKnown ? { ...spec, dataSourceRef: dataSource } : without });
   }
   if (isMap(dataSourceRef) && dataSource === undefined && textOf(dataSourceRef['namespace']) === '') {
     const { namespace: _, ...local } = dataSourceRef;
@@ -60,10 +68,11 @@ function changesOf(claim: JsonMap, old: JsonMap): FieldErrors {
   const before = mapOf(old['spec']);
   const isBound = mapOf(claim['status'])['phase'] === 'Bound';
   const fixedPart = (one: JsonMap): JsonMap => {
-    const { volumeAttributesClassName: _class, volumeName, storageClassName, resources, ...rest } = one;
+    const { volumeAttributesClassName, volumeName, storageClassName, resources, ...rest } = one;
     const { storage: _storage, ...requests } = mapOf(mapOf(resources)['requests']);
     return {
       ...rest,
+      volumeAttributesClassName: isBound ? '' : volumeAttributesClassName,
       volumeName: textOf(before['volumeName']) === '' ? '' : volumeName,
       storageClassName: before['storageClassName'] === undefined ? '' : storageClassName,
       resources: isBound ? { ...mapOf(resources), requests } : resources,
@@ -105,7 +114,7 @@ function statusProblems(status: JsonMap): FieldErrors {
     const value = Number(mustParseQuantity(amount).nanos / 1_000_000_000n);
     errors.invalid(`status.capacity[${name}]`, 'must be a valid resource quantity', value);
   }
-  const states = 'status.allocatedResourceStatus';
+  const states = 'status.allocatedResourceStatuses';
   for (const [name, state] of Object.entries(mapOf(status['allocatedResourceStatuses']))) {
     checkClaimedResource(name, states, errors);
     if (!resizeStates.includes(textOf(state))) errors.notSupported(states, name, resizeStates.toSorted());

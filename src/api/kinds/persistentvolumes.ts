@@ -8,6 +8,7 @@ import { persistentSources } from '../pods/volume-sources.ts';
 import { deadVolumes } from '../pods/warnings.ts';
 import type { Resource } from '../resource.ts';
 import { amountsOf } from '../resource-names.ts';
+import { internalForm } from '../schema/internal-form.ts';
 import { formatTime } from '../time.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define, withParts } from './define.ts';
@@ -38,10 +39,12 @@ export const persistentVolumes: Resource = define('v1', 'persistentvolumes', {
   prepareForStatusUpdate(volume, old, { nowMillis }) {
     const status = mapOf(volume['status']);
     const before = mapOf(old['status']);
-    const isStamped = status['lastPhaseTransitionTime'] !== before['lastPhaseTransitionTime'];
-    if (status['phase'] === before['phase'] || (isStamped && status['lastPhaseTransitionTime']))
-      return volume;
-    return withParts(volume, { status: { ...status, lastPhaseTransitionTime: formatTime(nowMillis) } });
+    const [given, had] = [status['lastPhaseTransitionTime'], before['lastPhaseTransitionTime']];
+    if (given !== undefined && given !== had) return volume;
+    const time = status['phase'] === before['phase'] ? had : formatTime(nowMillis);
+    return time === undefined
+      ? volume
+      : withParts(volume, { status: { ...status, lastPhaseTransitionTime: time } });
   },
   validate(volume) {
     const errors = new FieldErrors();
@@ -92,9 +95,7 @@ export function checkVolumeSpec(spec: JsonMap, path: string, isInline: boolean, 
     else errors.problems(field, storageClass, dnsSubdomainProblems(storageClass));
   }
   const { volumeMode, volumeAttributesClassName: attributes } = spec;
-  if (!isInline || volumeMode !== undefined) {
-    errors.oneOf(`${path}.volumeMode`, volumeMode, ['Block', 'Filesystem']);
-  }
+  errors.among(`${path}.volumeMode`, volumeMode, ['Block', 'Filesystem']);
   if (attributes === undefined) return;
   const field = `${path}.volumeAttributesClassName`;
   if (attributes === '') errors.required(field, 'an empty string is disallowed');
@@ -158,11 +159,34 @@ function checkChanges(spec: JsonMap, before: JsonMap, errors: FieldErrors): void
     const detail = 'spec.persistentvolumesource is immutable after creation\n';
     errors.forbidden('spec.persistentvolumesource', detail);
   }
+  if (
+    before['nodeAffinity'] !== undefined &&
+    !equalJson(withNewLabels(spec['nodeAffinity']), withNewLabels(before['nodeAffinity']))
+  ) {
+    const detail = 'field is immutable, except for updating from beta label to GA';
+    errors.invalid('nodeAffinity', detail, internalForm(spec['nodeAffinity'], 'v1.VolumeNodeAffinity'));
+  }
   errors.immutable('volumeMode', spec['volumeMode'], before['volumeMode']);
   if (before['volumeAttributesClassName'] !== undefined && spec['volumeAttributesClassName'] === undefined) {
     const detail = 'update from non-nil value to nil is forbidden';
     errors.forbidden('spec.volumeAttributesClassName', detail);
   }
+}
+
+const newLabels: ReadonlyMap<unknown, string> = new Map([
+  ['failure-domain.beta.kubernetes.io/zone', 'topology.kubernetes.io/zone'],
+  ['failure-domain.beta.kubernetes.io/region', 'topology.kubernetes.io/region'],
+  ['beta.kubernetes.io/instance-type', 'node.kubernetes.io/instance-type'],
+  ['beta.kubernetes.io/arch', 'kubernetes.io/arch'],
+  ['beta.kubernetes.io/os', 'kubernetes.io/os'],
+]);
+
+/** The terms of an affinity, with the labels of nodes as they are called today. */
+function withNewLabels(affinity: unknown): readonly JsonMap[] {
+  const renamed = (one: JsonMap): JsonMap => ({ ...one, key: newLabels.get(one['key']) ?? one['key'] });
+  return listOf(mapOf(mapOf(affinity)['required'])['nodeSelectorTerms'])
+    .map(mapOf)
+    .map((term) => ({ ...term, matchExpressions: listOf(term['matchExpressions']).map(mapOf).map(renamed) }));
 }
 
 function volumeWarnings(volume: JsonMap): readonly string[] {

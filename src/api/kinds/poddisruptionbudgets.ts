@@ -5,7 +5,7 @@ import { checkAtMostAll, checkIntOrPercent } from '../int-or-percent.ts';
 import { mapOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { checkLabelSelector } from '../label-selector.ts';
-import { dnsSubdomainProblems } from '../names.ts';
+import { pathSegmentProblems } from '../names.ts';
 import type { Resource } from '../resource.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { ageOf, nameOf } from './cells.ts';
@@ -22,7 +22,7 @@ export const podDisruptionBudgets: Resource = define('policy/v1', 'poddisruption
     const shown = limits.map((field) => (spec[field] === undefined ? 'N/A' : String(spec[field])));
     return [nameOf(object), ...shown, disruptionsAllowed, ageOf(object, nowMillis)];
   },
-  nameProblems: dnsSubdomainProblems,
+  nameProblems: pathSegmentProblems,
   allowUnconditionalUpdate: false,
   countsGenerations: true,
   newStatus: () => ({}),

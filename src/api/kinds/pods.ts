@@ -1,3 +1,4 @@
+import { withCondition } from '../conditions.ts';
 import type { FieldError } from '../field-error.ts';
 import { FieldErrors } from '../field-errors.ts';
 import { isMap, listOf, mapOf, textOf } from '../json.ts';
@@ -7,6 +8,7 @@ import { checkAnnotationUpdate, checkPodAnnotations } from '../pods/annotations.
 import { checkImageSpace } from '../pods/containers.ts';
 import { defaultPodSpec } from '../pods/defaults.ts';
 import { eachAt } from '../pods/each.ts';
+import { withKeysInSelectors } from '../pods/label-keys.ts';
 import { checkPodSpec } from '../pods/spec.ts';
 import { nameWarnings } from '../pods/template.ts';
 import { checkStatusUpdate } from '../pods/status.ts';
@@ -15,7 +17,8 @@ import { ephemeralContainers } from '../pods/ephemeral.ts';
 import { qosClassOf } from '../pods/qos-class.ts';
 import { resize } from '../pods/resize.ts';
 import { podWarnings } from '../pods/warnings.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource, WriteContext } from '../resource.ts';
+import { formatTime } from '../time.ts';
 import type { ApiObject, Pod } from '../types.ts';
 import { define, withParts } from './define.ts';
 import { podCells } from './pod-cells.ts';
@@ -50,7 +53,8 @@ export const pods: Resource = define('v1', 'pods', {
   gracefulDeletion: podGracePeriodSeconds,
   defaults: (pod) =>
     withParts(pod, { spec: defaultPodSpec(mapOf(pod['spec'])), ...defaultStatus(pod['status']) }),
-  newStatus: (pod) => ({ phase: 'Pending', qosClass: qosClassOf(mapOf(pod['spec'])) }),
+  prepareForCreate: withKeysInSelectors,
+  newStatus,
   prepareForStatusUpdate(pod, old) {
     const status = mapOf(pod['status']);
     const oldMetadata = mapOf(old['metadata']);
@@ -93,6 +97,16 @@ export const pods: Resource = define('v1', 'pods', {
     ...podWarnings(pod, ''),
   ],
 });
+
+/** No scheduler looks at a pod that waits at a gate, so none would say why it waits. */
+function newStatus(pod: JsonMap, { nowMillis }: WriteContext): JsonMap {
+  const spec = mapOf(pod['spec']);
+  const status = { phase: 'Pending', qosClass: qosClassOf(spec) };
+  if (spec['schedulingGates'] === undefined) return status;
+  const message = 'Scheduling is blocked due to non-empty scheduling gates';
+  const gated = { type: 'PodScheduled', status: 'False', reason: 'SchedulingGated', message } as const;
+  return withCondition(status, gated, formatTime(nowMillis));
+}
 
 function validatePod(pod: JsonMap): readonly FieldError[] {
   const errors = new FieldErrors();

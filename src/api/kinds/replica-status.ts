@@ -24,11 +24,11 @@ export function validateReplicaStatus(
   for (const field of rules.counts) errors.notNegative(`status.${field}`, status[field]);
   for (const field of rules.parts) {
     if (count(field) > count('replicas'))
-      errors.invalid(`status.${field}`, 'cannot be greater than status.replicas', status[field]);
+      errors.invalid(`status.${field}`, 'cannot be greater than status.replicas', count(field));
   }
   if (rules.ready !== undefined && count('availableReplicas') > count('readyReplicas')) {
     const detail = `cannot be greater than ${rules.ready}`;
-    errors.invalid('status.availableReplicas', detail, status['availableReplicas']);
+    errors.invalid('status.availableReplicas', detail, count('availableReplicas'));
   }
   const before = mapOf(old['status'])['collisionCount'];
   if (typeof before === 'number' && count('collisionCount') < before)

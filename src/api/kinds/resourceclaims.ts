@@ -4,7 +4,7 @@ import { FieldErrors } from '../field-errors.ts';
 import { isMap, listOf, mapOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems } from '../names.ts';
-import { validateAnnotations, validateLabels } from '../object-meta.ts';
+import { checkTemplateMeta } from '../object-meta.ts';
 import type { Resource } from '../resource.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { ageOf, nameOf } from './cells.ts';
@@ -43,9 +43,7 @@ export const resourceClaimTemplates: Resource = define(group, 'resourceclaimtemp
   validateCreate(template) {
     const errors = new FieldErrors();
     const { metadata, spec } = mapOf(template['spec']);
-    const { labels, annotations } = mapOf(metadata);
-    errors.addAll(validateLabels(labels, 'spec.metadata.labels'));
-    errors.addAll(validateAnnotations(annotations, 'spec.metadata.annotations'));
+    checkTemplateMeta(mapOf(metadata), 'spec.metadata', errors);
     checkDeviceClaim(mapOf(mapOf(spec)['devices']), 'spec.spec.devices', errors);
     return errors.list;
   },

@@ -5,6 +5,7 @@ import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems } from '../names.ts';
 import type { Resource } from '../resource.ts';
 import { amountsOf, checkResourceAmount, checkResourceName, isQuotaResource } from '../resource-names.ts';
+import { internalForm } from '../schema/internal-form.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
 
@@ -109,12 +110,16 @@ function checkScopeSelector(spec: JsonMap, errors: FieldErrors): void {
     const scope = textOf(scopeName);
     if (!Object.hasOwn(scopes, scope)) errors.invalid(`${field}.scopeName`, 'unsupported scope', scope);
     for (let i = strangersTo(scope, spec); i > 0; i--) {
-      errors.invalid(field, 'unsupported scope applied to resource', selector);
+      errors.invalid(
+        field,
+        'unsupported scope applied to resource',
+        internalForm(selector, 'v1.ScopeSelector'),
+      );
     }
     const takesValues = scope === 'PriorityClass' || scope === 'VolumeAttributesClass';
     if (Object.hasOwn(scopes, scope) && !takesValues && operator !== 'Exists') {
       const detail =
-        "must be 'Exist' when scope is any of ResourceQuotaScopeTerminating, ResourceQuotaScopeNotTerminating, ResourceQuotaScopeBestEffort, ResourceQuotaScopeNotBestEffort or ResourceQuotaScopeCrossNamespacePodAffinity";
+        "must be 'Exists' when scope is any of ResourceQuotaScopeTerminating, ResourceQuotaScopeNotTerminating, ResourceQuotaScopeBestEffort, ResourceQuotaScopeNotBestEffort or ResourceQuotaScopeCrossNamespacePodAffinity";
       errors.invalid(`${field}.operator`, detail, operator);
     }
     checkValues(operator, listOf(values), field, errors);

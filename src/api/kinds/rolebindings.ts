@@ -3,6 +3,7 @@ import { equalJson, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems, pathSegmentProblems } from '../names.ts';
 import type { Resource } from '../resource.ts';
+import { internalForm } from '../schema/internal-form.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define, withParts } from './define.ts';
 import type { KindDefinition } from './define.ts';
@@ -41,7 +42,12 @@ function bindingOf(isNamespaced: boolean): KindDefinition {
     },
     validateUpdate({ roleRef }, old) {
       const errors = new FieldErrors();
-      if (!equalJson(roleRef, old['roleRef'])) errors.invalid('roleRef', 'cannot change roleRef', roleRef);
+      if (!equalJson(roleRef, old['roleRef']))
+        errors.invalid(
+          'roleRef',
+          'cannot change roleRef',
+          internalForm(roleRef, 'rbac.authorization.k8s.io/v1.RoleRef'),
+        );
       return errors.list;
     },
   };

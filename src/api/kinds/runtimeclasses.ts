@@ -24,7 +24,8 @@ export const runtimeClasses: Resource = define('node.k8s.io/v1', 'runtimeclasses
     if (isMap(overhead)) checkResources({ limits: overhead['podFixed'] }, 'overhead', new Set(), errors);
     if (isMap(scheduling)) {
       checkLabels(scheduling['nodeSelector'], 'scheduling.nodeSelector', errors);
-      checkTolerations(scheduling['tolerations'], 'scheduling.tolerations', errors);
+      // The real server says it twice.
+      checkTolerations(scheduling['tolerations'], 'scheduling.tolerations.tolerations', errors);
     }
     return errors.list;
   },

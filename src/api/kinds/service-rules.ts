@@ -7,8 +7,9 @@ import { checkLabels } from '../label-selector.ts';
 import { dnsLabelProblems, dnsSubdomainProblems, qualifiedNameProblems } from '../names.ts';
 import { eachAt } from '../pods/each.ts';
 import { checkPort } from '../pods/ports.ts';
+import { internalForm } from '../schema/internal-form.ts';
 
-/** The rules for services. The cluster has IPv4 only. */
+/** The rules for services. */
 
 const kubeletPort = 10_250;
 const affinitySecondsMax = 86_400;
@@ -53,7 +54,7 @@ export function serviceProblems(service: JsonMap, configured: readonly IpFamily[
   checkPortUse(listOf(spec['ports']).map(mapOf), type, errors);
   checkSourceRanges(service, spec, type, errors);
   checkBalancer(spec, type, errors);
-  checkPolicies(spec, type, errors);
+  checkPolicies(spec, errors);
   return errors;
 }
 
@@ -137,7 +138,7 @@ function checkFamilies(spec: JsonMap, configured: readonly IpFamily[], errors: F
     if (family !== 'IPv4' && family !== 'IPv6') errors.notSupported(field, family, ['IPv4', 'IPv6']);
     if (families.indexOf(family) < index) errors.duplicate(field, family);
   }
-  if (policy !== undefined) errors.oneOf('spec.ipFamilyPolicy', policy, familyPolicies);
+  errors.among('spec.ipFamilyPolicy', policy, familyPolicies);
   let areIps = true;
   for (const [index, ip] of ips.entries()) {
     if (index === 0 && ip === 'None') {
@@ -202,7 +203,7 @@ function checkPortUse(ports: readonly JsonMap[], type: string, errors: FieldErro
   }
   for (const [index, { protocol, port }] of ports.entries()) {
     if (isNew(`${textOf(protocol)} ${String(port)}`)) continue;
-    errors.duplicate(`spec.ports[${index}]`, { port, protocol });
+    errors.duplicate(`spec.ports[${index}]`, internalForm({ port, protocol }, 'v1.ServicePort'));
   }
 }
 
@@ -235,7 +236,7 @@ function checkBalancer(spec: JsonMap, type: string, errors: FieldErrors): void {
 
 const distributions = ['PreferClose', 'PreferSameZone', 'PreferSameNode'];
 
-function checkPolicies(spec: JsonMap, type: string, errors: FieldErrors): void {
+function checkPolicies(spec: JsonMap, errors: FieldErrors): void {
   const { externalTrafficPolicy: external, healthCheckNodePort: healthPort } = spec;
   if (isExternal(spec)) errors.oneOf('spec.externalTrafficPolicy', external, ['Cluster', 'Local']);
   else if (external !== undefined) {
@@ -248,13 +249,26 @@ function checkPolicies(spec: JsonMap, type: string, errors: FieldErrors): void {
     if (needsHealthCheck(spec)) checkPort(healthPort, field, errors);
     else errors.invalid(field, detail, healthPort);
   }
-  const internal = spec['internalTrafficPolicy'];
-  if (internal !== undefined || type !== 'ExternalName') {
-    errors.oneOf('spec.internalTrafficPolicy', internal, ['Cluster', 'Local']);
+  errors.among('spec.internalTrafficPolicy', spec['internalTrafficPolicy'], ['Cluster', 'Local']);
+  errors.among('spec.trafficDistribution', spec['trafficDistribution'], distributions);
+}
+
+/** What a service says that nobody will heed. */
+export function serviceWarnings(service: JsonMap): readonly string[] {
+  const spec = mapOf(service['spec']);
+  const { externalIPs, externalName, loadBalancerIP, sessionAffinity } = spec;
+  const warnings: string[] = [];
+  if (spec['type'] === 'ClusterIP' && isHeadless(spec)) {
+    if (loadBalancerIP !== undefined) warnings.push('spec.loadBalancerIP is ignored for headless services');
+    if (externalIPs !== undefined) warnings.push('spec.externalIPs is ignored for headless services');
+    if (sessionAffinity !== 'None') warnings.push('spec.SessionAffinity is ignored for headless services');
   }
-  const distribution = spec['trafficDistribution'];
-  if (distribution === undefined || distributions.includes(textOf(distribution))) return;
-  errors.notSupported('spec.trafficDistribution', distribution, distributions);
+  const isNamed = spec['type'] === 'ExternalName';
+  if (isNamed && externalIPs !== undefined)
+    warnings.push('spec.externalIPs is ignored when spec.type is "ExternalName"');
+  if (!isNamed && externalName !== undefined)
+    warnings.push('spec.externalName is ignored when spec.type is not "ExternalName"');
+  return warnings;
 }
 
 /** What an update may not do: take away or change what was given. */
@@ -319,7 +333,7 @@ export function balancerStatusProblems(service: JsonMap, old: JsonMap): FieldErr
   const isBalanced = mapOf(service['spec'])['type'] === 'LoadBalancer';
   const isNew = isMap(status) && !equalJson(ingress, mapOf(mapOf(old['status'])['loadBalancer'])['ingress']);
   if (!isBalanced && listOf(ingress).length > 0 && isNew) {
-    const detail = 'may only be used when `spec.type` is "LoadBalancer"';
+    const detail = "may only be used when `spec.type` is 'LoadBalancer'";
     errors.forbidden('status.loadBalancer.ingress', detail);
     return errors;
   }

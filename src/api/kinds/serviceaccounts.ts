@@ -1,4 +1,4 @@
-import { mapOf } from '../json.ts';
+import { listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems } from '../names.ts';
 import type { Resource } from '../resource.ts';
@@ -10,6 +10,8 @@ export const serviceAccounts: Resource = define('v1', 'serviceaccounts', {
   subresources: ['token'],
   cells: (object, nowMillis) => [nameOf(object), ageOf(object, nowMillis)],
   nameProblems: dnsSubdomainProblems,
+  prepareForCreate: withSecretsByName,
+  prepareForUpdate: withSecretsByName,
   warnings: (object, old) =>
     isRestricted(object) && (old === undefined || !isRestricted(old))
       ? [
@@ -17,6 +19,15 @@ export const serviceAccounts: Resource = define('v1', 'serviceaccounts', {
         ]
       : [],
 });
+
+/** An account has no secrets of other namespaces, and nothing else for a secret. */
+function withSecretsByName(account: JsonMap): JsonMap {
+  if (account['secrets'] === undefined) return account;
+  return {
+    ...account,
+    secrets: listOf(account['secrets']).map((secret) => ({ name: textOf(mapOf(secret)['name']) })),
+  };
+}
 
 const restriction = 'kubernetes.io/enforce-mountable-secrets';
 

@@ -12,6 +12,7 @@ import {
   needsHealthCheck,
   serviceChanges,
   serviceProblems,
+  serviceWarnings,
   usesNodePorts,
 } from './service-rules.ts';
 
@@ -37,6 +38,7 @@ export function servicesOf(families: readonly IpFamily[]): Resource {
     validate: (service) => serviceProblems(service, families).list,
     validateUpdate: (service, old) => serviceChanges(service, old).list,
     validateStatusUpdate: (service, old) => balancerStatusProblems(service, old).list,
+    warnings: serviceWarnings,
   });
 }
 
@@ -80,10 +82,9 @@ function defaultPort(port: JsonMap): JsonMap {
 
 function withAddressesAndFamilies(service: JsonMap, configured: readonly IpFamily[]): JsonMap {
   const spec: Record<string, unknown> = { ...mapOf(service['spec']) };
-  if (spec['type'] === 'ExternalName') return service;
   // The old singular field leads, the list follows.
   if (isFilled(spec['clusterIP']) && !isFilled(spec['clusterIPs'])) spec['clusterIPs'] = [spec['clusterIP']];
-  defaultFamilies(spec, configured);
+  if (spec['type'] !== 'ExternalName') defaultFamilies(spec, configured);
   return withParts(service, { spec });
 }
 

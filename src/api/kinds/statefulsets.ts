@@ -40,6 +40,7 @@ export const statefulSets: Resource = define('apps/v1', 'statefulsets', {
   defaults: defaultStatefulSet,
   newStatus: () => ({}),
   validate: validateStatefulSet,
+  validateCreate: validateFixedFields,
   validateUpdate(object, old) {
     const errors = new FieldErrors();
     const spec = mapOf(object['spec']);
@@ -93,7 +94,8 @@ function defaultStatefulSet(object: JsonMap): JsonMap {
       template: defaultTemplate(spec['template']),
       podManagementPolicy: textOf(spec['podManagementPolicy']) || 'OrderedReady',
       updateStrategy:
-        type === 'RollingUpdate'
+        // Who names the type and no partition gets none.
+        type === 'RollingUpdate' && (strategy['type'] === undefined || isMap(strategy['rollingUpdate']))
           ? { type, rollingUpdate: { partition: 0, ...mapOf(strategy['rollingUpdate']) } }
           : { ...strategy, type },
       persistentVolumeClaimRetentionPolicy: {
@@ -111,8 +113,8 @@ function defaultStatefulSet(object: JsonMap): JsonMap {
 function defaultClaim(claim: JsonMap): JsonMap {
   return {
     ...claim,
-    kind: textOf(claim['kind']) || 'PersistentVolumeClaim',
-    apiVersion: textOf(claim['apiVersion']) || 'v1',
+    kind: 'PersistentVolumeClaim',
+    apiVersion: 'v1',
     spec: { volumeMode: 'Filesystem', ...mapOf(claim['spec']) },
     status: { phase: 'Pending', ...mapOf(claim['status']) },
   };
@@ -131,14 +133,9 @@ function validateStatefulSet(object: JsonMap): readonly FieldError[] {
       'Retain',
       'Delete',
     ]);
-  eachAt(spec['volumeClaimTemplates'], 'spec.volumeClaimTemplates', (claim, path) =>
-    checkClaimSpec(mapOf(claim['spec']), `${path}.spec`, errors),
-  );
   errors.notNegative('spec.replicas', spec['replicas']);
   errors.notNegative('spec.minReadySeconds', spec['minReadySeconds']);
   errors.notNegative('spec.ordinals.start', mapOf(spec['ordinals'])['start']);
-  const service = textOf(spec['serviceName']);
-  if (service !== '') errors.problems('spec.serviceName', service, dnsLabelProblems(service));
   const words = { empty: 'empty selector is invalid for statefulset', broken: '' };
   if (checkOwnSelector(selector, 'spec', words, errors)) {
     const template = templateWithClaims(spec);
@@ -146,6 +143,18 @@ function validateStatefulSet(object: JsonMap): readonly FieldError[] {
     checkTemplate(template, 'spec.template', errors);
   }
   checkRunsForever(mapOf(mapOf(spec['template'])['spec']), 'spec.template.spec', 'StatefulSet', errors);
+  return errors.list;
+}
+
+/** What cannot be changed is not held against an update. */
+function validateFixedFields(object: JsonMap): readonly FieldError[] {
+  const errors = new FieldErrors();
+  const spec = mapOf(object['spec']);
+  eachAt(spec['volumeClaimTemplates'], 'spec.volumeClaimTemplates', (claim, path) =>
+    checkClaimSpec(mapOf(claim['spec']), `${path}.spec`, errors),
+  );
+  const service = textOf(spec['serviceName']);
+  if (service !== '') errors.problems('spec.serviceName', service, dnsLabelProblems(service));
   return errors.list;
 }
 
@@ -158,7 +167,7 @@ function templateWithClaims(spec: JsonMap): JsonMap {
   const { hostname: _hostname, subdomain: _subdomain, ...podSpec } = mapOf(template['spec']);
   if (claims.length === 0) return { ...template, spec: podSpec };
   const volumes = [
-    ...claims.map((name) => ({ name, persistentVolumeClaim: { claimName: name } })),
+    ...[...new Set(claims)].map((name) => ({ name, persistentVolumeClaim: { claimName: name } })),
     ...listOf(podSpec['volumes']).filter((volume) => !claims.includes(textOf(mapOf(volume)['name']))),
   ];
   return { ...template, spec: { ...podSpec, volumes } };

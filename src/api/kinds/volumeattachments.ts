@@ -70,6 +70,9 @@ function attachmentProblems(object: JsonMap): FieldErrors {
   }
   if (bytes > metadataMaxBytes) errors.tooLong('status.attachmentMetadata', metadataMaxBytes);
   for (const name of ['attachError', 'detachError']) {
+    const { errorCode } = mapOf(status[name]);
+    if (Number(errorCode) < 0)
+      errors.invalid(`status.${name}.errorCode`, 'must be between 0 and 2147483647, inclusive', errorCode);
     // The limit that is told is that of the metadata, there as here.
     if (utf8Length(textOf(mapOf(status[name])['message'])) > messageMaxBytes) {
       errors.tooLong(`status.${name}.message`, metadataMaxBytes);

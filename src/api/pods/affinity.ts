@@ -9,6 +9,7 @@ import {
   qualifiedNameProblems,
 } from '../names.ts';
 import { eachAt } from './each.ts';
+import { checkKeysOnce } from './label-keys.ts';
 
 /** The rules for affinity to nodes and to other pods. */
 
@@ -115,15 +116,7 @@ function checkLabelKeys(term: JsonMap, path: string, errors: FieldErrors): void 
     for (const [index, key] of keys.entries())
       errors.problems(`${path}.${name}[${index}]`, key, qualifiedNameProblems(key));
   }
-  // The keys to match were made part of the selector before: twice there means that the client named them too.
-  const seen = new Set(Object.keys(mapOf(mapOf(selector)['matchLabels'])));
-  for (const item of listOf(mapOf(selector)['matchExpressions'])) {
-    const key = textOf(mapOf(item)['key']);
-    const index = matched.indexOf(key);
-    if (index >= 0 && seen.has(key))
-      errors.invalid(`${path}[${index}]`, 'exists in both matchLabelKeys and labelSelector', key);
-    seen.add(key);
-  }
+  checkKeysOnce(matched, selector, path, errors);
   for (const [index, key] of matched.entries()) {
     if (mismatched.includes(key))
       errors.invalid(

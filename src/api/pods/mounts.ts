@@ -72,7 +72,7 @@ function checkMount(
   }
   if (mountPropagation !== undefined) {
     const at = `${list}.mountPropagation`;
-    errors.oneOf(at, mountPropagation, ['Bidirectional', 'HostToContainer', 'None']);
+    errors.among(at, mountPropagation, ['Bidirectional', 'HostToContainer', 'None']);
     if (mountPropagation === 'Bidirectional' && !privileged)
       errors.forbidden(at, 'Bidirectional mount propagation is available only to privileged containers');
   }

@@ -10,7 +10,7 @@ import {
   parseQuantity,
 } from '../quantity.ts';
 import type { Quantity } from '../quantity.ts';
-import { isExtendedResource, isStandardResource } from '../resource-names.ts';
+import { checkResourceName, isExtendedResource, isStandardResource } from '../resource-names.ts';
 import { eachAt } from './each.ts';
 
 /** The rules for what containers, and pods as a whole, request and are limited to. */
@@ -105,10 +105,7 @@ export function checkContainerResource(name: string, field: string, errors: Fiel
     if (problems.length === 0 && !isStandardResource(name))
       errors.invalid(field, 'must be a standard resource type or fully qualified', name);
     errors.invalid(field, 'must be a standard resource for containers', name);
-  } else if (
-    !name.includes('kubernetes.io/') &&
-    (name.startsWith('requests.') || qualifiedNameProblems(`requests.${name}`).length > 0)
-  ) {
+  } else if (!name.includes('kubernetes.io/') && !isExtendedResource(name)) {
     errors.invalid(field, "doesn't follow extended resource name standard", name);
   }
 }
@@ -145,13 +142,13 @@ export function checkPodResources(
   const { resources } = spec;
   if (!isMap(resources)) return;
   if (resources['claims'] !== undefined)
-    errors.forbidden(`${path}.claims`, 'claims cannot be set for Resources at pod-level');
+    errors.forbidden(`${path}.claims`, 'claims may not be set for Resources at pod-level');
   checkAmounts(resources, path, checkPodResource, errors);
   if (resources['claims'] !== undefined) checkClaims(resources['claims'], `${path}.claims`, claims, errors);
   const requests = mapOf(resources['requests']);
   for (const [name, total] of requestsOfContainers(spec)) {
-    const given = textOf(requests[name]) || '0';
-    if (compareQuantities(total, mustParseQuantity(given)) <= 0) continue;
+    const given = textOf(requests[name]);
+    if (given === '' || compareQuantities(total, mustParseQuantity(given)) <= 0) continue;
     const detail = `must be greater than or equal to aggregate container requests of ${formatQuantity(total)}`;
     errors.invalid(`${path}.requests[${name}]`, detail, given);
   }
@@ -173,6 +170,9 @@ export function checkPodResources(
 }
 
 function checkPodResource(name: string, field: string, errors: FieldErrors): void {
+  const countBefore = errors.list.length;
+  checkResourceName(name, field, errors);
+  if (errors.list.length > countBefore) return;
   if (name !== 'cpu' && name !== 'memory' && !name.startsWith(hugePagesPrefix))
     errors.notSupported(field, name, ['cpu', hugePagesPrefix, 'memory']);
 }

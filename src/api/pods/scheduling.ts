@@ -3,6 +3,7 @@ import { isMap, listOf, mapOf, textOf } from '../json.ts';
 import { checkLabelSelector } from '../label-selector.ts';
 import { labelValueProblems, qualifiedNameProblems } from '../names.ts';
 import { eachAt } from './each.ts';
+import { checkKeysOnce } from './label-keys.ts';
 
 /** The rules for tolerations, topology spread, and gates. */
 
@@ -78,9 +79,9 @@ export function checkSpreadConstraints(constraints: unknown, path: string, error
       }
     }
     for (const name of ['nodeAffinityPolicy', 'nodeTaintsPolicy'])
-      if (constraint[name] !== undefined)
-        errors.oneOf(`${field}.${name}`, constraint[name], ['Honor', 'Ignore']);
+      errors.among(`${field}.${name}`, constraint[name], ['Honor', 'Ignore']);
     checkSpreadKeys(constraint['matchLabelKeys'], `${field}.matchLabelKeys`, labelSelector, errors);
+    checkKeysOnce(listOf(constraint['matchLabelKeys']), labelSelector, field, errors);
     checkLabelSelector(labelSelector, `${field}.labelSelector`, errors);
   });
 }
@@ -88,14 +89,6 @@ export function checkSpreadConstraints(constraints: unknown, path: string, error
 function checkSpreadKeys(keys: unknown, path: string, selector: unknown, errors: FieldErrors): void {
   if (keys === undefined) return;
   if (!isMap(selector)) errors.forbidden(path, 'must not be specified when labelSelector is not set');
-  const { matchLabels, matchExpressions } = mapOf(selector);
-  const selected = new Set([
-    ...Object.keys(mapOf(matchLabels)),
-    ...listOf(matchExpressions).map((one) => textOf(mapOf(one)['key'])),
-  ]);
-  for (const [index, key] of listOf(keys).map(textOf).entries()) {
+  for (const [index, key] of listOf(keys).map(textOf).entries())
     errors.problems(`${path}[${index}]`, key, qualifiedNameProblems(key));
-    if (selected.has(key))
-      errors.invalid(`${path}[${index}]`, 'exists in both matchLabelKeys and labelSelector', key);
-  }
 }

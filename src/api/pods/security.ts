@@ -10,7 +10,8 @@ import { checkWindowsOptions } from './windows.ts';
 
 const idMax = 2 ** 31 - 1;
 
-function checkId(field: string, id: unknown, errors: FieldErrors): void {
+/** Of a user or a group. */
+export function checkId(field: string, id: unknown, errors: FieldErrors): void {
   if (typeof id === 'number' && (id < 0 || id > idMax))
     errors.invalid(field, `must be between 0 and ${idMax}, inclusive`, id);
 }
@@ -85,7 +86,7 @@ export function checkSecurityContext(
   checkId(`${path}.runAsGroup`, context['runAsGroup'], errors);
   const { procMount } = context;
   if (procMount !== undefined) {
-    errors.oneOf(`${path}.procMount`, procMount, ['Default', 'Unmasked']);
+    errors.among(`${path}.procMount`, procMount, ['Default', 'Unmasked']);
     if (hostUsers && procMount === 'Unmasked')
       errors.invalid(`${path}.procMount`, '`hostUsers` must be false to use `Unmasked`', procMount);
   }

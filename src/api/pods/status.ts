@@ -4,6 +4,8 @@ import type { JsonMap } from '../json.ts';
 import { isIpV4, legacyIpProblems } from '../ip.ts';
 import { dnsSubdomainProblems, qualifiedNameProblems } from '../names.ts';
 import { eachAt } from './each.ts';
+import { restartsAfter } from './restarts.ts';
+import { checkId } from './security.ts';
 
 /** The rules for what kubelets report of a pod (core's `ValidatePodStatusUpdate`). */
 
@@ -13,24 +15,26 @@ export function checkStatusUpdate(pod: JsonMap, old: JsonMap, errors: FieldError
   const status = mapOf(pod['status']);
   const before = mapOf(old['status']);
   const spec = mapOf(old['spec']);
-  eachAt(status['conditions'], 'metadata.conditions', ({ type }, field) => {
+  eachAt(status['conditions'], 'status.conditions', ({ type, observedGeneration }, field) => {
+    checkObserved(observedGeneration, field, errors);
     if (!systemConditions.has(type))
       errors.problems(`${field}.Type`, type, qualifiedNameProblems(textOf(type)));
   });
+  checkObserved(status['observedGeneration'], 'status', errors);
+  checkClaimStatuses(status['resourceClaimStatuses'], spec, errors);
+  for (const list of ['containerStatuses', 'initContainerStatuses', 'ephemeralContainerStatuses']) {
+    // With users of its own a pod has other numbers.
+    if (spec['hostUsers'] !== false)
+      eachAt(status[list], `status.${list}`, ({ user }, path) => checkUser(user, path, errors));
+  }
   const nominated = textOf(status['nominatedNodeName']);
   if (nominated !== '' && nominated !== before['nominatedNodeName'])
     errors.problems('status.nominatedNodeName', nominated, dnsSubdomainProblems(nominated));
   errors.immutable('status.qosClass', textOf(status['qosClass']), textOf(before['qosClass']));
-  const restartable = new Set(
-    listOf(spec['initContainers'])
-      .map(mapOf)
-      .filter((container) => container['restartPolicy'] === 'Always')
-      .map((container) => container['name']),
-  );
   const policy = textOf(spec['restartPolicy']);
-  checkTransitions('containerStatuses', policy, new Set());
-  checkTransitions('initContainerStatuses', policy, restartable);
-  checkTransitions('ephemeralContainerStatuses', 'Never', new Set());
+  checkTransitions('containerStatuses', policy, spec['containers']);
+  checkTransitions('initContainerStatuses', policy, spec['initContainers']);
+  checkTransitions('ephemeralContainerStatuses', 'Never', []);
   checkIps(status['podIPs'], 'status.podIPs', errors);
   const hosts = listOf(status['hostIPs']);
   const first = textOf(mapOf(hosts[0])['ip']);
@@ -39,12 +43,13 @@ export function checkStatusUpdate(pod: JsonMap, old: JsonMap, errors: FieldError
   checkIps(hosts, 'status.hostIPs', errors);
 
   /** What ended, and is not restarted, stays ended. */
-  function checkTransitions(list: string, restartPolicy: string, exempt: ReadonlySet<unknown>): void {
+  function checkTransitions(list: string, restartPolicy: string, containers: unknown): void {
     if (restartPolicy === 'Always') return;
     for (const [index, one] of listOf(before[list]).map(mapOf).entries()) {
       const ended = mapOf(one['state'])['terminated'];
-      if (!isMap(ended) || exempt.has(one['name'])) continue;
-      if (restartPolicy === 'OnFailure' && Number(ended['exitCode'] ?? 0) !== 0) continue;
+      if (!isMap(ended)) continue;
+      const container = mapOf(listOf(containers).find((each) => mapOf(each)['name'] === one['name']));
+      if (restartsAfter(Number(ended['exitCode'] ?? 0), container, restartPolicy)) continue;
       const next = listOf(status[list])
         .map(mapOf)
         .find((other) => other['name'] === one['name']);
@@ -52,6 +57,28 @@ export function checkStatusUpdate(pod: JsonMap, old: JsonMap, errors: FieldError
         errors.forbidden(`status.${list}[${index}].state`, 'may not be transitioned to non-terminated state');
     }
   }
+}
+
+function checkObserved(generation: unknown, path: string, errors: FieldErrors): void {
+  if (Number(generation) < 0)
+    errors.invalid(`${path}.observedGeneration`, 'must be a non-negative integer', generation);
+}
+
+function checkUser(user: unknown, path: string, errors: FieldErrors): void {
+  if (!isMap(user)) return;
+  const linux = mapOf(user['linux']);
+  for (const id of ['uid', 'gid']) checkId(`${path}.user.linux.${id}`, linux[id], errors);
+  for (const [index, id] of listOf(linux['supplementalGroups']).entries())
+    checkId(`${path}.user.linux.supplementalGroups[${index}]`, id, errors);
+}
+
+/** Which claim was made for which of the pod's. */
+function checkClaimStatuses(statuses: unknown, spec: JsonMap, errors: FieldErrors): void {
+  eachAt(statuses, 'status.resourceClaimStatuses', ({ name, resourceClaimName: made }, path) => {
+    if (!listOf(spec['resourceClaims']).some((claim) => mapOf(claim)['name'] === name))
+      errors.invalid(`${path}.name`, 'must match the name of an entry in `spec.resourceClaims`', name);
+    if (typeof made === 'string') errors.problems(`${path}.name`, made, dnsSubdomainProblems(made));
+  });
 }
 
 /** One address for each family, at most. */

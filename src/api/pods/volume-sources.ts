@@ -156,7 +156,13 @@ export const persistentSources: readonly VolumeSource[] = [
         'nodeExpandSecretRef',
       ]) {
         const reference = source[secret];
-        if (isMap(reference)) needs('name', 'namespace')(reference, `${path}.${secret}`, errors);
+        if (!isMap(reference)) continue;
+        needs('name', 'namespace')(reference, `${path}.${secret}`, errors);
+        const { name, namespace } = reference;
+        if (typeof name === 'string')
+          errors.problems(`${path}.${secret}.name`, name, dnsSubdomainProblems(name));
+        if (typeof namespace === 'string')
+          errors.problems(`${path}.${secret}.namespace`, namespace, dnsLabelProblems(namespace));
       }
     },
   },
@@ -276,8 +282,8 @@ function checkAzureDisk(source: JsonMap, path: string, errors: FieldErrors): voi
   needs('diskName', 'diskURI')(source, path, errors);
   const { cachingMode, kind } = source;
   const address = textOf(source['diskURI']);
-  errors.oneOf(`${path}.cachingMode`, cachingMode, ['None', 'ReadOnly', 'ReadWrite']);
-  errors.oneOf(`${path}.kind`, kind, ['Dedicated', 'Managed', 'Shared']);
+  errors.among(`${path}.cachingMode`, cachingMode, ['None', 'ReadOnly', 'ReadWrite']);
+  errors.among(`${path}.kind`, kind, ['Dedicated', 'Managed', 'Shared']);
   const isManaged = kind === 'Managed';
   if (address.startsWith(isManaged ? '/subscriptions/' : 'https://')) return;
   errors.notSupported(`${path}.diskURI`, address, [

@@ -125,7 +125,7 @@ const notOnWindows = {
 export function checkOperatingSystem(spec: JsonMap, path: string, errors: FieldErrors): void {
   if (!isMap(spec['os'])) return;
   const { name } = spec['os'];
-  if (name === '') return errors.required(`${path}.os.name`, 'cannot be empty');
+  if (name === '') return errors.required(`${path}.os.name`);
   if (name !== 'linux' && name !== 'windows')
     return errors.notSupported(`${path}.os`, name, ['linux', 'windows']);
   const isWindows = name === 'windows';

@@ -1,5 +1,6 @@
 import { isMap, setOwn } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { inThousandths } from '../quantity.ts';
 import { reachableFrom } from './library.ts';
 import type { Field, FieldType, Struct } from './schema.ts';
 import { isLeftOut } from './zero.ts';
@@ -51,11 +52,14 @@ function defaulted(type: FieldType, value: unknown, complete?: unknown): unknown
       return list.some((item, index) => item !== value[index]) ? list : value;
     }
     case 'map': {
-      if (!isMap(value) || !leads(type.element)) return value;
+      if (!isMap(value) || !leads(type)) return value;
       const result: Record<string, unknown> = {};
       let isSame = true;
       for (const [key, item] of Object.entries(value)) {
-        const next = defaulted(type.element, item);
+        const next =
+          isResourceList(type) && typeof item === 'string'
+            ? inThousandths(item)
+            : defaulted(type.element, item);
         if (next !== item) isSame = false;
         setOwn(result, key, next);
       }
@@ -79,13 +83,20 @@ function inOrder(object: JsonMap, struct: Struct, changed: ReadonlyMap<string, u
   return result;
 }
 
+/** Their amounts are rounded, wherever they are (core's `SetDefaults_ResourceList`). */
+function isResourceList(type: FieldType): boolean {
+  return type.kind === 'map' && type.name === 'v1.ResourceList';
+}
+
 const known = new WeakMap<Struct, boolean>();
 
 /** Most types have no default anywhere below: they are not walked. */
 function reachesDefault(struct: Struct): boolean {
   let reaches = known.get(struct);
   if (reaches === undefined) {
-    reaches = reachableFrom([struct]).some((one) => one.fields.some((field) => field.default !== undefined));
+    reaches = reachableFrom([struct]).some((one) =>
+      one.fields.some((field) => field.default !== undefined || isResourceList(field.type)),
+    );
     known.set(struct, reaches);
   }
   return reaches;
@@ -99,7 +110,7 @@ function leads(type: FieldType): boolean {
       return reachesDefault(type.object.struct);
     case 'list':
     case 'map':
-      return leads(type.element);
+      return isResourceList(type) || leads(type.element);
     case 'scalar':
       return false;
   }

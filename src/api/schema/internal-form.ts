@@ -32,7 +32,7 @@ function ofStruct(struct: Struct, object: JsonMap): unknown {
     const value = object[field.name];
     // Metadata and the kind are embedded.
     if (field.name === 'metadata') Object.assign(result, mapOf(value));
-    else if (field.name !== 'kind' && field.name !== 'apiVersion')
+    else if (!struct.byName.has('metadata') || (field.name !== 'kind' && field.name !== 'apiVersion'))
       result[goName(field.name)] = ofField(field, value);
   }
   return result;
@@ -80,7 +80,7 @@ function toValue(type: FieldType, value: unknown): unknown {
 
 /** What a lower-case beginning stands for. */
 const initialisms: ReadonlySet<string> = new Set(
-  'api aws cpu csi dns fc fs gce gmsa grpc http id ip iqn iscsi nfs os pd pid pvc rbd se tcp tty uid uri url'.split(
+  'api aws cel cpu csi dns fc fs gce gmsa grpc http id ip iqn iscsi nfs os pd pid pvc rbd se tcp tty uid uri url'.split(
     ' ',
   ),
 );
@@ -93,7 +93,7 @@ const irregular: Readonly<Record<string, string>> = {
 };
 
 /** `seLinuxOptions` → SELinuxOptions. */
-function goName(name: string): string {
+export function goName(name: string): string {
   const special = irregular[name];
   if (special !== undefined) return special;
   const beginning = /^[a-z]+/.exec(name)?.[0] ?? '';

@@ -44,8 +44,7 @@ export function cannotBeHandled(why: string, wanted: Kind): ApiError {
 
 /** The object is of another kind. */
 export function wrongKind(apiVersion: string, kind: string, wanted: Kind): ApiError {
-  const known = isKnownType(`${apiVersion}.${kind}`);
-  const version = versionOf(known ? apiVersion : wanted.apiVersion);
+  const version = versionOf(apiVersion);
   const why = kindProblem(apiVersion, kind, wanted) ?? '';
   return badRequest(`${kind} in version "${version}" cannot be handled as a ${wanted.kind}: ${why}`);
 }

@@ -1,5 +1,6 @@
 import type { Pod, Toleration } from '../../api/types.ts';
 import type { AdmissionContext, AdmissionPlugin } from './admission.ts';
+import { isAbout } from './requests.ts';
 
 const byDefault = { notReady: 300, unreachable: 300 };
 
@@ -15,8 +16,8 @@ export function defaultTolerationSeconds({
     ['node.kubernetes.io/unreachable', unreachable],
   ] as const;
   return {
-    handles: ({ operation, resource, subresource }) =>
-      operation === 'CREATE' && subresource === '' && resource.group === '' && resource.resource === 'pods',
+    // An update from a manifest, which never had them, would take them away.
+    handles: (request) => request.operation !== 'DELETE' && isAbout(request, '', 'pods'),
     mutate: ({ object }) => withTolerations(object as Pod, taints),
   };
 }

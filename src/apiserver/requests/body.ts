@@ -60,12 +60,10 @@ export function asObjectOf(
     throw badRequest(`${String(givenKind)} in version "${apiVersion}" cannot be handled as a ${kind}`);
   }
   const metadata = { ...(givenMetadata as NewObject<ApiObject>['metadata'] | undefined) };
-  if (isGiven(metadata.namespace) && metadata.namespace !== place.namespace) {
-    throw badRequest(
-      place.namespace === undefined
-        ? 'namespace may not be set on cluster-scoped objects'
-        : 'the namespace of the provided object does not match the namespace sent on the request',
-    );
+  // Tools put one namespace on all that they apply: where there can be none, it is dropped (rest.EnsureObjectNamespaceMatchesRequestNamespace).
+  if (place.namespace === undefined) delete metadata.namespace;
+  else if (isGiven(metadata.namespace) && metadata.namespace !== place.namespace) {
+    throw badRequest('the namespace of the provided object does not match the namespace sent on the request');
   }
   if (place.name !== undefined && !isGiven(metadata.name)) {
     throw badRequest(

@@ -1,5 +1,6 @@
+import { selectorWithKeys } from '../../api/pods/label-keys.ts';
 import { matchesLabelSelector } from '../../api/selector.ts';
-import type { LabelSelector, PodAffinity, PodAffinityTerm, SelectorRequirement } from '../../api/types.ts';
+import type { LabelSelector, PodAffinity, PodAffinityTerm } from '../../api/types.ts';
 import type { ClusterObjects } from '../cluster-objects.ts';
 import type { PodShape } from '../pod-view.ts';
 
@@ -64,32 +65,12 @@ export function isAbout(
 }
 
 function termOf(term: PodAffinityTerm, { namespace, labels }: PodShape): AffinityTerm {
-  const { topologyKey, labelSelector, namespaces = [], namespaceSelector } = term;
-  const { matchLabelKeys = [], mismatchLabelKeys = [] } = term;
+  const { topologyKey, namespaces = [], namespaceSelector } = term;
   return {
     topologyKey,
     // Neither names nor a selector: the pod's own.
     namespaces: namespaces.length === 0 && namespaceSelector === undefined ? [namespace] : namespaces,
     namespaceSelector,
-    selector: withLabelKeys(
-      withLabelKeys(labelSelector, matchLabelKeys, 'In', labels),
-      mismatchLabelKeys,
-      'NotIn',
-      labels,
-    ),
+    selector: selectorWithKeys(term, labels),
   };
-}
-
-/** Adds that pods have the same value as this pod's `labels` for each of `keys` that it has, or have another. */
-export function withLabelKeys(
-  selector: LabelSelector | undefined,
-  keys: readonly string[],
-  operator: 'In' | 'NotIn',
-  labels: PodShape['labels'],
-): LabelSelector | undefined {
-  if (selector === undefined || keys.length === 0) return selector;
-  const added: SelectorRequirement[] = keys
-    .filter((key) => Object.hasOwn(labels, key))
-    .map((key) => ({ key, operator, values: [labels[key]!] }));
-  return { ...selector, matchExpressions: [...(selector.matchExpressions ?? []), ...added] };
 }

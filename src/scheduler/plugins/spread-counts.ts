@@ -1,10 +1,10 @@
+import { selectorWithKeys } from '../../api/pods/label-keys.ts';
 import { matchesLabelSelector } from '../../api/selector.ts';
 import type { TopologySpreadConstraint } from '../../api/types.ts';
 import type { NodeSnapshot, NodeView } from '../node-view.ts';
 import type { PodIndex } from '../pod-indexes.ts';
 import type { PodShape, PodView } from '../pod-view.ts';
 import { matchesNodeAffinity } from './node-affinity.ts';
-import { withLabelKeys } from './pod-affinity-terms.ts';
 import { isRepelled } from '../../api/toleration.ts';
 
 export const hostname = 'kubernetes.io/hostname';
@@ -89,11 +89,8 @@ export function spreadOf(
 }
 
 /** Asked for every pod in the cluster, so each shape is matched once. */
-function selectionBy(
-  { labelSelector, matchLabelKeys = [] }: TopologySpreadConstraint,
-  { labels }: PodShape,
-): Spread['isAbout'] {
-  const selector = withLabelKeys(labelSelector, matchLabelKeys, 'In', labels);
+function selectionBy(constraint: TopologySpreadConstraint, { labels }: PodShape): Spread['isAbout'] {
+  const selector = selectorWithKeys(constraint, labels);
   if (selector === undefined) return () => false;
   const known = new WeakMap<PodShape, boolean>();
   return (shape) => {
