@@ -62,7 +62,7 @@ export function objectInformers(
   follow('storageClasses', resources.storageClasses, withoutVersion);
   follow('volumeLimits', resources.csiNodes, ({ spec }) =>
     Object.fromEntries(
-      spec.drivers.flatMap(({ name, allocatable }) =>
+      (spec.drivers ?? []).flatMap(({ name, allocatable }) =>
         allocatable?.count === undefined ? [] : [[name, allocatable.count]],
       ),
     ),

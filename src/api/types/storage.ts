@@ -69,11 +69,13 @@ export interface StorageClass extends ApiObject {
 /** What CSI drivers say of a node; it has the node's name. */
 export interface CsiNode extends ApiObject {
   readonly spec: {
-    readonly drivers: readonly {
-      readonly name: string;
-      /** `count`: volumes that the driver can have there. */
-      readonly allocatable?: { readonly count?: number };
-    }[];
+    readonly drivers:
+      | readonly {
+          readonly name: string;
+          /** `count`: volumes that the driver can have there. */
+          readonly allocatable?: { readonly count?: number };
+        }[]
+      | null;
   };
 }
 
