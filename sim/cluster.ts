@@ -164,6 +164,7 @@ export class Cluster {
         leaderElection,
         timing: controllers,
         usesServiceAccounts: true,
+        tokenKeys: simulatedKeyRing,
       }).run(never),
     ]);
   }

@@ -260,10 +260,10 @@ export async function runServer(
       leaderElection,
       timing: timing.controllers,
       usesServiceAccounts: true,
-      ...(config.clusterCidr !== undefined && { clusterCidrs: [config.clusterCidr] }),
       rootCa,
-      ...(authority !== undefined && { signCertificate: parts.certificateSignerOf(authority) }),
-      ...(config.clusterCidr !== undefined && { clusterCidrs: config.clusterCidr.split(',') }),
+      tokenKeys,
+      signCertificate: authority && parts.certificateSignerOf(authority),
+      clusterCidrs: config.clusterCidr?.split(','),
     }).run(stop.signal),
   ]);
   const failure = await Promise.race([

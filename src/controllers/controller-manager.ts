@@ -7,9 +7,8 @@ import { LeaderElector } from '../client/leader-elector.ts';
 import type { LeaderElectionTiming } from '../client/leader-elector.ts';
 import { runTogether } from '../client/run-together.ts';
 import { Informers } from '../client/shared-informer.ts';
-import type { SignCertificate } from '../platform/credentials.ts';
 import type { Platform } from '../platform/platform.ts';
-import type { Controller } from './controller.ts';
+import { asManager, type ClusterFacts, type Controller } from './controller.ts';
 import { controllers } from './registry.ts';
 import { ControllerAccounts } from './service-accounts.ts';
 import { ServedObjects } from './served-objects.ts';
@@ -34,7 +33,7 @@ import type { ControllerTiming } from './timing.ts';
  *   M5  Only the leader runs controllers; when it stops leading nothing new is written.
  */
 
-export interface ControllerManagerOptions {
+export interface ControllerManagerOptions extends ClusterFacts {
   /** Its request timeout should not exceed half of the election's renew deadline. */
   readonly client: ApiClient;
   /** Names this process among the candidates; made unique to this life of it. */
@@ -48,12 +47,6 @@ export interface ControllerManagerOptions {
   readonly controllers?: readonly Controller[];
   /** Whether each controller acts as its own service account, instead of as `client`. Default false. */
   readonly usesServiceAccounts?: boolean;
-  /** The authority of the API server's certificate, in PEM: pods find it in their namespace. */
-  readonly rootCa?: string;
-  /** As the cluster's authority. Without it nobody here answers requests for certificates. */
-  readonly signCertificate?: SignCertificate;
-  /** The addresses of all pods (`10.244.0.0/16`), of which each node gets a part; one block of each family. Absent: nodes bring their own. */
-  readonly clusterCidrs?: readonly string[];
 }
 
 export class ControllerManager {
@@ -89,7 +82,7 @@ export class ControllerManager {
   /** Caches are made anew for each term: what was learned while not leading is worth nothing. */
   async #lead(signal: AbortSignal, turn: LeaseTurn): Promise<void> {
     const platform = this.#platform;
-    const { timing, rootCa, signCertificate, clusterCidrs } = this.#options;
+    const { timing, rootCa, signCertificate, tokenKeys, clusterCidrs } = this.#options;
     // M5: a reconcile that is under way when leadership ends gets no further.
     const client = createFencedClient(this.#options.client, signal, turn);
     const informers = new Informers(client, platform, timing.informerBackoff);
@@ -102,16 +95,12 @@ export class ControllerManager {
     const runs = chosen.map((controller) => {
       const logger = platform.logger.with({ controller: controller.name });
       const account = accountOf(controller);
-      const own = usesAccounts
-        ? createFencedClient(accounts.clientOf(account), signal, turn, () => accounts.open(account, signal))
-        : client;
+      const own =
+        usesAccounts && account !== asManager
+          ? createFencedClient(accounts.clientOf(account), signal, turn, () => accounts.open(account, signal))
+          : client;
       const context = { platform, client: own, informers, served, recorder, timing, logger };
-      return controller.start({
-        ...context,
-        ...(rootCa !== undefined && { rootCa }),
-        ...(signCertificate !== undefined && { signCertificate }),
-        ...(clusterCidrs !== undefined && { clusterCidrs }),
-      });
+      return controller.start({ ...context, rootCa, signCertificate, tokenKeys, clusterCidrs });
     });
     if (usesAccounts) runs.push((each) => accounts.run(each));
     const control = async (controlling: AbortSignal): Promise<void> => {

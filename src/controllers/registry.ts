@@ -18,6 +18,7 @@ import { resourceQuota } from './housekeeping/resource-quota.ts';
 import { podGarbageCollector } from './housekeeping/pod-garbage-collector.ts';
 import { rootCaPublisher } from './identity/root-ca-publisher.ts';
 import { serviceAccount } from './identity/service-account.ts';
+import { serviceAccountToken } from './identity/service-account-token.ts';
 import { tokenCleaner } from './identity/token-cleaner.ts';
 import { ttlAfterFinished } from './housekeeping/ttl-after-finished.ts';
 import { attachDetach } from './storage/attach-detach.ts';
@@ -68,6 +69,7 @@ export const controllers: readonly Controller[] = [
   resourceQuota,
   ttlAfterFinished,
   serviceAccount,
+  serviceAccountToken,
   rootCaPublisher,
   clusterRoleAggregation,
   certificateApproving,

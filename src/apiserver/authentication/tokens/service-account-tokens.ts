@@ -1,5 +1,6 @@
 import { isMap, listOf, mapOf, textOf } from '../../../api/json.ts';
 import type { JsonMap } from '../../../api/json.ts';
+import { secretTokenClaim, secretTokenIssuer, type SecretTokenClaim } from '../../../api/secret-token.ts';
 import type { ApiObject } from '../../../api/types.ts';
 import { decodeBase64 } from '../../../base/base64.ts';
 import { decodeUtf8 } from '../../../base/bytes.ts';
@@ -35,9 +36,6 @@ export interface Bound {
   readonly object: ApiObject;
 }
 
-/** Who issued the tokens in secrets of type kubernetes.io/service-account-token. */
-const legacyIssuer = 'kubernetes/serviceaccount';
-const legacyClaim = 'kubernetes.io/serviceaccount/';
 /** Clocks differ, and caches are late. */
 const leewaySeconds = 60;
 /** What kubelets ask for when they mean "a little over an hour, or longer for old clients". */
@@ -109,7 +107,7 @@ export class ServiceAccountTokens implements TokenAuthenticator {
     audiences: readonly string[] = this.audiences,
   ): Promise<TokenHolder | undefined> {
     const issuer = issuerOf(token);
-    if (issuer !== legacyIssuer && !this.#options.issuers.includes(issuer)) return undefined;
+    if (issuer !== secretTokenIssuer && !this.#options.issuers.includes(issuer)) return undefined;
     const claims = await this.keys.verify(token);
     if (claims === undefined) return undefined;
     const own = listOf(claims['aud']).map(textOf);
@@ -121,7 +119,8 @@ export class ServiceAccountTokens implements TokenAuthenticator {
         `token audiences ${quotedList(meant)} is invalid for the target audiences ${targets}`,
       );
     }
-    const user = issuer === legacyIssuer ? await this.#legacyUser(claims, token) : await this.#userOf(claims);
+    const user =
+      issuer === secretTokenIssuer ? await this.#legacyUser(claims, token) : await this.#userOf(claims);
     return { user, audiences: common };
   }
 
@@ -155,7 +154,7 @@ export class ServiceAccountTokens implements TokenAuthenticator {
 
   /** They hold for ever, but only as long as their secret holds them. */
   async #legacyUser(claims: JsonMap, token: string): Promise<User> {
-    const of = (claim: string): string => textOf(claims[`${legacyClaim}${claim}`]);
+    const of = (claim: SecretTokenClaim): string => textOf(claims[secretTokenClaim(claim)]);
     const namespace = of('namespace');
     const secret = await this.#objects.find(resourceOf.secret, namespace, of('secret.name'));
     if (secret === undefined || secret.metadata.deletionTimestamp !== undefined) {

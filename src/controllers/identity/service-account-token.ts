@@ -1,0 +1,83 @@
+import { equalJson } from '../../api/json.ts';
+import { secretTokenClaim, secretTokenIssuer, secretTokenType } from '../../api/secret-token.ts';
+import { isApiError } from '../../api/status.ts';
+import type { Secret, ServiceAccount } from '../../api/types.ts';
+import { encodeBase64 } from '../../base/base64.ts';
+import { encodeUtf8 } from '../../base/bytes.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import { keyOf } from '../../client/informer.ts';
+import { listNamespace } from '../../client/object-store.ts';
+import { secrets, serviceAccounts } from '../../client/resources.ts';
+import { asManager, type Controller } from '../controller.ts';
+import { reconcilingController } from '../reconcile-loop.ts';
+import { enqueueFrom } from '../triggers.ts';
+
+const nameAnnotation = 'kubernetes.io/service-account.name';
+const uidAnnotation = 'kubernetes.io/service-account.uid';
+
+/** Puts a token into each Secret that asks for one of a service account, and deletes the Secret when there is no such account. */
+export const serviceAccountToken: Controller = reconcilingController(
+  'serviceaccount-token-controller',
+  1,
+  ({ client, informers, tokenKeys, rootCa }, queue) => {
+    if (tokenKeys === undefined) return async () => {};
+    const holders = enqueueFrom(informers.get(secrets, { fieldSelector: `type=${secretTokenType}` }), queue);
+    enqueueFrom(informers.get(serviceAccounts), queue, ({ metadata: { namespace = '', name } }) =>
+      listNamespace(holders, namespace)
+        .filter(({ metadata }) => metadata.annotations?.[nameAnnotation] === name)
+        .map(keyOf),
+    );
+    return async (key) => {
+      const secret = holders.get(key);
+      if (secret === undefined) return;
+      const { name, namespace = '', uid } = secret.metadata;
+      const account = await accountOf(secret, client);
+      if (account === undefined) {
+        await client.resource(secrets).delete(name, { namespace, uid });
+        return;
+      }
+      const data = {
+        ...secret.data,
+        ...(rootCa !== undefined && { 'ca.crt': encoded(rootCa) }),
+        namespace: encoded(namespace),
+        token: secret.data?.['token'] || encoded(await tokenKeys.sign(claimsOf(account, name))),
+      };
+      if (equalJson(data, secret.data)) return;
+      const annotations = { ...secret.metadata.annotations, [uidAnnotation]: account.metadata.uid };
+      await client
+        .resource(secrets)
+        .update({ ...secret, metadata: { ...secret.metadata, annotations }, data });
+    };
+  },
+  asManager,
+);
+
+/** M3: the server is asked, and another account of the same name is not the one. */
+async function accountOf({ metadata }: Secret, client: ApiClient): Promise<ServiceAccount | undefined> {
+  const { [nameAnnotation]: name = '', [uidAnnotation]: uid = '' } = metadata.annotations ?? {};
+  try {
+    const account = await client.resource(serviceAccounts).get(name, metadata.namespace);
+    return uid === '' || uid === account.metadata.uid ? account : undefined;
+  } catch (error) {
+    if (!isApiError(error, 'NotFound')) throw error;
+    return undefined;
+  }
+}
+
+function claimsOf(
+  { metadata: { namespace = '', name, uid } }: ServiceAccount,
+  secret: string,
+): Record<string, string> {
+  return {
+    iss: secretTokenIssuer,
+    [secretTokenClaim('namespace')]: namespace,
+    [secretTokenClaim('secret.name')]: secret,
+    [secretTokenClaim('service-account.name')]: name,
+    [secretTokenClaim('service-account.uid')]: uid,
+    sub: `system:serviceaccount:${namespace}:${name}`,
+  };
+}
+
+function encoded(text: string): string {
+  return encodeBase64(encodeUtf8(text));
+}

@@ -1,0 +1,50 @@
+import { afterEach, beforeEach, expect, it } from 'vitest';
+
+import { simulatedKeyRing } from '../../../sim/simulated-key-ring.ts';
+import type { Secret } from '../../../src/api/types.ts';
+import { serviceAccountToken } from '../../../src/controllers/identity/service-account-token.ts';
+import { meta } from '../builders.ts';
+import { given, Lab } from '../lab.ts';
+
+let lab: Lab;
+const stored = (): Secret | undefined => lab.server.get<Secret>('/api/v1/namespaces/default/secrets/key');
+
+async function askForToken(more: Readonly<Record<string, string>> = {}): Promise<void> {
+  const metadata = meta('key', { annotations: { 'kubernetes.io/service-account.name': 'robot', ...more } });
+  lab.server.put('/api/v1/secrets', {
+    apiVersion: 'v1',
+    kind: 'Secret',
+    type: 'kubernetes.io/service-account-token',
+    metadata,
+  });
+  await lab.pass(2);
+}
+
+beforeEach(() => {
+  lab = new Lab(given(serviceAccountToken, { tokenKeys: simulatedKeyRing, rootCa: 'authority' }));
+  lab.server.put('/api/v1/serviceaccounts', {
+    apiVersion: 'v1',
+    kind: 'ServiceAccount',
+    metadata: meta('robot'),
+  });
+});
+
+afterEach(() => lab.end());
+
+it('a Secret gets the token of its account, and goes with that account', async () => {
+  await askForToken();
+  const { token = '', ...others } = stored()?.data ?? {};
+  expect(others).toEqual({ 'ca.crt': btoa('authority'), namespace: btoa('default') });
+  expect(await simulatedKeyRing.verify(atob(token))).toMatchObject({
+    sub: 'system:serviceaccount:default:robot',
+    'kubernetes.io/serviceaccount/secret.name': 'key',
+  });
+  lab.server.remove('/api/v1/namespaces/default/serviceaccounts/robot');
+  await lab.pass(2);
+  expect(stored()).toBeUndefined();
+});
+
+it('a Secret of an earlier account of that name is deleted', async () => {
+  await askForToken({ 'kubernetes.io/service-account.uid': 'earlier' });
+  expect(stored()).toBeUndefined();
+});
