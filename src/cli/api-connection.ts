@@ -17,6 +17,8 @@ const tokenMillisMax = 60_000;
 export interface ApiConnection {
   readonly platform: Platform;
   readonly client: ApiClient;
+  /** Who vouches for the API server, in PEM; '' where nobody is named. */
+  readonly ca: string;
 }
 
 export interface ConnectionOptions {
@@ -52,7 +54,7 @@ export function connect(options: ConnectionOptions): ApiConnection {
     ...(requestTimeoutMillis !== undefined && { requestTimeoutMillis }),
     ...(kubeconfig === '' ? { token: podToken() } : context.token !== '' && { token: () => context.token }),
   });
-  return { platform, client };
+  return { platform, client, ca: context.ca };
 }
 
 function inCluster(flag: string, master: string): KubeconfigContext {

@@ -6,7 +6,6 @@ import { Option, type Command } from 'commander';
 import { AddressRange } from '../apiserver/services/address-range.ts';
 import { ApiServer, defaultVersion } from '../apiserver/api-server.ts';
 import { NetworkError } from '../platform/errors.ts';
-import { ConsoleLogger } from '../platform/os/console-logger.ts';
 import { checkCertificateRequest } from '../platform/os/os-certificate-request.ts';
 import { limitHeapGrowth } from '../platform/os/heap-growth.ts';
 import { createOsPlatform } from '../platform/os/os-platform.ts';
@@ -30,6 +29,7 @@ import { consoleFiles } from './console-files.ts';
 import { withCors } from './cors.ts';
 import { http2StreamsMax, withHttp2 } from './http2.ts';
 import { durationMillis, FlagSet, listValue, usage, type FlagValues } from './flag-set.ts';
+import { addComponentFlags, componentLogger } from './kube-command.ts';
 import { integerOption } from './options.ts';
 
 export type ApiServerFlags = FlagValues<FlagName>;
@@ -64,16 +64,7 @@ Examples:
       // A store that was being dialled would hold the process until its time is up.
       process.exit(0);
     });
-  flagSet.addTo(command);
-  const parseOptions = command.parseOptions.bind(command);
-  command.parseOptions = (args) => parseOptions(args.map(flagWithDashes));
-}
-
-/** Kubernetes' components take `--secure_port` for `--secure-port`, and `-v=4` for `--v=4`. */
-export function flagWithDashes(arg: string): string {
-  const verbosity = /^-v(?:=?(\d+))?$/.exec(arg);
-  if (verbosity !== null) return verbosity[1] === undefined ? '--v' : `--v=${verbosity[1]}`;
-  return arg.replace(/^--[a-z][a-z0-9_-]*/, (name) => name.replaceAll('_', '-'));
+  addComponentFlags(command, flagSet);
 }
 
 /** One block of addresses, or one of each family. */
@@ -95,10 +86,7 @@ async function runApiServer(command: Command, version: string | false, signal: A
   limitHeapGrowth(heapGrowthPercent);
   const warnings: string[] = [];
   const flags = flagSet.values(flagSet.givenTo(command), (warning) => warnings.push(warning));
-  const logger = new ConsoleLogger({
-    level: integerOption('--v', String(flags.v), 0, 100) >= 4 ? 'debug' : 'info',
-    format: flags['logging-format'] === 'json' ? 'json' : 'text',
-  });
+  const logger = componentLogger(flags);
   for (const warning of warnings) logger.warn(warning);
   const port = integerOption('--secure-port', String(flags['secure-port']), 1, 65_535);
   const bindAddress = String(flags['bind-address']);

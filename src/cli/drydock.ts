@@ -34,6 +34,7 @@ const commands = {
   etcd: async () => (await import('./etcd.ts')).addEtcdCommand,
   apiserver: async () => (await import('./apiserver.ts')).addApiServerCommand,
   scheduler: async () => (await import('./scheduler.ts')).addSchedulerCommand,
+  'controller-manager': async () => (await import('./controller-manager.ts')).addControllerManagerCommand,
   proxy: async () => (await import('./proxy.ts')).addProxyCommand,
   explain: async () => (await import('./explain.ts')).addExplainCommand,
   maelstrom: async () => (await import('./maelstrom/maelstrom.ts')).addMaelstromCommand,
@@ -48,6 +49,7 @@ const commandOfProgram: Readonly<Record<string, keyof typeof commands>> = {
   etcd: 'etcd',
   'kube-apiserver': 'apiserver',
   'kube-scheduler': 'scheduler',
+  'kube-controller-manager': 'controller-manager',
   'kube-proxy': 'proxy',
 };
 const command = commandOfProgram[basename(process.argv[1] ?? '')];

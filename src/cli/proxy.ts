@@ -1,8 +1,7 @@
 import { hostname } from 'node:os';
 
-import { Option, type Command } from 'commander';
+import type { Command } from 'commander';
 
-import { defaultVersion } from '../apiserver/api-server.ts';
 import { ApiError } from '../api/status.ts';
 import { encodeUtf8 } from '../base/bytes.ts';
 import type { ApiClient } from '../client/api-client.ts';
@@ -11,7 +10,6 @@ import { NetworkCommands } from '../linux/network-commands.ts';
 import { nftFamilies } from '../linux/nft-family.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Listener } from '../platform/network.ts';
-import { ConsoleLogger } from '../platform/os/console-logger.ts';
 import { createOsPlatform } from '../platform/os/os-platform.ts';
 import { processFacts } from '../platform/os/process-facts.ts';
 import type { Platform } from '../platform/platform.ts';
@@ -23,11 +21,9 @@ import { ServiceProxy } from '../proxy/service-proxy.ts';
 import { UserspaceBackend } from '../proxy/userspace-backend.ts';
 import { nftablesProblem } from './agent-network.ts';
 import { connect } from './api-connection.ts';
-import { flagWithDashes } from './apiserver.ts';
 import { CliError } from './cli-error.ts';
-import { runUntilSignal } from './component.ts';
 import { FlagSet, listValue, usage, type FlagValues, type GivenFlags } from './flag-set.ts';
-import { integerOption } from './options.ts';
+import { actAsComponent, componentLogger } from './kube-command.ts';
 import { readProxyConfiguration } from './proxy-configuration-file.ts';
 import { flagGroups, type FlagName } from './proxy-flag-table.ts';
 
@@ -42,7 +38,6 @@ export function addProxyCommand(program: Command): void {
   const command = program
     .command('proxy')
     .description("route Services on one node of any cluster; takes kube-proxy's own flags and configuration")
-    .addOption(new Option('--version', 'tell the version'))
     .addHelpText(
       'after',
       `
@@ -51,17 +46,8 @@ Examples:
     drydock proxy --kubeconfig /etc/kubernetes/kube-proxy.conf --cluster-cidr 10.244.0.0/16
   Take its rules away:
     drydock proxy --cleanup`,
-    )
-    .action(async () => {
-      if (command.getOptionValue('version') === true) {
-        process.stdout.write(`Kubernetes ${defaultVersion}\n`);
-        return;
-      }
-      await runUntilSignal((signal) => runProxy(flagSet.givenTo(command), signal));
-    });
-  flagSet.addTo(command);
-  const parseOptions = command.parseOptions.bind(command);
-  command.parseOptions = (args) => parseOptions(args.map(flagWithDashes));
+    );
+  actAsComponent(command, flagSet, runProxy);
 }
 
 async function runProxy(given: GivenFlags<FlagName>, signal: AbortSignal): Promise<void> {
@@ -69,10 +55,7 @@ async function runProxy(given: GivenFlags<FlagName>, signal: AbortSignal): Promi
   const file = config === undefined ? undefined : readProxyConfiguration(String(config));
   const warnings = (file?.moot ?? []).map((field) => `${String(config)}: ${field} has no effect`);
   const flags = flagSet.values(new Map([...(file?.flags ?? []), ...given]), (each) => warnings.push(each));
-  const logger = new ConsoleLogger({
-    level: integerOption('--v', String(flags.v), 0, 100) >= 4 ? 'debug' : 'info',
-    format: flags['logging-format'] === 'json' ? 'json' : 'text',
-  });
+  const logger = componentLogger(flags);
   for (const warning of warnings) logger.warn(warning);
   if (flags.cleanup === true) return cleanUp(createOsPlatform({ hostname: hostname(), logger }));
   const { platform, client } = connect({

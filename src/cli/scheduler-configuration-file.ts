@@ -10,6 +10,7 @@ import {
 import { ConfigurationError } from '../scheduler/framework.ts';
 import { CliError } from './cli-error.ts';
 import { durationMillis, usage, type FlagValues, type GivenFlags } from './flag-set.ts';
+import { electionTiming } from './kube-command.ts';
 import type { FlagName } from './scheduler-flag-table.ts';
 import { readTextFile } from './tls-files.ts';
 
@@ -77,19 +78,11 @@ function withFlags(
   given: GivenFlags<FlagName>,
 ): SchedulerConfiguration {
   const { leaderElection: election } = configuration;
-  const millis = (flag: FlagName, otherwise: number): number =>
-    given.has(flag) ? durationMillis(flag, String(flags[flag])) : otherwise;
   const text = (flag: FlagName, otherwise: string): string =>
     given.has(flag) ? String(flags[flag]) : otherwise;
-  const { leaseDurationMillis, renewDeadlineMillis, retryPeriodMillis } = election.timing;
-  const timing = {
-    leaseDurationMillis: millis('leader-elect-lease-duration', leaseDurationMillis),
-    renewDeadlineMillis: millis('leader-elect-renew-deadline', renewDeadlineMillis),
-    retryPeriodMillis: millis('leader-elect-retry-period', retryPeriodMillis),
-  };
-  if (timing.leaseDurationMillis <= timing.renewDeadlineMillis) {
-    throw usage('--leader-elect-lease-duration must be longer than --leader-elect-renew-deadline');
-  }
+  const timing = electionTiming((flag, field) =>
+    given.has(flag) ? durationMillis(flag, String(flags[flag])) : election.timing[field],
+  );
   return {
     ...configuration,
     kubeconfig: text('kubeconfig', configuration.kubeconfig),

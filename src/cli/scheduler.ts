@@ -1,23 +1,20 @@
 import { hostname } from 'node:os';
 
-import { Option, type Command } from 'commander';
+import type { Command } from 'commander';
 
-import { defaultVersion } from '../apiserver/api-server.ts';
 import type { Logger } from '../platform/logger.ts';
-import { ConsoleLogger } from '../platform/os/console-logger.ts';
 import { processFacts } from '../platform/os/process-facts.ts';
 import { Scheduler } from '../scheduler/scheduler.ts';
 import { SchedulerMetrics } from '../scheduler/scheduler-metrics.ts';
 import { connect } from './api-connection.ts';
-import { flagWithDashes } from './apiserver.ts';
-import { runUntilSignal } from './component.ts';
+import { serveComponentPages } from './component-serving.ts';
 import { openDecisionLog } from './decision-log.ts';
+import { actAsComponent, componentLogger } from './kube-command.ts';
 import { openRecording } from './recording-file.ts';
 import { FlagSet, type FlagValues, type GivenFlags } from './flag-set.ts';
 import { integerOption } from './options.ts';
 import { readSchedulerConfiguration } from './scheduler-configuration-file.ts';
 import { flagGroups, type FlagName } from './scheduler-flag-table.ts';
-import { serveSchedulerPages } from './scheduler-serving.ts';
 
 /** `drydock explain` reads a file at once. */
 const decisionLogMegabytesMax = 400;
@@ -29,7 +26,6 @@ export function addSchedulerCommand(program: Command): void {
   const command = program
     .command('scheduler')
     .description("run one scheduler before an API server; takes kube-scheduler's own flags and configuration")
-    .addOption(new Option('--version', 'tell the version'))
     .addHelpText(
       'after',
       `
@@ -38,26 +34,14 @@ Examples:
     drydock scheduler --kubeconfig .drydock/kubeconfig --config packing.yaml
   Instead of another one, by a policy of drydock's, writing down why:
     drydock scheduler --kubeconfig .drydock/kubeconfig --policy best-fit --decision-log decisions.jsonl`,
-    )
-    .action(async () => {
-      if (command.getOptionValue('version') === true) {
-        process.stdout.write(`Kubernetes ${defaultVersion}\n`);
-        return;
-      }
-      await runUntilSignal((signal) => runScheduler(flagSet.givenTo(command), signal));
-    });
-  flagSet.addTo(command);
-  const parseOptions = command.parseOptions.bind(command);
-  command.parseOptions = (args) => parseOptions(args.map(flagWithDashes));
+    );
+  actAsComponent(command, flagSet, runScheduler);
 }
 
 async function runScheduler(given: GivenFlags<FlagName>, signal: AbortSignal): Promise<void> {
   const warnings: string[] = [];
   const flags = flagSet.values(given, (warning) => warnings.push(warning));
-  const logger = new ConsoleLogger({
-    level: integerOption('--v', String(flags.v), 0, 100) >= 4 ? 'debug' : 'info',
-    format: flags['logging-format'] === 'json' ? 'json' : 'text',
-  });
+  const logger = componentLogger(flags);
   const configuration = readSchedulerConfiguration(flags, given);
   for (const warning of [...warnings, ...configuration.warnings]) logger.warn(warning);
   const { profiles, backoff, extenders, kubeconfig, leaderElection } = configuration;
@@ -71,7 +55,9 @@ async function runScheduler(given: GivenFlags<FlagName>, signal: AbortSignal): P
     requestTimeoutMillis: Math.max(1000, timing.renewDeadlineMillis / 2),
   });
   const metrics = new SchedulerMetrics(processFacts);
-  const listener = await serveSchedulerPages(platform, client, flags, { '/metrics': () => metrics.text() });
+  const listener = await serveComponentPages('kube-scheduler', { platform, client }, flags, {
+    '/metrics': () => metrics.text(),
+  });
   const onDecision = decisionLogOf(flags);
   const record = recordingOf(flags, logger);
   logger.info('scheduling', { profiles: [...profiles.keys()].join(',') });

@@ -41,8 +41,8 @@ export interface ControllerManagerOptions extends ClusterFacts {
   readonly timing: ControllerTiming;
   /** Default Kubernetes' own: 15 s, 10 s, 2 s. */
   readonly leaderElection?: LeaderElectionTiming;
-  /** Default `kube-system/kube-controller-manager`. */
-  readonly lease?: { readonly namespace: string; readonly name: string };
+  /** Default `kube-system/kube-controller-manager`. `none`: it leads at once, and must be the only one. */
+  readonly lease?: { readonly namespace: string; readonly name: string } | 'none';
   /** Default all that there are. */
   readonly controllers?: readonly Controller[];
   /** Whether each controller acts as its own service account, instead of as `client`. Default false. */
@@ -69,6 +69,7 @@ export class ControllerManager {
   /** Campaigns and leads, again and again, until `signal` aborts. Rejects only for bugs. */
   async run(signal: AbortSignal): Promise<void> {
     const { client, leaderElection, lease } = this.#options;
+    if (lease === 'none') return this.#lead(signal, undefined);
     while (!signal.aborted) {
       this.#elector = new LeaderElector(this.#platform, client, {
         ...(lease ?? { namespace: 'kube-system', name: 'kube-controller-manager' }),
@@ -80,7 +81,7 @@ export class ControllerManager {
   }
 
   /** Caches are made anew for each term: what was learned while not leading is worth nothing. */
-  async #lead(signal: AbortSignal, turn: LeaseTurn): Promise<void> {
+  async #lead(signal: AbortSignal, turn: LeaseTurn | undefined): Promise<void> {
     const platform = this.#platform;
     const { timing, rootCa, signCertificate, tokenKeys, clusterCidrs } = this.#options;
     // M5: a reconcile that is under way when leadership ends gets no further.

@@ -79,3 +79,6 @@ export const controllers: readonly Controller[] = [
   bootstrapSigner,
   tokenCleaner,
 ];
+
+/** Those of them that Kubernetes has not: in its clusters they run only when asked for. */
+export const ownControllers: readonly Controller[] = [localPath, servingApproving];

@@ -1,7 +1,7 @@
 // oxlint-disable-next-line import/no-unassigned-import -- imported for what it adds to Reflect
 import './reflect-metadata.ts';
 
-import { randomBytes, webcrypto } from 'node:crypto';
+import { createPrivateKey, randomBytes, webcrypto } from 'node:crypto';
 import { mkdir, open, readFile, rename } from 'node:fs/promises';
 import { isIP } from 'node:net';
 
@@ -88,12 +88,18 @@ export async function loadAuthority(directory: string): Promise<Authority> {
     const path = `${directory}/${name}`;
     return attempt('read', path, () => readFile(path, 'utf8'));
   };
-  const certificatePem = await read(tlsFiles.ca);
-  const keyBytes = PemConverter.decodeFirst(await read(authorityKeyFile));
+  return authorityOf(await read(tlsFiles.ca), await read(authorityKeyFile));
+}
+
+/** Ours or anybody's: its key is of the kind that its certificate says. Rejects when a text is not what it should be. */
+export async function authorityOf(certificatePem: string, keyPem: string): Promise<Authority> {
+  const certificate = new X509Certificate(certificatePem);
+  const keyBytes = createPrivateKey(keyPem).export({ type: 'pkcs8', format: 'der' });
+  const algorithm = { ...certificate.publicKey.algorithm, hash: signingAlgorithm.hash };
   return {
-    certificate: new X509Certificate(certificatePem),
+    certificate,
     certificatePem,
-    key: await subtle.importKey('pkcs8', keyBytes, signingAlgorithm, true, ['sign']),
+    key: await subtle.importKey('pkcs8', keyBytes, algorithm, true, ['sign']),
   };
 }
 

@@ -7,11 +7,11 @@ import type { ApiClient, ResourceRef } from '../client/api-client.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { HttpResponse, HttpServerRequest } from '../platform/http.ts';
 import type { Identity, Listener } from '../platform/network.ts';
-import type { Platform } from '../platform/platform.ts';
+import type { ApiConnection } from './api-connection.ts';
 import { CliError } from './cli-error.ts';
+import type { ServingFlag } from './component-flag-table.ts';
 import { listValue, usage, type FlagValues } from './flag-set.ts';
 import { integerOption } from './options.ts';
-import type { FlagName } from './scheduler-flag-table.ts';
 import { certificateHosts, checkTlsParts, keepSelfSigned, readTextFile } from './tls-files.ts';
 
 const selfSignedDays = 365;
@@ -36,10 +36,10 @@ const tokenReviews = reviews('authentication', 'TokenReview');
 const accessReviews = reviews('authorization', 'SubjectAccessReview');
 
 /** Health for everybody, and `pages` for whom the API server lets read them; undefined for port 0. @throws CliError */
-export async function serveSchedulerPages(
-  platform: Platform,
-  client: ApiClient,
-  flags: FlagValues<FlagName>,
+export async function serveComponentPages(
+  component: string,
+  { platform, client }: Pick<ApiConnection, 'platform' | 'client'>,
+  flags: FlagValues<ServingFlag>,
   pages: Readonly<Record<string, () => string>>,
 ): Promise<Listener | undefined> {
   const port = integerOption('--secure-port', String(flags['secure-port']), 0, 65_535);
@@ -55,7 +55,7 @@ export async function serveSchedulerPages(
     return Object.hasOwn(pages, name) ? answer(200, pages[name]!()) : answer(404, 'not found');
   };
   const host = String(flags['bind-address']);
-  const tls = await readTls(flags, host);
+  const tls = await readTls(component, flags, host);
   try {
     return await platform.network.http.serve({ host, port }, page, { tls });
   } catch (error) {
@@ -64,14 +64,14 @@ export async function serveSchedulerPages(
   }
 }
 
-async function readTls(flags: FlagValues<FlagName>, host: string) {
-  const read = (flag: FlagName): string =>
+async function readTls(component: string, flags: FlagValues<ServingFlag>, host: string) {
+  const read = (flag: ServingFlag): string =>
     flags[flag] === undefined ? '' : readTextFile(flag, String(flags[flag]));
   const ca = read('client-ca-file');
   const given = { cert: read('tls-cert-file'), key: read('tls-private-key-file') };
   if ((given.cert === '') !== (given.key === ''))
     throw usage('--tls-cert-file and --tls-private-key-file go together');
-  const { cert, key } = given.cert === '' ? await selfSigned(flags, host) : given;
+  const { cert, key } = given.cert === '' ? await selfSigned(component, flags, host) : given;
   checkTlsParts([
     ['tls-private-key-file', { cert, key }],
     ['client-ca-file', ca === '' ? {} : { ca }],
@@ -79,14 +79,18 @@ async function readTls(flags: FlagValues<FlagName>, host: string) {
   return { cert, key, ca, clientCertificates: ca === '' ? 'none' : 'asked' } as const;
 }
 
-async function selfSigned(flags: FlagValues<FlagName>, host: string): Promise<{ cert: string; key: string }> {
-  const request = { commonName: 'kube-scheduler', hosts: certificateHosts([host]), days: selfSignedDays };
+async function selfSigned(
+  component: string,
+  flags: FlagValues<ServingFlag>,
+  host: string,
+): Promise<{ cert: string; key: string }> {
+  const request = { commonName: component, hosts: certificateHosts([host]), days: selfSignedDays };
   const directory = flags['cert-dir'];
   if (directory === undefined) {
     const { createSelfSigned } = await import('../platform/os/pki.ts');
     return createSelfSigned(request);
   }
-  const path = join(String(directory), 'kube-scheduler');
+  const path = join(String(directory), component);
   return keepSelfSigned({ cert: `${path}.crt`, key: `${path}.key` }, request);
 }
 

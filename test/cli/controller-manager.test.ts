@@ -1,0 +1,14 @@
+import { expect, it } from 'vitest';
+
+import { chosenControllers } from '../../src/cli/controller-manager.ts';
+
+const namesOf = (flag: string): readonly string[] =>
+  chosenControllers(flag.split(',')).map(({ name }) => name);
+
+it('--controllers takes what kubeadm says, and runs none of drydock’s own unasked', () => {
+  expect(namesOf('*,bootstrapsigner,tokencleaner')).toEqual(namesOf('*'));
+  expect(namesOf('*').join()).not.toMatch(/local-path|serving/);
+  expect(namesOf('-job,*')).toEqual(namesOf('*').filter((name) => name !== 'job-controller'));
+  expect(namesOf('job-controller,cronjob')).toEqual(['job-controller', 'cronjob-controller']);
+  expect(() => namesOf('jobs')).toThrow('there is no jobs; there are deployment-controller');
+});
