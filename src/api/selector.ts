@@ -1,3 +1,4 @@
+import { dictionary } from '../base/dictionary.ts';
 import { err, ok } from '../base/result.ts';
 import type { Result } from '../base/result.ts';
 import { labelValueProblems, qualifiedNameProblems } from './names.ts';
@@ -204,7 +205,7 @@ export interface FieldRequirement {
 }
 
 /** Fields that go by two names. */
-const fieldAliases: Readonly<Record<string, string>> = { 'spec.host': 'spec.nodeName' };
+const fieldAliases = dictionary<string>({ 'spec.host': 'spec.nodeName' });
 
 /** What a kind must say for its objects to be selected by fields. */
 export type Selectable = Pick<Resource, 'fieldReader' | 'selectableFields'>;

@@ -1,3 +1,4 @@
+import { dictionary } from '../../base/dictionary.ts';
 import { compileRegex } from '../cel/regex.ts';
 import { characterCount } from '../cel/values.ts';
 import type { FieldError } from '../field-error.ts';
@@ -213,11 +214,11 @@ function typeOf(value: unknown): string {
   return typeof value === 'number' && Number.isInteger(value) ? 'integer' : typeof value;
 }
 
-const ranges: Readonly<Record<string, readonly [min: number, max: number]>> = {
+const ranges = dictionary<readonly [min: number, max: number]>({
   int32: [-(2 ** 31), 2 ** 31 - 1],
   uint32: [0, 2 ** 32 - 1],
   uint64: [0, 2 ** 64],
-};
+});
 
 function isInRange(value: number, format: unknown): boolean {
   const [min, max] = ranges[textOf(format)] ?? [-(2 ** 63), 2 ** 63];

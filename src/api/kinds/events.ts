@@ -1,3 +1,4 @@
+import { dictionary } from '../../base/dictionary.ts';
 import { FieldErrors } from '../field-errors.ts';
 import { equalJson, isMap, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
@@ -26,7 +27,7 @@ export const events: Resource = define('v1', 'events', {
 });
 
 /** What the fields of the newer version are called in the older one, which is stored. */
-const storedNames: Readonly<Record<string, string>> = {
+const storedNames = dictionary<string>({
   regarding: 'involvedObject',
   note: 'message',
   reportingController: 'reportingComponent',
@@ -34,7 +35,7 @@ const storedNames: Readonly<Record<string, string>> = {
   deprecatedFirstTimestamp: 'firstTimestamp',
   deprecatedLastTimestamp: 'lastTimestamp',
   deprecatedCount: 'count',
-};
+});
 const newNames = Object.fromEntries(Object.entries(storedNames).map(([name, stored]) => [stored, name]));
 
 function renamed(object: JsonMap, names: Readonly<Record<string, string>>): JsonMap {

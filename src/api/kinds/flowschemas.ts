@@ -1,3 +1,4 @@
+import { dictionary } from '../../base/dictionary.ts';
 import type { FieldError } from '../field-error.ts';
 import { FieldErrors } from '../field-errors.ts';
 import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
@@ -26,7 +27,7 @@ function allOf(...groups: readonly string[]): readonly JsonMap[] {
 }
 
 /** What the two schemas are that there always are: no request is in none. */
-const fixedSpecs: Readonly<Record<string, JsonMap>> = {
+const fixedSpecs = dictionary<JsonMap>({
   exempt: {
     priorityLevelConfiguration: { name: 'exempt' },
     matchingPrecedence: 1,
@@ -38,7 +39,7 @@ const fixedSpecs: Readonly<Record<string, JsonMap>> = {
     distinguisherMethod: { type: 'ByUser' },
     rules: allOf('system:unauthenticated', 'system:authenticated'),
   },
-};
+});
 
 /** Which requests have which priority level, and who shares a queue. */
 export const flowSchemas: Resource = define(group, 'flowschemas', {
@@ -125,11 +126,11 @@ function checkRule(rule: JsonMap, path: string, errors: FieldErrors): void {
 }
 
 /** The field of each kind of subject. */
-const subjectFields: Readonly<Record<string, string>> = {
+const subjectFields = dictionary<string>({
   Group: 'group',
   ServiceAccount: 'serviceAccount',
   User: 'user',
-};
+});
 
 function checkSubject(subject: JsonMap, path: string, errors: FieldErrors): void {
   const kind = textOf(subject['kind']);

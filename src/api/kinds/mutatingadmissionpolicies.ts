@@ -1,3 +1,4 @@
+import { dictionary } from '../../base/dictionary.ts';
 import { ExpressionRules } from '../admission/expressions.ts';
 import { checkPolicySpec, paramKindText, withPolicyDefaults } from '../admission/policies.ts';
 import { checkMutableOperations } from '../admission/rules.ts';
@@ -44,10 +45,10 @@ export const mutatingPolicies: Resource = define(
 );
 
 /** The ways to say a change: the field of each, by its type. */
-const ways: Readonly<Record<string, string>> = {
+const ways = dictionary<string>({
   ApplyConfiguration: 'applyConfiguration',
   JSONPatch: 'jsonPatch',
-};
+});
 
 function checkMutation(mutation: JsonMap, path: string, errors: FieldErrors): void {
   const type = textOf(mutation['patchType']);

@@ -1,3 +1,4 @@
+import { dictionary } from '../../base/dictionary.ts';
 import { FieldErrors } from '../field-errors.ts';
 import { equalJson, isMap, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
@@ -14,13 +15,13 @@ const queuesMax = 10_000_000;
 const hashBits = 60;
 
 /** What the two levels are that there always are. */
-const fixedSpecs: Readonly<Record<string, JsonMap>> = {
+const fixedSpecs = dictionary<JsonMap>({
   exempt: { type: 'Exempt', exempt: { nominalConcurrencyShares: 0, lendablePercent: 0 } },
   'catch-all': {
     type: 'Limited',
     limited: { nominalConcurrencyShares: 5, limitResponse: { type: 'Reject' }, lendablePercent: 0 },
   },
-};
+});
 
 /** How many requests may be served at a time, and what becomes of the others. */
 export const priorityLevelConfigurations: Resource = define(group, 'prioritylevelconfigurations', {

@@ -1,5 +1,6 @@
 import { decodeBase64, encodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
+import { dictionary } from '../../base/dictionary.ts';
 import { FieldErrors } from '../field-errors.ts';
 import { isMap, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
@@ -15,12 +16,12 @@ import { define, withParts } from './define.ts';
 const dataMaxBytes = 1024 * 1024;
 
 /** The keys that a type cannot do without. */
-const requiredKeys: Readonly<Record<string, readonly string[]>> = {
+const requiredKeys = dictionary<readonly string[]>({
   'kubernetes.io/dockercfg': ['.dockercfg'],
   'kubernetes.io/dockerconfigjson': ['.dockerconfigjson'],
   'kubernetes.io/ssh-auth': ['ssh-privatekey'],
   'kubernetes.io/tls': ['tls.crt', 'tls.key'],
-};
+});
 
 export const secrets: Resource = define('v1', 'secrets', {
   cells: (object, nowMillis) => [

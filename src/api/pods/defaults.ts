@@ -161,7 +161,7 @@ function requestWhatIsLimited(container: JsonMap): JsonMap {
   const resources = mapOf(container['resources']);
   const limits = mapOf(resources['limits']);
   const requests = mapOf(resources['requests']);
-  if (Object.keys(limits).every((name) => requests[name] !== undefined)) return container;
+  if (Object.keys(limits).every((name) => Object.hasOwn(requests, name))) return container;
   return { ...container, resources: { ...resources, requests: { ...limits, ...requests } } };
 }
 

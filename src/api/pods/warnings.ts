@@ -1,3 +1,4 @@
+import { dictionary } from '../../base/dictionary.ts';
 import { isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { fractionWarnings } from '../resource-names.ts';
@@ -67,7 +68,7 @@ const deadAnnotations = [
 ] as const;
 
 /** Labels of nodes that have other names now. */
-export const oldNodeLabels: Readonly<Record<string, string>> = {
+export const oldNodeLabels = dictionary<string>({
   'beta.kubernetes.io/arch': 'deprecated since v1.14; use "kubernetes.io/arch" instead',
   'beta.kubernetes.io/os': 'deprecated since v1.14; use "kubernetes.io/os" instead',
   'failure-domain.beta.kubernetes.io/region':
@@ -76,7 +77,7 @@ export const oldNodeLabels: Readonly<Record<string, string>> = {
     'deprecated since v1.17; use "topology.kubernetes.io/zone" instead',
   'beta.kubernetes.io/instance-type':
     'deprecated since v1.17; use "node.kubernetes.io/instance-type" instead',
-};
+});
 
 function warnOfNodeLabels(spec: JsonMap, path: string, warnings: string[]): void {
   for (const key in mapOf(spec['nodeSelector']))

@@ -1,3 +1,4 @@
+import { dictionary } from '../../base/dictionary.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { subjectAccessReviews, tokenReviews } from '../../client/resources.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
@@ -23,14 +24,14 @@ const verbs: Readonly<Record<string, string>> = {
 };
 
 /** What of a node each path is, by its first part. Whoever may use the proxy may do all. */
-const subresources: Readonly<Record<string, string>> = {
+const subresources = dictionary<string>({
   metrics: 'metrics',
   stats: 'stats',
   pods: 'pods',
   runningpods: 'pods',
   configz: 'configz',
   healthz: 'healthz',
-};
+});
 
 interface Caller {
   readonly user: string;
