@@ -143,14 +143,13 @@ function validateOwnerReferences(references: unknown): FieldError[] {
   for (const [index, item] of listOf(references).entries()) {
     const reference = mapOf(item);
     const field = `metadata.ownerReferences[${index}]`;
-    const values = { apiVersion: 'version', kind: 'kind', name: 'name', uid: 'uid' } as const;
-    for (const [key, word] of Object.entries(values)) {
+    for (const key of ['apiVersion', 'kind', 'name', 'uid']) {
       if (textOf(reference[key]) !== '') continue;
       errors.push({
         type: 'Invalid',
         field: `${field}.${key}`,
         value: '',
-        detail: `${word} must not be empty`,
+        detail: key === 'apiVersion' ? 'version must not be empty' : 'must not be empty',
       });
     }
     if (reference['controller'] !== true) continue;

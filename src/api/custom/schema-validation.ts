@@ -118,6 +118,8 @@ class SchemaWalk {
       errors.forbidden(`${field}.default`, `must not be set ${noDefaults}`);
     }
     if (textOf(schema['id']) !== '') errors.forbidden(`${field}.id`, 'id is not supported');
+    if (textOf(schema['$schema']) !== '')
+      errors.invalid(field, "OpenAPIV3Schema 'schema' is not supported", '');
     for (const name of unsupported) {
       if (schema[name] !== undefined) errors.forbidden(`${field}.${name}`, `${name} is not supported`);
     }

@@ -19,6 +19,7 @@ const common = {
     ageOf(object, nowMillis),
   ],
   nameProblems: dnsSubdomainProblems,
+  plainFinalizers: true,
   allowUnconditionalUpdate: false,
   countsGenerations: true,
   defaults: withBindingDefaults,

@@ -11,6 +11,7 @@ import { define, textAt } from './define.ts';
 export const apiServices: Resource = define('apiregistration.k8s.io/v1', 'apiservices', {
   subresources: ['status'],
   nameProblems: pathSegmentProblems,
+  plainFinalizers: true,
   allowUnconditionalUpdate: false,
   defaults(object) {
     const { service, ...spec } = mapOf(object['spec']);

@@ -4,7 +4,7 @@ import { humanDuration } from '../duration.ts';
 import { FieldErrors } from '../field-errors.ts';
 import { equalJson, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
-import { dnsLabelProblems, dnsSubdomainProblems } from '../names.ts';
+import { dnsLabelProblems, dnsSubdomainProblems, pathSegmentProblems } from '../names.ts';
 import { eachAt } from '../pods/each.ts';
 import { isDerSequence, pemBlocks } from '../pem.ts';
 import type { Resource, WriteContext } from '../resource.ts';
@@ -60,7 +60,7 @@ export const certificateSigningRequests: Resource = define(
         stateText(mapOf(object['status'])),
       ];
     },
-    nameProblems: () => [],
+    nameProblems: pathSegmentProblems,
     newStatus: () => ({}),
     prepareForCreate: withRequestor,
     prepareForUpdate: (object, old) => withParts(object, { spec: old['spec'] }),

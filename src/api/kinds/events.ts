@@ -22,6 +22,7 @@ export const events: Resource = define('v1', 'events', {
   },
   cells: eventCells,
   nameProblems: pathSegmentProblems,
+  plainFinalizers: true,
   allowCreateOnUpdate: true,
   validate: (event) => commonProblems(event, 'reportingComponent').list,
 });

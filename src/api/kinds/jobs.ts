@@ -170,7 +170,8 @@ function validateJob(object: JsonMap): readonly FieldError[] {
   checkJobSpec(spec, 'spec', errors);
   if (isMap(selector)) checkLabelSelector(selector, 'spec.selector', errors);
   else errors.required('spec.selector');
-  checkSelected(selector, mapOf(spec['template']), 'spec.template', errors);
+  if (selects(selector, {}) !== 'broken')
+    checkSelected(selector, mapOf(spec['template']), 'spec.template', errors);
   const { name } = mapOf(object['metadata']);
   const last = Number(spec['completions'] ?? 0) - 1;
   const lastHostname = `${textOf(name)}-${last}`;

@@ -13,6 +13,7 @@ export const leases: Resource = define('coordination.k8s.io/v1', 'leases', {
     ageOf(object, nowMillis),
   ],
   nameProblems: dnsSubdomainProblems,
+  plainFinalizers: true,
   allowCreateOnUpdate: true,
   // A holder that has not read the lease may not write it.
   allowUnconditionalUpdate: false,

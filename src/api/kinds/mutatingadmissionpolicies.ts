@@ -23,6 +23,7 @@ export const mutatingPolicies: Resource = define(
       ageOf(object, nowMillis),
     ],
     nameProblems: dnsSubdomainProblems,
+    plainFinalizers: true,
     allowUnconditionalUpdate: false,
     countsGenerations: true,
     defaults: withPolicyDefaults,

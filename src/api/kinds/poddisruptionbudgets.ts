@@ -23,6 +23,7 @@ export const podDisruptionBudgets: Resource = define('policy/v1', 'poddisruption
     return [nameOf(object), ...shown, disruptionsAllowed, ageOf(object, nowMillis)];
   },
   nameProblems: pathSegmentProblems,
+  plainFinalizers: true,
   allowUnconditionalUpdate: false,
   countsGenerations: true,
   newStatus: () => ({}),

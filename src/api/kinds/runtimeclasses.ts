@@ -13,6 +13,7 @@ import { define } from './define.ts';
 export const runtimeClasses: Resource = define('node.k8s.io/v1', 'runtimeclasses', {
   cells: (object, nowMillis) => [nameOf(object), textOf(object['handler']), ageOf(object, nowMillis)],
   nameProblems: dnsSubdomainProblems,
+  plainFinalizers: true,
   allowCreateOnUpdate: true,
   allowUnconditionalUpdate: false,
   validate(object) {

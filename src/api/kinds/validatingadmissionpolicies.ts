@@ -28,6 +28,7 @@ export const validatingPolicies: Resource = define(
       ageOf(object, nowMillis),
     ],
     nameProblems: dnsSubdomainProblems,
+    plainFinalizers: true,
     allowUnconditionalUpdate: false,
     countsGenerations: true,
     newStatus: () => ({}),

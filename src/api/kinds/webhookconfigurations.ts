@@ -16,6 +16,7 @@ const common = {
     ageOf(object, nowMillis),
   ],
   nameProblems: dnsSubdomainProblems,
+  plainFinalizers: true,
   allowUnconditionalUpdate: false,
   countsGenerations: true,
 };

@@ -10,16 +10,20 @@ export function resetFieldsOf(
   subresource: string,
 ): FieldSet {
   if (!schema.byName.has('status')) return none;
-  if (subresource === '') return status;
-  if (subresource !== 'status') return none;
   const name = group === '' ? resource : `${resource}.${group}`;
-  return inStatus[name] ?? spec;
+  if (subresource === '') return inObject[name] ?? status;
+  return subresource === 'status' ? (inStatus[name] ?? spec) : none;
 }
 
 const none = new FieldSet();
 const status = setOf('status');
 const spec = setOf('spec');
 const specAndMetadata = setOf('spec', 'metadata');
+
+/** Objects of which more is left alone than the status. */
+const inObject: Readonly<Record<string, FieldSet>> = {
+  'certificatesigningrequests.certificates.k8s.io': setOf('spec', 'status'),
+};
 
 /** Statuses that leave more alone than the spec. */
 const inStatus: Readonly<Record<string, FieldSet>> = {

@@ -6,6 +6,7 @@ import { requestsOfContainers } from './resources.ts';
 /** What Kubernetes documents as defaults for pods and pod templates (pkg/apis/core/v1 `SetDefaults_*`). */
 
 const terminationGracePeriodSecondsDefault = 30;
+const imageNameLengthMax = 255;
 const fileModeDefault = 0o644;
 
 /** A pod's spec: a template's, and what only pods themselves get. */
@@ -120,7 +121,7 @@ const imageReference =
 
 /** Images without a tag, or tagged latest, may have changed: they are pulled every time. */
 function pullPolicyOf(image: string): string {
-  const match = imageReference.exec(image);
+  const match = image.length > imageNameLengthMax ? null : imageReference.exec(image);
   return match !== null && (match[1] ?? 'latest') === 'latest' ? 'Always' : 'IfNotPresent';
 }
 

@@ -67,7 +67,7 @@ export function checkOwnSelector(
 export function checkSelected(selector: unknown, template: JsonMap, path: string, errors: FieldErrors): void {
   if (isMap(selector) && isEmptySelector(selector)) return;
   const { labels = null } = mapOf(template['metadata']);
-  if (selects(selector, labels) === false)
+  if (selects(selector, labels) !== true)
     errors.invalid(`${path}.metadata.labels`, '`selector` does not match template `labels`', labels);
 }
 
