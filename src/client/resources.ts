@@ -61,6 +61,11 @@ export const storageClasses: ResourceRef<storage.StorageClass> = global(
   'storageclasses',
   'StorageClass',
 );
+export const volumeAttributesClasses: ResourceRef<api.ApiObject> = global(
+  'storage.k8s.io/v1',
+  'volumeattributesclasses',
+  'VolumeAttributesClass',
+);
 export const csiNodes: ResourceRef<storage.CsiNode> = global('storage.k8s.io/v1', 'csinodes', 'CSINode');
 export const csiDrivers: ResourceRef<storage.CsiDriver> = global(
   'storage.k8s.io/v1',

@@ -24,7 +24,7 @@ import { ttlAfterFinished } from './housekeeping/ttl-after-finished.ts';
 import { attachDetach } from './storage/attach-detach.ts';
 import { ephemeralVolume } from './storage/ephemeral-volume.ts';
 import { localPath } from './storage/local-path.ts';
-import { claimProtection, volumeProtection } from './storage/protection.ts';
+import { attributesClassProtection, claimProtection, volumeProtection } from './storage/protection.ts';
 import { volumeBinder } from './storage/volume-binder.ts';
 import { cronJob } from './workloads/cronjob.ts';
 import { daemonSet } from './workloads/daemonset.ts';
@@ -52,6 +52,7 @@ export const controllers: readonly Controller[] = [
   localPath,
   claimProtection,
   volumeProtection,
+  attributesClassProtection,
   ephemeralVolume,
   attachDetach,
   resourceClaim,

@@ -11,12 +11,15 @@ export interface PersistentVolumeClaim extends ApiObject {
     readonly volumeName?: string;
     /** '' is none at all; absent, the default one. */
     readonly storageClassName?: string;
+    readonly volumeAttributesClassName?: string;
     readonly volumeMode?: 'Filesystem' | 'Block';
   };
   readonly status?: {
     readonly phase?: 'Pending' | 'Bound' | 'Lost';
     readonly accessModes?: readonly string[];
     readonly capacity?: ResourceList;
+    readonly currentVolumeAttributesClassName?: string;
+    readonly modifyVolumeStatus?: { readonly targetVolumeAttributesClassName?: string };
   };
 }
 
@@ -28,6 +31,7 @@ export interface PersistentVolume extends ApiObject {
     readonly claimRef?: ClaimReference;
     readonly persistentVolumeReclaimPolicy?: 'Retain' | 'Delete' | 'Recycle';
     readonly storageClassName?: string;
+    readonly volumeAttributesClassName?: string;
     readonly volumeMode?: 'Filesystem' | 'Block';
     readonly nodeAffinity?: {
       readonly required?: { readonly nodeSelectorTerms: readonly NodeSelectorTerm[] };

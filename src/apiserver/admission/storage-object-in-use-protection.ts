@@ -5,14 +5,17 @@ import { isAbout } from './requests.ts';
 const finalizers = {
   persistentvolumeclaims: 'kubernetes.io/pvc-protection',
   persistentvolumes: 'kubernetes.io/pv-protection',
+  volumeattributesclasses: 'kubernetes.io/vac-protection',
 } as const;
 
-/** Volumes and claims stay until nobody uses them: the controllers that know take the finalizer away. */
+/** Volumes, claims and classes of attributes stay until nobody uses them: the controllers that know take the finalizer away. */
 export function storageObjectInUseProtection(): AdmissionPlugin {
   return {
     handles: (request) =>
       request.operation === 'CREATE' &&
-      (isAbout(request, '', 'persistentvolumeclaims') || isAbout(request, '', 'persistentvolumes')),
+      (isAbout(request, '', 'persistentvolumeclaims') ||
+        isAbout(request, '', 'persistentvolumes') ||
+        isAbout(request, 'storage.k8s.io', 'volumeattributesclasses')),
     mutate({ object, resource }): ApiObject {
       const finalizer = finalizers[resource.resource as keyof typeof finalizers];
       const { finalizers: had = [] } = object.metadata;

@@ -1,6 +1,11 @@
 import { claimsOf } from '../../api/storage/binding.ts';
 import { listNamespace } from '../../client/object-store.ts';
-import { persistentVolumeClaims, persistentVolumes, pods } from '../../client/resources.ts';
+import {
+  persistentVolumeClaims,
+  persistentVolumes,
+  pods,
+  volumeAttributesClasses,
+} from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';
 import { isPodTerminal } from '../../api/pods/state.ts';
 import { removeFinalizer } from '../finalizers.ts';
@@ -47,4 +52,40 @@ export const volumeProtection: Controller = reconcilingController(
     };
   },
   'pv-protection-controller',
+);
+
+/** Lets a class of attributes go that no volume has, and no claim has or is to have. */
+export const attributesClassProtection: Controller = reconcilingController(
+  'volumeattributesclass-protection-controller',
+  1,
+  ({ informers, client }, queue) => {
+    const classes = enqueueFrom(informers.get(volumeAttributesClasses), queue);
+    // One that changes its class does not name the old one any more.
+    const deleted = (): readonly string[] =>
+      classes
+        .list()
+        .flatMap(({ metadata }) => (metadata.deletionTimestamp === undefined ? [] : metadata.name));
+    const volumes = enqueueFrom(informers.get(persistentVolumes), queue, deleted);
+    const claims = enqueueFrom(informers.get(persistentVolumeClaims), queue, deleted);
+    return async (name) => {
+      const attributes = classes.get(name);
+      if (attributes?.metadata.deletionTimestamp === undefined) return;
+      const used = [
+        ...volumes.list().map(({ spec }) => spec.volumeAttributesClassName),
+        ...claims
+          .list()
+          .flatMap(({ spec, status }) => [
+            spec.volumeAttributesClassName,
+            status?.currentVolumeAttributesClassName,
+            status?.modifyVolumeStatus?.targetVolumeAttributesClassName,
+          ]),
+      ];
+      if (!used.includes(name))
+        await removeFinalizer(
+          client.resource(volumeAttributesClasses),
+          attributes,
+          'kubernetes.io/vac-protection',
+        );
+    };
+  },
 );
