@@ -52,9 +52,13 @@ export function encodeProtobuf(object: JsonMap, type: string): Uint8Array {
   return bytes;
 }
 
-/** What the store holds: an object of whatever kind its envelope says. @throws ProtoError, AssertionError */
-export function decodeProtobufObject(bytes: Uint8Array): ApiObject {
-  const { apiVersion, kind, raw } = readUnknown(bytes);
+/** What the store holds: an object of whatever kind its envelope says, in the version that `versionOf` makes of that. @throws ProtoError, AssertionError */
+export function decodeProtobufObject(
+  bytes: Uint8Array,
+  versionOf = (said: string): string => said,
+): ApiObject {
+  const { apiVersion: said, kind, raw } = readUnknown(bytes);
+  const apiVersion = versionOf(said);
   const object = readMessage(structNamed(`${apiVersion}.${kind}`), raw);
   return withKind(object, kind, apiVersion) as unknown as ApiObject;
 }

@@ -519,7 +519,7 @@ export class ApiServer {
     const { firstObjects = [] } = this.#options;
     const own = [serviceRange(serviceCidrs), ...(trust === undefined ? [] : [trust]), ...firstObjects];
     const registries = this.#registries;
-    this.#isBootstrapped = await bootstrap(this.#platform, registries, own, signal);
+    this.#isBootstrapped = await bootstrap(this.#platform, etcd, registries, own, signal);
     const serviceAddress = new AddressRange(serviceCidrs[0]!).first;
     if (!announces) return;
     const { serviceNodePort, serviceEndpoints = 'leased' } = this.#options;

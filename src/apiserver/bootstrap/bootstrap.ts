@@ -1,8 +1,10 @@
+import type { EtcdClient } from '../../etcd/client.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { ensureRbacPolicy } from '../authorization/rbac/bootstrap/reconciliation.ts';
 import { flowControlObjects } from '../flow-control/default-objects.ts';
 import type { Registries } from '../registry/registries.ts';
+import { repairNodePorts } from '../services/port-repair.ts';
 import type { FirstObject } from './first-objects.ts';
 import { ensureObject, namespaces, priorityClasses } from './first-objects.ts';
 
@@ -14,6 +16,7 @@ const retryMillis = 500;
  */
 export async function bootstrap(
   platform: Platform,
+  etcd: EtcdClient,
   registries: Registries,
   own: readonly FirstObject[],
   signal: AbortSignal,
@@ -25,6 +28,7 @@ export async function bootstrap(
   };
   // In this order: what comes later stands in namespaces.
   const steps: Readonly<Record<string, () => Promise<void>>> = {
+    'node ports': () => repairNodePorts(etcd),
     'system namespaces': () => ensureAll(namespaces),
     'roles and their bindings': () => ensureRbacPolicy(registries, platform.random),
     'priority classes': () => ensureAll(priorityClasses),

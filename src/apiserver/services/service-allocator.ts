@@ -16,7 +16,7 @@ import type { PortRange } from './port-range.ts';
 import { choosePort, portProblem } from './port-range.ts';
 
 const addressesPrefix = '/registry/ipaddresses/';
-const portsPrefix = '/registry/ranges/servicenodeports/';
+export const portsPrefix = '/registry/ranges/servicenodeports/';
 
 /**
  * What services own besides their names: cluster IPs and node ports. Each is a key in the store, claimed in the very
@@ -222,7 +222,7 @@ function specOf(service: ApiObject): JsonMap {
 }
 
 /** The keys of all that a service has for itself. */
-function ownedKeys(service: ApiObject): readonly Key[] {
+export function ownedKeys(service: ApiObject): readonly Key[] {
   const spec = specOf(service);
   const addresses = spec['type'] === 'ExternalName' ? [] : listOf(spec['clusterIPs']).map(textOf);
   const ports = listOf(spec['ports']).map((port) => mapOf(port)['nodePort']);

@@ -9,6 +9,14 @@ import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 /** `--storage-media-type`: how values are written. Both are always read. */
 export type StorageMediaType = 'application/json' | 'application/vnd.kubernetes.protobuf';
 
+/** In the release in which a kind becomes stable kube-apiserver still stores its last beta version, which has the same fields. */
+const graduated: ReadonlyMap<string, string> = new Map([
+  ['admissionregistration.k8s.io/v1beta1', 'admissionregistration.k8s.io/v1'],
+  ['networking.k8s.io/v1beta1', 'networking.k8s.io/v1'],
+  ['resource.k8s.io/v1beta2', 'resource.k8s.io/v1'],
+  ['storage.k8s.io/v1beta1', 'storage.k8s.io/v1'],
+]);
+
 /**
  * How one resource's objects are values in the store: JSON, or protobuf in Kubernetes' envelope, never with a
  * resourceVersion, which is always the key's revision.
@@ -47,7 +55,7 @@ export class ValueCodec {
   /** The object at `revision`; 0 = it has none yet. @throws AssertionError for what no API server wrote */
   decode(value: Uint8Array, revision: number): ApiObject {
     const stored = startsWithMagic(value)
-      ? decodeProtobufObject(value)
+      ? decodeProtobufObject(value, (version) => graduated.get(version) ?? version)
       : (JSON.parse(decodeUtf8(value)) as ApiObject);
     return withResourceVersion(this.#storedAs?.fromStored(stored) ?? stored, revision);
   }
