@@ -109,7 +109,8 @@ async function ask<R extends AdmissionRequest>(
   place: string,
 ): Promise<{ readonly request: R; readonly response: JsonMap } | undefined> {
   const name = textOf(webhook['name']);
-  const version = await matchedVersion(context, asked, webhook);
+  // A webhook without rules is asked about nothing.
+  const version = await matchedVersion(context, asked, { rules: [], ...webhook });
   if (version === undefined) return undefined;
   const failsOpen = webhook['failurePolicy'] === 'Ignore';
   const verdicts = new Verdicts(context.authorization, asked.user);
