@@ -1,3 +1,4 @@
+import { dictionary } from '../../base/dictionary.ts';
 import { compareStrings } from '../../base/order.ts';
 import { FieldErrors } from '../field-errors.ts';
 import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
@@ -69,7 +70,7 @@ const onlyPods: ReadonlySet<string> = new Set(['pods']);
 const classAmounts: ReadonlySet<string> = new Set(['persistentvolumeclaims', 'requests.storage']);
 
 /** Which amounts can be counted for the objects of a scope only; undefined = all. */
-const scopes: Readonly<Record<string, ReadonlySet<string> | undefined>> = {
+const scopes = dictionary<ReadonlySet<string> | undefined>({
   Terminating: podAmounts,
   NotTerminating: podAmounts,
   BestEffort: onlyPods,
@@ -77,7 +78,7 @@ const scopes: Readonly<Record<string, ReadonlySet<string> | undefined>> = {
   PriorityClass: podAmounts,
   CrossNamespacePodAffinity: podAmounts,
   VolumeAttributesClass: classAmounts,
-};
+});
 
 /** How often an amount is set that the scope does not know. */
 function strangersTo(scope: string, spec: JsonMap): number {

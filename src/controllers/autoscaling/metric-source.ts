@@ -180,7 +180,7 @@ function requestOf({ spec, metadata }: Pod, resource: string, only: string | und
   for (const { name, resources } of [...spec.containers, ...(spec.initContainers ?? []).filter(isSidecar)]) {
     if (only !== undefined && name !== only) continue;
     const request = resources?.requests?.[resource];
-    if (request === undefined)
+    if (typeof request !== 'string')
       return `missing request for ${resource} in container ${name} of Pod ${metadata.name}`;
     sum += milli(request);
   }

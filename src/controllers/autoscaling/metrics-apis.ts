@@ -28,7 +28,7 @@ export class MetricsApis {
     const samples = new Map<string, Sample>();
     for (const { metadata, containers, timestamp, window } of items) {
       const meant = containers.filter(({ name }) => container === undefined || name === container);
-      const usages = meant.flatMap(({ usage }) => usage[resource] ?? []);
+      const usages = meant.flatMap(({ usage }) => (Object.hasOwn(usage, resource) ? usage[resource]! : []));
       if (usages.length === 0 || usages.length < meant.length) continue;
       let value = 0;
       for (const usage of usages) value += milli(usage);

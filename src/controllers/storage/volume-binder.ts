@@ -207,6 +207,7 @@ class VolumeBinder {
   /** undefined when the server says that it is gone, or another one: the data may be removed then. */
   async #claimOf(volume: PersistentVolume): Promise<PersistentVolumeClaim | undefined> {
     const { name = '', namespace = '' } = volume.spec.claimRef ?? {};
+    if (name === '') return undefined;
     const known = this.#claims.get(`${namespace}/${name}`);
     if (known !== undefined && isFor(volume, known)) return known;
     try {
