@@ -337,6 +337,10 @@ export interface PodSpec {
   readonly topologySpreadConstraints?: readonly TopologySpreadConstraint[];
   readonly schedulingGates?: readonly { readonly name: string }[];
   readonly tolerations?: readonly Toleration[];
+  /** Of all its containers together. */
+  readonly resources?: Container['resources'];
+  /** What its runtime costs. */
+  readonly overhead?: ResourceList;
   readonly restartPolicy?: 'Always' | 'OnFailure' | 'Never';
   readonly terminationGracePeriodSeconds?: number;
   readonly activeDeadlineSeconds?: number;

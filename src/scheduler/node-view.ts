@@ -132,8 +132,8 @@ export class NodeInfo implements NodeView {
       if (device < this.gpus.milliLeft.length) this.gpus.milliLeft[device] = this.#gpuMilliLeft(device);
     }
     this.requested.add(shape.requests, sign);
-    this.scoredRequested.milliCpu += sign * shape.scoredRequests.milliCpu;
-    this.scoredRequested.memoryBytes += sign * shape.scoredRequests.memoryBytes;
+    this.scoredRequested.milliCpu += sign * shape.scoredOnNode.milliCpu;
+    this.scoredRequested.memoryBytes += sign * shape.scoredOnNode.memoryBytes;
   }
 
   #gpuMilliLeft(device: number): number {

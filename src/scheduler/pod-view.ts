@@ -1,5 +1,5 @@
 import type { JsonMap } from '../api/json.ts';
-import { podTotals } from '../api/pods/totals.ts';
+import { podTotals, type Totals } from '../api/pods/totals.ts';
 import { mustParseQuantity } from '../api/quantity.ts';
 import { claimsOf } from '../api/storage/binding.ts';
 import type { Affinity, Pod, PodSpec, Toleration, TopologySpreadConstraint } from '../api/types.ts';
@@ -42,6 +42,8 @@ export interface PodShape {
   readonly requests: Amounts;
   /** What counts in scores: the same with defaults for what a container leaves out. */
   readonly scoredRequests: CpuAndMemory;
+  /** The same once it has a node. A pod with requests of its own gets the defaults only for what none of its containers names. */
+  readonly scoredOnNode: CpuAndMemory;
   readonly gpu?: GpuRequest;
 }
 
@@ -122,7 +124,13 @@ function shapeOf({ metadata, spec }: Pod): PodShape {
   const gpu = gpuRequestOf(metadata);
   const requests = podTotals(spec as unknown as JsonMap, 'requests');
   const owner = metadata.ownerReferences?.find(({ controller }) => controller === true);
-  const scored = amountsOf(podTotals(spec as unknown as JsonMap, 'requests', { unsaid: scoredWhenUnsaid }));
+  const scoredWith = (unsaid: Totals): CpuAndMemory => {
+    const { milliCpu, memoryBytes } = amountsOf(
+      podTotals(spec as unknown as JsonMap, 'requests', { unsaid }),
+    );
+    return { milliCpu, memoryBytes };
+  };
+  const scoredRequests = scoredWith(scoredWhenUnsaid);
   return {
     namespace: metadata.namespace ?? '',
     labels: metadata.labels ?? {},
@@ -139,7 +147,12 @@ function shapeOf({ metadata, spec }: Pod): PodShape {
     schedulingGates: (spec.schedulingGates ?? []).map(({ name }) => name),
     ...(owner === undefined ? {} : { owner: { kind: owner.kind, name: owner.name } }),
     requests: amountsOf(requests),
-    scoredRequests: { milliCpu: scored.milliCpu, memoryBytes: scored.memoryBytes },
+    scoredRequests,
+    // framework/types.go: getNonMissingContainerRequests.
+    scoredOnNode:
+      spec.resources?.requests === undefined
+        ? scoredRequests
+        : scoredWith(new Map([...scoredWhenUnsaid].filter(([name]) => !requests.has(name)))),
     ...(gpu === undefined ? {} : { gpu }),
   };
 }

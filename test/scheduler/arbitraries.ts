@@ -63,8 +63,8 @@ const anyPod: fc.Arbitrary<Pod> = fc
   .record({
     cpu: fc.option(fc.integer({ min: 0, max: 3000 }), { nil: undefined }),
     memory: fc.option(fc.integer({ min: 0, max: 6000 }), { nil: undefined }),
-    zone: fc.option(zone, { nil: undefined, freq: 1 }),
-    required: fc.option(fc.array(zone, { minLength: 1, maxLength: 2 }), { nil: undefined, freq: 1 }),
+    zone: fc.option(zone, { nil: undefined, freq: 2 }),
+    required: fc.option(fc.array(zone, { minLength: 1, maxLength: 2 }), { nil: undefined, freq: 2 }),
     preferred: fc.array(fc.tuple(fc.integer({ min: 1, max: 100 }), fc.array(zone, { minLength: 1 })), {
       maxLength: 3,
     }),

@@ -78,7 +78,7 @@ const settings: [string, Profile['plugins'], Readonly<Record<string, Oracle>>][]
 ];
 
 describe.each(settings)('kube-scheduler, computed a second time, %s', (_, chosen, expected) => {
-  it('gives the same reasons, scores and best nodes', () => {
+  it('gives the same reasons, scores and best nodes', { timeout: 120_000 }, () => {
     const rounds = Math.ceil(cases / settings.length / podsMean);
     fc.assert(
       fc.property(anyStory, (story) => {

@@ -76,10 +76,7 @@ function request(pod: Pod, name: string, unsaid = 0n): bigint {
   moments.push([...containers, ...sidecars].map(of));
   const sums = moments.map((all) => all.reduce((sum, each) => sum + each, 0n));
   const most = sums.reduce((a, b) => (a > b ? a : b));
-  const { resources, overhead } = pod.spec as {
-    resources?: { requests?: ResourceList };
-    overhead?: ResourceList;
-  };
+  const { resources, overhead } = pod.spec;
   return (amount(resources?.requests, name) ?? most) + (amount(overhead, name) ?? 0n);
 }
 
@@ -90,7 +87,19 @@ function podsOn(node: Node, { placed }: World): Pod[] {
 }
 
 function requestedOn(node: Node, name: string, world: World, unsaid = 0n): bigint {
-  return podsOn(node, world).reduce((sum, pod) => sum + request(pod, name, unsaid), 0n);
+  // On a node, a pod with requests as a whole is taken at its word for whatever it names anywhere.
+  const isTakenAtItsWord = ({ spec }: Pod): boolean => {
+    const lists = [spec, ...spec.containers, ...(spec.initContainers ?? [])].map(
+      ({ resources }) => resources?.requests,
+    );
+    return (
+      spec.resources !== undefined && [...lists, spec.overhead].some((list) => list?.[name] !== undefined)
+    );
+  };
+  return podsOn(node, world).reduce(
+    (sum, pod) => sum + request(pod, name, isTakenAtItsWord(pod) ? 0n : unsaid),
+    0n,
+  );
 }
 
 function capacity(node: Node, name: string): bigint {

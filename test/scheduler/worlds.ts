@@ -13,8 +13,9 @@ import type { World } from './kube.ts';
 
 /** Small clusters and pods that use everything that the default plugins look at, often at once. */
 
-const some = <T>(arbitrary: fc.Arbitrary<T>, freq = 2): fc.Arbitrary<T | undefined> =>
-  fc.option(arbitrary, { nil: undefined, freq });
+/** There `odds` times for each time that it is not. */
+const some = <T>(arbitrary: fc.Arbitrary<T>, odds = 2): fc.Arbitrary<T | undefined> =>
+  fc.oneof(fc.constant(undefined), { arbitrary, weight: odds });
 
 /** Without what is undefined, as the API has it. */
 function defined<T extends object>(record: T): { [K in keyof T]: Exclude<T[K], undefined> } {
