@@ -31,6 +31,35 @@ export function internalSpec(spec: JsonMap): JsonMap {
   };
 }
 
+/** A spec of v1beta1, which is that form with some older names, as v1 has it. */
+export function specOfBeta(beta: JsonMap): JsonMap {
+  const versions = listOf(beta['versions']).map((given) => {
+    const version: Record<string, unknown> = { ...mapOf(given) };
+    for (const [part, top] of Object.entries(sharedParts))
+      if (beta[top] !== undefined) version[part] = beta[top];
+    const columns = listOf(version['additionalPrinterColumns']).map(mapOf);
+    if (columns.length === 0) return version;
+    return {
+      ...version,
+      additionalPrinterColumns: columns.map(({ JSONPath, ...rest }) => ({ ...rest, jsonPath: JSONPath })),
+    };
+  });
+  const { group, names, scope, preserveUnknownFields } = beta;
+  const { strategy, webhookClientConfig: clientConfig, conversionReviewVersions } = mapOf(beta['conversion']);
+  const conversion = {
+    strategy,
+    ...(clientConfig !== undefined && { webhook: { clientConfig, conversionReviewVersions } }),
+  };
+  return {
+    group,
+    names,
+    scope,
+    versions,
+    conversion,
+    ...(preserveUnknownFields === true && { preserveUnknownFields }),
+  };
+}
+
 /** Whether a definition has a condition of that type that is true. */
 export function hasCondition(definition: JsonMap, type: string): boolean {
   return listOf(mapOf(definition['status'])['conditions'])

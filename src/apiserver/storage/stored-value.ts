@@ -5,17 +5,10 @@ import { withoutEmptyLists } from '../../api/schema/canonical.ts';
 import { startsWithMagic } from '../../api/schema/protobuf-envelope.ts';
 import type { ApiObject, ObjectMeta } from '../../api/types.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
+import { hasStoredBeta, inStableVersion, stableVersionOf } from './beta-versions.ts';
 
 /** `--storage-media-type`: how values are written. Both are always read. */
 export type StorageMediaType = 'application/json' | 'application/vnd.kubernetes.protobuf';
-
-/** In the release in which a kind becomes stable kube-apiserver still stores its last beta version, which has the same fields. */
-const graduated: ReadonlyMap<string, string> = new Map([
-  ['admissionregistration.k8s.io/v1beta1', 'admissionregistration.k8s.io/v1'],
-  ['networking.k8s.io/v1beta1', 'networking.k8s.io/v1'],
-  ['resource.k8s.io/v1beta2', 'resource.k8s.io/v1'],
-  ['storage.k8s.io/v1beta1', 'storage.k8s.io/v1'],
-]);
 
 /**
  * How one resource's objects are values in the store: JSON, or protobuf in Kubernetes' envelope, never with a
@@ -23,11 +16,16 @@ const graduated: ReadonlyMap<string, string> = new Map([
  */
 export class ValueCodec {
   readonly #storedAs: Resource['storedAs'];
+  readonly #strategy: Resource['strategy'] | undefined;
+  /** Whether stored JSON is what clients are shown. */
+  readonly #isVerbatim: boolean;
   readonly #isCustom: boolean;
   readonly #isProtobuf: boolean;
 
-  constructor({ storedAs, isCustom }: Pick<Resource, 'storedAs' | 'isCustom'>, mediaType: StorageMediaType) {
+  constructor({ storedAs, isCustom, strategy, group = '' }: Partial<Resource>, mediaType: StorageMediaType) {
     this.#storedAs = storedAs;
+    this.#strategy = strategy;
+    this.#isVerbatim = storedAs === undefined && !hasStoredBeta(group);
     this.#isCustom = isCustom === true;
     // Nothing says what fields of custom resources are in protobuf.
     this.#isProtobuf = mediaType !== 'application/json' && !this.#isCustom;
@@ -54,10 +52,16 @@ export class ValueCodec {
 
   /** The object at `revision`; 0 = it has none yet. @throws AssertionError for what no API server wrote */
   decode(value: Uint8Array, revision: number): ApiObject {
-    const stored = startsWithMagic(value)
-      ? decodeProtobufObject(value, (version) => graduated.get(version) ?? version)
-      : (JSON.parse(decodeUtf8(value)) as ApiObject);
-    return withResourceVersion(this.#storedAs?.fromStored(stored) ?? stored, revision);
+    const isProtobuf = startsWithMagic(value);
+    const stored = isProtobuf
+      ? decodeProtobufObject(value, stableVersionOf)
+      : inStableVersion(JSON.parse(decodeUtf8(value)) as ApiObject);
+    const object = this.#storedAs?.fromStored(stored) ?? stored;
+    // kube-apiserver fills in defaults as it reads, and counts on that when it writes.
+    return withResourceVersion(
+      isProtobuf ? (this.#strategy?.applyDefaults(object) ?? object) : object,
+      revision,
+    );
   }
 
   /**
@@ -65,7 +69,7 @@ export class ValueCodec {
    * cannot be done.
    */
   textOf(value: Uint8Array, revision: number): Uint8Array | undefined {
-    if (this.#storedAs !== undefined || startsWithMagic(value)) return undefined;
+    if (!this.#isVerbatim || startsWithMagic(value)) return undefined;
     const at = afterUid(value);
     if (at === undefined) return undefined;
     const version = revision === 0 ? '' : `,"resourceVersion":"${revision}"`;
