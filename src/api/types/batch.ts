@@ -12,12 +12,29 @@ export interface JobSpec {
   readonly completions?: number;
   readonly completionMode?: 'NonIndexed' | 'Indexed';
   readonly backoffLimit?: number;
+  readonly backoffLimitPerIndex?: number;
+  readonly maxFailedIndexes?: number;
+  readonly podFailurePolicy?: { readonly rules: readonly FailureRule[] | null };
+  readonly successPolicy?: {
+    readonly rules: readonly { readonly succeededIndexes?: string; readonly succeededCount?: number }[];
+  };
+  readonly managedBy?: string;
   readonly activeDeadlineSeconds?: number;
   readonly ttlSecondsAfterFinished?: number;
   readonly suspend?: boolean;
   readonly podReplacementPolicy?: 'TerminatingOrFailed' | 'Failed';
   readonly selector?: LabelSelector;
   readonly template: PodTemplateSpec;
+}
+
+export interface FailureRule {
+  readonly action: 'FailJob' | 'FailIndex' | 'Ignore' | 'Count';
+  readonly onExitCodes?: {
+    readonly containerName?: string;
+    readonly operator: 'In' | 'NotIn';
+    readonly values: readonly number[];
+  };
+  readonly onPodConditions?: readonly { readonly type: string; readonly status: string }[];
 }
 
 export interface JobStatus {
@@ -31,6 +48,7 @@ export interface JobStatus {
   readonly failed?: number;
   /** `0,3-5`. */
   readonly completedIndexes?: string;
+  readonly failedIndexes?: string;
   readonly uncountedTerminatedPods?: {
     readonly succeeded?: readonly string[];
     readonly failed?: readonly string[];

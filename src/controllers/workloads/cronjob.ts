@@ -12,7 +12,7 @@ import type { Controller, ControllerContext } from '../controller.ts';
 import { controllerOf, controllerReference } from '../ownership.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
-import { isOver } from './job-decision.ts';
+import { isOver } from './job-verdict.ts';
 
 const workers = 5;
 /** Who has missed more runs has a wrong clock, or was away for long: the last of them is enough. */

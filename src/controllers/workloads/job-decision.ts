@@ -1,284 +1,175 @@
+import { isPodReady, isPodTerminal, isPodTerminating } from '../../api/pods/state.ts';
 import { formatTime, parseTime } from '../../api/time.ts';
-import type { Condition, Pod } from '../../api/types.ts';
+import type { Pod } from '../../api/types.ts';
 import type { Job, JobStatus } from '../../api/types/batch.ts';
-import { isPodActive, isPodReady, isPodTerminal, isPodTerminating } from '../../api/pods/state.ts';
+import { endOf, failuresUpTo, retryAtMillis, type IndexFailures } from './job-failures.ts';
+import { indexOf, textOfIndexes } from './job-indexes.ts';
+import { isTracked, progressOf, totalOf, type Progress } from './job-progress.ts';
+import { conditionsAfter, verdictOn } from './job-verdict.ts';
 
 /** What becomes of a job: pure functions of it and its pods (job_controller.go). */
 
-/** A pod with it is not gone before it is counted. */
-export const trackingFinalizer = 'batch.kubernetes.io/job-tracking';
-export const indexAnnotation = 'batch.kubernetes.io/job-completion-index';
+const creationsAtOnceMax = 500;
 
-const backoffMillis = { first: 10_000, most: 600_000 };
-
-export function isOver({ status }: Job): boolean {
-  return (status?.conditions ?? []).some(
-    ({ type, status: is }) => (type === 'Complete' || type === 'Failed') && is === 'True',
-  );
-}
-
-/** Pods that have ended and wait to be counted. */
-export function ended(pods: readonly Pod[]): readonly Pod[] {
-  return pods.filter((pod) => isTracked(pod) && (isPodTerminal(pod) || isPodTerminating(pod)));
-}
-
-function isTracked({ metadata }: Pod): boolean {
-  return metadata.finalizers?.includes(trackingFinalizer) === true;
-}
-
+/** To be done in this order. */
 export interface JobPlan {
   readonly status: JobStatus;
-  /** Indexes of new pods; of a job without indexes they mean nothing. */
-  readonly create: readonly number[];
+  /** They lose their finalizer: the status has them, or they are not to be counted. */
+  readonly release: readonly Pod[];
   readonly remove: readonly Pod[];
+  readonly create: readonly Attempt[];
   /** When there may be more to do, if nothing happens. */
   readonly afterMillis: number | undefined;
 }
 
-/** How many pods ended in one way: those that are counted for good, and the uids of those that still have their finalizer. */
-interface Tally {
-  readonly counted: number;
-  readonly waiting: readonly string[];
-}
-
-/**
- * Who has ended is written down by uid first; then his finalizer goes, and then he is a number. So nobody is missed or counted twice,
- * wherever the controller stops.
- */
-function tally(
-  counted: number,
-  known: readonly string[],
-  now: readonly Pod[],
-  tracked: ReadonlySet<string>,
-): Tally {
-  const waiting = known.filter((uid) => tracked.has(uid));
-  const more = now.map(({ metadata }) => metadata.uid).filter((uid) => !known.includes(uid));
-  return { counted: counted + known.length - waiting.length, waiting: [...waiting, ...more] };
+/** A new pod. Of a job without indexes neither means anything. */
+export interface Attempt {
+  readonly index: number;
+  readonly failures: IndexFailures;
 }
 
 /** What can be done now. `nowMillis` is wall time. */
 export function planOf(job: Job, pods: readonly Pod[], nowMillis: number): JobPlan {
   const { spec, status: before = {} } = job;
-  const isIndexed = spec.completionMode === 'Indexed';
   const isSuspended = spec.suspend === true;
-  const { parallelism = 1, completions, backoffLimit = 6 } = spec;
-  const tracked = new Set(pods.filter(isTracked).map(({ metadata }) => metadata.uid));
-  const isGood = ({ status }: Pod): boolean => status?.phase === 'Succeeded';
-  const good = ended(pods).filter(isGood);
-  const { succeeded: knownGood = [], failed: knownBad = [] } = before.uncountedTerminatedPods ?? {};
-  const done = new Set(isIndexed ? [...indexesIn(before.completedIndexes ?? ''), ...good.map(indexOf)] : []);
-  // Indexes say themselves who succeeded.
-  const successes = isIndexed
-    ? { counted: done.size, waiting: [] }
-    : tally(before.succeeded ?? 0, knownGood, good, tracked);
-  const bad = ended(pods).filter((pod) => !isGood(pod) && isPodTerminal(pod));
-  const failures = tally(before.failed ?? 0, knownBad, bad, tracked);
-  const succeeded = successes.counted + successes.waiting.length;
-  const failed = failures.counted + failures.waiting.length;
-  const active = pods.filter(isPodActive);
-  const leaving = pods.filter((pod) => isPodTerminating(pod) && !isPodTerminal(pod)).length;
-  const startTime = isSuspended ? undefined : (before.startTime ?? formatTime(nowMillis));
-  const deadline = deadlineMillis(job, startTime);
-  const verdict =
-    verdictIn(before.conditions ?? []) ??
-    verdictOf({ succeeded, failed, active: active.length, deadline, nowMillis, completions, backoffLimit });
+  const startTime = before.startTime ?? formatTime(nowMillis);
+  const deadline = (parseTime(startTime) ?? 0) + (spec.activeDeadlineSeconds ?? Infinity) * 1000;
+  const soFar = progressOf(job, pods);
+  const verdict = verdictOn(job, soFar, !isSuspended && nowMillis >= deadline);
+  const progress = verdict?.type === 'Failed' ? progressOf(job, pods, true) : soFar;
+  const { active, good, bad, successes, failures } = progress;
   const isStopping = verdict !== undefined || isSuspended;
-  const remove = isStopping ? active : tooMany(active, parallelism, done, isIndexed);
-  const stays = active.length - remove.length;
-  const terminating = leaving + remove.length;
+  const remove = isStopping ? active : tooMany(job, progress);
+  const stays = active.filter((pod) => !remove.includes(pod));
+  const leaving = pods.filter((pod) => isPodTerminating(pod) && !isPodTerminal(pod));
+  const witnesses = witnessesOf(job, progress);
+  const present = [...active, ...(spec.podReplacementPolicy === 'Failed' ? leaving : [])];
+  const { create, dueMillis } = isStopping
+    ? { create: [], dueMillis: Infinity }
+    : attemptsOf(job, { pods, present, progress, witnesses }, nowMillis);
+  const nextMillis = isStopping ? Infinity : Math.min(dueMillis, deadline);
+  const terminating = leaving.length + remove.length;
   const isFinal =
-    verdict !== undefined && stays + terminating + successes.waiting.length + failures.waiting.length === 0;
-  const wait = backoffLeft(pods, failed, nowMillis);
-  const occupied = active.length + (spec.podReplacementPolicy === 'Failed' ? leaving : 0);
-  // Without a number no more begin once one has succeeded.
-  const open = completions === undefined ? (succeeded > 0 ? 0 : parallelism) : completions - succeeded;
-  const count = isStopping || wait > 0 ? 0 : Math.max(0, Math.min(parallelism, open) - occupied);
+    verdict !== undefined && terminating + successes.waiting.length + failures.waiting.length === 0;
   const conditions = conditionsAfter(before.conditions ?? [], isSuspended, verdict, isFinal, nowMillis);
-  const afterMillis = isStopping
-    ? Infinity
-    : Math.min(
-        wait > 0 ? wait : Infinity,
-        deadline === undefined ? Infinity : Math.max(1, deadline - nowMillis),
-      );
+  const finished =
+    verdict === undefined
+      ? [...good, ...bad.filter((pod) => witnesses.get(indexOf(pod)) !== pod), ...remove]
+      : pods;
   return {
     status: {
       ...(conditions.length > 0 && { conditions }),
-      ...(startTime !== undefined && { startTime }),
+      ...((!isSuspended || verdict !== undefined) && { startTime }),
       ...(isFinal && verdict.type === 'Complete' && { completionTime: formatTime(nowMillis) }),
-      active: stays + count,
-      ready: active.filter((pod) => !remove.includes(pod) && isPodReady(pod)).length,
+      active: stays.length + create.length,
+      ready: stays.filter(isPodReady).length,
       terminating,
-      succeeded: successes.counted,
-      failed: failures.counted,
-      ...(isIndexed && { completedIndexes: textOfIndexes(done) }),
-      uncountedTerminatedPods: {
-        ...(successes.waiting.length > 0 && { succeeded: successes.waiting }),
-        ...(failures.waiting.length > 0 && { failed: failures.waiting }),
-      },
+      ...countsOf(job, progress),
     },
-    create: isIndexed
-      ? freeIndexes(active, done, completions ?? 0, count)
-      : Array.from({ length: count }, () => 0),
+    release: finished.filter(isTracked),
     remove,
-    afterMillis: afterMillis === Infinity ? undefined : afterMillis,
+    create,
+    afterMillis: nextMillis === Infinity ? undefined : Math.max(1, nextMillis - nowMillis),
   };
 }
 
-interface Verdict {
-  readonly type: 'Complete' | 'Failed';
-  readonly reason: string;
-  readonly message: string;
+function countsOf(
+  { spec }: Job,
+  { successes, failures, completedIndexes, failedIndexes }: Progress,
+): JobStatus {
+  return {
+    succeeded: successes.counted,
+    failed: failures.counted,
+    ...(spec.completionMode === 'Indexed' && { completedIndexes: textOfIndexes(completedIndexes) }),
+    ...(spec.backoffLimitPerIndex !== undefined && { failedIndexes: textOfIndexes(failedIndexes) }),
+    uncountedTerminatedPods: {
+      ...(successes.waiting.length > 0 && { succeeded: successes.waiting }),
+      ...(failures.waiting.length > 0 && { failed: failures.waiting }),
+    },
+  };
 }
 
-const targets = { Complete: 'SuccessCriteriaMet', Failed: 'FailureTarget' } as const;
-
-/** What was certain before stays so. */
-function verdictIn(conditions: readonly Condition[]): Verdict | undefined {
-  for (const type of ['Complete', 'Failed'] as const) {
-    const told = conditions.find(
-      (condition) => condition.type === targets[type] && condition.status === 'True',
-    );
-    if (told !== undefined) return { type, reason: told.reason ?? '', message: told.message ?? '' };
-  }
-  return undefined;
+function isOpen({ spec }: Job, { completedIndexes, failedIndexes }: Progress, index: number): boolean {
+  return (
+    index >= 0 && index < (spec.completions ?? 0) && !completedIndexes.has(index) && !failedIndexes.has(index)
+  );
 }
 
-function verdictOf(facts: {
-  readonly succeeded: number;
-  readonly failed: number;
-  readonly active: number;
-  readonly deadline: number | undefined;
-  readonly nowMillis: number;
-  readonly completions: number | undefined;
-  readonly backoffLimit: number;
-}): Verdict | undefined {
-  const { succeeded, failed, active, deadline, nowMillis, completions, backoffLimit } = facts;
-  if (failed > backoffLimit) {
-    const message = 'Job has reached the specified backoff limit';
-    return { type: 'Failed', reason: 'BackoffLimitExceeded', message };
-  }
-  if (deadline !== undefined && nowMillis >= deadline) {
-    return {
-      type: 'Failed',
-      reason: 'DeadlineExceeded',
-      message: 'Job was active longer than specified deadline',
-    };
-  }
-  // Without a number it is done when one pod says so and the others have ended.
-  const isDone = completions === undefined ? succeeded > 0 && active === 0 : succeeded >= completions;
-  return isDone
-    ? { type: 'Complete', reason: 'CompletionsReached', message: 'Reached expected number of succeeded pods' }
-    : undefined;
+/** All whose index needs none or has another, and the last ones that there are too many of. */
+function tooMany(job: Job, progress: Progress): readonly Pod[] {
+  const { completionMode, parallelism = 1 } = job.spec;
+  const seen = new Set<number>();
+  const isNeeded = (index: number): boolean =>
+    isOpen(job, progress, index) && seen.size < seen.add(index).size;
+  const useful = progress.active.filter((pod) => completionMode !== 'Indexed' || isNeeded(indexOf(pod)));
+  const kept = new Set(useful.slice(0, parallelism));
+  return progress.active.filter((pod) => !kept.has(pod));
 }
 
-function deadlineMillis(
-  { spec: { activeDeadlineSeconds } }: Job,
-  startTime: string | undefined,
-): number | undefined {
-  const start = parseTime(startTime ?? '');
-  return activeDeadlineSeconds === undefined || start === undefined
-    ? undefined
-    : start + activeDeadlineSeconds * 1000;
+/** Where failures are counted by index: the last failed pod of each that waits for its next. It knows the count, and stays until then. */
+function witnessesOf(job: Job, progress: Progress): ReadonlyMap<number, Pod> {
+  if (job.spec.backoffLimitPerIndex === undefined) return new Map();
+  const running = new Set(progress.active.map(indexOf));
+  const waiting = progress.bad.filter(
+    (pod) => isOpen(job, progress, indexOf(pod)) && !running.has(indexOf(pod)),
+  );
+  return new Map(
+    waiting.toSorted((a, b) => attemptCount(job, a) - attemptCount(job, b)).map((pod) => [indexOf(pod), pod]),
+  );
 }
 
-function conditionsAfter(
-  before: readonly Condition[],
-  isSuspended: boolean,
-  verdict: Verdict | undefined,
-  isFinal: boolean,
+function attemptCount(job: Job, failed: Pod): number {
+  const { counted, ignored } = failuresUpTo(job, failed);
+  return counted + ignored;
+}
+
+interface Situation {
+  readonly pods: readonly Pod[];
+  /** Those in whose place no other may come yet. */
+  readonly present: readonly Pod[];
+  readonly progress: Progress;
+  readonly witnesses: ReadonlyMap<number, Pod>;
+}
+
+/** The pods to make now, and when the first of those that have to wait is due. */
+function attemptsOf(
+  job: Job,
+  { pods, present, progress, witnesses }: Situation,
   nowMillis: number,
-): readonly Condition[] {
-  const time = formatTime(nowMillis);
-  const conditions = [...before];
-  const known = before.find(({ type }) => type === 'Suspended');
-  if (isSuspended !== (known?.status === 'True')) {
-    const told = isSuspended
-      ? { status: 'True' as const, reason: 'JobSuspended', message: 'Job suspended' }
-      : { status: 'False' as const, reason: 'JobResumed', message: 'Job resumed' };
-    const others = conditions.filter(({ type }) => type !== 'Suspended');
-    conditions.splice(0, conditions.length, ...others, {
-      type: 'Suspended',
-      ...told,
-      lastProbeTime: time,
-      lastTransitionTime: time,
-    });
+): { readonly create: readonly Attempt[]; readonly dueMillis: number } {
+  const { parallelism = 1, completions, completionMode, backoffLimitPerIndex } = job.spec;
+  const pausedUntil = backoffLimitPerIndex === undefined ? backoffEndMillis(pods, progress) : 0;
+  if (pausedUntil > nowMillis) return { create: [], dueMillis: pausedUntil };
+  const succeeded = totalOf(progress.successes);
+  // Without a number no more begin once one has succeeded.
+  const open = completions === undefined ? (succeeded > 0 ? 0 : parallelism) : completions - succeeded;
+  const count = Math.min(creationsAtOnceMax, Math.min(parallelism, open) - present.length);
+  const taken = new Set(present.map(indexOf));
+  const create: Attempt[] = [];
+  let dueMillis = Infinity;
+  for (let index = 0; create.length < count && index < (completions ?? count); index++) {
+    if (completionMode === 'Indexed' && (taken.has(index) || !isOpen(job, progress, index))) continue;
+    const last = witnesses.get(index);
+    const atMillis = last === undefined ? 0 : retryAtMillis(last, attemptCount(job, last));
+    if (atMillis > nowMillis) dueMillis = Math.min(dueMillis, atMillis);
+    else
+      create.push({
+        index,
+        failures: last === undefined ? { counted: 0, ignored: 0 } : failuresUpTo(job, last),
+      });
   }
-  if (verdict === undefined) return conditions;
-  // The end is told twice: when it is certain, and when all pods have ended.
-  for (const type of [targets[verdict.type], ...(isFinal ? [verdict.type] : [])]) {
-    const { reason, message } = verdict;
-    if (conditions.some((condition) => condition.type === type)) continue;
-    conditions.push({ type, status: 'True', reason, message, lastProbeTime: time, lastTransitionTime: time });
-  }
-  return conditions;
+  return { create, dueMillis };
 }
 
-/** The youngest that there are too many of, and all whose index is done. */
-function tooMany(
-  active: readonly Pod[],
-  parallelism: number,
-  done: ReadonlySet<number>,
-  isIndexed: boolean,
-): readonly Pod[] {
-  const useless = isIndexed ? active.filter((pod) => done.has(indexOf(pod))) : [];
-  const useful = active.filter((pod) => !useless.includes(pod));
-  return [...useless, ...useful.slice(parallelism)];
-}
-
-/** After failures the next pod waits ever longer. */
-function backoffLeft(pods: readonly Pod[], failed: number, nowMillis: number): number {
-  const ends = pods.filter(({ status }) => status?.phase === 'Failed').map(endOf);
-  if (failed === 0 || ends.length === 0) return 0;
-  const wait = Math.min(backoffMillis.most, backoffMillis.first * 2 ** (failed - 1));
-  return Math.max(0, Math.max(...ends) + wait - nowMillis);
-}
-
-/** When its last container ended, or, if nobody says, when it came. */
-function endOf({ status, metadata }: Pod): number {
-  const ends = (status?.containerStatuses ?? []).flatMap(({ state }) => state?.terminated?.finishedAt ?? []);
-  return parseTime(ends.toSorted().at(-1) ?? metadata.creationTimestamp) ?? 0;
-}
-
-export function indexOf({ metadata: { annotations } }: Pod): number {
-  return Number(annotations?.[indexAnnotation] ?? -1);
-}
-
-function freeIndexes(
-  active: readonly Pod[],
-  done: ReadonlySet<number>,
-  completions: number,
-  count: number,
-): readonly number[] {
-  const taken = new Set(active.map(indexOf));
-  const free: number[] = [];
-  for (let index = 0; index < completions && free.length < count; index++)
-    if (!taken.has(index) && !done.has(index)) free.push(index);
-  return free;
-}
-
-/** `0,3-5` → 0, 3, 4, 5. */
-function indexesIn(text: string): readonly number[] {
-  return text.split(',').flatMap((part) => {
-    if (part === '') return [];
-    const [first = 0, last = first] = part.split('-').map(Number);
-    return Array.from({ length: last - first + 1 }, (_, i) => first + i);
-  });
-}
-
-function textOfIndexes(indexes: ReadonlySet<number>): string {
-  const parts: string[] = [];
-  const sorted = [...indexes].toSorted((a, b) => a - b);
-  for (let i = 0; i < sorted.length;) {
-    let end = i;
-    while (sorted[end + 1] === sorted[end]! + 1) end++;
-    parts.push(
-      end === i
-        ? `${sorted[i]!}`
-        : end === i + 1
-          ? `${sorted[i]!},${sorted[end]!}`
-          : `${sorted[i]!}-${sorted[end]!}`,
-    );
-    i = end + 1;
-  }
-  return parts.join(',');
+/** After failures the next pod waits ever longer, until one succeeds. */
+function backoffEndMillis(pods: readonly Pod[], { successes, failures }: Progress): number {
+  const ended = pods
+    .filter(isPodTerminal)
+    .map((pod) => ({ pod, end: endOf(pod) }))
+    .toSorted((a, b) => a.end - b.end);
+  const inARow = ended.slice(ended.findLastIndex(({ pod }) => pod.status?.phase === 'Succeeded') + 1);
+  const last = inARow.at(-1);
+  // The status remembers those that were deleted since.
+  const count = Math.max(inARow.length, totalOf(successes) === 0 ? totalOf(failures) : 0);
+  return last === undefined ? 0 : retryAtMillis(last.pod, count);
 }

@@ -1,23 +1,33 @@
 import { equalJson } from '../../api/json.ts';
 import { isApiError } from '../../api/status.ts';
-import type { NewObject, Pod } from '../../api/types.ts';
+import type { Container, NewObject, Pod } from '../../api/types.ts';
 import type { Job } from '../../api/types/batch.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
-import type { ObjectKey } from '../../client/informer.ts';
+import type { Lister, ObjectKey } from '../../client/informer.ts';
+import { listNamespace } from '../../client/object-store.ts';
 import { jobs, pods as podResource } from '../../client/resources.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
 import { Dependents } from '../dependents.ts';
+import { controllerOf } from '../ownership.ts';
 import { PodControl, podFromTemplate } from '../pod-control.ts';
 import { forEachParallel, reconcilingController } from '../reconcile-loop.ts';
-import { ended, indexAnnotation, isOver, planOf, trackingFinalizer } from './job-decision.ts';
+import { enqueueFrom } from '../triggers.ts';
+import { planOf, type Attempt } from './job-decision.ts';
+import { failureAnnotations } from './job-failures.ts';
+import { indexAnnotation } from './job-indexes.ts';
+import { isTracked, trackingFinalizer } from './job-progress.ts';
+import { isOver } from './job-verdict.ts';
 
 const workers = 5;
+/** A Job that names another in `managedBy` is that one's. */
+const ownName = 'kubernetes.io/job-controller';
 
 /** Runs pods until enough of them have succeeded, or too many failed. */
 export const job: Controller = reconcilingController('job-controller', workers, (context, queue) => {
   const reconciler = new JobReconciler(context, queue);
-  return (key) => reconciler.reconcile(key);
+  // Beside the keys of Jobs the queue has the names of namespaces.
+  return (key) => (key.includes('/') ? reconciler.reconcile(key) : reconciler.releaseOrphans(key));
 });
 
 class JobReconciler {
@@ -26,6 +36,7 @@ class JobReconciler {
   readonly #jobs: ResourceClient<Job>;
   readonly #podClient: ResourceClient<Pod>;
   readonly #pods: Dependents<Job, Pod>;
+  readonly #allPods: Lister<Pod>;
   readonly #podControl: PodControl;
 
   constructor(context: ControllerContext, queue: WorkQueue) {
@@ -39,26 +50,50 @@ class JobReconciler {
       selectorOf: ({ spec }) => spec.selector,
     });
     this.#podControl = new PodControl(context, this.#pods.expectations);
+    this.#allPods = enqueueFrom(context.informers.get(podResource), queue, (pod) =>
+      this.#seemsOrphaned(pod) ? [pod.metadata.namespace ?? ''] : [],
+    );
+    context.informers
+      .get(jobs)
+      .addHandler({ deleted: ({ metadata }) => queue.add(metadata.namespace ?? '') });
+  }
+
+  /** Nobody will count the pods of a Job that is gone, and with their finalizer they would stay for ever. */
+  async releaseOrphans(namespace: string): Promise<void> {
+    const suspects = listNamespace(this.#allPods, namespace).filter((pod) => this.#seemsOrphaned(pod));
+    if (suspects.length === 0) return;
+    // M3: a Job may be newer than the cache.
+    const living = new Set((await this.#jobs.list({ namespace })).items.map(({ metadata }) => metadata.uid));
+    await this.#letGo(suspects.filter((pod) => !living.has(controllerOf(pod)?.uid ?? '')));
+  }
+
+  #seemsOrphaned(pod: Pod): boolean {
+    if (!isTracked(pod)) return false;
+    const owner = controllerOf(pod);
+    if (owner === undefined) return true;
+    const known = this.#pods.owners.get(`${pod.metadata.namespace ?? ''}/${owner.name}`);
+    return owner.kind === 'Job' && known?.metadata.uid !== owner.uid;
   }
 
   async reconcile(key: ObjectKey): Promise<void> {
     const job = this.#pods.owners.get(key);
-    if (job === undefined) return;
+    if (job === undefined || (job.spec.managedBy ?? ownName) !== ownName) return;
     // Asked before the cache is read: what arrives in between is then counted.
     const maySettle = this.#pods.isSettled(key);
     const pods = await this.#pods.claim(job);
-    if (isOver(job) || job.metadata.deletionTimestamp !== undefined) return this.#letGo(ended(pods));
+    if (isOver(job) || job.metadata.deletionTimestamp !== undefined)
+      return this.#letGo(pods.filter(isTracked));
     if (!maySettle) return;
     const plan = planOf(job, pods, this.#context.platform.clock.wallMillis());
     // First, and only over the status that this was decided on: it says who is counted.
     if (!equalJson(plan.status, job.status)) await this.#jobs.updateStatus({ ...job, status: plan.status });
     this.#tell(job, plan.status.conditions ?? []);
-    await this.#letGo(ended(pods));
+    await this.#letGo(plan.release);
     if (plan.remove.length > 0) await this.#podControl.delete(job, plan.remove);
     if (plan.create.length > 0) {
       await this.#podControl.create(
         job,
-        plan.create.map((index) => podOf(job, index)),
+        plan.create.map((attempt) => podOf(job, attempt)),
       );
     }
     if (plan.afterMillis !== undefined) this.#queue.addAfter(key, plan.afterMillis);
@@ -73,7 +108,6 @@ class JobReconciler {
     }
   }
 
-  /** They are written down, and may go. */
   async #letGo(pods: readonly Pod[]): Promise<void> {
     await forEachParallel(pods, async ({ metadata }) => {
       const { name, namespace = '', uid, resourceVersion } = metadata;
@@ -88,8 +122,8 @@ class JobReconciler {
   }
 }
 
-function podOf(job: Job, index: number): NewObject<Pod> {
-  const { template, completionMode } = job.spec;
+function podOf(job: Job, { index, failures }: Attempt): NewObject<Pod> {
+  const { template, completionMode, backoffLimitPerIndex } = job.spec;
   const { name } = job.metadata;
   const finalizers = [...(template.metadata?.finalizers ?? []), trackingFinalizer];
   if (completionMode !== 'Indexed')
@@ -99,13 +133,24 @@ function podOf(job: Job, index: number): NewObject<Pod> {
     generateName: `${name}-${index}-`,
     finalizers,
     labels: { ...template.metadata?.labels, ...told },
-    annotations: { ...template.metadata?.annotations, ...told },
+    annotations: {
+      ...template.metadata?.annotations,
+      ...told,
+      ...(backoffLimitPerIndex !== undefined && failureAnnotations(failures)),
+    },
   });
-  const fieldPath = `metadata.annotations['${indexAnnotation}']`;
-  const env = { name: 'JOB_COMPLETION_INDEX', valueFrom: { fieldRef: { fieldPath } } };
-  const containers = pod.spec.containers.map((container) => ({
-    ...container,
-    env: [...(container.env ?? []), env],
-  }));
-  return { ...pod, spec: { ...pod.spec, containers, hostname: `${name}-${index}` } };
+  const containers = pod.spec.containers.map(withIndexVariable);
+  const initContainers = (pod.spec.initContainers ?? []).map(withIndexVariable);
+  return { ...pod, spec: { ...pod.spec, containers, initContainers, hostname: `${name}-${index}` } };
+}
+
+function withIndexVariable(container: Container): Container {
+  const { env = [] } = container;
+  const variable = {
+    name: 'JOB_COMPLETION_INDEX',
+    valueFrom: { fieldRef: { fieldPath: `metadata.labels['${indexAnnotation}']` } },
+  };
+  return env.some(({ name }) => name === variable.name)
+    ? container
+    : { ...container, env: [...env, variable] };
 }

@@ -5,7 +5,7 @@ import type { CronJob, Job } from '../../../src/api/types/batch.ts';
 import { ttlAfterFinished } from '../../../src/controllers/housekeeping/ttl-after-finished.ts';
 import { cronJob } from '../../../src/controllers/workloads/cronjob.ts';
 import { job } from '../../../src/controllers/workloads/job.ts';
-import { indexOf } from '../../../src/controllers/workloads/job-decision.ts';
+import { indexOf } from '../../../src/controllers/workloads/job-indexes.ts';
 import { meta } from '../builders.ts';
 import { Lab } from '../lab.ts';
 
@@ -69,6 +69,53 @@ describe('a job', () => {
     expect(lab.pods()).toHaveLength(3);
     expect(conditions()).toEqual(['FailureTarget', 'Failed']);
     expect(shown().status?.conditions?.[1]?.reason).toBe('BackoffLimitExceeded');
+  });
+
+  it('gives each index its own number of attempts', async () => {
+    lab = new Lab(job);
+    lab.endOf = (pod) => (indexOf(pod) === 1 ? 'Failed' : 'Succeeded');
+    apply({ completions: 3, parallelism: 3, completionMode: 'Indexed', backoffLimitPerIndex: 2 });
+    await lab.pass(8);
+    expect(lab.pods()).toHaveLength(3);
+    await lab.pass(60);
+    expect(shown().status).toMatchObject({ failed: 3, completedIndexes: '0,2', failedIndexes: '1' });
+    expect(shown().status?.conditions?.[1]).toMatchObject({ type: 'Failed', reason: 'FailedIndexes' });
+  });
+
+  it.each([
+    ['Ignore', 0, []],
+    ['FailJob', 1, ['FailureTarget', 'Failed']],
+  ] as const)('does what its rule for an exit code says: %s', async (action, failed, told) => {
+    lab = new Lab(job);
+    lab.endOf = () => 'Failed';
+    apply({
+      backoffLimit: 1,
+      podFailurePolicy: { rules: [{ action, onExitCodes: { operator: 'In', values: [1] } }] },
+    });
+    await lab.pass(60);
+    expect([shown().status?.failed, conditions()]).toEqual([failed, told]);
+  });
+
+  it('counts the restarts of containers, where pods do not fail', async () => {
+    lab = new Lab(job);
+    apply({
+      backoffLimit: 2,
+      template: { ...template, spec: { ...template.spec, restartPolicy: 'OnFailure' } },
+    });
+    await lab.pass(3);
+    const status = { phase: 'Running', containerStatuses: [{ name: 'main', restartCount: 2 }] };
+    lab.server.put('/api/v1/pods', { ...lab.pods()[0]!, status });
+    await lab.pass(5);
+    expect(conditions()).toEqual(['FailureTarget', 'Failed']);
+  });
+
+  it('lets its running pods go when it is gone', async () => {
+    lab = new Lab(job);
+    apply({ parallelism: 2 });
+    await lab.pass(3);
+    lab.server.remove('/apis/batch/v1/namespaces/default/jobs/work');
+    await lab.pass(3);
+    expect(lab.pods().map(({ metadata }) => metadata.finalizers ?? [])).toEqual([[], []]);
   });
 
   it('rests while it is suspended, ends at its deadline, and goes when it is told to', async () => {

@@ -1,0 +1,81 @@
+import { isPodTerminating } from '../../api/pods/state.ts';
+import { parseTime } from '../../api/time.ts';
+import type { ContainerStatus, Pod } from '../../api/types.ts';
+import type { FailureRule, Job } from '../../api/types/batch.ts';
+
+/** What the failure of a pod means for its Job (pod_failure_policy.go, backoff_utils.go). */
+
+const countedAnnotation = 'batch.kubernetes.io/job-index-failure-count';
+const ignoredAnnotation = 'batch.kubernetes.io/job-index-ignored-failure-count';
+const backoffMillis = { first: 10_000, most: 600_000 };
+
+/** A pod that is deleted has failed, unless its Job waits to see how it ends. */
+export function hasFailed({ spec }: Job, pod: Pod): boolean {
+  const phase = pod.status?.phase;
+  return (
+    phase === 'Failed' ||
+    (spec.podReplacementPolicy !== 'Failed' && isPodTerminating(pod) && phase !== 'Succeeded')
+  );
+}
+
+/** What the first rule of `podFailurePolicy` says that matches the pod, and why it does. */
+export function rulingOn(
+  { spec }: Job,
+  pod: Pod,
+): { readonly action: FailureRule['action']; readonly message: string } {
+  for (const [index, rule] of (spec.podFailurePolicy?.rules ?? []).entries()) {
+    const match = matchOf(rule, pod);
+    if (match !== undefined)
+      return { action: rule.action, message: `${match} matching ${rule.action} rule at index ${index}` };
+  }
+  return { action: 'Count', message: '' };
+}
+
+function matchOf({ onExitCodes, onPodConditions }: FailureRule, pod: Pod): string | undefined {
+  const who = `${pod.metadata.namespace ?? ''}/${pod.metadata.name}`;
+  if (onExitCodes === undefined) {
+    const met = pod.status?.conditions?.find(({ type, status }) =>
+      onPodConditions?.some((one) => one.type === type && one.status === status),
+    );
+    return met && `Pod ${who} has condition ${met.type}`;
+  }
+  const { containerName, operator, values } = onExitCodes;
+  for (const { name, state } of containerStatusesOf(pod)) {
+    const code = state?.terminated?.exitCode ?? 0;
+    if (code !== 0 && name === (containerName ?? name) && values.includes(code) === (operator === 'In'))
+      return `Container ${name} for pod ${who} failed with exit code ${code}`;
+  }
+  return undefined;
+}
+
+export function containerStatusesOf({ status }: Pod): readonly ContainerStatus[] {
+  return [...(status?.containerStatuses ?? []), ...(status?.initContainerStatuses ?? [])];
+}
+
+/** How often an index has failed. Each of its pods is told, so that it is known when the earlier ones are gone (KEP-3850). */
+export interface IndexFailures {
+  readonly counted: number;
+  readonly ignored: number;
+}
+
+/** Those that came before a failed pod, and its own. */
+export function failuresUpTo(job: Job, pod: Pod): IndexFailures {
+  const told = (annotation: string): number => Number(pod.metadata.annotations?.[annotation]) || 0;
+  const ignored = rulingOn(job, pod).action === 'Ignore' ? 1 : 0;
+  return { counted: told(countedAnnotation) + 1 - ignored, ignored: told(ignoredAnnotation) + ignored };
+}
+
+export function failureAnnotations({ counted, ignored }: IndexFailures): Readonly<Record<string, string>> {
+  return { [countedAnnotation]: `${counted}`, ...(ignored > 0 && { [ignoredAnnotation]: `${ignored}` }) };
+}
+
+/** When the next pod may come, by the wall clock, after `count` failures of which `last` was the last. */
+export function retryAtMillis(last: Pod, count: number): number {
+  return endOf(last) + Math.min(backoffMillis.most, backoffMillis.first * 2 ** (count - 1));
+}
+
+/** When its last container ended, or, if nobody says, when it came. */
+export function endOf(pod: Pod): number {
+  const ends = containerStatusesOf(pod).flatMap(({ state }) => state?.terminated?.finishedAt ?? []);
+  return parseTime(ends.toSorted().at(-1) ?? pod.metadata.creationTimestamp) ?? 0;
+}

@@ -1,0 +1,31 @@
+import type { Pod } from '../../api/types.ts';
+
+/** The indexes of an Indexed Job: on its pods, and in its status (indexed_job_utils.go). */
+
+export const indexAnnotation = 'batch.kubernetes.io/job-completion-index';
+
+/** -1: it has none. */
+export function indexOf({ metadata: { annotations } }: Pod): number {
+  const text = annotations?.[indexAnnotation] ?? '';
+  return /^\d+$/.test(text) ? Number(text) : -1;
+}
+
+/** `0,3-5` → 0, 3, 4, 5. */
+export function indexesIn(text = ''): readonly number[] {
+  return text.split(',').flatMap((part) => {
+    if (part === '') return [];
+    const [first = 0, last = first] = part.split('-').map(Number);
+    return Array.from({ length: last - first + 1 }, (_, i) => first + i);
+  });
+}
+
+/** The reverse; two in a row are `0,1`. */
+export function textOfIndexes(indexes: ReadonlySet<number>): string {
+  const firsts = [...indexes].filter((index) => !indexes.has(index - 1)).toSorted((a, b) => a - b);
+  const runs = firsts.map((first) => {
+    let last = first;
+    while (indexes.has(last + 1)) last++;
+    return last === first ? `${first}` : `${first}${last === first + 1 ? ',' : '-'}${last}`;
+  });
+  return runs.join(',');
+}

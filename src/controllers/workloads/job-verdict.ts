@@ -1,0 +1,112 @@
+import { formatTime } from '../../api/time.ts';
+import type { Condition } from '../../api/types.ts';
+import type { Job } from '../../api/types/batch.ts';
+import { containerStatusesOf, rulingOn } from './job-failures.ts';
+import { indexesIn } from './job-indexes.ts';
+import { totalOf, type Progress } from './job-progress.ts';
+
+/** How a Job ends, and the conditions that say so. */
+
+export function isOver({ status }: Job): boolean {
+  return (status?.conditions ?? []).some(
+    ({ type, status: is }) => (type === 'Complete' || type === 'Failed') && is === 'True',
+  );
+}
+
+export interface Verdict {
+  readonly type: 'Complete' | 'Failed';
+  readonly reason: string;
+  readonly message: string;
+}
+
+const targets = { Complete: 'SuccessCriteriaMet', Failed: 'FailureTarget' } as const;
+
+/** What was certain before stays so. */
+function verdictIn(conditions: readonly Condition[]): Verdict | undefined {
+  for (const type of ['Complete', 'Failed'] as const) {
+    const told = conditions.find(
+      (condition) => condition.type === targets[type] && condition.status === 'True',
+    );
+    if (told !== undefined) return { type, reason: told.reason ?? '', message: told.message ?? '' };
+  }
+  return undefined;
+}
+
+/** undefined: it goes on. What fails it comes before what completes it. `isLate`: its deadline has passed. */
+export function verdictOn(job: Job, progress: Progress, isLate: boolean): Verdict | undefined {
+  return (
+    verdictIn(job.status?.conditions ?? []) ?? failureOf(job, progress, isLate) ?? successOf(job, progress)
+  );
+}
+
+function failureOf(job: Job, progress: Progress, isLate: boolean): Verdict | undefined {
+  const { backoffLimit = 6, maxFailedIndexes = Infinity, completions = 0, template } = job.spec;
+  const { active, bad, failures, failedIndexes, completedIndexes } = progress;
+  const failed = (reason: string, message: string): Verdict => ({ type: 'Failed', reason, message });
+  const fatal = bad.map((pod) => rulingOn(job, pod)).find(({ action }) => action === 'FailJob');
+  if (fatal !== undefined) return failed('PodFailurePolicy', fatal.message);
+  // Such a pod never fails: its containers do.
+  const restarted = template.spec.restartPolicy === 'OnFailure' ? active.flatMap(containerStatusesOf) : [];
+  const restarts = restarted.reduce((sum, { restartCount }) => sum + restartCount, 0);
+  if (totalOf(failures) > backoffLimit || restarts >= Math.max(1, backoffLimit))
+    return failed('BackoffLimitExceeded', 'Job has reached the specified backoff limit');
+  if (isLate) return failed('DeadlineExceeded', 'Job was active longer than specified deadline');
+  if (failedIndexes.size > maxFailedIndexes)
+    return failed(
+      'MaxFailedIndexesExceeded',
+      'Job has exceeded the specified maximal number of failed indexes',
+    );
+  if (failedIndexes.size > 0 && failedIndexes.size + completedIndexes.size >= completions)
+    return failed('FailedIndexes', 'Job has failed indexes');
+  return undefined;
+}
+
+function successOf({ spec }: Job, { active, successes, completedIndexes }: Progress): Verdict | undefined {
+  const rule = (spec.successPolicy?.rules ?? []).findIndex(({ succeededIndexes, succeededCount }) => {
+    const named = succeededIndexes === undefined ? [...completedIndexes] : indexesIn(succeededIndexes);
+    const count = named.filter((index) => completedIndexes.has(index)).length;
+    return count > 0 && count >= (succeededCount ?? named.length);
+  });
+  if (rule >= 0)
+    return { type: 'Complete', reason: 'SuccessPolicy', message: `Matched rules at index ${rule}` };
+  const succeeded = totalOf(successes);
+  // Without a number it is done when one pod says so and the others have ended.
+  const isDone =
+    spec.completions === undefined ? succeeded > 0 && active.length === 0 : succeeded >= spec.completions;
+  return isDone
+    ? { type: 'Complete', reason: 'CompletionsReached', message: 'Reached expected number of succeeded pods' }
+    : undefined;
+}
+
+/** `isFinal`: no pod of it runs or waits to be counted. */
+export function conditionsAfter(
+  before: readonly Condition[],
+  isSuspended: boolean,
+  verdict: Verdict | undefined,
+  isFinal: boolean,
+  nowMillis: number,
+): readonly Condition[] {
+  const time = formatTime(nowMillis);
+  const conditions = [...before];
+  const known = before.find(({ type }) => type === 'Suspended');
+  if (isSuspended !== (known?.status === 'True')) {
+    const told = isSuspended
+      ? { status: 'True' as const, reason: 'JobSuspended', message: 'Job suspended' }
+      : { status: 'False' as const, reason: 'JobResumed', message: 'Job resumed' };
+    const others = conditions.filter(({ type }) => type !== 'Suspended');
+    conditions.splice(0, conditions.length, ...others, {
+      type: 'Suspended',
+      ...told,
+      lastProbeTime: time,
+      lastTransitionTime: time,
+    });
+  }
+  if (verdict === undefined) return conditions;
+  // The end is told twice: when it is certain, and when all pods have ended.
+  for (const type of [targets[verdict.type], ...(isFinal ? [verdict.type] : [])]) {
+    const { reason, message } = verdict;
+    if (conditions.some((condition) => condition.type === type)) continue;
+    conditions.push({ type, status: 'True', reason, message, lastProbeTime: time, lastTransitionTime: time });
+  }
+  return conditions;
+}
