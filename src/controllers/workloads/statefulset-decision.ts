@@ -1,6 +1,7 @@
-import type { Pod } from '../../api/types.ts';
+import type { OwnerReference, Pod } from '../../api/types.ts';
 import type { StatefulSet, StatefulSetStatus } from '../../api/types/apps.ts';
 import { isPodReady, isPodTerminal, isPodTerminating, millisUntilAvailable } from '../../api/pods/state.ts';
+import { controllerReference } from '../ownership.ts';
 import { resolveShare } from './rollout.ts';
 import { revisionLabel } from './template-hash.ts';
 
@@ -20,6 +21,16 @@ export function ordinalOf(
 export function keepsOldTemplate({ spec }: StatefulSet, ordinal: number): boolean {
   const { type = 'RollingUpdate', rollingUpdate } = spec.updateStrategy ?? {};
   return type === 'RollingUpdate' && ordinal < (spec.ordinals?.start ?? 0) + (rollingUpdate?.partition ?? 0);
+}
+
+/** With whom the claims of a pod go: with the pod if it is scaled away, with the set, or with nobody (KEP-1847). */
+export function claimOwners(set: StatefulSet, pod?: Pod): readonly OwnerReference[] {
+  const { replicas = 1, ordinals, persistentVolumeClaimRetentionPolicy: policy } = set.spec;
+  if (pod !== undefined && policy?.whenScaled === 'Delete') {
+    const place = ordinalOf(set, pod)! - (ordinals?.start ?? 0);
+    if (place < 0 || place >= replicas) return [controllerReference(pod)];
+  }
+  return policy?.whenDeleted === 'Delete' ? [controllerReference(set)] : [];
 }
 
 export interface Steps {

@@ -1,23 +1,32 @@
 import { equalJson } from '../../api/json.ts';
 import { isApiError } from '../../api/status.ts';
-import type { NewObject, Pod, PodTemplateSpec } from '../../api/types.ts';
+import type { NewObject, OwnerReference, Pod, PodTemplateSpec } from '../../api/types.ts';
 import type { StatefulSet } from '../../api/types/apps.ts';
+import type { PersistentVolumeClaim } from '../../api/types/storage.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
-import type { ObjectKey } from '../../client/informer.ts';
+import type { Lister, ObjectKey } from '../../client/informer.ts';
 import { persistentVolumeClaims, pods as podResource, statefulSets } from '../../client/resources.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
 import { Dependents } from '../dependents.ts';
-import { controllerReference } from '../ownership.ts';
+import { controllerOf } from '../ownership.ts';
 import { PodControl, podFromTemplate } from '../pod-control.ts';
 import { millisUntilAvailable } from '../../api/pods/state.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { writeStatus } from '../status.ts';
-import { countedStatus, keepsOldTemplate, nextSteps, ordinalOf } from './statefulset-decision.ts';
+import {
+  claimOwners,
+  countedStatus,
+  keepsOldTemplate,
+  nextSteps,
+  ordinalOf,
+} from './statefulset-decision.ts';
 import { revisionLabel } from './template-hash.ts';
 import { templateOf, TemplateHistory, type Templates } from './template-history.ts';
 
 const workers = 5;
+/** Until it is looked again whether an old claim has gone. */
+const claimGoneMillis = 1000;
 
 /** Keeps pods with names, and claims to volumes that stay when a pod is made anew. */
 export const statefulSet: Controller = reconcilingController(
@@ -33,6 +42,8 @@ class StatefulSetReconciler {
   readonly #context: ControllerContext;
   readonly #queue: WorkQueue;
   readonly #sets: ResourceClient<StatefulSet>;
+  readonly #claimClient: ResourceClient<PersistentVolumeClaim>;
+  readonly #claims: Lister<PersistentVolumeClaim>;
   readonly #history: TemplateHistory<StatefulSet>;
   readonly #pods: Dependents<StatefulSet, Pod>;
   readonly #podControl: PodControl;
@@ -41,7 +52,9 @@ class StatefulSetReconciler {
     this.#context = context;
     this.#queue = queue;
     this.#sets = context.client.resource(statefulSets);
-    this.#history = new TemplateHistory(context, queue, statefulSets, revisionLabel);
+    this.#claimClient = context.client.resource(persistentVolumeClaims);
+    this.#claims = context.informers.get(persistentVolumeClaims).lister;
+    this.#history = new TemplateHistory(context, queue, statefulSets, 'controller.kubernetes.io/hash');
     this.#pods = new Dependents(context, queue, {
       owners: statefulSets,
       dependents: podResource,
@@ -62,10 +75,15 @@ class StatefulSetReconciler {
     const known = templates.all.find(({ metadata }) => metadata.name === set.status?.currentRevision);
     const currentRevision = (known ?? templates.update).metadata.name;
     if (maySettle) {
+      for (const pod of pods) await this.#keepClaimOwners(set, pod);
       const { create, remove } = nextSteps(set, pods, updateRevision, clock.wallMillis());
       if (remove.length > 0) await this.#podControl.delete(set, remove);
-      for (const ordinal of create) await this.#createClaims(set, ordinal);
-      const made = create.map((ordinal) => podOf(set, ordinal, templates, currentRevision));
+      const made: NewObject<Pod>[] = [];
+      for (const ordinal of create) {
+        if (await this.#createClaims(set, ordinal))
+          made.push(podOf(set, ordinal, templates, currentRevision));
+        else this.#queue.addAfter(key, claimGoneMillis);
+      }
       if (made.length > 0) await this.#podControl.create(set, made);
     }
     const { collisionCount } = templates;
@@ -83,23 +101,52 @@ class StatefulSetReconciler {
     if (soonest < Infinity) this.#queue.addAfter(key, soonest);
   }
 
-  /** Claims that are there stay: the pod before had them. */
-  async #createClaims(set: StatefulSet, ordinal: number): Promise<void> {
-    const { namespace = '', name } = set.metadata;
-    const isDeletedWithSet = set.spec.persistentVolumeClaimRetentionPolicy?.whenDeleted === 'Delete';
+  /** Claims that are there stay: the pod before had them. False: one of them is on its way out, and the pod has to wait for that. */
+  async #createClaims(set: StatefulSet, ordinal: number): Promise<boolean> {
+    const { namespace = '' } = set.metadata;
+    const podName = `${set.metadata.name}-${ordinal}`;
     for (const { metadata, spec } of set.spec.volumeClaimTemplates ?? []) {
+      const name = `${metadata.name}-${podName}`;
       const labels = { ...metadata.labels, ...set.spec.selector.matchLabels };
-      const owners = isDeletedWithSet ? { ownerReferences: [controllerReference(set)] } : {};
+      const own = {
+        name,
+        namespace,
+        labels,
+        annotations: metadata.annotations ?? {},
+        ownerReferences: claimOwners(set),
+      };
       try {
-        await this.#context.client.resource(persistentVolumeClaims).create({
+        await this.#claimClient.create({
           apiVersion: 'v1',
           kind: 'PersistentVolumeClaim',
-          metadata: { name: `${metadata.name}-${name}-${ordinal}`, namespace, labels, ...owners },
+          metadata: own,
           spec,
         });
       } catch (error) {
         if (!isApiError(error, 'AlreadyExists')) throw error;
+        const claim = await this.#claimClient.get(name, namespace);
+        if (claim.metadata.deletionTimestamp !== undefined || controllerOf(claim)?.name === podName)
+          return false;
       }
+    }
+    return true;
+  }
+
+  /** Gives the pod's claims the owners that the set's retention policy asks for: the garbage collector does the rest. */
+  async #keepClaimOwners(set: StatefulSet, pod: Pod): Promise<void> {
+    const isOurs = ({ uid }: OwnerReference): boolean => uid === set.metadata.uid || uid === pod.metadata.uid;
+    for (const { metadata } of set.spec.volumeClaimTemplates ?? []) {
+      const claim = this.#claims.get(`${set.metadata.namespace ?? ''}/${metadata.name}-${pod.metadata.name}`);
+      if (claim === undefined) continue;
+      const { ownerReferences: before = [] } = claim.metadata;
+      const others = before.filter((owner) => !isOurs(owner));
+      // What somebody else controls is that one's to delete.
+      const wanted = others.some(({ controller }) => controller === true) ? [] : claimOwners(set, pod);
+      if (equalJson(before.filter(isOurs), wanted)) continue;
+      await this.#claimClient.update({
+        ...claim,
+        metadata: { ...claim.metadata, ownerReferences: [...others, ...wanted] },
+      });
     }
   }
 }
@@ -122,7 +169,7 @@ function podOf(
     'statefulset.kubernetes.io/pod-name': name,
     'apps.kubernetes.io/pod-index': `${ordinal}`,
   };
-  const pod = podFromTemplate(set, template, { name, labels });
+  const pod = podFromTemplate(set, template, { name, generateName: `${set.metadata.name}-`, labels });
   const claims = (set.spec.volumeClaimTemplates ?? []).map(({ metadata }) => ({
     name: metadata.name,
     persistentVolumeClaim: { claimName: `${metadata.name}-${name}` },
