@@ -470,6 +470,7 @@ export interface Scale extends ApiObject {
 export interface ServicePort {
   readonly name?: string;
   readonly protocol?: 'TCP' | 'UDP' | 'SCTP';
+  readonly appProtocol?: string;
   readonly port: number;
   readonly targetPort?: number | string;
   readonly nodePort?: number;
@@ -510,7 +511,12 @@ export interface EndpointSlice extends ApiObject {
   readonly endpoints: readonly Endpoint[] | null;
   /** null = none, too. */
   readonly ports?:
-    | readonly { readonly name?: string; readonly port?: number; readonly protocol?: string }[]
+    | readonly {
+        readonly name?: string;
+        readonly port?: number;
+        readonly protocol?: string;
+        readonly appProtocol?: string;
+      }[]
     | null;
 }
 

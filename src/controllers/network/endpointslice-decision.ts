@@ -76,7 +76,7 @@ function endpointOf(service: Service, pod: Pod, family: IpFamily, zoneOf: ZoneOf
   const { nodeName, hostname, subdomain } = pod.spec;
   const terminating = isPodTerminating(pod);
   const publishes = service.spec.publishNotReadyAddresses === true;
-  const serving = isPodReady(pod) || publishes;
+  const serving = isPodReady(pod);
   const ready = publishes || (serving && !terminating);
   const zone = nodeName === undefined ? undefined : zoneOf(nodeName);
   const hints = ready ? hintsOf(service, nodeName, zone) : undefined;
@@ -105,15 +105,18 @@ function hintsOf(
 }
 
 function resolvePort(port: ServicePort, pod: Pod): SlicePorts {
-  const { name = '', protocol = 'TCP' } = port;
+  const { name = '', protocol = 'TCP', appProtocol } = port;
+  const at = (number: number): SlicePorts => [
+    { name, port: number, protocol, ...(appProtocol !== undefined && { appProtocol }) },
+  ];
   const target = port.targetPort ?? port.port;
-  if (typeof target === 'number') return [{ name, port: target === 0 ? port.port : target, protocol }];
+  if (typeof target === 'number') return at(target === 0 ? port.port : target);
   const { initContainers = [], containers } = pod.spec;
   for (const container of [...containers, ...initContainers.filter(isSidecar)]) {
     const found = container.ports?.find(
       (each) => each.name === target && (each.protocol ?? 'TCP') === protocol,
     );
-    if (found !== undefined) return [{ name, port: found.containerPort, protocol }];
+    if (found !== undefined) return at(found.containerPort);
   }
   return [];
 }

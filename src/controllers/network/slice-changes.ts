@@ -35,7 +35,12 @@ export interface SliceTemplate {
 
 /** What endpoints must share to stand in one slice, whatever the order of their JSON's keys. */
 export function groupKey({ addressType, ports }: Pick<EndpointSlice, 'addressType' | 'ports'>): string {
-  const list = (ports ?? []).map(({ name, protocol, port }) => [name ?? '', protocol ?? 'TCP', port ?? 0]);
+  const list = (ports ?? []).map(({ name, protocol, port, appProtocol }) => [
+    name ?? '',
+    protocol ?? 'TCP',
+    port ?? 0,
+    appProtocol ?? '',
+  ]);
   return JSON.stringify([addressType, list]);
 }
 

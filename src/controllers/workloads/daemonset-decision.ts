@@ -139,18 +139,18 @@ export function countedStatus(
   const { generation } = set.metadata;
   let [desired, scheduled, misscheduled, ready, available, updated] = [0, 0, 0, 0, 0, 0];
   for (const node of nodes) {
-    const own = (byNode.get(node.metadata.name) ?? []).toSorted(oldestFirst);
+    // While a node has two, the older one speaks for it.
+    const [pod] = (byNode.get(node.metadata.name) ?? []).toSorted(oldestFirst);
     if (!suits(set, node, false)) {
-      if (own.length > 0) misscheduled++;
+      if (pod !== undefined) misscheduled++;
       continue;
     }
     desired++;
-    if (own.length === 0) continue;
+    if (pod === undefined) continue;
     scheduled++;
-    if (own.some(isPodReady)) ready++;
-    if (own.some((pod) => millisUntilAvailable(pod, set.spec.minReadySeconds ?? 0, nowMillis) === 0))
-      available++;
-    if (own.some((pod) => pod.metadata.labels?.[revisionLabel] === hash)) updated++;
+    if (isPodReady(pod)) ready++;
+    if (millisUntilAvailable(pod, set.spec.minReadySeconds ?? 0, nowMillis) === 0) available++;
+    if (pod.metadata.labels?.[revisionLabel] === hash) updated++;
   }
   return {
     currentNumberScheduled: scheduled,
@@ -161,7 +161,7 @@ export function countedStatus(
     updatedNumberScheduled: updated,
     numberAvailable: available,
     numberUnavailable: desired - available,
-    collisionCount,
+    ...(collisionCount > 0 && { collisionCount }),
   };
 }
 

@@ -76,7 +76,12 @@ class DaemonSetReconciler {
       const { create, remove } = nextSteps(set, nodes, pods, hash, nowMillis);
       if (remove.length > 0) await this.#podControl.delete(set, remove);
       const { template } = set.spec;
-      const labels = { ...template.metadata?.labels, [revisionLabel]: hash };
+      const generation = set.metadata.annotations?.['deprecated.daemonset.template.generation'];
+      const labels = {
+        ...template.metadata?.labels,
+        [revisionLabel]: hash,
+        ...(generation !== undefined && { 'pod-template-generation': generation }),
+      };
       const made = create.map((node) => {
         const pod = podFromTemplate(set, template, { generateName: `${set.metadata.name}-`, labels });
         return { ...pod, spec: specOn(node, pod.spec) };

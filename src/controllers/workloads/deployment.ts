@@ -282,15 +282,18 @@ class DeploymentReconciler {
   /** As many old replica sets stay as one may want to go back to. */
   async #forgetOldest(deployment: Deployment, { old }: Sets): Promise<void> {
     const { revisionHistoryLimit = 10 } = deployment.spec;
-    const unused = old.filter(
-      ({ metadata, spec, status }) =>
-        metadata.deletionTimestamp === undefined &&
-        (spec.replicas ?? 1) === 0 &&
-        (status?.replicas ?? 0) === 0 &&
-        (metadata.generation ?? 0) <= (status?.observedGeneration ?? 0),
-    );
-    const byRevision = unused.toSorted((a, b) => revisionOf(a) - revisionOf(b) || oldestFirst(a, b));
-    const tooMany = byRevision.slice(0, Math.max(0, unused.length - revisionHistoryLimit));
+    const byRevision = old
+      .filter(({ metadata }) => metadata.deletionTimestamp === undefined)
+      .toSorted((a, b) => revisionOf(a) - revisionOf(b) || oldestFirst(a, b));
+    // Those that still have pods count, and stay.
+    const tooMany = byRevision
+      .slice(0, Math.max(0, byRevision.length - revisionHistoryLimit))
+      .filter(
+        ({ metadata, spec, status }) =>
+          (spec.replicas ?? 1) === 0 &&
+          (status?.replicas ?? 0) === 0 &&
+          (metadata.generation ?? 0) <= (status?.observedGeneration ?? 0),
+      );
     await forEachParallel(tooMany, async ({ metadata: { name, namespace = '', uid } }) => {
       try {
         await this.#replicaSets.delete(name, { namespace, uid });

@@ -84,7 +84,7 @@ describe('reconcileSlices', () => {
       'publishNotReadyAddresses',
       pod('a', { ip: '10.0.0.1' }),
       { publishNotReadyAddresses: true },
-      [true, true, false],
+      [true, false, false],
     ],
     ['a pod without an address', pod('a'), {}, undefined],
     ['a failed pod', pod('a', { ip: '10.0.0.1', phase: 'Failed' }), {}, undefined],
