@@ -42,7 +42,7 @@ export interface PodShape {
   readonly requests: Amounts;
   /** What counts in scores: the same with defaults for what a container leaves out. */
   readonly scoredRequests: CpuAndMemory;
-  /** The same once it has a node. A pod with requests of its own gets the defaults only for what none of its containers names. */
+  /** The same once it has a node. Only then do requests of the pod as a whole count, and with them defaults only for what nobody names. */
   readonly scoredOnNode: CpuAndMemory;
   readonly gpu?: GpuRequest;
 }
@@ -124,10 +124,8 @@ function shapeOf({ metadata, spec }: Pod): PodShape {
   const gpu = gpuRequestOf(metadata);
   const requests = podTotals(spec as unknown as JsonMap, 'requests');
   const owner = metadata.ownerReferences?.find(({ controller }) => controller === true);
-  const scoredWith = (unsaid: Totals): CpuAndMemory => {
-    const { milliCpu, memoryBytes } = amountsOf(
-      podTotals(spec as unknown as JsonMap, 'requests', { unsaid }),
-    );
+  const scoredWith = (unsaid: Totals, resources?: PodSpec['resources']): CpuAndMemory => {
+    const { milliCpu, memoryBytes } = amountsOf(podTotals({ ...spec, resources }, 'requests', { unsaid }));
     return { milliCpu, memoryBytes };
   };
   const scoredRequests = scoredWith(scoredWhenUnsaid);
@@ -152,7 +150,7 @@ function shapeOf({ metadata, spec }: Pod): PodShape {
     scoredOnNode:
       spec.resources?.requests === undefined
         ? scoredRequests
-        : scoredWith(new Map([...scoredWhenUnsaid].filter(([name]) => !requests.has(name)))),
+        : scoredWith(new Map([...scoredWhenUnsaid].filter(([name]) => !requests.has(name))), spec.resources),
     ...(gpu === undefined ? {} : { gpu }),
   };
 }

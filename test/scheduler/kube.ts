@@ -140,7 +140,8 @@ function usage(
       const unsaid = defaults[name] ?? 0n;
       return [
         weight,
-        request(pod, name, unsaid) + requestedOn(node, name, world, unsaid),
+        request({ ...pod, spec: { ...pod.spec, resources: {} } }, name, unsaid) +
+          requestedOn(node, name, world, unsaid),
         capacity(node, name),
       ];
     })
