@@ -194,6 +194,7 @@ export interface EnvVar {
     readonly configMapKeyRef?: KeyReference;
     readonly secretKeyRef?: KeyReference;
     readonly resourceFieldRef?: ResourceFieldReference;
+    readonly fileKeyRef?: object;
   };
 }
 
@@ -227,6 +228,10 @@ export interface Container {
     readonly protocol?: string;
   }[];
   readonly resources?: { readonly requests?: ResourceList; readonly limits?: ResourceList };
+  readonly resizePolicy?: readonly {
+    readonly resourceName: string;
+    readonly restartPolicy: 'NotRequired' | 'RestartContainer';
+  }[];
   readonly readinessProbe?: Probe;
   readonly livenessProbe?: Probe;
   /** Until it succeeds the others are not asked. */
@@ -337,6 +342,11 @@ export interface PodSpec {
   readonly topologySpreadConstraints?: readonly TopologySpreadConstraint[];
   readonly schedulingGates?: readonly { readonly name: string }[];
   readonly tolerations?: readonly Toleration[];
+  /** Added while it runs, by `kubectl debug`. */
+  readonly ephemeralContainers?: readonly Container[];
+  readonly hostnameOverride?: string;
+  readonly hostUsers?: boolean;
+  readonly runtimeClassName?: string;
   /** Of all its containers together. */
   readonly resources?: Container['resources'];
   /** What its runtime costs. */
@@ -407,6 +417,7 @@ export interface PodStatus {
   readonly podIP?: string;
   readonly podIPs?: readonly { readonly ip: string }[];
   readonly startTime?: string;
+  readonly ephemeralContainerStatuses?: readonly ContainerStatus[];
   readonly initContainerStatuses?: readonly ContainerStatus[];
   readonly containerStatuses?: readonly ContainerStatus[];
   readonly qosClass?: 'Guaranteed' | 'Burstable' | 'BestEffort';

@@ -1,6 +1,6 @@
-import { allContainers } from '../api/pods/all-containers.ts';
+import { allContainers, allContainerStatuses } from '../api/pods/all-containers.ts';
 import { mustParseQuantity } from '../api/quantity.ts';
-import type { Condition, Container, ContainerStatus, Pod, PodStatus, ResourceList } from '../api/types.ts';
+import type { Condition, Container, Pod, PodStatus, ResourceList } from '../api/types.ts';
 import { containerResourcesOf } from './container-resources.ts';
 import { RuntimeError } from './runtime/runtime.ts';
 import type { Runtime, RuntimeContainer } from './runtime/runtime.ts';
@@ -16,6 +16,8 @@ export interface Resizing {
 
 /** Gives running containers other limits when their pod has others (`kubectl patch pod … --subresource resize`), without a restart. */
 export class ContainerResizer {
+  /** Containers, by id, whose `resizePolicy` wants a restart instead. */
+  readonly outgrown = new Set<string>();
   readonly #runtime: Runtime;
   readonly #capacity: ResourceList;
   /** By container id. */
@@ -39,7 +41,8 @@ export class ContainerResizer {
       if (container === undefined) continue;
       const wanted = container.resources ?? {};
       const now = this.#actual.get(id) ?? toldOf(id, told) ?? wanted;
-      if (textOf(now) !== textOf(wanted)) condition = (await this.#change(pod, container, id)) ?? condition;
+      const changed = changedBetween(now, wanted);
+      if (changed.length > 0) condition = (await this.#change(pod, container, id, changed)) ?? condition;
       else this.#actual.set(id, wanted);
       actual.set(name, this.#actual.get(id) ?? now);
     }
@@ -48,15 +51,30 @@ export class ContainerResizer {
 
   forget(containerId: string): void {
     this.#actual.delete(containerId);
+    this.outgrown.delete(containerId);
   }
 
-  async #change(pod: Pod, container: Container, id: string): Promise<Resizing['condition']> {
-    const { resources = {} } = container;
+  async #change(
+    pod: Pod,
+    container: Container,
+    id: string,
+    changed: readonly string[],
+  ): Promise<Resizing['condition']> {
+    const { resources = {}, resizePolicy = [] } = container;
     for (const name of ['cpu', 'memory']) {
       const [request = '0', capacity = '0'] = [resources.requests?.[name], this.#capacity[name]];
       if (mustParseQuantity(request).nanos <= mustParseQuantity(capacity).nanos) continue;
       const message = `Node didn't have enough capacity: ${name}, requested: ${request}, capacity: ${capacity}`;
       return { type: 'PodResizePending', status: 'True', reason: 'Infeasible', message };
+    }
+    if (
+      resizePolicy.some(
+        ({ resourceName, restartPolicy }) =>
+          restartPolicy === 'RestartContainer' && changed.includes(resourceName),
+      )
+    ) {
+      this.outgrown.add(id);
+      return { type: 'PodResizeInProgress', status: 'True' };
     }
     try {
       await this.#runtime.updateContainerResources(id, containerResourcesOf(pod, container, this.#capacity));
@@ -69,18 +87,15 @@ export class ContainerResizer {
   }
 }
 
-/** Equal for what limits the same. */
-function textOf({ requests = {}, limits = {} }: Resources): string {
-  const amounts = [requests, limits].map((list) =>
-    ['cpu', 'memory'].map((name) => String(mustParseQuantity(list[name] ?? '0').nanos)),
+/** The resources of which one asks for, or is limited to, another amount than the other. */
+function changedBetween(one: Resources, other: Resources): readonly string[] {
+  const amount = (list: ResourceList | undefined, name: string): bigint =>
+    mustParseQuantity(list?.[name] ?? '0').nanos;
+  return ['cpu', 'memory'].filter((name) =>
+    (['requests', 'limits'] as const).some((part) => amount(one[part], name) !== amount(other[part], name)),
   );
-  return JSON.stringify(amounts);
 }
 
 function toldOf(id: string, status: PodStatus | undefined): Resources | undefined {
-  const statuses: readonly ContainerStatus[] = [
-    ...(status?.initContainerStatuses ?? []),
-    ...(status?.containerStatuses ?? []),
-  ];
-  return statuses.find(({ containerID }) => containerID?.endsWith(`//${id}`))?.resources;
+  return allContainerStatuses(status).find(({ containerID }) => containerID?.endsWith(`//${id}`))?.resources;
 }

@@ -46,10 +46,11 @@ export class ContainerStopper {
       before.hurry();
       return;
     }
-    const message =
-      why === 'unhealthy'
-        ? `Container ${name} failed liveness probe, will be restarted`
-        : `Stopping container ${name}`;
+    const message = {
+      terminating: `Stopping container ${name}`,
+      unhealthy: `Container ${name} failed liveness probe, will be restarted`,
+      outdated: `Container ${name} definition changed, will be restarted`,
+    }[why];
     this.#events.tell('Normal', 'Killing', message);
     const stopping: Stopping = { graceMillis, killAtMillis, hurry: () => {} };
     this.#stopping.set(id, stopping);

@@ -17,12 +17,16 @@ export interface PodView {
   readonly containers: readonly RuntimeContainer[];
   /** Containers, by id, whose liveness probe has failed. */
   readonly unhealthy: ReadonlySet<string>;
+  /** Containers, by id, that get their new limits by a restart. */
+  readonly outgrown: ReadonlySet<string>;
   /** Running containers, by id, whose startup probe, if any, has succeeded. */
   readonly started: ReadonlySet<string>;
   /** Monotonic time at which the container of that name may be started next. */
   readonly startableAtMillis: (name: string) => number;
   readonly nowMillis: number;
 }
+
+export type StopReason = 'terminating' | 'unhealthy' | 'outdated';
 
 export type PodAction =
   | { readonly type: 'runSandbox' }
@@ -34,7 +38,7 @@ export type PodAction =
       readonly id: string;
       readonly name: string;
       readonly graceMillis: number;
-      readonly why: 'terminating' | 'unhealthy';
+      readonly why: StopReason;
     };
 
 export interface PodPlan {
@@ -63,6 +67,7 @@ export function wantsRestart({ spec }: Pod, name: string, exitCode: number): boo
   const init = initContainers.find((each) => each.name === name);
   // An init container that has done its work has done it for good.
   if (init !== undefined && !isSidecar(init) && exitCode === 0) return false;
+  if (spec.ephemeralContainers?.some((each) => each.name === name) === true) return false;
   return restartsAfter(exitCode, init ?? spec.containers.find((each) => each.name === name) ?? {}, policy);
 }
 
@@ -152,11 +157,13 @@ export function planPod(view: PodView): PodPlan {
   if (isOver(pod, latest)) return plan(stopAll);
   const actions: PodAction[] = [];
   let wakeAtMillis = Number.POSITIVE_INFINITY;
-  for (const container of dueContainers(view, latest)) {
+  // Who debugs does not wait for init containers: they may be what is wrong.
+  for (const container of [...dueContainers(view, latest), ...(pod.spec.ephemeralContainers ?? [])]) {
     const current = latest.get(container.name);
     if (current?.state === 'Running') {
       if (view.unhealthy.has(current.id))
         actions.push(stop(current, unhealthyGraceMillisOf(pod, container), 'unhealthy'));
+      else if (isOutdated(view, container, current)) actions.push(stop(current, graceMillis, 'outdated'));
       continue;
     }
     if (current !== undefined && !wantsRestart(pod, container.name, current.exitCode ?? 0)) continue;
@@ -174,6 +181,15 @@ export function planPod(view: PodView): PodPlan {
   return plan(actions, { wakeAtMillis });
 }
 
+/** Whether its pod describes another by now. One that might not come back is left to end by itself. */
+function isOutdated(
+  { pod, outgrown }: PodView,
+  { name, image }: Container,
+  current: RuntimeContainer,
+): boolean {
+  return (current.image !== image || outgrown.has(current.id)) && wantsRestart(pod, name, 0);
+}
+
 /** Those that are to run now: init containers one after the other, each when the one before it is done or has started. */
 function dueContainers(
   { pod, started }: PodView,
@@ -185,7 +201,7 @@ function dueContainers(
   return initContainers.filter((container, i) => i === next || (i < next && isSidecar(container)));
 }
 
-function stop(container: RuntimeContainer, graceMillis: number, why: 'terminating' | 'unhealthy'): PodAction {
+function stop(container: RuntimeContainer, graceMillis: number, why: StopReason): PodAction {
   return { type: 'stopContainer', id: container.id, name: container.name, graceMillis, why };
 }
 

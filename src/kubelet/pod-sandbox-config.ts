@@ -44,6 +44,7 @@ export function podSandboxConfigOf(
 
 /** What the pod calls itself. */
 export function hostnameOf({ metadata, spec }: Pod, domain = ''): string {
+  if (spec.hostnameOverride !== undefined) return spec.hostnameOverride;
   const hostname = (spec.hostname ?? metadata.name).slice(0, hostnameLengthMax).replace(/[-.]+$/, '');
   if (spec.setHostnameAsFQDN !== true) return hostname;
   return fullNameOf({ metadata, spec } as Pod, hostname, domain) ?? hostname;

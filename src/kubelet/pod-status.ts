@@ -61,7 +61,7 @@ export interface PodStatusInput {
 export function buildPodStatus(input: PodStatusInput): PodStatus {
   const { pod, previous, hostIP } = input;
   const latest = latestAttempts(input.containers);
-  const { initContainers = [], containers } = pod.spec;
+  const { initContainers = [], containers, ephemeralContainers = [] } = pod.spec;
   const isBegun = isInitialized(pod, latest, input.started);
   const initStatuses = initContainers.map((container) => {
     const status = containerStatusOf(input, container, latest.get(container.name), 'PodInitializing');
@@ -71,6 +71,10 @@ export function buildPodStatus(input: PodStatusInput): PodStatus {
   const containerStatuses = containers
     .map((container) => containerStatusOf(input, container, latest.get(container.name), begins))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  const ephemeralContainerStatuses = ephemeralContainers.map((container) => ({
+    ...containerStatusOf(input, container, latest.get(container.name), begins),
+    ready: false,
+  }));
   const isOver = previous?.phase === 'Succeeded' || previous?.phase === 'Failed';
   const failure = isOver ? undefined : input.failure;
   const phase = failure
@@ -90,6 +94,7 @@ export function buildPodStatus(input: PodStatusInput): PodStatus {
     startTime: previous?.startTime ?? formatTime(input.nowMillis),
     ...(initStatuses.length > 0 && { initContainerStatuses: initStatuses }),
     containerStatuses,
+    ...(ephemeralContainers.length > 0 && { ephemeralContainerStatuses }),
     qosClass: qosClassOf(pod),
     ...(pod.metadata.generation === undefined ? {} : { observedGeneration: pod.metadata.generation }),
   };

@@ -235,6 +235,7 @@ export class PodWorker {
         graceMillis: this.#failure?.graceMillis,
         sandbox,
         containers,
+        outgrown: this.#resizer.outgrown,
         unhealthy: this.#probers.unhealthy,
         started: this.#probers.started,
         startableAtMillis: (name) => this.#starts.startableAtMillis(name, containers),

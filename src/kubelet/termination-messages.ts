@@ -1,5 +1,5 @@
-import { allContainers } from '../api/pods/all-containers.ts';
-import type { Container, ContainerStatus, Pod, PodStatus } from '../api/types.ts';
+import { allContainers, allContainerStatuses } from '../api/pods/all-containers.ts';
+import type { Container, Pod, PodStatus } from '../api/types.ts';
 import { concatBytes, decodeUtf8, emptyBytes } from '../base/bytes.ts';
 import type { Platform } from '../platform/platform.ts';
 import { openEmpty, readWhole } from './runtime/files.ts';
@@ -92,11 +92,7 @@ export class TerminationMessages {
 
 /** Of a container whose file went with the pod's volumes. */
 function toldOf({ id }: RuntimeContainer, status: PodStatus | undefined): string | undefined {
-  const statuses: readonly ContainerStatus[] = [
-    ...(status?.initContainerStatuses ?? []),
-    ...(status?.containerStatuses ?? []),
-  ];
-  return statuses
+  return allContainerStatuses(status)
     .flatMap(({ state, lastState }) => [state?.terminated, lastState?.terminated])
     .find((terminated) => terminated?.containerID?.endsWith(`//${id}`) === true)?.message;
 }

@@ -4,6 +4,8 @@ import type { Container, Pod } from '../api/types.ts';
 /** Parts of a pod that change what it does, and that this kubelet cannot give it. */
 const asksOfPod: Readonly<Record<string, (pod: Pod) => boolean>> = {
   shareProcessNamespace: ({ spec }) => spec.shareProcessNamespace === true,
+  'hostUsers: false': ({ spec }) => spec.hostUsers === false,
+  runtimeClassName: ({ spec }) => spec.runtimeClassName !== undefined,
   'securityContext.sysctls': ({ spec }) => (spec.securityContext?.sysctls ?? []).length > 0,
   'securityContext.appArmorProfile': ({ spec }) => namesAppArmorProfile(spec.securityContext),
   resourceClaims: ({ spec }) =>
@@ -20,6 +22,11 @@ function namesAppArmorProfile(
 const asksOfContainer: Readonly<Record<string, (container: Container) => boolean>> = {
   volumeDevices: ({ volumeDevices = [] }) => volumeDevices.length > 0,
   'container securityContext.appArmorProfile': ({ securityContext }) => namesAppArmorProfile(securityContext),
+  fileKeyRef: ({ env = [] }) => env.some(({ valueFrom }) => valueFrom?.fileKeyRef !== undefined),
+  RestartAllContainers: ({ restartPolicyRules = [] }) =>
+    restartPolicyRules.some(({ action }) => action === 'RestartAllContainers'),
+  recursiveReadOnly: ({ volumeMounts = [] }) =>
+    volumeMounts.some(({ recursiveReadOnly }) => recursiveReadOnly === 'Enabled'),
   mountPropagation: ({ volumeMounts = [] }) =>
     volumeMounts.some(({ mountPropagation = 'None' }) => mountPropagation !== 'None'),
 };

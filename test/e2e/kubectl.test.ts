@@ -309,6 +309,38 @@ describe.skipIf(binary === undefined)('kubectl', () => {
     await kubectl('delete', 'pod', 'served');
   }, 90_000);
 
+  it('debugs a pod with one more container, and resizes one by a restart', async () => {
+    const resizePolicy = [{ resourceName: 'memory', restartPolicy: 'RestartContainer' }];
+    const containers = [{ ...sleeper, resizePolicy, resources: { requests: { memory: '10Mi' } } }];
+    await kubectl(
+      'create',
+      '-f',
+      manifest('ill.yaml', { ...solo, metadata: { name: 'ill' }, spec: { ...quick, containers } }),
+    );
+    const reaches = (condition: string): Promise<string> =>
+      kubectl('wait', 'pod/ill', `--for=jsonpath=${condition}`, '--timeout=40s');
+    await reaches('{.status.phase}=Running');
+    await kubectl(
+      'debug',
+      'ill',
+      '--image=host',
+      '--container=doctor',
+      '--profile=baseline',
+      '--',
+      'sh',
+      '-c',
+      'echo in $HOSTNAME',
+    );
+    await reaches('{.status.ephemeralContainerStatuses[0].state.terminated.reason}=Completed');
+    expect(await kubectl('logs', 'ill', '--container=doctor')).toBe('in ill\n');
+    const larger = {
+      spec: { containers: [{ name: sleeper.name, resources: { requests: { memory: '20Mi' } } }] },
+    };
+    await kubectl('patch', 'pod/ill', '--subresource=resize', '--patch', JSON.stringify(larger));
+    await reaches('{.status.containerStatuses[0].restartCount}=1');
+    await kubectl('delete', 'pod/ill');
+  }, 120_000);
+
   it('describes what it finds', async () => {
     const pod = await kubectl('describe', 'pod', 'crash');
     expect(pod).toMatch(/Last State: +Terminated\n +Reason: +Error\n +Exit Code: +3$/m);

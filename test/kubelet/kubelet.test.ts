@@ -386,6 +386,18 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect([setup?.exitCode, proxy?.exitCode]).toEqual([0, 143]);
       }));
 
+    it('restarts a container by its own policy and rules', () =>
+      inWorld(async ({ apply, container, status, until }) => {
+        const restartPolicyRules = [
+          { action: 'Restart', exitCodes: { operator: 'In', values: [42] } },
+        ] as const;
+        const own = { container: { restartPolicy: 'Never', restartPolicyRules } };
+        apply('again', { does: 'exit', code: 42 }, own);
+        apply('once', { does: 'exit', code: 1 }, own);
+        await until('restarted', () => (container('again')?.restartCount ?? 0) > 0);
+        await until('failed', () => status('once')?.phase === 'Failed');
+      }));
+
     it('asks programs whether a container has started and is ready', () =>
       inWorld(async ({ world, apply, container, until }) => {
         const probe = (code: number) => ({

@@ -1,8 +1,21 @@
-import type { Container, PodSpec } from '../types.ts';
+import type { Container, ContainerStatus, PodSpec, PodStatus } from '../types.ts';
 
 /** In the order in which they start. */
-export function allContainers({ initContainers = [], containers }: PodSpec): readonly Container[] {
-  return [...initContainers, ...containers];
+export function allContainers({
+  initContainers = [],
+  containers,
+  ephemeralContainers = [],
+}: PodSpec): readonly Container[] {
+  return [...initContainers, ...containers, ...ephemeralContainers];
+}
+
+export function allContainerStatuses(status: PodStatus | undefined): readonly ContainerStatus[] {
+  const {
+    initContainerStatuses = [],
+    containerStatuses = [],
+    ephemeralContainerStatuses = [],
+  } = status ?? {};
+  return [...initContainerStatuses, ...containerStatuses, ...ephemeralContainerStatuses];
 }
 
 /** An init container that goes on running beside those that come after it. */

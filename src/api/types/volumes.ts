@@ -88,5 +88,6 @@ export interface VolumeMount {
   readonly subPath?: string;
   /** With `$(VARIABLES)` of the container. */
   readonly subPathExpr?: string;
+  readonly recursiveReadOnly?: 'Disabled' | 'IfPossible' | 'Enabled';
   readonly mountPropagation?: string;
 }

@@ -1,4 +1,4 @@
-import { allContainers } from '../../api/pods/all-containers.ts';
+import { allContainers, allContainerStatuses } from '../../api/pods/all-containers.ts';
 import { parseTime } from '../../api/time.ts';
 import type { Pod } from '../../api/types.ts';
 import type { Lister } from '../../client/informer.ts';
@@ -54,7 +54,7 @@ function previousOf(
 
 /** Why a container has not been started, as its status tells. */
 function waitingFor(pod: Pod, containerName: string): string {
-  const status = pod.status?.containerStatuses?.find(({ name }) => name === containerName);
+  const status = allContainerStatuses(pod.status).find(({ name }) => name === containerName);
   const reason = status?.state?.waiting?.reason ?? 'ContainerCreating';
   const failsToPull = reason === 'ErrImagePull' || reason === 'ImagePullBackOff';
   return failsToPull ? 'trying and failing to pull image' : reason;
