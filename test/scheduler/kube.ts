@@ -353,6 +353,8 @@ const hostname = 'kubernetes.io/hostname';
 
 function matchingPods(pod: Pod, constraint: TopologySpreadConstraint, pods: readonly Pod[]): Pod[] {
   const own = pod.metadata.labels ?? {};
+  const hasKeys = (constraint.matchLabelKeys ?? []).some((key) => key in own);
+  if (!hasKeys && Object.keys(constraint.labelSelector ?? {}).length === 0) return [];
   return pods.filter(
     ({ metadata }) =>
       metadata.deletionTimestamp === undefined &&

@@ -1,3 +1,4 @@
+import { isEmptySelector } from '../../api/label-selector.ts';
 import { selectorWithKeys } from '../../api/pods/label-keys.ts';
 import { matchesLabelSelector } from '../../api/selector.ts';
 import type { TopologySpreadConstraint } from '../../api/types.ts';
@@ -91,7 +92,8 @@ export function spreadOf(
 /** Asked for every pod in the cluster, so each shape is matched once. */
 function selectionBy(constraint: TopologySpreadConstraint, { labels }: PodShape): Spread['isAbout'] {
   const selector = selectorWithKeys(constraint, labels);
-  if (selector === undefined) return () => false;
+  // Here, and nowhere else, an empty selector selects nobody (common.go: countPodsMatchSelector).
+  if (selector === undefined || isEmptySelector({ ...selector })) return () => false;
   const known = new WeakMap<PodShape, boolean>();
   return (shape) => {
     let isAbout = known.get(shape);
