@@ -17,6 +17,7 @@ import { Server } from './server.ts';
  * the same whether the machine is busy or not, or nearly. Benchmarks are never tests: a missed target does not fail the run.
  */
 interface Options {
+  readonly real?: string;
   readonly http1?: boolean;
   readonly quick?: boolean;
   readonly only?: readonly string[];
@@ -25,9 +26,11 @@ interface Options {
 }
 
 const results = join(process.cwd(), 'bench/results');
+const drydock = join(import.meta.dirname, '../../program/cli/drydock.js');
 
 const options = new Command('bench:apiserver')
   .description('measure the API server: CPU time per operation, memory, time to start')
+  .option('--real <path>', 'measure this kube-apiserver too, instead of telling figures of another machine')
   .option('--http1', 'speak HTTP/1.1; default HTTP/2, as Kubernetes’ own clients do')
   .option('--quick', 'a tenth of the work: to see that it runs')
   .addOption(
@@ -56,19 +59,18 @@ function renderTable(figures: readonly Figure[]): string {
   return table.toString();
 }
 
-async function main(): Promise<void> {
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
-  const workplace = new Workplace(results);
-  const { cpuProf } = options;
-  const nodeFlags = cpuProf === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${cpuProf}`];
-  const entry = join(import.meta.dirname, '../../program/cli/drydock.js');
-  const server = await Server.start(workplace, entry, nodeFlags);
+async function figuresOf(
+  workplace: Workplace,
+  command: readonly [string, ...string[]],
+  only: readonly string[] | undefined,
+): Promise<readonly Figure[]> {
+  const server = await Server.start(workplace, drydock, command);
   const client =
     options.http1 === true
       ? new Http1Client(server.port, server.credentials)
       : new Http2Client(server.port, server.credentials);
   const figures: Figure[] = [];
-  for await (const figure of measure(server, client, options.quick === true ? 0.1 : 1, options.only)) {
+  for await (const figure of measure(server, client, options.quick === true ? 0.1 : 1, only)) {
     figures.push(figure);
     if (process.stderr.isTTY) process.stderr.write(`\r\x1b[K${figure.title}`);
   }
@@ -76,6 +78,50 @@ async function main(): Promise<void> {
   client.close();
   // A profile is written at the end.
   await server.stop(workplace);
+  return figures;
+}
+
+/** `ours` beside what that kube-apiserver spends here. Targets keep their ratio, but for the time to start, which is none. */
+async function besideReal(
+  workplace: Workplace,
+  program: string,
+  ours: readonly Figure[],
+): Promise<readonly Figure[]> {
+  const compared = (options.only ?? Object.keys(cases)).filter(
+    (name) => name !== 'heartbeats' && name !== 'flood',
+  );
+  const theirs = await figuresOf(
+    workplace,
+    [
+      program,
+      '--advertise-address=127.0.0.1',
+      '--endpoint-reconciler-type=none',
+      '--http2-max-streams-per-connection=1000',
+    ],
+    compared,
+  );
+  return ours.map((figure) => {
+    const real = theirs.find(({ title }) => title === figure.title)?.value;
+    if (real === undefined || figure.real === undefined) return figure;
+    return {
+      ...figure,
+      real,
+      target: figure.title === 'ready' ? figure.target : (figure.target * real) / figure.real,
+    };
+  });
+}
+
+async function main(): Promise<void> {
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
+  const workplace = new Workplace(results);
+  const { cpuProf } = options;
+  const nodeFlags = cpuProf === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${cpuProf}`];
+  const ours = await figuresOf(
+    workplace,
+    [process.execPath, ...nodeFlags, drydock, 'apiserver'],
+    options.only,
+  );
+  const figures = options.real === undefined ? ours : await besideReal(workplace, options.real, ours);
   const document = {
     machine: machine(),
     at: new Date().toISOString(),

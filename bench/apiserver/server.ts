@@ -36,8 +36,12 @@ export class Server {
     this.readyMillis = readyMillis;
   }
 
-  /** `nodeFlags`: `--cpu-prof`, say. @throws what it said when it ends instead */
-  static async start(workplace: Workplace, drydock: string, nodeFlags: readonly string[]): Promise<Server> {
+  /** `command` starts what takes kube-apiserver's flags; the store is that of `drydock`. @throws what it said when it ends instead */
+  static async start(
+    workplace: Workplace,
+    drydock: string,
+    [program, ...args]: readonly [string, ...string[]],
+  ): Promise<Server> {
     const folder = workplace.folder('apiserver');
     const authority = await createAuthority(folder);
     const server = await issueCertificate(authority, {
@@ -68,16 +72,17 @@ export class Server {
     // Its own start is what is timed, not the store's.
     await sleep(2000);
     const startedAt = performance.now();
-    const running = workplace.start(process.execPath, [
-      ...nodeFlags,
-      drydock,
-      'apiserver',
+    const running = workplace.start(program, [
+      ...args,
       `--etcd-servers=http://127.0.0.1:${client}`,
       '--bind-address=127.0.0.1',
       `--secure-port=${port}`,
       `--tls-cert-file=${folder}/server.crt`,
       `--tls-private-key-file=${folder}/server.key`,
       `--client-ca-file=${folder}/ca.crt`,
+      '--service-account-issuer=https://kubernetes.default.svc',
+      `--service-account-key-file=${folder}/server.crt`,
+      `--service-account-signing-key-file=${folder}/server.key`,
       '--disable-admission-plugins=ServiceAccount',
     ]);
     const http = new Http1Client(port, admin);
