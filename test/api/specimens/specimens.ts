@@ -1,0 +1,45 @@
+import { readFileSync } from 'node:fs';
+
+import { parse } from 'yaml';
+
+import { mapOf, textOf, type JsonMap } from '../../../src/api/json.ts';
+import { splitGroupVersion, type Resource } from '../../../src/api/resource.ts';
+import { builtinResources } from '../../../src/api/resources.ts';
+import { must } from '../../../src/base/assert.ts';
+
+/** A valid object of `specimens.yaml`, and where it belongs. */
+export interface Specimen {
+  /** No other has it. */
+  readonly name: string;
+  readonly object: JsonMap;
+  readonly resource: Resource;
+  /** `/apis/apps/v1/namespaces/default/deployments` */
+  readonly collection: string;
+}
+
+const objects = parse(readFileSync(new URL('specimens.yaml', import.meta.url), 'utf8')) as readonly JsonMap[];
+
+export const specimens: readonly Specimen[] = objects.map((object, index) =>
+  specimenOf(
+    object,
+    textOf(mapOf(object['metadata'])['name']) || `${textOf(object['kind']).toLowerCase()}-${index}`,
+  ),
+);
+
+export function specimenOf(object: JsonMap, name: string, namespace = 'default'): Specimen {
+  const apiVersion = textOf(object['apiVersion']);
+  const { group, version } = splitGroupVersion(apiVersion);
+  const resource = must(
+    builtinResources.find(
+      (one) => one.group === group && one.version === version && one.kind === object['kind'],
+    ),
+  );
+  const scope = resource.namespaced ? `/namespaces/${namespace}` : '';
+  const collection = `/${group === '' ? 'api' : 'apis'}/${apiVersion}${scope}/${resource.resource}`;
+  return {
+    name,
+    object: { ...object, metadata: { ...mapOf(object['metadata']), name } },
+    resource,
+    collection,
+  };
+}

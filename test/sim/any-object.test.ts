@@ -1,0 +1,113 @@
+import { describe, expect, it } from 'vitest';
+
+import { Cluster } from '../../sim/cluster.ts';
+import { World } from '../../sim/world.ts';
+import { mapOf } from '../../src/api/json.ts';
+import { ApiError } from '../../src/api/status.ts';
+import type { ApiObject } from '../../src/api/types.ts';
+import type { ApiClient, ResourceClient } from '../../src/client/api-client.ts';
+import type { Clock } from '../../src/platform/clock.ts';
+import { mutated, mutationsOf, type Mutation } from '../api/specimens/mutations.ts';
+import { specimenOf, specimens, type Specimen } from '../api/specimens/specimens.ts';
+import { shareOf } from '../thorough.ts';
+import { engine } from './engine.ts';
+
+const stride = 23;
+const startMillis = 5000;
+/** In which controllers, scheduler, kubelet and proxy look at an object. */
+const lifeMillis = 300;
+
+const template = {
+  metadata: { labels: { app: 'a' } },
+  spec: { containers: [{ name: 'a', image: 'host', command: ['pause'] }] },
+};
+/** Unlike the pod among the specimens it finds a node. */
+const plainPod = specimenOf({ apiVersion: 'v1', kind: 'Pod', ...template }, 'plain-pod');
+/** What specimens select or name, and what selects them. */
+const neighbours = [
+  { apiVersion: 'apps/v1', kind: 'Deployment', spec: { selector: { matchLabels: { app: 'a' } }, template } },
+  { apiVersion: 'v1', kind: 'Service', spec: { selector: { app: 'a' }, ports: [{ port: 80 }] } },
+].map((object) => specimenOf(object, 'a'));
+
+/** Whatever the API server takes, every part has to live with: one that ends for it would end again at each start. */
+describe('no part of a cluster ends for a mutation of', () => {
+  it.each([...specimens, plainPod])('$name', { timeout: 600_000 }, async (specimen) => {
+    const world = new World({ seed: 1, engine });
+    const cluster = new Cluster(world, {
+      servers: 1,
+      agents: 1,
+      release: 'newer',
+      settings: {},
+      observer: undefined,
+      timing: 'default',
+    });
+    const operator = world.addHost('operator', {
+      identity: { user: 'operator', groups: ['system:masters'] },
+    });
+    const mutations = mutationsOf(specimen.object, specimen.resource.schema).filter(isModest);
+    let latest: Mutation | undefined;
+    let isDone = false;
+    cluster.boot();
+    operator.boot(async (platform) => {
+      const client = cluster.apiClient(platform, 'operator');
+      await platform.clock.sleep(startMillis);
+      for (const each of neighbours)
+        await doorOf(client, each).create(each.object as unknown as ApiObject, 'default');
+      for (const [index, mutation] of shareOf(mutations, stride).entries()) {
+        latest = mutation;
+        await live(doorOf(client, specimen), renamed(specimen, index), mutation, platform.clock);
+      }
+      isDone = true;
+    });
+    const { failure, reason } = await world.run({ until: () => isDone, forMillis: 3_600_000 });
+    if (failure !== undefined)
+      throw new Error(`${failure.host} ended at ${JSON.stringify(latest)}`, { cause: failure.error });
+    expect(reason).toBe('until');
+  });
+});
+
+/** Thousands of pods are no other case than one, and take long. */
+function isModest({ path, value }: Mutation): boolean {
+  return !(/^spec.*(replicas|parallelism)$/i.test(path.join()) && Number(value) > 1);
+}
+
+function doorOf(client: ApiClient, { resource }: Specimen): ResourceClient<ApiObject> {
+  return client.resource(resource);
+}
+
+/** The one before may not be gone yet. Names with dots say what their object is, and stay. */
+function renamed({ name, object }: Specimen, index: number): object {
+  return name.includes('.')
+    ? object
+    : { ...object, metadata: { ...mapOf(object['metadata']), name: `${name}-${index}` } };
+}
+
+/** Makes the mutated object, leaves it to the cluster for a while, and deletes it. */
+async function live(
+  door: ResourceClient<ApiObject>,
+  object: object,
+  mutation: Mutation,
+  clock: Clock,
+): Promise<void> {
+  const made = await unlessRefused(door.create(mutated(object, mutation) as ApiObject, 'default'));
+  if (made === undefined) return;
+  const { name, namespace = '' } = made.metadata;
+  if (mutation.path[0] === 'status') {
+    await unlessRefused(
+      door.patch(name, mutated({}, mutation), { type: 'merge', namespace, subresource: 'status' }),
+    );
+  }
+  await clock.sleep(lifeMillis);
+  await unlessRefused(
+    door.delete(name, { namespace, gracePeriodSeconds: 0, propagationPolicy: 'Background' }),
+  );
+}
+
+async function unlessRefused<T>(request: Promise<T>): Promise<T | undefined> {
+  try {
+    return await request;
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    return undefined;
+  }
+}
