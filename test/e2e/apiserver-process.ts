@@ -1,20 +1,39 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { get } from 'node:https';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { Agent, get, request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { mapOf, type JsonMap } from '../../src/api/json.ts';
+import { must } from '../../src/base/assert.ts';
 import { createAuthority, issueCertificate, type Authority } from '../../src/platform/os/pki.ts';
 import { EtcdProcess, freePorts } from './etcd-process.ts';
-import { drydock } from './live-cluster.ts';
+import { drydock, findProgram } from './live-cluster.ts';
 
-const readyMillisMax = 30_000;
+const readyMillisMax = 60_000;
 /** Of what it prints, the end is kept. */
 const outputCharsMax = 20_000;
 
+export type Flavour = 'drydock' | 'kubernetes';
+
+/** What starts `drydock NAME`, or Kubernetes' own `kube-NAME`. */
+export function commandOf(flavour: Flavour, name: string): readonly [string, ...string[]] {
+  return flavour === 'drydock' ? [process.execPath, drydock, name] : [must(findProgram(`kube-${name}`))];
+}
+
+export interface Answer {
+  readonly status: number;
+  readonly warnings: readonly string[];
+  /** What is not JSON is its `message`. */
+  readonly body: JsonMap;
+}
+
 export interface ApiServerOptions {
+  /** Who serves; default drydock. The store is drydock's either way. */
+  readonly flavour?: Flavour;
   /** More flags, as on the command line. */
   readonly flags?: readonly string[];
 }
@@ -25,22 +44,21 @@ export interface ApiServerOptions {
  */
 export class ApiServerProcess {
   readonly directory = mkdtempSync(join(tmpdir(), 'drydock-apiserver-'));
-  readonly #options: ApiServerOptions;
+  #agent: Agent | undefined;
   #authority: Authority | undefined;
   #etcd: EtcdProcess | undefined;
   #child: ChildProcess | undefined;
   #port = 0;
   #output = '';
 
-  private constructor(options: ApiServerOptions) {
-    this.#options = options;
-  }
+  private constructor() {}
 
   /** Started and ready. @throws with its output when it ends instead */
   static async start(options: ApiServerOptions = {}): Promise<ApiServerProcess> {
-    const server = new ApiServerProcess(options);
+    const server = new ApiServerProcess();
     try {
-      await server.#start();
+      await server.#prepare();
+      await server.#start(options);
     } catch (error) {
       await server.close();
       throw error;
@@ -58,24 +76,7 @@ export class ApiServerProcess {
 
   /** How kubectl and its like reach it, as `user`. */
   kubeconfig(user = 'admin'): string {
-    return JSON.stringify({
-      apiVersion: 'v1',
-      kind: 'Config',
-      clusters: [
-        { name: 'here', cluster: { server: this.url, 'certificate-authority': this.path('ca.crt') } },
-      ],
-      users: [
-        {
-          name: user,
-          user: {
-            'client-certificate': this.path(`${user}.crt`),
-            'client-key': this.path(`${user}.key`),
-          },
-        },
-      ],
-      contexts: [{ name: 'here', context: { cluster: 'here', user } }],
-      'current-context': 'here',
-    });
+    return kubeconfigOf(this.url, this.directory, user);
   }
 
   /** The end of what it printed. */
@@ -91,32 +92,89 @@ export class ApiServerProcess {
   /** Writes NAME.crt and NAME.key. */
   async addUser(name: string, groups: readonly string[], hosts: readonly string[] = []): Promise<void> {
     this.#authority ??= await createAuthority(this.directory);
-    const request = { commonName: name, organizations: groups, hosts };
-    const { cert, key } = await issueCertificate(this.#authority, request);
+    const subject = { commonName: name, organizations: groups, hosts };
+    const { cert, key } = await issueCertificate(this.#authority, subject);
     writeFileSync(this.path(`${name}.crt`), cert);
     writeFileSync(this.path(`${name}.key`), key);
   }
 
+  /** One request of `admin`, in JSON unless `headers` say otherwise. */
+  ask(
+    method: string,
+    path: string,
+    body?: unknown,
+    headers: Readonly<Record<string, string>> = {},
+  ): Promise<Answer> {
+    const read = (name: string): Buffer => readFileSync(this.path(name));
+    this.#agent ??= new Agent({
+      ca: read('ca.crt'),
+      cert: read('admin.crt'),
+      key: read('admin.key'),
+      keepAlive: true,
+    });
+    const bytes = Buffer.from(body === undefined ? '' : JSON.stringify(body));
+    const usual = {
+      'content-type': 'application/json',
+      'content-length': bytes.length,
+      'user-agent': 'test',
+    };
+    const options = { method, agent: this.#agent, headers: { ...usual, ...headers } };
+    return new Promise((resolve, reject) => {
+      request(this.url + path, options, (response) => {
+        const isJson = response.headers['content-type']?.startsWith('application/json') === true;
+        const answerOf = (message: string): Answer => ({
+          status: must(response.statusCode),
+          warnings: response.headersDistinct['warning'] ?? [],
+          body: isJson ? mapOf(JSON.parse(message)) : { message },
+        });
+        resolve(text(response).then(answerOf));
+      })
+        .once('error', reject)
+        .end(bytes);
+    });
+  }
+
+  /** The body of the answer to a request that has to go well. @throws what the server said otherwise */
+  async demand(...question: Parameters<ApiServerProcess['ask']>): Promise<JsonMap> {
+    const { status, body } = await this.ask(...question);
+    if (status >= 300) throw new Error(`${question[0]} ${question[1]}: ${status} ${String(body['message'])}`);
+    return body;
+  }
+
+  /** Another server takes its place, before the same store and at the same address. */
+  async replace(options: ApiServerOptions): Promise<void> {
+    await this.#stop();
+    await this.#start(options);
+  }
+
   async close(): Promise<void> {
+    await this.#stop();
+    await this.#etcd?.close();
+    rmSync(this.directory, { recursive: true, force: true });
+  }
+
+  async #stop(): Promise<void> {
+    this.#agent?.destroy();
     const child = this.#child;
     if (child !== undefined && child.exitCode === null && child.signalCode === null) {
       const ended = new Promise((resolve) => child.once('exit', resolve));
       child.kill('SIGTERM');
       await ended;
     }
-    await this.#etcd?.close();
-    rmSync(this.directory, { recursive: true, force: true });
   }
 
-  async #start(): Promise<void> {
+  async #prepare(): Promise<void> {
     await this.addUser('admin', ['system:masters']);
     await this.addUser('server', [], ['127.0.0.1', 'localhost']);
     const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
     writeFileSync(this.path('accounts.key'), privateKey.export({ type: 'pkcs8', format: 'pem' }));
     this.#etcd = await EtcdProcess.start({ flavour: 'drydock', flags: ['--unsafe-no-fsync'] });
     this.#port = (await freePorts()).client;
+  }
+
+  async #start({ flavour = 'drydock', flags: more = [] }: ApiServerOptions): Promise<void> {
     const flags = {
-      'etcd-servers': this.#etcd.clientUrl,
+      'etcd-servers': must(this.#etcd).clientUrl,
       'bind-address': '127.0.0.1',
       'secure-port': this.#port,
       'tls-cert-file': this.path('server.crt'),
@@ -130,8 +188,11 @@ export class ApiServerProcess {
       'allow-privileged': true,
     };
     const own = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-    const args = [drydock, 'apiserver', ...own, ...(this.#options.flags ?? [])];
-    const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+    // The real one refuses to publish an address of the loopback as the Service `kubernetes`.
+    if (flavour === 'kubernetes')
+      own.push('--advertise-address=127.0.0.1', '--endpoint-reconciler-type=none');
+    const [command, ...args] = commandOf(flavour, 'apiserver');
+    const child = spawn(command, [...args, ...own, ...more], { stdio: ['ignore', 'pipe', 'pipe'] });
     this.#child = child;
     const read = (chunk: Buffer): void => {
       this.#output = (this.#output + chunk.toString()).slice(-outputCharsMax);
@@ -155,4 +216,17 @@ export class ApiServerProcess {
       }).once('error', () => resolve(false));
     });
   }
+}
+
+/** For `user`, whose certificate and key are in `directory` beside `ca.crt`. */
+export function kubeconfigOf(server: string, directory: string, user: string): string {
+  const [ca, cert, key] = ['ca.crt', `${user}.crt`, `${user}.key`].map((name) => join(directory, name));
+  return JSON.stringify({
+    apiVersion: 'v1',
+    kind: 'Config',
+    clusters: [{ name: 'here', cluster: { server, 'certificate-authority': ca } }],
+    users: [{ name: user, user: { 'client-certificate': cert, 'client-key': key } }],
+    contexts: [{ name: 'here', context: { cluster: 'here', user } }],
+    'current-context': 'here',
+  });
 }

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 
+import type { TestHost } from '../../../src/cli/test-hosts/test-host.ts';
 import { imageArchive, pauseProgram } from './image-archive.ts';
 
 const run = promisify(execFile);
@@ -27,11 +28,13 @@ export function containerdMissing(): string | undefined {
 /** A containerd with its own root, state and socket: it shares nothing with one that runs on this machine but the kernel. */
 export class Containerd {
   readonly directory: string;
+  readonly #host: TestHost | undefined;
   #child: ChildProcess | undefined;
   #output = '';
 
-  static async start(): Promise<Containerd> {
-    const containerd = new Containerd(await mkdtemp(join(tmpdir(), 'drydock-containerd-')));
+  /** On a test host it ends with that host, and `kill` does nothing. */
+  static async start(host?: TestHost): Promise<Containerd> {
+    const containerd = new Containerd(await mkdtemp(join(tmpdir(), 'drydock-containerd-')), host);
     await mkdir(join(containerd.directory, 'cni'));
     await writeFile(join(containerd.directory, 'config.toml'), configOf(containerd.directory));
     await containerd.launch();
@@ -39,8 +42,9 @@ export class Containerd {
     return containerd;
   }
 
-  private constructor(directory: string) {
+  private constructor(directory: string, host: TestHost | undefined) {
     this.directory = directory;
+    this.#host = host;
   }
 
   get socket(): string {
@@ -49,18 +53,18 @@ export class Containerd {
 
   /** Starts the daemon, for the first time or after `kill`. */
   async launch(): Promise<void> {
-    const child = spawn(join(tools, 'containerd'), ['--config', join(this.directory, 'config.toml')], {
-      env: { PATH: [tools, process.env['PATH']].join(delimiter) },
-      stdio: ['ignore', 'ignore', 'pipe'],
-    });
-    this.#child = child;
-    child.stderr.on(
-      'data',
-      (bytes: Buffer) => (this.#output = (this.#output + bytes.toString()).slice(-20_000)),
-    );
+    const path = `PATH=${[tools, process.env['PATH']].join(delimiter)}`;
+    const words = ['-i', path, 'containerd', '--config', join(this.directory, 'config.toml')];
+    const hear = (text: string | Buffer): void => {
+      this.#output = (this.#output + text.toString()).slice(-20_000);
+    };
+    if (this.#host === undefined) {
+      this.#child = spawn('env', words, { stdio: ['ignore', 'ignore', 'pipe'] });
+      this.#child.stderr?.on('data', hear);
+    } else this.#host.start('env', words, hear);
     const endMillis = Date.now() + readyMillisMax;
     while (!(await this.#answers())) {
-      if (child.exitCode !== null || Date.now() > endMillis) {
+      if (typeof this.#child?.exitCode === 'number' || Date.now() > endMillis) {
         throw new Error(`containerd does not start: ${this.#output}`);
       }
       await new Promise((resume) => setTimeout(resume, 50));

@@ -1,0 +1,82 @@
+import type { JsonMap } from '../../../src/api/json.ts';
+import type { Answer, ApiServerProcess as Server } from '../../e2e/apiserver-process.ts';
+import { eventually } from '../../e2e/live-cluster.ts';
+import { shareOf } from '../../thorough.ts';
+import { mutated, mutationsOf, type Mutation } from '../../api/specimens/mutations.ts';
+import type { Specimen } from '../../api/specimens/specimens.ts';
+import { statementsOf } from './statements.ts';
+
+/** What only one of the two said to a question. */
+export interface Difference {
+  /** `update Service spec.ports.0.port = -1` */
+  readonly question: string;
+  readonly real: readonly string[];
+  readonly ours: readonly string[];
+}
+
+/** Servers write the status of these themselves, a moment after they are made: what it says in the end. */
+const settled: Readonly<Record<string, RegExp>> = {
+  APIService: /"Available"/,
+  CustomResourceDefinition: /InitialNamesAccepted/,
+  FlowSchema: /"Dangling"/,
+};
+const stride = 13;
+
+/**
+ * Asks both servers to create each mutation of a specimen, to update the specimen to it, and to take it as its status; all as dry runs.
+ * Yields one difference for each question, which is empty where the answers are the same.
+ */
+export async function* compare(real: Server, ours: Server, specimen: Specimen): AsyncGenerator<Difference> {
+  const { name, object, resource, collection } = specimen;
+  const both = <T>(work: (server: Server) => Promise<T>): Promise<[T, T]> =>
+    Promise.all([work(real), work(ours)]);
+  async function* each(
+    verb: string,
+    mutations: readonly Mutation[],
+    ask: (server: Server, mutation: Mutation) => Promise<Answer>,
+  ): AsyncGenerator<Difference> {
+    for (const mutation of shareOf(mutations, stride)) {
+      const [one, other] = await Promise.all([ask(real, mutation).catch(asPanic), ask(ours, mutation)]);
+      const value = JSON.stringify(mutation.value)?.slice(0, 60);
+      const question = `${verb} ${resource.kind} ${mutation.path.join('.')} = ${value}`;
+      yield { question, real: saidOnlyBy(one, other), ours: saidOnlyBy(other, one) };
+    }
+  }
+
+  const all = mutationsOf(object, resource.schema);
+  const ofStatus = all.filter(({ path }) => path[0] === 'status');
+  const others = all.filter(({ path }) => path[0] !== 'status');
+  yield* each('create', others, (server, mutation) =>
+    server.ask('POST', `${collection}?dryRun=All`, mutated(object, mutation)),
+  );
+
+  const path = `${collection}/${name}`;
+  await both((server) => server.demand('POST', collection, object));
+  // Ours says nothing of a FlowSchema.
+  for (const server of resource.kind === 'FlowSchema' ? [real] : [real, ours]) {
+    const isSettled = async (): Promise<boolean> =>
+      settled[resource.kind]?.test(JSON.stringify(await server.demand('GET', path))) ?? true;
+    await eventually(`${name} has its status`, 60_000, isSettled);
+  }
+  const stored = new Map<Server, JsonMap>(
+    await both(async (server) => [server, await server.demand('GET', path)] as const),
+  );
+  const put = (part: string) => (server: Server, mutation: Mutation) =>
+    server.ask('PUT', `${path}${part}?dryRun=All&fieldManager=other`, mutated(stored.get(server), mutation));
+  yield* each('update', others, put(''));
+  yield* each('status', ofStatus, put('/status'));
+  await both((server) => server.demand('DELETE', `${path}?propagationPolicy=Background`));
+}
+
+/** A handler of the real server that panics hangs up. */
+function asPanic(error: NodeJS.ErrnoException): Answer {
+  if (error.code !== 'ECONNRESET') throw error;
+  return { status: 500, warnings: [], body: { message: 'panic' } };
+}
+
+/** The statements of `answer` that `other` lacks; just `accepted` where only the other is a refusal. */
+function saidOnlyBy(answer: Answer, other: Answer): readonly string[] {
+  if (answer.status < 300 && other.status >= 300) return ['accepted'];
+  const shared = statementsOf(other);
+  return [...statementsOf(answer)].filter((line) => !shared.has(line));
+}

@@ -1,0 +1,79 @@
+import { readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+
+import { equalJson, type JsonMap } from '../../../src/api/json.ts';
+import { eventually } from '../../e2e/live-cluster.ts';
+import { kubernetesIsHere } from '../programs.ts';
+import { pictureOf } from './picture.ts';
+import { Stage, type Step } from './stage.ts';
+
+const text = readFileSync(new URL('stories.yaml', import.meta.url), 'utf8');
+const stories = parse(text, { merge: true, maxAliasCount: -1 }) as Readonly<Record<string, readonly Step[]>>;
+
+/** What controllers make, beside what a story does. */
+const dependentTypes = [
+  { apiVersion: 'v1', kind: 'Pod' },
+  { apiVersion: 'v1', kind: 'PersistentVolumeClaim' },
+  { apiVersion: 'v1', kind: 'Endpoints' },
+  { apiVersion: 'apps/v1', kind: 'ReplicaSet' },
+  { apiVersion: 'apps/v1', kind: 'ControllerRevision' },
+  { apiVersion: 'discovery.k8s.io/v1', kind: 'EndpointSlice' },
+];
+
+const lookMillis = 300;
+/** Longer than the second for which the real controller of Jobs gathers news. */
+const quietLooks = 5;
+const looksMax = 200;
+
+describe.skipIf(!kubernetesIsHere('NO controller is compared with the real one'))(
+  'the real controllers and ours leave the same objects',
+  () => {
+    let stages: readonly Stage[] = [];
+    const onBoth = <T>(work: (stage: Stage) => Promise<T>): Promise<T[]> => Promise.all(stages.map(work));
+
+    beforeAll(async () => {
+      stages = await Promise.all([Stage.open('kubernetes'), Stage.open('drydock')]);
+      const accounts = { apiVersion: 'v1', kind: 'ServiceAccount' };
+      await onBoth((stage) =>
+        eventually('controllers run', 60_000, async () => (await stage.list(accounts, 'default')).length > 0),
+      );
+    }, 120_000);
+
+    afterAll(() => onBoth((stage) => stage.close()));
+
+    /** The pictures of both when they are the same and stay so, or as they are after a long time. */
+    async function settled(
+      types: readonly JsonMap[],
+      namespace: string,
+    ): Promise<readonly (readonly string[])[]> {
+      let pictures: readonly (readonly string[])[] = [];
+      for (let look = 0, quiet = 0; look < looksMax && quiet < quietLooks; look++) {
+        await sleep(lookMillis);
+        const [before] = pictures;
+        pictures = await onBoth(async (stage) => {
+          await stage.tendPods(namespace);
+          return pictureOf((await Promise.all(types.map((type) => stage.list(type, namespace)))).flat());
+        });
+        quiet = pictures.every((picture) => equalJson(picture, before)) ? quiet + 1 : 0;
+      }
+      return pictures;
+    }
+
+    it.concurrent.each(Object.entries(stories))('%s', { timeout: 300_000 }, async (namespace, steps) => {
+      const named: readonly JsonMap[] = [
+        ...dependentTypes,
+        ...steps.flatMap((step) => ('apply' in step ? [step.apply] : [])),
+      ];
+      const types = [...new Map(named.map((type) => [type['kind'], type])).values()];
+      await onBoth((stage) => stage.begin(namespace));
+      for (const [index, step] of steps.entries()) {
+        await onBoth((stage) => stage.play(step, namespace));
+        const [real, ours] = await settled(types, namespace);
+        expect(ours, `after step ${index + 1}`).toEqual(real);
+      }
+    });
+  },
+);

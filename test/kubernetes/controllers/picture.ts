@@ -1,0 +1,50 @@
+import { mapOf, textOf } from '../../../src/api/json.ts';
+import type { ApiObject } from '../../../src/api/types.ts';
+import { valuesOf, withoutChance } from '../answers/statements.ts';
+
+/** What depends on who wrote, and in how many steps. */
+const incidental = /\.(managedFields|generation|observedGeneration)\b/;
+
+/** What only the real ones write: a time for the metrics of proxies, and the revision of a claim that nobody reads. */
+const unwritten = /last-change-trigger-time|claimRef\.resourceVersion/;
+
+/** Every value of the objects, as sorted lines in which nothing is left that two controller managers draw or hash. */
+export function pictureOf(objects: readonly ApiObject[]): readonly string[] {
+  // A template is known by its image instead.
+  const images = objects.flatMap((object) => {
+    const { labels = {} } = object.metadata;
+    const hash =
+      labels['pod-template-hash'] ??
+      labels['controller.kubernetes.io/hash'] ??
+      labels['controller-revision-hash'];
+    const image = /"image":"(\w+)"/.exec(JSON.stringify(object))?.[1];
+    return hash === undefined || object.kind === 'Pod' ? [] : [[hash, `<${image}>`] as const];
+  });
+  const plain = (line: string): string =>
+    images
+      .reduce((text, [hash, image]) => text.replaceAll(hash, image), withoutChance(line))
+      .replaceAll(/-([bcdfghj-np-tv-xz24-9]{5}|NODE-PORT)\b/g, '-*')
+      .replace(/"[\w+/=]{200,}"/, 'KEY');
+  return objects
+    .flatMap((object) =>
+      valuesOf(withConditionsByType(withoutIdlePorts(object)), `${object.kind} ${object.metadata.name} `),
+    )
+    .filter((line) => !incidental.test(line) && !unwritten.test(line))
+    .map(plain)
+    .toSorted();
+}
+
+/** Their order is that of their last changes. */
+function withConditionsByType(object: ApiObject): object {
+  const status = mapOf(mapOf(object)['status']);
+  if (!Array.isArray(status['conditions'])) return object;
+  const conditions = Object.fromEntries(
+    status['conditions'].map((each) => [textOf(mapOf(each)['type']), each]),
+  );
+  return { ...object, status: { ...status, conditions } };
+}
+
+/** A slice that has lost its last endpoint keeps its ports here, and not there. */
+function withoutIdlePorts(object: ApiObject): ApiObject {
+  return mapOf(object)['endpoints'] === null ? ({ ...object, ports: null } as ApiObject) : object;
+}

@@ -1,0 +1,126 @@
+import type { ChildProcess } from 'node:child_process';
+
+import type { JsonMap } from '../../../src/api/json.ts';
+import { formatTime } from '../../../src/api/time.ts';
+import type { ApiObject, Pod } from '../../../src/api/types.ts';
+import { nodeOf } from '../../../src/controllers/workloads/daemonset-decision.ts';
+import { specimenOf } from '../../api/specimens/specimens.ts';
+import { ApiServerProcess, type Flavour } from '../../e2e/apiserver-process.ts';
+import { startComponent } from '../programs.ts';
+
+/** As `stories.yaml` explains it. */
+export type Step =
+  | { readonly apply: JsonMap }
+  | { readonly delete: JsonMap; readonly propagationPolicy?: string }
+  | { readonly end: number; readonly only?: string };
+
+const mergePatch = { 'content-type': 'application/merge-patch+json' };
+
+/** A controller manager before an API server of its own. The stage itself plays scheduler and kubelets. */
+export class Stage {
+  readonly #server: ApiServerProcess;
+  readonly #manager: ChildProcess;
+
+  static async open(flavour: Flavour): Promise<Stage> {
+    const server = await ApiServerProcess.start({
+      flags: ['--disable-admission-plugins=ServiceAccount,TaintNodesByCondition'],
+    });
+    for (const name of ['north', 'south']) {
+      await server.demand('POST', '/api/v1/nodes', {
+        metadata: { name, labels: { 'topology.kubernetes.io/zone': name } },
+        status: { conditions: [{ type: 'Ready', status: 'True' }] },
+      });
+    }
+    return new Stage(flavour, server);
+  }
+
+  private constructor(flavour: Flavour, server: ApiServerProcess) {
+    this.#server = server;
+    const flags = [
+      // No node here has a heartbeat.
+      '--controllers=-node-lifecycle-controller,*',
+      '--feature-gates=DeploymentReplicaSetTerminatingReplicas=true',
+      '--use-service-account-credentials',
+      `--service-account-private-key-file=${server.path('accounts.key')}`,
+      `--root-ca-file=${server.path('ca.crt')}`,
+      `--flex-volume-plugin-dir=${server.path('plugins')}`,
+    ];
+    this.#manager = startComponent(flavour, 'controller-manager', server, flags, (line) => {
+      if (line.includes('Error: ')) console.log(`${flavour}: ${line}`);
+    });
+  }
+
+  async begin(namespace: string): Promise<void> {
+    await this.#server.demand('POST', '/api/v1/namespaces', { metadata: { name: namespace } });
+  }
+
+  async play(step: Step, namespace: string): Promise<void> {
+    if ('end' in step) {
+      for (const pod of await this.#pods(namespace)) {
+        if (pod.status?.phase === 'Running' && new RegExp(step.only ?? '').test(pod.metadata.name))
+          await this.#end(pod, step.end);
+      }
+      return;
+    }
+    const { collection, object } = specimenOf('apply' in step ? step.apply : step.delete, 'a', namespace);
+    if ('delete' in step)
+      await this.#server.demand('DELETE', `${collection}/a`, { propagationPolicy: step.propagationPolicy });
+    else if ((await this.#server.ask('GET', `${collection}/a`)).status === 404)
+      await this.#server.demand('POST', collection, object);
+    else await this.#server.demand('PATCH', `${collection}/a`, object, mergePatch);
+  }
+
+  /** New pods run, deleted ones end and go. A pod may be gone at any moment, so no answer is looked at. */
+  async tendPods(namespace: string): Promise<void> {
+    for (const pod of await this.#pods(namespace)) {
+      const { name, uid, deletionTimestamp } = pod.metadata;
+      if (deletionTimestamp !== undefined) {
+        if (pod.status?.phase === 'Running') await this.#end(pod, 137);
+        await this.#server.ask('DELETE', pathOf(pod), { gracePeriodSeconds: 0, preconditions: { uid } });
+      } else if (pod.status?.phase === 'Pending') {
+        await this.#server.ask('POST', `${pathOf(pod)}/binding`, {
+          metadata: { name, uid },
+          target: { name: nodeOf(pod) ?? 'north' },
+        });
+        await this.#report(pod, pod.spec.containers[0]?.image !== 'broken', {
+          phase: 'Running',
+          podIP: '192.0.2.2',
+        });
+      }
+    }
+  }
+
+  /** All objects of the kind that `type` names. */
+  async list(type: JsonMap, namespace: string): Promise<readonly ApiObject[]> {
+    const { items } = await this.#server.demand('GET', specimenOf(type, '', namespace).collection);
+    return (items as readonly ApiObject[]).map((item) => ({ ...item, kind: String(type['kind']) }));
+  }
+
+  async close(): Promise<void> {
+    this.#manager.kill('SIGKILL');
+    await this.#server.close();
+  }
+
+  #pods(namespace: string): Promise<readonly Pod[]> {
+    return this.list({ apiVersion: 'v1', kind: 'Pod' }, namespace) as Promise<readonly Pod[]>;
+  }
+
+  #end(pod: Pod, exitCode: number): Promise<void> {
+    const containerStatuses = [
+      { name: 'a', state: { terminated: { exitCode, finishedAt: formatTime(Date.now()) } } },
+    ];
+    return this.#report(pod, false, { phase: exitCode === 0 ? 'Succeeded' : 'Failed', containerStatuses });
+  }
+
+  async #report(pod: Pod, isReady: boolean, more: object): Promise<void> {
+    const conditions = [
+      { type: 'Ready', status: isReady ? 'True' : 'False', lastTransitionTime: formatTime(Date.now()) },
+    ];
+    const patch = { metadata: { uid: pod.metadata.uid }, status: { ...more, conditions } };
+    await this.#server.ask('PATCH', `${pathOf(pod)}/status`, patch, mergePatch);
+  }
+}
+
+function pathOf({ metadata }: Pod): string {
+  return `/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}`;
+}

@@ -1,0 +1,105 @@
+import { join } from 'node:path';
+
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+
+import { must } from '../../src/base/assert.ts';
+import type { TestHost } from '../../src/cli/test-hosts/test-host.ts';
+import { hostsCanRun, TestHosts } from '../../src/cli/test-hosts/test-hosts.ts';
+import { eventually, findKubectl } from '../e2e/live-cluster.ts';
+import { containerdMissing } from '../kubelet/runtime/containerd.ts';
+import { isThorough } from '../thorough.ts';
+import { MixedCluster, type Mixture } from './mixed-cluster.ts';
+import { kubernetesIsHere } from './programs.ts';
+
+const protobuf = 'application/vnd.kubernetes.protobuf';
+const mixtures: readonly Mixture[] = [
+  { ours: ['etcd', 'kube-apiserver'], contentType: protobuf },
+  { ours: ['kube-apiserver'], contentType: 'application/json' },
+  { ours: ['etcd', 'kube-controller-manager', 'kube-scheduler', 'kube-proxy'], contentType: protobuf },
+];
+
+const missing = findKubectl() === undefined ? 'run .ci/fetch-kubectl' : containerdMissing();
+if (missing !== undefined)
+  console.warn(`\n*** NO mixed cluster is tried without kubectl and containerd: ${missing}. ***\n`);
+const canRun =
+  missing === undefined && kubernetesIsHere('NO mixed cluster is tried') && hostsCanRun('a mixed cluster');
+
+describe.skipIf(!canRun).each(isThorough ? mixtures : mixtures.slice(0, 1))(
+  'Kubernetes with our $ours, in $contentType',
+  { timeout: 180_000 },
+  (mixture) => {
+    let hosts: TestHosts;
+    let host: TestHost;
+    let cluster: MixedCluster;
+
+    const kubectl = (...args: readonly string[]): Promise<string> =>
+      cluster.kubectl('--namespace=shop', ...args);
+    const answers = (url: string): Promise<number> =>
+      eventually(`${url} answers`, 60_000, async () => {
+        const script = `fetch('${url}', { signal: AbortSignal.timeout(2000) }).then((answer) => answer.text()).then(console.log)`;
+        return (await host.run(process.execPath, ['-e', script])).stdout === 'ahoy\n';
+      });
+
+    beforeAll(async () => {
+      hosts = await TestHosts.create(1);
+      host = must(hosts.all[0]);
+      cluster = new MixedCluster(host, mixture);
+    }, 60_000);
+
+    beforeEach(({ onTestFailed }) => onTestFailed(() => console.log(cluster.logs)));
+
+    afterAll(async () => {
+      await hosts.close();
+      await cluster.close();
+    });
+
+    it('comes up', () => cluster.start());
+
+    it('runs a Deployment, a StatefulSet with its volume, and a Job', async () => {
+      await cluster.kubectl('apply', '--server-side', '-f', join(import.meta.dirname, 'shop.yaml'));
+      await kubectl('rollout', 'status', '--timeout=90s', 'deployment/web', 'statefulset/stock');
+      await kubectl('wait', '--timeout=90s', '--for=condition=Complete', 'job/count');
+      expect(await kubectl('get', 'pvc')).toMatch(/shelf-stock-0 +Bound +shelf/);
+      expect(await kubectl('events')).toMatch(/Scheduled +Pod\/stock-0 +Successfully assigned/);
+    });
+
+    it('routes a Service', () => answers('http://10.96.0.80'));
+
+    it('shows logs, runs commands and forwards ports', async () => {
+      expect(await kubectl('logs', 'deployment/web')).toBe('open sesame\n');
+      await expect(kubectl('exec', 'stock-0', '--', 'sh', '-c', 'exit 3')).rejects.toThrow('exit code 3');
+      const forward = cluster.startKubectl('port-forward', '--namespace=shop', 'service/web', '8080:80');
+      await answers('http://127.0.0.1:8080');
+      await forward.stop();
+    });
+
+    it('gives a pod a token that says who it is', async () => {
+      const token = await kubectl(
+        'exec',
+        'stock-0',
+        '--',
+        'cat',
+        '/var/run/secrets/kubernetes.io/serviceaccount/token',
+      );
+      await cluster.kubectl('config', 'set-credentials', 'pod', `--token=${token}`);
+      expect(await kubectl('--user=pod', 'auth', 'whoami')).toMatch(
+        /system:serviceaccount:shop:default[^]*\[stock-0\]/,
+      );
+    });
+
+    it('rolls a Deployment, and evicts no pod that its budget needs', async () => {
+      await kubectl('set', 'env', 'deployment/web', 'WORD=again');
+      await kubectl('rollout', 'status', '--timeout=90s', 'deployment/web');
+      await cluster.says(/^open again\n$/, 'logs', '--namespace=shop', '--selector=app=web');
+      const drain = kubectl('drain', host.name, '--pod-selector=app=web', '--timeout=3s');
+      await expect(drain).rejects.toThrow("violate the pod's disruption budget");
+    });
+
+    it('collects garbage, and empties a namespace', async () => {
+      await kubectl('delete', 'job/count', '--cascade=foreground', '--timeout=90s');
+      expect(await kubectl('get', 'pods')).not.toContain('count');
+      await cluster.kubectl('delete', 'namespace/shop', '--timeout=120s');
+      await cluster.says(/Released/, 'get', 'persistentvolumes');
+    });
+  },
+);

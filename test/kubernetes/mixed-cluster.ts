@@ -1,0 +1,220 @@
+import { generateKeyPairSync } from 'node:crypto';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { must } from '../../src/base/assert.ts';
+import type { HostProcess } from '../../src/cli/test-hosts/host-process.ts';
+import type { TestHost } from '../../src/cli/test-hosts/test-host.ts';
+import { createAuthority, issueCertificate } from '../../src/platform/os/pki.ts';
+import { kubeconfigOf } from '../e2e/apiserver-process.ts';
+import { drydock, eventually, findKubectl, findProgram } from '../e2e/live-cluster.ts';
+import { Containerd } from '../kubelet/runtime/containerd.ts';
+
+export type Part =
+  | 'etcd'
+  | 'kube-apiserver'
+  | 'kube-controller-manager'
+  | 'kube-scheduler'
+  | 'kubelet'
+  | 'kube-proxy';
+
+export interface Mixture {
+  /** The others are Kubernetes' own. */
+  readonly ours: readonly Part[];
+  /** In which the parts speak to the API server. */
+  readonly contentType: string;
+}
+
+export const shellImage = 'drydock.test/shell:1';
+const podCidr = '10.244.0.0/24';
+const startMillisMax = 90_000;
+
+/** A kubelet sets these for the whole kernel, which test hosts share with the machine: it is shown files that say what it wants. */
+const kernelSettings = {
+  'vm/overcommit_memory': 1,
+  'vm/panic_on_oom': 0,
+  'kernel/panic': 10,
+  'kernel/panic_on_oops': 1,
+  'kernel/keys/root_maxkeys': 1_000_000,
+  'kernel/keys/root_maxbytes': 25_000_000,
+};
+
+/** A cluster on one test host, part by part drydock's or Kubernetes'. Each part has the name and the rights that kubeadm gives it. */
+export class MixedCluster {
+  readonly #directory = mkdtempSync(join(tmpdir(), 'drydock-mixed-'));
+  readonly #host: TestHost;
+  readonly #mixture: Mixture;
+  readonly #processes = new Map<Part, HostProcess>();
+  #containerd: Containerd | undefined;
+
+  constructor(host: TestHost, mixture: Mixture) {
+    this.#host = host;
+    this.#mixture = mixture;
+  }
+
+  /** Resolves when its node is Ready, and pods can be made. */
+  async start(): Promise<void> {
+    await this.#writeIdentities();
+    await this.#startControlPlane();
+    await this.#startNode();
+    await this.says(/ Ready /, 'get', 'nodes');
+    await this.says(/default/, 'get', 'serviceaccounts');
+  }
+
+  /** The end of what each part has printed. */
+  get logs(): string {
+    return [...this.#processes].map(([part, { output }]) => `── ${part}\n${output.slice(-4000)}`).join('\n');
+  }
+
+  /** What kubectl prints. @throws its complaint */
+  kubectl(...args: readonly string[]): Promise<string> {
+    return this.#run(must(findKubectl()), this.#asAdmin(args));
+  }
+
+  /** A kubectl that goes on. */
+  startKubectl(...args: readonly string[]): HostProcess {
+    return this.#host.start(must(findKubectl()), this.#asAdmin(args));
+  }
+
+  /** Asks until kubectl prints that. */
+  async says(wanted: RegExp, ...args: readonly string[]): Promise<void> {
+    await eventually(`kubectl ${args.join(' ')} says ${wanted}`, startMillisMax, async () => {
+      const said = await this.kubectl(...args);
+      if (!wanted.test(said)) throw new Error(said);
+      return true;
+    });
+  }
+
+  /** After its host has ended. */
+  async close(): Promise<void> {
+    await this.#containerd?.stop();
+    rmSync(this.#directory, { recursive: true, force: true });
+  }
+
+  async #writeIdentities(): Promise<void> {
+    const { name, address } = this.#host;
+    const authority = await createAuthority(this.#directory);
+    for (const [file, commonName, ...organizations] of [
+      ['admin', 'admin', 'system:masters'],
+      ['kube-apiserver', 'kube-apiserver', 'system:masters'],
+      ['kube-controller-manager', 'system:kube-controller-manager'],
+      ['kube-scheduler', 'system:kube-scheduler'],
+      ['kube-proxy', 'system:kube-proxy'],
+      ['kubelet', `system:node:${name}`, 'system:nodes'],
+    ] as const) {
+      const { cert, key } = await issueCertificate(authority, {
+        commonName,
+        organizations,
+        hosts: [address],
+      });
+      this.#write(`${file}.crt`, cert);
+      this.#write(`${file}.key`, key);
+      this.#write(`${file}.conf`, kubeconfigOf(`https://${address}:6443`, this.#directory, file));
+    }
+    const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
+    this.#write('accounts.key', privateKey.export({ type: 'pkcs8', format: 'pem' }).toString());
+  }
+
+  async #startControlPlane(): Promise<void> {
+    this.#launch('etcd', { 'data-dir': '/var/lib/etcd' });
+    this.#launch('kube-apiserver', {
+      'etcd-servers': 'http://127.0.0.1:2379',
+      'advertise-address': this.#host.address,
+      'tls-cert-file': this.#path('kube-apiserver.crt'),
+      'tls-private-key-file': this.#path('kube-apiserver.key'),
+      'client-ca-file': this.#path('ca.crt'),
+      'kubelet-client-certificate': this.#path('kube-apiserver.crt'),
+      'kubelet-client-key': this.#path('kube-apiserver.key'),
+      'kubelet-preferred-address-types': 'InternalIP',
+      'service-cluster-ip-range': '10.96.0.0/16',
+      'service-account-issuer': 'https://kubernetes.default.svc',
+      'service-account-key-file': this.#path('accounts.key'),
+      'service-account-signing-key-file': this.#path('accounts.key'),
+      'authorization-mode': 'Node,RBAC',
+      'enable-admission-plugins': 'NodeRestriction',
+    });
+    await this.says(/^ok$/, 'get', '--raw=/readyz');
+    this.#launchClient('kube-controller-manager', {
+      'use-service-account-credentials': true,
+      'service-account-private-key-file': this.#path('accounts.key'),
+      'root-ca-file': this.#path('ca.crt'),
+      'flex-volume-plugin-dir': '/var/lib/kubelet/volume-plugins',
+      'kube-api-qps': 200,
+    });
+    this.#launchClient('kube-scheduler', {});
+  }
+
+  async #startNode(): Promise<void> {
+    for (const [setting, value] of Object.entries(kernelSettings)) {
+      const file = this.#write(setting.replaceAll('/', '.'), `${value}\n`);
+      await this.#run('mount', ['--bind', file, `/proc/sys/${setting}`]);
+    }
+    // Without a route to a Service's address no packet gets as far as the rules.
+    await this.#run('ip', ['route', 'add', '10.96.0.0/16', 'dev', 'eth0']);
+    const containerd = (this.#containerd = await Containerd.start(this.#host));
+    await containerd.importShell(shellImage);
+    const cni = join(containerd.directory, 'cni');
+    await this.#run(process.execPath, [
+      drydock,
+      'cni',
+      `--pod-cidr=${podCidr}`,
+      `--bin-dir=${cni}`,
+      `--conf-dir=${cni}`,
+    ]);
+    const configuration = {
+      apiVersion: 'kubelet.config.k8s.io/v1beta1',
+      kind: 'KubeletConfiguration',
+      authentication: { x509: { clientCAFile: this.#path('ca.crt') } },
+      containerRuntimeEndpoint: `unix://${containerd.socket}`,
+      volumePluginDir: '/var/lib/kubelet/volume-plugins',
+      failSwapOn: false,
+      oomScoreAdj: 0,
+      resolvConf: '',
+      nodeStatusUpdateFrequency: '1s',
+      // The machine's disk may be as full as it likes.
+      evictionHard: { 'memory.available': '1Mi' },
+      imageGCHighThresholdPercent: 100,
+    };
+    const config = this.#write('kubelet.json', JSON.stringify(configuration));
+    this.#launchClient('kubelet', { config, 'node-ip': this.#host.address });
+    await this.says(/Ready/, 'get', 'nodes');
+    this.#launchClient('kube-proxy', {
+      'proxy-mode': 'nftables',
+      'cluster-cidr': podCidr,
+      'conntrack-max-per-core': 0,
+    });
+  }
+
+  #launchClient(part: Part, flags: object): void {
+    const kubeconfig = this.#path(`${part}.conf`);
+    this.#launch(part, { kubeconfig, 'kube-api-content-type': this.#mixture.contentType, ...flags });
+  }
+
+  #launch(part: Part, flags: object): void {
+    const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${String(value)}`);
+    const started = this.#mixture.ours.includes(part)
+      ? this.#host.start(process.execPath, [drydock, part.replace('kube-', ''), ...args])
+      : this.#host.start(must(findProgram(part)), args);
+    this.#processes.set(part, started);
+  }
+
+  #asAdmin(args: readonly string[]): readonly string[] {
+    return [`--kubeconfig=${this.#path('admin.conf')}`, ...args];
+  }
+
+  async #run(command: string, args: readonly string[]): Promise<string> {
+    const { code, stdout, stderr } = await this.#host.run(command, args);
+    if (code !== 0) throw new Error(`${command} ${args.join(' ')}: ${stderr}`);
+    return stdout;
+  }
+
+  #write(name: string, text: string): string {
+    writeFileSync(this.#path(name), text);
+    return this.#path(name);
+  }
+
+  #path(name: string): string {
+    return join(this.#directory, name);
+  }
+}

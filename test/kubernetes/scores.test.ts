@@ -1,0 +1,171 @@
+import * as fc from 'fast-check';
+import { describe, expect, it, onTestFinished } from 'vitest';
+
+import type { Container, Node, Pod } from '../../src/api/types.ts';
+import { SchedulerCache } from '../../src/scheduler/cache.ts';
+import { SchedulingCycle, type Decision } from '../../src/scheduler/cycle.ts';
+import { plugins } from '../../src/scheduler/plugins/registry.ts';
+import { PodViews } from '../../src/scheduler/pod-view.ts';
+import { ApiServerProcess } from '../e2e/apiserver-process.ts';
+import { eventually } from '../e2e/live-cluster.ts';
+import { unnamedNode, unnamedPod } from '../scheduler/worlds.ts';
+import { isThorough } from '../thorough.ts';
+import { kubernetesIsHere, startComponent } from './programs.ts';
+
+const seeds = Array.from({ length: isThorough ? 30 : 1 }, (_, index) => index + 1);
+const nodeCount = 20;
+const podCount = 100;
+/** Older pods leave, so that the cluster never fills up. */
+const placedMax = 15;
+
+/** 1.34 scores how even a node is with the pod; 1.36, how much more even than without. */
+const ofAnotherFormula = 'NodeResourcesBalancedAllocation';
+
+/** What a scheduler found for a pod: the nodes that suit it, and `node plugin score` wherever that is more than 0. */
+interface Findings {
+  readonly nodes: Set<string>;
+  readonly scores: Set<string>;
+}
+
+/** A line of kube-scheduler's log, as far as it is read. */
+interface Line {
+  readonly pod?: { readonly name: string };
+  readonly node?: string | { readonly name: string };
+  readonly plugin?: string;
+  readonly score?: number;
+}
+
+describe.skipIf(!kubernetesIsHere('NO score is compared with kube-scheduler’s'))(
+  'the real kube-scheduler',
+  () => {
+    it.each(seeds)(
+      'finds the same nodes and gives them the same scores, in cluster %i',
+      { timeout: 180_000 },
+      async (seed) => {
+        const flags = ['--disable-admission-plugins=ServiceAccount,TaintNodesByCondition,RuntimeClass'];
+        const server = await ApiServerProcess.start({ flags });
+        onTestFinished(() => server.close());
+        const cache = await furnish(server, seed);
+        const lines: Line[] = [];
+        const real = startComponent(
+          'kubernetes',
+          'scheduler',
+          server,
+          ['--logging-format=json', '-v=10'],
+          (line) => {
+            if (/Plugin scored|Successfully bound|Unable to schedule/.test(line))
+              lines.push(JSON.parse(line) as Line);
+          },
+        );
+        onTestFinished(() => void real.kill('SIGKILL'));
+
+        const defaults = Object.values(plugins).map(({ make, weight }) => ({ plugin: make(), weight }));
+        const cycle = new SchedulingCycle(
+          { name: 'p', plugins: defaults, tieBreak: 'first', seed: 0, sampling: 'all' },
+          () => 0,
+        );
+        const views = new PodViews();
+        const placed: Pod[] = [];
+        const remove = async (pod: Pod): Promise<void> => {
+          await server.demand('DELETE', `${pathOf(pod)}?gracePeriodSeconds=0`);
+          cache.remove(pod.metadata.uid);
+        };
+        let scoreCount = 0;
+        for await (const pod of validPods(server, seed)) {
+          const said = (): readonly Line[] => lines.filter((line) => line.pod?.name === pod.metadata.name);
+          await eventually('kube-scheduler decides', 60_000, () =>
+            said().some(({ plugin }) => plugin === undefined),
+          );
+          const findings = findingsOf(cycle.decide(views.of(pod), cache.snapshot(), { explains: true }));
+          expect(findings, JSON.stringify(pod.spec)).toEqual(findingsIn(said()));
+          scoreCount += findings.scores.size;
+          if (findings.nodes.size === 0) {
+            await remove(pod);
+            continue;
+          }
+          cache.confirm(views.of((await server.demand('GET', pathOf(pod))) as unknown as Pod));
+          if (placed.push(pod) > placedMax) await remove(placed.shift()!);
+        }
+        expect(scoreCount).toBeGreaterThan(podCount);
+      },
+    );
+  },
+);
+
+/** Nodes, a second namespace and a Service: on the server, and in the cache that is returned. */
+async function furnish(server: ApiServerProcess, seed: number): Promise<SchedulerCache> {
+  const cache = new SchedulerCache();
+  for (const [index, make] of fc
+    .sample(unnamedNode, { seed, numRuns: nodeCount, unbiased: true })
+    .entries()) {
+    const { metadata, spec, status } = make(`node-${index}`);
+    // Of an image kube-scheduler keeps the size that it heard first, from whichever node.
+    const images = status?.images?.map((image) => ({ ...image, sizeBytes: 700_000_000 }));
+    const node = {
+      metadata: { ...metadata, resourceVersion: '' },
+      spec: { ...spec, taints: spec.taints?.slice(0, 1) },
+      status: { ...status, images },
+    };
+    cache.setNode((await server.demand('POST', '/api/v1/nodes', node)) as unknown as Node);
+  }
+  const [labels, selector] = [{ team: 'x' }, { app: 'web' }];
+  await server.demand('POST', '/api/v1/namespaces', { metadata: { name: 'prod', labels } });
+  await server.demand('POST', '/api/v1/namespaces/default/services', {
+    metadata: { name: 'web' },
+    spec: { selector, clusterIP: 'None' },
+  });
+  cache.setObject('namespaces', 'default', {});
+  cache.setObject('namespaces', 'prod', labels);
+  cache.setObject('services', 'default/web', selector);
+  return cache;
+}
+
+/** Makes random pods one after the other; what is no valid pod is drawn anew. */
+async function* validPods(server: ApiServerProcess, seed: number): AsyncGenerator<Pod> {
+  const complete = (prefix: string) => (container: Container, index: number) => {
+    const requests = container.resources?.requests;
+    return { ...container, name: `${prefix}-${index}`, resources: { limits: requests } };
+  };
+  let count = 0;
+  for (const make of fc.sample(unnamedPod, { seed, numRuns: 20 * podCount, unbiased: true })) {
+    const { metadata, spec } = make(`pod-${count}`);
+    const { status, body } = await server.ask('POST', `/api/v1/namespaces/${metadata.namespace}/pods`, {
+      metadata: { ...metadata, resourceVersion: '' },
+      spec: {
+        ...spec,
+        containers: spec.containers.map(complete('main')),
+        initContainers: spec.initContainers?.map(complete('init')),
+      },
+    });
+    if (status === 422) continue;
+    yield body as unknown as Pod;
+    if (++count === podCount) return;
+  }
+  throw new Error(`only ${count} pods were valid`);
+}
+
+function pathOf({ metadata }: Pod): string {
+  return `/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}`;
+}
+
+function findingsIn(lines: readonly Line[]): Findings {
+  const nodes = lines.flatMap(({ node }) => (typeof node === 'object' ? node.name : (node ?? [])));
+  const scores = lines.filter(({ plugin, score = 0 }) => score > 0 && plugin !== ofAnotherFormula);
+  return {
+    nodes: new Set(nodes),
+    scores: new Set(scores.map(({ node, plugin, score }) => `${node as string} ${plugin} ${score}`)),
+  };
+}
+
+function findingsOf(decision: Decision): Findings {
+  const { scores = [], parts = [] } = decision.type === 'scheduled' ? (decision.explanation ?? {}) : {};
+  const lines = scores.flatMap(({ node }, index) =>
+    // Where there is no choice kube-scheduler does not score.
+    parts.map(({ plugin, weight, scores: given }) => ({
+      node,
+      plugin,
+      score: scores.length > 1 ? weight * given[index]! : 0,
+    })),
+  );
+  return findingsIn(lines);
+}

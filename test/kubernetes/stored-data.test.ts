@@ -1,0 +1,98 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+
+import type { JsonMap } from '../../src/api/json.ts';
+import { specimenOf, specimens, type Specimen } from '../api/specimens/specimens.ts';
+import { ApiServerProcess, type ApiServerOptions, type Flavour } from '../e2e/apiserver-process.ts';
+import { eventually } from '../e2e/live-cluster.ts';
+import { isThorough } from '../thorough.ts';
+import { kubernetesIsHere } from './programs.ts';
+
+const protobuf = 'application/vnd.kubernetes.protobuf';
+const handovers: readonly (readonly [Flavour, Flavour, string])[] = [
+  ['kubernetes', 'drydock', protobuf],
+  ['drydock', 'kubernetes', protobuf],
+  ['drydock', 'kubernetes', 'application/json'],
+];
+
+const widgets = '/apis/example.com/v1/namespaces/default/widgets';
+const serviceWith = (name: string, spec: object): Specimen =>
+  specimenOf(
+    { apiVersion: 'v1', kind: 'Service', spec: { type: 'NodePort', ports: [{ port: 80 }], ...spec } },
+    name,
+  );
+const [address, port] = [{ clusterIP: '10.96.0.80' }, { ports: [{ port: 80, nodePort: 30_080 }] }];
+const gadgets = specimenOf(
+  {
+    apiVersion: 'apiextensions.k8s.io/v1',
+    kind: 'CustomResourceDefinition',
+    spec: {
+      group: 'example.com',
+      scope: 'Cluster',
+      names: { plural: 'gadgets', kind: 'Gadget' },
+      conversion: {
+        strategy: 'Webhook',
+        webhook: { clientConfig: { url: 'https://localhost:1' }, conversionReviewVersions: ['v1'] },
+      },
+      versions: ['v1', 'v2'].map((name) => ({
+        name,
+        served: true,
+        storage: name === 'v1',
+        schema: { openAPIV3Schema: { type: 'object', description: name } },
+        subresources: { status: {} },
+        additionalPrinterColumns: [{ name: 'A', type: 'string', jsonPath: '.a' }],
+      })),
+    },
+  },
+  'gadgets.example.com',
+);
+const objects = [gadgets, serviceWith('holder', { ...address, ...port }), ...specimens];
+
+describe.skipIf(!kubernetesIsHere('NO data is handed over to a real kube-apiserver'))(
+  'one store, two API servers',
+  () => {
+    it.each(isThorough ? handovers : handovers.slice(0, 2))(
+      'what %s wrote, %s reads (%s)',
+      { timeout: 180_000 },
+      async (writer, reader, mediaType) => {
+        const optionsOf = (flavour: Flavour): ApiServerOptions => ({
+          flavour,
+          flags: [
+            `--storage-media-type=${mediaType}`,
+            '--disable-admission-plugins=ServiceAccount,ResourceQuota',
+          ],
+        });
+        const server = await ApiServerProcess.start(optionsOf(writer));
+        onTestFinished(() => server.close());
+        const make = ({ collection, object }: Specimen): Promise<JsonMap> =>
+          server.demand('POST', collection, object);
+        for (const specimen of objects) await make(specimen);
+        const widget = { apiVersion: 'example.com/v1', kind: 'Widget', metadata: { name: 'w' }, b: [1] };
+        await eventually(
+          'widgets are served',
+          30_000,
+          async () => (await server.ask('POST', widgets, widget)).status === 201,
+        );
+        const paths = [`${widgets}/w`, ...objects.map(({ collection, name }) => `${collection}/${name}`)];
+        const written = await Promise.all(paths.map((path) => server.demand('GET', path)));
+
+        await server.replace(optionsOf(reader));
+        for (const [index, path] of paths.entries()) {
+          expect
+            .soft(lastingPart(await server.demand('GET', path)), path)
+            .toEqual(lastingPart(written[index]!));
+        }
+        await expect.soft(make(serviceWith('same-address', address))).rejects.toThrow('already allocated');
+        await expect.soft(make(serviceWith('same-port', port))).rejects.toThrow('already allocated');
+        await server.demand('DELETE', '/api/v1/namespaces/default/services/holder');
+        await make(serviceWith('heir', { ...address, ...port }));
+      },
+    );
+  },
+);
+
+/** Servers look after the status of some kinds themselves. */
+function lastingPart(object: JsonMap): unknown {
+  return /^(APIService|FlowSchema|CustomResourceDefinition)$/.test(String(object['kind']))
+    ? [object['apiVersion'], object['spec']]
+    : object;
+}
