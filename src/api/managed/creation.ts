@@ -48,7 +48,8 @@ function fieldsBelow(
     const [now, before] = [mapOf(value), mapOf(empty)];
     const keys = Object.keys(now);
     if (!isSorted(keys)) keys.sort();
-    for (const key of keys) add(shape.child(key), now[key], at(before, key), `f:${key}`);
+    for (const key of keys)
+      add(shape.child(key), now[key], empty === undefined ? undefined : at(before, key), stepOf(key));
   } else if (shape.kind === 'list') {
     const items = itemsByStep(shape, value);
     const steps = [...items.keys()];
@@ -56,6 +57,21 @@ function fieldsBelow(
     for (const step of steps) add(shape.element, items.get(step), undefined, step);
   }
   return isFound ? result : isMember ? leaf : undefined;
+}
+
+const stepsMax = 4096;
+const rememberedLengthMax = 64;
+const fieldSteps = new Map<string, string>();
+
+/** `f:name`. A new text would be hashed and interned each time that it becomes a key. */
+function stepOf(name: string): string {
+  let step = fieldSteps.get(name);
+  if (step === undefined) {
+    step = `f:${name}`;
+    if (fieldSteps.size >= stepsMax) fieldSteps.clear();
+    if (name.length <= rememberedLengthMax) fieldSteps.set(name, step);
+  }
+  return step;
 }
 
 const leaf: JsonMap = {};

@@ -61,6 +61,11 @@ export function findMistake(value: unknown, type: string): Mistake | undefined {
 
 const int32Max = 2 ** 31 - 1;
 
+/** Most values are. */
+function isPlainText(type: FieldType, value: unknown): boolean {
+  return typeof value === 'string' && value !== '' && type.kind === 'scalar' && type.scalar === 'string';
+}
+
 class Walk {
   readonly unknownFields: string[] = [];
   /** The first thing that was wrong. */
@@ -107,7 +112,7 @@ class Walk {
         value = field.always ? absentValue(field) : undefined;
         // A field that is there without a value is one for whoever counts fields.
         if (item === undefined) isSame = false;
-      } else if (item === like[key]) {
+      } else if (isPlainText(field.type, item) || (like !== emptyMap && item === like[key])) {
         value = item;
       } else {
         this.#path.push(key);

@@ -11,10 +11,9 @@ import { isLeftOut } from './zero.ts';
  * defaults: what `object` shares with it is not looked at again.
  */
 export function withDefaults(object: JsonMap, struct: Struct, complete?: unknown): JsonMap {
-  if (!reachesDefault(struct)) return object;
   const like = isMap(complete) ? complete : undefined;
   let changed: Map<string, unknown> | undefined;
-  for (const field of struct.fields) {
+  for (const field of fieldsToVisit(struct)) {
     const value = object[field.name];
     if (like !== undefined && value === like[field.name]) continue;
     const next = isAbsent(field, value)
@@ -53,17 +52,16 @@ function defaulted(type: FieldType, value: unknown, complete?: unknown): unknown
     }
     case 'map': {
       if (!isMap(value) || !leads(type)) return value;
-      const result: Record<string, unknown> = {};
-      let isSame = true;
-      for (const [key, item] of Object.entries(value)) {
+      let result: Record<string, unknown> | undefined;
+      for (const key of Object.keys(value)) {
+        const item = value[key];
         const next =
           isResourceList(type) && typeof item === 'string'
             ? inThousandths(item)
             : defaulted(type.element, item);
-        if (next !== item) isSame = false;
-        setOwn(result, key, next);
+        if (next !== item) setOwn((result ??= { ...value }), key, next);
       }
-      return isSame ? value : result;
+      return result ?? value;
     }
     case 'scalar':
       return value;
@@ -86,6 +84,18 @@ function inOrder(object: JsonMap, struct: Struct, changed: ReadonlyMap<string, u
 /** Their amounts are rounded, wherever they are (core's `SetDefaults_ResourceList`). */
 function isResourceList(type: FieldType): boolean {
   return type.kind === 'map' && type.name === 'v1.ResourceList';
+}
+
+const visited = new WeakMap<Struct, readonly Field[]>();
+
+/** Those that have a default, or may hold something that has. */
+function fieldsToVisit(struct: Struct): readonly Field[] {
+  let fields = visited.get(struct);
+  if (fields === undefined) {
+    fields = struct.fields.filter((field) => field.default !== undefined || leads(field.type));
+    visited.set(struct, fields);
+  }
+  return fields;
 }
 
 const known = new WeakMap<Struct, boolean>();
