@@ -8,7 +8,7 @@ import { findProgram } from './live-cluster.ts';
 
 const helm = findProgram('helm', (process.env['PATH'] ?? '').split(':'));
 if (helm === undefined) {
-  console.warn('\n*** helm is not here: NOTHING of what it does is tested. Run .ci/fetch-kubectl. ***\n');
+  console.warn('\n*** helm is not here: NOTHING of what it does is tested. Run .ci/fetch-kubernetes. ***\n');
 }
 
 /** A chart's life, with the real helm: it applies on the server and keeps its releases as protobuf. */
