@@ -531,6 +531,27 @@ describe.skipIf(binary === undefined)('kubectl', () => {
     await kubectl('create', 'rolebinding', 'bot', '--role=reader', '--serviceaccount=default:bot');
     expect(await kubectl('auth', 'can-i', 'get', 'pods', bot)).toBe('yes\n');
     expect((await kubectl('create', 'token', 'bot')).split('.')).toHaveLength(3);
+    const metadata = { name: 'bot', annotations: { 'kubernetes.io/service-account.name': 'bot' } };
+    await kubectl(
+      'create',
+      '-f',
+      manifest('token.yaml', {
+        apiVersion: 'v1',
+        kind: 'Secret',
+        type: 'kubernetes.io/service-account-token',
+        metadata,
+      }),
+    );
+    await kubectl('wait', 'secret/bot', '--for=jsonpath={.data.token}');
+    const token = atob(await kubectl('get', 'secret/bot', '-o', 'jsonpath={.data.token}'));
+    const review = manifest('review.yaml', {
+      apiVersion: 'authentication.k8s.io/v1',
+      kind: 'TokenReview',
+      spec: { token },
+    });
+    expect(
+      await kubectl('create', '--validate=false', '-f', review, '-o', 'jsonpath={.status.user.username}'),
+    ).toBe('system:serviceaccount:default:bot');
     await kubectl('create', 'quota', 'few', '--hard=count/roles.rbac.authorization.k8s.io=1');
     await eventually('the quota to be counted', 10_000, async () =>
       /^count\/roles\S+ +1 +1$/m.test(await kubectl('describe', 'quota', 'few')),

@@ -51,7 +51,7 @@ describe('webhooks', () => {
       ],
       [
         withHook({ clientConfig: { service: { name: 's', path: '/a//b' } } }),
-        'webhooks[0].clientConfig.service.namespace: Required value: service namespace is required',
+        'webhooks[0].clientConfig.service.namespace: Required value',
         'webhooks[0].clientConfig.service.path: Invalid value: "/a//b": segment[1] may not be empty',
       ],
       [

@@ -184,7 +184,7 @@ describe('pod disruption budgets', () => {
       }),
     ).toEqual([
       'status.conditions[0].status: Unsupported value: "Yes": supported values: "False", "True", "Unknown"',
-      'status.conditions[0].lastTransitionTime: Required value: must be set',
+      'status.conditions[0].lastTransitionTime: Required value',
       expect.stringMatching(/^status.conditions\[0].reason: Invalid value: "-": a condition reason must/),
       'status.disruptionsAllowed: Invalid value: -1: must be greater than or equal to 0',
     ]);

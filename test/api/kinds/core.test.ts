@@ -96,7 +96,10 @@ describe('endpoints', () => {
         {
           subsets: [
             {
-              addresses: [{ ip: '10.0.0.2' }],
+              addresses: [{ ip: '10.0.0.2' }, { ip: '10.0.0.1' }],
+              ports: [{ port: 80, protocol: 'TCP' }],
+            },
+            {
               notReadyAddresses: [{ ip: '10.0.0.1' }],
               ports: [{ port: 80, protocol: 'TCP' }],
             },

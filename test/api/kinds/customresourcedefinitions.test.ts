@@ -63,7 +63,7 @@ describe('customresourcedefinitions', () => {
       [foos({ type: 'string' }), `${schema}.type: Invalid value: "string": must be object at the root`],
       [
         foos({ type: 'object' }, { schema: undefined }),
-        'spec.versions[0].schema.openAPIV3Schema: Required value: schemas are required',
+        'spec.versions[0].schema.openAPIV3Schema: Required value',
       ],
       [
         withA({}),

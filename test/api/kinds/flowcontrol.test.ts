@@ -83,7 +83,7 @@ describe('runtime classes', () => {
       [
         { handler: 'A', scheduling: { tolerations: [{ operator: 'Exists', value: 'a' }] } },
         'handler: Invalid value: "A": a lowercase RFC 1123 label ...',
-        'scheduling.tolerations[0].operator: Invalid value: "a": value must be empty when `operator` is \'Exists\'',
+        'scheduling.tolerations.tolerations[0].operator: Invalid value: "a": value must be empty when `operator` is \'Exists\'',
       ],
     ],
     changes: [[{ handler: 'a' }, { handler: 'b' }, 'handler: Invalid value: "b": field is immutable']],

@@ -103,7 +103,7 @@ describe('network policies', () => {
       ],
       [
         { spec: { egress: [{ ports: [{ port: 80, endPort: 70 }, { endPort: 1 }, { protocol: 'X' }] }] } },
-        'spec.egress[0].ports[0].endPort: Invalid value: 70: must be greater than or equal to `port`',
+        'spec.egress[0].ports[0].endPort: Invalid value: 80: must be greater than or equal to `port`',
         'spec.egress[0].ports[1].endPort: Invalid value: 1: may not be specified when `port` is not specified',
         'spec.egress[0].ports[2].protocol: Unsupported value: "X": supported values: "TCP", "UDP", "SCTP"',
       ],

@@ -152,7 +152,7 @@ describe('drivers', () => {
       [
         { spec: { drivers: [driver] } },
         { spec: { drivers: [{ ...driver, nodeID: 'm' }] } },
-        'CSINodeDriver: Invalid value: {"Name":"d","NodeID":"m","TopologyKeys":null,"Allocatable":null}: field is immutable',
+        'spec.drivers: Invalid value: {"Name":"d","NodeID":"m","TopologyKeys":null,"Allocatable":null}: field is immutable',
       ],
     ],
     rows: [[{ spec: { drivers: [driver] } }, ['x', 1, '60s']]],

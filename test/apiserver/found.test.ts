@@ -1,0 +1,100 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+
+import { Harness, type Json } from './harness.ts';
+import { settle } from './test-platform.ts';
+
+/** What the comparison with a real kube-apiserver found (test/kubernetes), kept for where there is none. */
+
+let api: Harness;
+beforeEach(async () => void (api = await Harness.start()));
+
+const core = '/api/v1/namespaces/default';
+const metadata = { name: 'a', labels: { track: 'new' } };
+const podSpec = (more: object = {}, resources: object = {}): object => ({
+  containers: [{ name: 'a', image: 'i', resources }],
+  ...more,
+});
+const makePod = (spec: object): Promise<Json> => api.must('POST', `${core}/pods`, { metadata, spec });
+
+it.each([
+  [
+    'a Job without a name',
+    '/apis/batch/v1/namespaces/default/jobs',
+    { spec: { template: { spec: podSpec() } } },
+    422,
+  ],
+  [
+    'huge pages without a size',
+    `${core}/pods`,
+    { metadata, spec: podSpec({}, { limits: { cpu: '1', 'hugepages-a': '1' } }) },
+    422,
+  ],
+  ['a Secret of the type constructor', `${core}/secrets`, { metadata, type: 'constructor' }, 201],
+  [
+    'a quota of that scope',
+    `${core}/resourcequotas`,
+    { metadata, spec: { hard: { pods: '1' }, scopes: ['constructor'] } },
+    422,
+  ],
+  ['a namespace on a node', '/api/v1/nodes', { metadata: { name: 'a', namespace: 'default' } }, 201],
+  [
+    'a selector that no pod can match',
+    `${core}/replicationcontrollers`,
+    { metadata, spec: { selector: { a: '*' }, template: { spec: podSpec() } } },
+    422,
+  ],
+])('answers to %s', async (_, path, object, status) => {
+  expect((await api.call('POST', path, object)).status).toBe(status);
+});
+
+it('asks a webhook without rules about nothing', async () => {
+  const clientConfig = { service: { namespace: 'default', name: 'nobody' } };
+  const webhooks = [
+    { name: 'a.example.com', clientConfig, sideEffects: 'None', admissionReviewVersions: ['v1'] },
+  ];
+  await api.must('POST', '/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations', {
+    metadata,
+    webhooks,
+  });
+  await settle();
+  expect((await api.call('POST', `${core}/configmaps`, { metadata })).status).toBe(201);
+});
+
+it('gives admin access to devices only where the namespace is labelled for it', async () => {
+  const requests = [{ name: 'a', exactly: { deviceClassName: 'c', adminAccess: true } }];
+  const claim = () =>
+    api.call('POST', '/apis/resource.k8s.io/v1/namespaces/default/resourceclaims', {
+      metadata,
+      spec: { devices: { requests } },
+    });
+  expect((await claim()).text).toContain('adminAccess: Forbidden');
+  await api.patch(core, { metadata: { labels: { 'resource.kubernetes.io/admin-access': 'true' } } });
+  await settle();
+  expect((await claim()).status).toBe(201);
+});
+
+describe('a new pod', () => {
+  it('has its label keys in its selectors', async () => {
+    const term = { topologyKey: 'zone', labelSelector: {}, mismatchLabelKeys: ['track', 'none'] };
+    const { spec } = await makePod(
+      podSpec({ affinity: { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } }),
+    );
+    expect(spec.affinity.podAffinity.requiredDuringSchedulingIgnoredDuringExecution[0].labelSelector).toEqual(
+      {
+        matchExpressions: [{ key: 'track', operator: 'NotIn', values: ['new'] }],
+      },
+    );
+  });
+
+  it('says that it waits at a gate', async () => {
+    const { status } = await makePod(podSpec({ schedulingGates: [{ name: 'a' }] }));
+    expect(status.conditions).toMatchObject([{ type: 'PodScheduled', reason: 'SchedulingGated' }]);
+  });
+
+  it('asks for thousandths, and may have a budget for one resource', async () => {
+    const { spec } = await makePod(
+      podSpec({ resources: { requests: { cpu: '1' } } }, { requests: { cpu: '0.0015', memory: '1Gi' } }),
+    );
+    expect(spec.containers[0].resources.requests.cpu).toBe('2m');
+  });
+});
