@@ -95,7 +95,9 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
     const { namespace, ...query } = options;
     const request = this.#reading(this.#path({ namespace }, query), 'PartialObjectMetadataList');
     const list = decodeAnswer(await this.#pool.exchange(request, true)) as ApiList<T>;
-    return { ...list, items: list.items.map((item) => this.#typed(item)) };
+    // kube-apiserver writes an empty list of metadata as null.
+    const items = (list.items as readonly T[] | null) ?? [];
+    return { ...list, items: items.map((item) => this.#typed(item)) };
   }
 
   async *watch(options: WatchOptions): AsyncGenerator<WatchEvent<T>, void> {
