@@ -4,9 +4,10 @@ export default defineConfig({
   test: {
     include: ['test/**/*.test.ts'],
     setupFiles: ['test/seed.ts'],
-    // Worker threads start fastest, one for each core. Files that share a worker share the modules it has loaded: to load them
+    // One worker for each core. Files that share a worker share the modules it has loaded: to load them
     // again for each file was half of the work. So no module under test may keep state, and no test may change a process-wide one.
-    pool: 'threads',
+    // Processes: a thread that ends closes every descriptor that it once handed to a socket, whoever has that number now.
+    pool: 'forks',
     maxWorkers: '100%',
     isolate: false,
     testTimeout: 30_000,
