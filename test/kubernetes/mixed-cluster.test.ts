@@ -98,7 +98,16 @@ describe.skipIf(!canRun).each(isThorough ? mixtures : mixtures.slice(0, 1))(
     it('collects garbage, and empties a namespace', async () => {
       await kubectl('delete', 'job/count', '--cascade=foreground', '--timeout=90s');
       expect(await kubectl('get', 'pods')).not.toContain('count');
-      await cluster.kubectl('delete', 'namespace/shop', '--timeout=120s');
+      await cluster.kubectl('apply', '-f', join(import.meta.dirname, 'voucher.yaml'));
+      await cluster.kubectl('delete', 'namespace/shop', '--wait=false');
+      await cluster.says(
+        /vouchers.shop.test has 1 resource instances[^]*shop.test\/redeem in 1 resource instances/,
+        'get',
+        'namespace/shop',
+        '--output=json',
+      );
+      await kubectl('patch', 'voucher/gift', '--type=merge', '--patch={"metadata":{"finalizers":null}}');
+      await cluster.kubectl('wait', 'namespace/shop', '--for=delete', '--timeout=120s');
       await cluster.says(/Released/, 'get', 'persistentvolumes');
     });
   },

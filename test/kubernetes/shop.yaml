@@ -85,3 +85,12 @@ spec:
   scope: Namespaced
   names: { plural: orders, kind: Order }
   versions: [{ name: v1, served: true, storage: true, schema: { openAPIV3Schema: { type: object } } }]
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: { name: vouchers.shop.test }
+spec:
+  group: shop.test
+  scope: Namespaced
+  names: { kind: Voucher, plural: vouchers }
+  versions: [{ name: v1, served: true, storage: true, schema: { openAPIV3Schema: { type: object } } }]
