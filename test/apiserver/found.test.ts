@@ -98,3 +98,15 @@ describe('a new pod', () => {
     expect(spec.containers[0].resources.requests.cpu).toBe('2m');
   });
 });
+
+it('says in an evicted pod that it was, unless another pod was meant or nothing is to happen', async () => {
+  await makePod(podSpec({ nodeName: 'n1' }));
+  const evict = async (deleteOptions: object): Promise<readonly [number, boolean]> => {
+    const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata, deleteOptions };
+    const { status } = await api.call('POST', `${core}/pods/a/eviction`, eviction);
+    return [status, (await api.call('GET', `${core}/pods/a`)).text.includes('EvictionByEvictionAPI')];
+  };
+  expect(await evict({ preconditions: { uid: 'another' } })).toEqual([409, false]);
+  expect(await evict({ dryRun: ['All'] })).toEqual([201, false]);
+  expect(await evict({})).toEqual([201, true]);
+});

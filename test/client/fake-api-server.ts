@@ -142,7 +142,8 @@ export class FakeApiServer {
     const after = subresource === 'status' ? { ...before, status: sent['status'] } : sent;
     const stored = this.#store(path, after as unknown as ApiObject);
     // The last finalizer of an object being deleted is what it waited for.
-    if (stored.metadata.deletionTimestamp !== undefined && isFree(stored)) this.remove(path);
+    if (stored.metadata.deletionTimestamp !== undefined && !isFree(before) && isFree(stored))
+      this.remove(path);
     return json(200, stored);
   }
 

@@ -156,6 +156,27 @@ describe('the controllers together', () => {
     await end();
   });
 
+  it.each([
+    ['is removed', 'DeletionByPodGC'],
+    ['is said to be out of service', 'DeletionByTaintManager'],
+  ])('tell whoever holds a pod that it failed, and why, when its node %s', async (fate, reason) => {
+    const { server, alive, addNode, pass, pods, nodeOf, end } = setup();
+    addNode('n1');
+    addNode('n2');
+    server.put('/api/v1/pods', pod('held', { node: 'n1', metadata: { finalizers: ['example.com/hold'] } }));
+    await pass(3);
+    alive.delete('n1');
+    const taints = [{ key: 'node.kubernetes.io/out-of-service', effect: 'NoExecute' }];
+    if (fate === 'is removed') server.remove('/api/v1/nodes/n1');
+    else server.put('/api/v1/nodes', { ...nodeOf('n1'), spec: { taints } });
+    await pass(15);
+    expect(pods()[0]?.status).toMatchObject({
+      phase: 'Failed',
+      conditions: expect.arrayContaining([expect.objectContaining({ type: 'DisruptionTarget', reason })]),
+    });
+    await end();
+  });
+
   it('keep the endpoints of a service, and drop them with it', async () => {
     const { server, addNode, pass, end } = setup();
     const slices = () => server.objects<EndpointSlice>('/apis/discovery.k8s.io/v1/endpointslices');
@@ -203,11 +224,12 @@ describe('the controllers together', () => {
       spec: { finalizers: ['kubernetes'] },
     });
     await pass(3);
-    expect(server.objects('/api/v1/configmaps')).toEqual([]);
-    // The pod is ending on its node: the namespace waits for it.
+    // The pod is ending on its node: all else waits for it.
+    expect(server.objects('/api/v1/configmaps')).toHaveLength(1);
     expect(server.objects('/api/v1/namespaces')).toHaveLength(1);
     server.remove('/api/v1/namespaces/default/pods/p');
     await pass(3);
+    expect(server.objects('/api/v1/configmaps')).toEqual([]);
     expect(server.objects('/api/v1/namespaces')).toEqual([]);
     await end();
   });

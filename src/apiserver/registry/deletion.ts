@@ -125,7 +125,8 @@ function shortened(
   };
 }
 
-function checkPreconditions(resource: Resource, current: ApiObject, options: DeleteOptions): void {
+/** @throws ApiError Conflict */
+export function checkPreconditions(resource: Resource, current: ApiObject, options: DeleteOptions): void {
   const { name, uid, resourceVersion } = current.metadata;
   // The real server names the Kind here, and so do the messages people search for.
   const kind = { group: resource.group, resource: resource.kind };

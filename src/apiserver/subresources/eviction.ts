@@ -1,3 +1,4 @@
+import { withCondition } from '../../api/conditions.ts';
 import { badRequest, forbidden, success, tooManyRequests } from '../../api/errors.ts';
 import { isMap, listOf, mapOf, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
@@ -6,6 +7,7 @@ import { ApiError, isApiError } from '../../api/status.ts';
 import { formatTime } from '../../api/time.ts';
 import type { ApiObject, Pod } from '../../api/types.ts';
 import type { HttpResponse } from '../../platform/http.ts';
+import { checkPreconditions } from '../registry/deletion.ts';
 import { deleteOptionsOf } from '../requests/delete-options.ts';
 import type { DeleteOptions } from '../requests/delete-options.ts';
 import type { Registry } from '../registry/registry.ts';
@@ -44,7 +46,11 @@ async function evict(call: ResourceCall, deletion: DeleteOptions): Promise<HttpR
   const options = { ...call.writeOptions, dryRun: deletion.dryRun, isAdmitted: true } as const;
   const pod = (await registry.get(info.namespace, name)) as Pod;
   const remove = async (isJudged: boolean): Promise<undefined> => {
-    const { resourceVersion = isJudged ? pod.metadata.resourceVersion : undefined } = deletion;
+    let { resourceVersion = isJudged ? pod.metadata.resourceVersion : undefined } = deletion;
+    if (!deletion.dryRun) {
+      const marked = await markAsTarget(call, { ...deletion, resourceVersion });
+      if (resourceVersion !== undefined) resourceVersion = marked;
+    }
     await registry.delete(info.namespace, name, { ...deletion, resourceVersion }, options);
     return undefined;
   };
@@ -66,6 +72,27 @@ async function evict(call: ResourceCall, deletion: DeleteOptions): Promise<HttpR
     { ...options, scope: 'status', subresource: 'status' },
   );
   return remove(false);
+}
+
+const disruptionTarget = {
+  type: 'DisruptionTarget',
+  status: 'True',
+  reason: 'EvictionByEvictionAPI',
+  message: 'Eviction API: evicting',
+} as const;
+
+/** Says in the pod's status that its end is not its fault (KEP-3329). Resolves with its new resource version. */
+async function markAsTarget(call: ResourceCall, deletion: DeleteOptions): Promise<string> {
+  const { info, name, registry, parts } = call;
+  const now = formatTime(parts.platform.clock.wallMillis());
+  const mark = (current: ApiObject | undefined): ApiObject => {
+    const pod = current as Pod;
+    checkPreconditions(registry.resource, pod, deletion);
+    return { ...pod, status: withCondition(mapOf(pod.status), disruptionTarget, now) } as Pod;
+  };
+  const options = { ...call.writeOptions, isAdmitted: true, scope: 'status', subresource: 'status' } as const;
+  const written = await registry.update(info.namespace, name, mark, options);
+  return written.object.object.metadata.resourceVersion;
 }
 
 const tooManyBudgets = {

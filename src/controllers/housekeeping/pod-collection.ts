@@ -1,3 +1,4 @@
+import { isNodeReady } from '../../api/node-state.ts';
 import { compareStrings } from '../../base/order.ts';
 import type { Node, Pod } from '../../api/types.ts';
 import { unreachableTaint } from '../nodes/node-health.ts';
@@ -15,7 +16,12 @@ export interface PodCollectionState {
   readonly givenUp: ReadonlySet<string>;
 }
 
-export type CollectionReason = 'NodeGone' | 'NeverScheduled' | 'NodeUnreachable' | 'TooManyTerminated';
+export type CollectionReason =
+  | 'NodeGone'
+  | 'NodeOutOfService'
+  | 'NeverScheduled'
+  | 'NodeUnreachable'
+  | 'TooManyTerminated';
 
 /** Pods that nobody else will remove, each with why (podgc). They are to be deleted without grace. */
 export function podsToCollect(state: PodCollectionState): readonly { pod: Pod; reason: CollectionReason }[] {
@@ -27,6 +33,8 @@ export function podsToCollect(state: PodCollectionState): readonly { pod: Pod; r
       collected.push({ pod, reason: 'NodeGone' });
     else if (isPodTerminating(pod) && nodeName === undefined)
       collected.push({ pod, reason: 'NeverScheduled' });
+    else if (isPodTerminating(pod) && isOutOfService(state.nodes.get(nodeName ?? '')))
+      collected.push({ pod, reason: 'NodeOutOfService' });
     else if (state.givenUp.has(pod.metadata.uid)) collected.push({ pod, reason: 'NodeUnreachable' });
     else if (isPodTerminal(pod) && !isPodTerminating(pod)) ended.push(pod);
   }
@@ -46,4 +54,10 @@ export function isStranded(pod: Pod, nodes: ReadonlyMap<string, Node>): boolean 
   if (!isPodTerminating(pod) || pod.spec.nodeName === undefined) return false;
   const taints = nodes.get(pod.spec.nodeName)?.spec.taints ?? [];
   return taints.some(({ key, effect }) => key === unreachableTaint && effect === 'NoExecute');
+}
+
+/** Somebody vouches that its machine is off (KEP-2268). */
+function isOutOfService(node: Node | undefined): boolean {
+  if (node === undefined || isNodeReady(node)) return false;
+  return (node.spec.taints ?? []).some(({ key }) => key === 'node.kubernetes.io/out-of-service');
 }

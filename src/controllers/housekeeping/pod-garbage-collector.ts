@@ -3,8 +3,11 @@ import type { Node, Pod } from '../../api/types.ts';
 import type { Lister } from '../../client/informer.ts';
 import { nodes as nodeResource, pods as podResource } from '../../client/resources.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
+import { disruptPod } from '../pod-disruption.ts';
 import { isStranded, podsToCollect } from './pod-collection.ts';
 import { forEachParallel, isRefusal } from '../reconcile-loop.ts';
+
+const nodeGone = { reason: 'DeletionByPodGC', message: 'PodGC: node no longer exists' };
 
 /** Deletes by force the pods whose kubelet will never report their end. */
 export const podGarbageCollector: Controller = {
@@ -42,7 +45,7 @@ class PodCollector {
   }
 
   async collect(): Promise<void> {
-    const { client, logger, platform, timing } = this.#context;
+    const { logger, platform, timing } = this.#context;
     const nowMillis = platform.clock.monotonicMillis();
     const pods = this.#podLister.list();
     const nodes = new Map(this.#nodeLister.list().map((node) => [node.metadata.name, node]));
@@ -59,13 +62,12 @@ class PodCollector {
     const giveUpMillis = timing.forceDeleteUnreachableAfterMillis ?? Infinity;
     const givenUp = new Set(olderThan(this.#strandedSince, nowMillis - giveUpMillis));
     await forEachParallel(podsToCollect({ pods, nodes, missingNodes, givenUp }), async ({ pod, reason }) => {
-      const { name, namespace = '', uid } = pod.metadata;
+      const { name, namespace = '' } = pod.metadata;
       logger.info('deleting pod by force', { pod: name, namespace, reason });
-      try {
-        await client.resource(podResource).delete(name, { namespace, uid, gracePeriodSeconds: 0 });
-      } catch (error) {
-        if (!isApiError(error, 'NotFound') && !isApiError(error, 'Conflict')) throw error;
-      }
+      await disruptPod(this.#context, pod, {
+        isForced: true,
+        ...(reason === 'NodeGone' && { cause: nodeGone }),
+      });
     });
   }
 

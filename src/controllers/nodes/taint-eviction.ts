@@ -1,4 +1,3 @@
-import { isApiError } from '../../api/status.ts';
 import type { Node, Pod } from '../../api/types.ts';
 import { keyOf } from '../../client/informer.ts';
 import type { Lister } from '../../client/informer.ts';
@@ -6,11 +5,13 @@ import { nodes as nodeResource, pods as podResource } from '../../client/resourc
 import type { WorkQueue } from '../../client/work-queue.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
 import { isPodTerminating } from '../../api/pods/state.ts';
+import { disruptPod } from '../pod-disruption.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
 import { stayMillis } from './tolerations.ts';
 
 const workers = 8;
+const cause = { reason: 'DeletionByTaintManager', message: 'Taint manager: deleting due to NoExecute taint' };
 
 /** Deletes pods from nodes whose NoExecute taints they do not tolerate, or no longer. */
 export const taintEviction: Controller = reconcilingController(
@@ -49,7 +50,7 @@ class TaintEvictor {
   async reconcile(key: string): Promise<void> {
     const pod = this.#podLister.get(key);
     const taints = this.#nodeLister.get(pod?.spec.nodeName ?? '')?.spec.taints ?? [];
-    const { client, platform, timing, recorder } = this.#context;
+    const { platform, timing, recorder } = this.#context;
     const millis =
       pod === undefined || isPodTerminating(pod)
         ? undefined
@@ -58,7 +59,7 @@ class TaintEvictor {
       this.#since.delete(key);
       return;
     }
-    const { name, namespace = '', uid } = pod.metadata;
+    const { uid } = pod.metadata;
     const nowMillis = platform.clock.monotonicMillis();
     const known = this.#since.get(key);
     const since = known?.uid === uid ? known : { uid, millis: nowMillis };
@@ -66,11 +67,7 @@ class TaintEvictor {
     const leftMillis = since.millis + millis - nowMillis;
     if (leftMillis > 0) return this.#queue.addAfter(key, leftMillis);
     recorder.record(pod, 'Normal', 'TaintManagerEviction', `Marking for deletion Pod ${key}`);
-    try {
-      await client.resource(podResource).delete(name, { namespace, uid });
-    } catch (error) {
-      if (!isApiError(error, 'NotFound') && !isApiError(error, 'Conflict')) throw error;
-    }
+    await disruptPod(this.#context, pod, { cause });
   }
 
   #addPodsOf(node: Node): void {
