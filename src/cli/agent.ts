@@ -154,7 +154,7 @@ export async function runAgent(
       tls: 'mutual',
       podCidr: config.podCidr,
       dataDirectory: directory,
-      ...describeMachine(),
+      ...describeMachine(directory),
       machineUsage: readMachineUsage,
       isMachineStopping,
       // On a loopback address the machine is somebody's own, and the node a guest on it.

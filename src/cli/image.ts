@@ -10,7 +10,7 @@ import { RuntimeError } from '../kubelet/runtime/runtime.ts';
 import { createOsPlatform } from '../platform/os/os-platform.ts';
 import { CliError } from './cli-error.ts';
 import { parseWords, withBuiltLayout } from './image-build.ts';
-import { describeMachine } from './machine.ts';
+import { architecture } from './machine.ts';
 import { openImages } from './node-runtime.ts';
 
 /** `drydock image`: the images of this machine's agents, without a registry. */
@@ -60,7 +60,6 @@ Examples:
         ...(workdir !== undefined && { WorkingDir: workdir }),
         ...(stopSignal !== undefined && { StopSignal: stopSignal }),
       };
-      const architecture = describeMachine().nodeInfo['architecture'] ?? '';
       await withBuiltLayout({ directory: folder, name: tag, architecture, config }, (layout) =>
         output === undefined
           ? importInto(options.dataDir, layout, undefined)

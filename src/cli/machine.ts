@@ -1,21 +1,30 @@
-import { accessSync, constants, readFileSync } from 'node:fs';
+import { accessSync, constants, readFileSync, statfsSync } from 'node:fs';
 import { arch, cpus, release, totalmem, type } from 'node:os';
 
+import { canonicalQuantity } from '../api/quantity.ts';
 import { fnv1a64 } from '../base/hash.ts';
+import type { KubeletOptions } from '../kubelet/kubelet-options.ts';
 
 /** The Kubernetes version whose kubelet behaviour this is, as a node tells it. */
 const kubeletVersion = 'v1.36.0+drydock';
 
-/** What the kubelet tells of the machine it runs on: capacity, and the nodeInfo of the Node's status. */
-export function describeMachine(): {
-  readonly capacity: { readonly cpu: string; readonly memory: string; readonly pods: string };
-  readonly nodeInfo: Readonly<Record<string, string>>;
-} {
+/** The machine's, as images and nodes name it. */
+export const architecture = arch() === 'x64' ? 'amd64' : arch();
+
+/** What a kubelet with its data in `directory` tells of the machine it runs on. */
+export function describeMachine(directory: string): Pick<KubeletOptions, 'capacity' | 'nodeInfo'> {
+  const { blocks, bsize } = statfsSync(directory);
+  const inKi = (bytes: number): string => canonicalQuantity(`${Math.floor(bytes / 1024)}Ki`);
   return {
-    capacity: { cpu: String(cpus().length), memory: `${Math.floor(totalmem() / 1024)}Ki`, pods: '110' },
+    capacity: {
+      cpu: String(cpus().length),
+      memory: inKi(totalmem()),
+      'ephemeral-storage': inKi(blocks * bsize),
+      pods: '110',
+    },
     nodeInfo: {
       operatingSystem: type().toLowerCase(),
-      architecture: arch() === 'x64' ? 'amd64' : arch(),
+      architecture,
       kernelVersion: release(),
       osImage: osImage(),
       machineID: firstLine('/etc/machine-id'),

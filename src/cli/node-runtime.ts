@@ -11,7 +11,7 @@ import { ProcessError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { RuntimeName } from './agent-runtime.ts';
 import { CliError } from './cli-error.ts';
-import { describeMachine } from './machine.ts';
+import { architecture } from './machine.ts';
 
 export interface NodeRuntime {
   readonly runtime: Runtime;
@@ -79,7 +79,7 @@ export async function openImages(
 ): Promise<ImageStore> {
   return await ImageStore.open(platform, {
     directory: join(directory, 'images'),
-    architecture: describeMachine().nodeInfo['architecture'] ?? '',
+    architecture,
     toolPath,
     isRoot: process.getuid?.() === 0,
   });

@@ -30,7 +30,12 @@ export interface KubeletOptions {
   readonly programPath?: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly annotations?: Readonly<Record<string, string>>;
-  readonly capacity: { readonly cpu: string; readonly memory: string; readonly pods: string };
+  readonly capacity: {
+    readonly cpu: string;
+    readonly memory: string;
+    readonly pods: string;
+    readonly 'ephemeral-storage'?: string;
+  };
   /** Of the Node's status: operatingSystem, architecture, kernelVersion, osImage, kubeletVersion, … */
   readonly nodeInfo: Readonly<Record<string, string>>;
   /** Without it nothing is known of the machine, and no pod is evicted for its memory. */

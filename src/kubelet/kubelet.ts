@@ -16,9 +16,7 @@
  *   K7  What this kubelet cannot do is refused by name, never left out silently.
  */
 
-import type { Node } from '../api/types.ts';
 import { EventRecorder } from '../client/event-recorder.ts';
-import type { Informer } from '../client/informer.ts';
 import { nodes, pods, services } from '../client/resources.ts';
 import { createInformer } from '../client/shared-informer.ts';
 import type { Listener } from '../platform/network.ts';
@@ -80,7 +78,13 @@ export class Kubelet {
     const serviceInformer = createInformer(client, this.#platform, services);
     const events = new EventRecorder(this.#platform, client, { component: 'kubelet', host: nodeName });
     const { runtimeName, runtimeVersion } = await runtime.version();
-    const registrar = this.#registrar(nodeInformer, `${runtimeName}://${runtimeVersion}`);
+    const registrar = new NodeRegistrar(
+      this.#platform,
+      this.#options,
+      nodeInformer,
+      runtime,
+      `${runtimeName}://${runtimeVersion}`,
+    );
     const { staticPodDirectory } = this.#options;
     const staticPods =
       staticPodDirectory === undefined
@@ -186,10 +190,6 @@ export class Kubelet {
     const network = await LoopbackNetwork.open(this.#platform.disk, `${directory}/addresses`, podCidr);
     const isolation = new ProcessIsolation(this.#platform);
     return await EmbeddedRuntime.open(this.#platform, { directory, network, isolation, programPath });
-  }
-
-  #registrar(informer: Informer<Node>, runtimeVersion: string): NodeRegistrar {
-    return new NodeRegistrar(this.#platform, this.#options, informer, runtimeVersion);
   }
 }
 

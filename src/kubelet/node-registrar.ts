@@ -7,8 +7,9 @@ import { nodes } from '../client/resources.ts';
 import type { Platform } from '../platform/platform.ts';
 import { problemOf } from './failures.ts';
 import type { KubeletOptions } from './kubelet-options.ts';
-import { nodeLabels, nodeStatus, sameEntries, sameNodeStatus } from './node-status.ts';
+import { nodeImages, nodeLabels, nodeStatus, sameEntries, sameNodeStatus } from './node-status.ts';
 import type { NodeVerdict } from './node-status.ts';
+import type { Runtime } from './runtime/runtime.ts';
 import { Wakeup } from './wakeup.ts';
 
 /**
@@ -21,6 +22,7 @@ export class NodeRegistrar {
   readonly #options: KubeletOptions;
   readonly #nodes: ResourceClient<Node>;
   readonly #informer: Informer<Node>;
+  readonly #runtime: Runtime;
   readonly #runtimeVersion: string;
   readonly #wakeup: Wakeup;
   readonly #backoff: Backoff;
@@ -29,11 +31,18 @@ export class NodeRegistrar {
   conditions: () => readonly NodeVerdict[] = () => [];
 
   /** `informer` sees this node alone. */
-  constructor(platform: Platform, options: KubeletOptions, informer: Informer<Node>, runtimeVersion: string) {
+  constructor(
+    platform: Platform,
+    options: KubeletOptions,
+    informer: Informer<Node>,
+    runtime: Runtime,
+    runtimeVersion: string,
+  ) {
     this.#platform = platform;
     this.#options = options;
     this.#nodes = options.client.resource(nodes);
     this.#informer = informer;
+    this.#runtime = runtime;
     this.#runtimeVersion = runtimeVersion;
     this.#wakeup = new Wakeup(platform.clock);
     this.#backoff = new Backoff(platform.random, {
@@ -73,13 +82,11 @@ export class NodeRegistrar {
   async #reconcile(cached: Node | undefined): Promise<Node> {
     const node = await this.#reconcileSpec(cached ?? (await this.#register()));
     const { clock } = this.#platform;
-    const status = nodeStatus(
-      this.#options,
-      this.#runtimeVersion,
-      node.status,
-      clock.wallMillis(),
-      this.conditions(),
-    );
+    const images = await this.#imagesOf(node);
+    const status = {
+      images,
+      ...nodeStatus(this.#options, this.#runtimeVersion, node.status, clock.wallMillis(), this.conditions()),
+    };
     const sinceReportMillis = clock.monotonicMillis() - this.#reportedAtMillis;
     if (sameNodeStatus(status, node.status) && sinceReportMillis < this.#options.timing.statusReportMillis) {
       return node;
@@ -91,6 +98,16 @@ export class NodeRegistrar {
     );
     this.#reportedAtMillis = clock.monotonicMillis();
     return written;
+  }
+
+  /** Those last told, when the runtime does not answer: the rest of the status must not wait for it. */
+  async #imagesOf(node: Node): Promise<ReturnType<typeof nodeImages>> {
+    try {
+      return nodeImages(await this.#runtime.listImages());
+    } catch (error) {
+      this.#platform.logger.debug('images not listed', { problem: problemOf(error) });
+      return node.status?.images ?? [];
+    }
   }
 
   /** The node as the API has it, made if it is not there. */

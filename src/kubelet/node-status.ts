@@ -1,6 +1,9 @@
+import { equalJson } from '../api/json.ts';
 import { formatTime } from '../api/time.ts';
 import type { Condition, Node } from '../api/types.ts';
+import { compareStrings } from '../base/order.ts';
 import type { KubeletOptions } from './kubelet-options.ts';
+import type { RuntimeImage } from './runtime/runtime.ts';
 
 type NodeStatus = NonNullable<Node['status']>;
 
@@ -57,6 +60,18 @@ export function nodeStatus(
   };
 }
 
+/** The kubelet's nodeStatusMaxImages. */
+const imagesMax = 50;
+
+/** The largest images, for the scheduler to send pods where theirs is. */
+export function nodeImages(images: readonly RuntimeImage[]): NonNullable<NodeStatus['images']> {
+  return images
+    .toSorted((a, b) => b.sizeBytes - a.sizeBytes || compareStrings(a.id, b.id))
+    .map(({ digests, tags, sizeBytes }) => ({ names: [...digests, ...tags], sizeBytes }))
+    .filter(({ names, sizeBytes }) => names.length > 0 && sizeBytes > 0)
+    .slice(0, imagesMax);
+}
+
 /** Whether the API's status says what this one does, heartbeats and foreign conditions aside. */
 export function sameNodeStatus(own: NodeStatus, stored: NodeStatus | undefined): boolean {
   if (stored === undefined) return false;
@@ -66,6 +81,7 @@ export function sameNodeStatus(own: NodeStatus, stored: NodeStatus | undefined):
   });
   return (
     conditions &&
+    equalJson(own.images ?? [], stored.images ?? []) &&
     sameEntries(own.capacity, stored.capacity) &&
     sameEntries(own.allocatable, stored.allocatable) &&
     sameEntries(own.nodeInfo, stored.nodeInfo) &&
