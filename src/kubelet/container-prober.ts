@@ -1,8 +1,16 @@
 import type { Probe } from '../api/types.ts';
 import type { Platform } from '../platform/platform.ts';
-import { probeTiming, ProbeVerdict, runProbe, type ProbedContainer } from './probe.ts';
+import { probeTiming, ProbeVerdict, runProbe, type ProbedContainer, type ProbeOutcome } from './probe.ts';
 
 type ProbeKind = 'Startup' | 'Readiness' | 'Liveness';
+
+/** How often one of a container's probes has ended in one way. */
+export interface ProbeCount {
+  readonly container: string;
+  readonly kind: ProbeKind;
+  readonly outcome: ProbeOutcome;
+  count: number;
+}
 
 export interface ProbeNews {
   /** The verdict of one of the probes changed. */
@@ -13,6 +21,7 @@ export interface ProbeNews {
 
 /** Probes one running container until it is stopped; readiness and liveness once it has started. */
 export class ContainerProber {
+  readonly counts: ProbeCount[] = [];
   readonly #platform: Platform;
   readonly #probed: ProbedContainer;
   readonly #news: ProbeNews;
@@ -60,6 +69,13 @@ export class ContainerProber {
     if (livenessProbe !== undefined) void this.#loop('Liveness', livenessProbe, [this.#liveness!]);
   }
 
+  #count(kind: ProbeKind, outcome: ProbeOutcome): void {
+    const known = this.counts.find((each) => each.kind === kind && each.outcome === outcome);
+    if (known === undefined)
+      this.counts.push({ container: this.#probed.container.name, kind, outcome, count: 1 });
+    else known.count++;
+  }
+
   async #loop(kind: ProbeKind, probe: Probe, verdicts: readonly ProbeVerdict[]): Promise<void> {
     const { clock } = this.#platform;
     const { initialDelayMillis, periodMillis } = probeTiming(probe);
@@ -71,6 +87,7 @@ export class ContainerProber {
       if (signal.aborted) return;
       if (outcome !== 'success' && outcome !== before) this.#news.failed(kind, message);
       before = outcome;
+      this.#count(kind, outcome);
       const isNews = verdicts.map((verdict) => verdict.record(outcome)).includes(true);
       if (kind === 'Startup' && this.started) this.#watch();
       if (isNews) this.#news.changed();

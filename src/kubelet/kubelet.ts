@@ -142,6 +142,7 @@ export class Kubelet {
       timing,
     };
     const workers = new PodWorkers(context, scope);
+    server.probedPods = () => workers.list();
     const unsubscribe = runtime.subscribe((podUid) => workers.wake(podUid));
     const { eviction: policy, machineUsage, dataDirectory: directory } = this.#options;
     if (policy !== undefined) {

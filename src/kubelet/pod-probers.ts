@@ -3,7 +3,7 @@ import type { Pod } from '../api/types.ts';
 import type { Platform } from '../platform/platform.ts';
 import { runInContainer } from './container-command.ts';
 import { ContainerProber } from './container-prober.ts';
-import type { ProbeNews } from './container-prober.ts';
+import type { ProbeCount, ProbeNews } from './container-prober.ts';
 import type { ProbedContainer } from './probe.ts';
 import type { Runtime, RuntimeContainer } from './runtime/runtime.ts';
 
@@ -48,6 +48,10 @@ export class PodProbers {
 
   get unhealthy(): ReadonlySet<string> {
     return this.#idsOf((prober) => !prober.healthy);
+  }
+
+  get counts(): readonly ProbeCount[] {
+    return [...this.#probers.values()].flatMap(({ counts }) => counts);
   }
 
   stop(): void {

@@ -171,6 +171,10 @@ export class PodWorker {
     return this.#pod;
   }
 
+  get probeCounts(): PodProbers['counts'] {
+    return this.#probers.counts;
+  }
+
   /** Where its emptyDirs are. */
   scratch(): ReturnType<PodVolumes['scratchOf']> {
     return this.#volumes.scratchOf(this.#pod);

@@ -399,7 +399,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
       }));
 
     it('asks programs whether a container has started and is ready', () =>
-      inWorld(async ({ world, apply, container, until }) => {
+      inWorld(async ({ world, logPort, apply, container, until }) => {
         const probe = (code: number) => ({
           exec: { command: world.command({ does: 'exit', code, stdout: 'no' }) },
           periodSeconds: 0.05,
@@ -407,6 +407,9 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         });
         apply('good', { does: 'run' }, { container: { startupProbe: probe(0), readinessProbe: probe(0) } });
         await until('ready', () => container('good')?.ready === true && container('good')?.started === true);
+        expect(await getText(world, logPort, '/metrics/probes')).toMatch(
+          /^prober_probe_total\{.*pod="good".*probe_type="Startup",result="successful"\} 1$/m,
+        );
         apply('bad', { does: 'run' }, { container: { startupProbe: probe(1) } });
         await until('restarted', () => (container('bad')?.restartCount ?? 0) > 0);
         expect(container('bad')?.ready).toBe(false);

@@ -13,6 +13,7 @@ import { KubeletAccess } from './access.ts';
 import { jsonAnswer, textAnswer } from './answers.ts';
 import { containerLogs } from './container-logs.ts';
 import { containerMetrics } from './container-metrics.ts';
+import { probeMetrics, type ProbedPod } from './probe-metrics.ts';
 import { resourceMetrics } from './resource-metrics.ts';
 import { statsSummary } from './stats-summary.ts';
 import { StreamServer } from './stream-server.ts';
@@ -49,6 +50,8 @@ interface Asked {
  * what metrics are made of. With mutual TLS everything but `/healthz` is for who may have it (access.ts).
  */
 export class KubeletServer {
+  /** None until the pods have workers. */
+  probedPods: () => readonly ProbedPod[] = () => [];
   readonly #platform: Platform;
   readonly #options: KubeletServerOptions;
   readonly #streams: StreamServer;
@@ -159,6 +162,7 @@ export class KubeletServer {
       const usages = await podUsages(runtime, pods);
       return metricsAnswer(containerMetrics(capacity, usages, this.#platform.clock.wallMillis()));
     }
+    if (which === 'probes') return metricsAnswer(probeMetrics(this.probedPods()));
     if (which !== undefined) return notFound;
     const containers = new Map<string, number>();
     for (const { state } of await runtime.listContainers()) {

@@ -1,0 +1,23 @@
+import type { Pod } from '../../api/types.ts';
+import type { ProbeCount } from '../container-prober.ts';
+import { familiesText, type Sample } from './metric-families.ts';
+
+export interface ProbedPod {
+  readonly pod: Pod;
+  readonly probeCounts: readonly ProbeCount[];
+}
+
+const results = { success: 'successful', failure: 'failed', unknown: 'unknown' } as const;
+
+/** `/metrics/probes`. A container that is restarted counts from zero. */
+export function probeMetrics(pods: readonly ProbedPod[]): string {
+  const samples = pods.flatMap(({ pod: { metadata }, probeCounts }) =>
+    probeCounts.map(({ container, kind, outcome, count }): Sample => {
+      const { name: pod, namespace = '', uid } = metadata;
+      return [{ container, namespace, pod, pod_uid: uid, probe_type: kind, result: results[outcome] }, count];
+    }),
+  );
+  return familiesText([
+    ['prober_probe_total', 'counter', 'Probes of a container, by their result.', samples],
+  ]);
+}
