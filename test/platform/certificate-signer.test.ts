@@ -1,4 +1,4 @@
-import { X509Certificate } from 'node:crypto';
+import { KeyObject, subtle, X509Certificate } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { expiryMillis } from '../../src/api/certificates/certificate.ts';
 import { readRequest, requestBytes } from '../../src/api/certificates/request.ts';
 import { must } from '../../src/base/assert.ts';
 import { certificateSignerOf } from '../../src/platform/os/os-certificate-signer.ts';
-import { createAuthority } from '../../src/platform/os/pki.ts';
+import { authorityOf, createAuthority } from '../../src/platform/os/pki.ts';
 import { certificateRequest } from '../controllers/certificates/requests.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-signer-'));
@@ -44,4 +44,21 @@ it('certifies whom the request names, as long and for what it is told', async ()
   // None outlives its authority.
   const long = await sign(bytes, { ...terms, notAfterMillis: Date.parse('2090-01-01') });
   expect(expiryMillis(btoa(long))).toBe(authority.certificate.notAfter.getTime());
+});
+
+it('signs with an RSA authority, as kubeadm makes them', async () => {
+  const { X509CertificateGenerator } = await import('@peculiar/x509');
+  const algorithm = {
+    name: 'RSASSA-PKCS1-v1_5',
+    hash: 'SHA-256',
+    modulusLength: 2048,
+    publicExponent: Uint8Array.of(1, 0, 1),
+  };
+  const keys = await subtle.generateKey(algorithm, true, ['sign', 'verify']);
+  const own = await X509CertificateGenerator.createSelfSigned({ name: 'CN=kubernetes', keys });
+  const keyPem = KeyObject.from(keys.privateKey).export({ type: 'pkcs1', format: 'pem' }).toString();
+  const sign = certificateSignerOf(await authorityOf(own.toString('pem'), keyPem));
+  const request = must(requestBytes(await certificateRequest('CN=kim', [])));
+  const pem = await sign(request, { usages: ['client auth'], notBeforeMillis: 0, notAfterMillis: 1000 });
+  expect(new X509Certificate(pem).verify(KeyObject.from(keys.publicKey))).toBe(true);
 });
