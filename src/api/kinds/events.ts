@@ -96,11 +96,11 @@ function checkLength(text: string, field: string, max: number, errors: FieldErro
   if (text.length > max) errors.invalid(field, `can have at most ${max} characters`, '');
 }
 
-const metaRules = { namespaced: true, plainFinalizers: true, nameProblems: dnsSubdomainProblems };
+const metaRules = { namespaced: true, nameProblems: dnsSubdomainProblems };
 
 function newProblems(event: JsonMap): FieldErrors {
   const errors = commonProblems(event, 'reportingController');
-  errors.addAll(validateObjectMeta(event, { ...metaRules, plainFinalizers: false }));
+  errors.addAll(validateObjectMeta(event, metaRules));
   checkSeries(event['series'], errors);
   if (typeof event['eventTime'] !== 'string') errors.required('eventTime');
   const type = textOf(event['type']);

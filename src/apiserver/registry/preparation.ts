@@ -236,6 +236,7 @@ export class Preparation {
     if (errors.length === 0) return;
     const { namespaced } = this.#resource;
     const common = validateObjectMetaUpdate(object as unknown as JsonMap, current as unknown as JsonMap, {
+      plainFinalizers: true,
       namespaced,
       nameProblems: () => [],
     });

@@ -28,6 +28,7 @@ const known: Readonly<Record<string, readonly Rule[]>> = {
     [/ Service spec\.internalTrafficPolicy/, /^\.spec\.internalTrafficPolicy/],
   ],
   'Go tells an empty list from none, and drydock does not': [
+    [/conversion\.webhook/, /conversionReviewVersions = null/],
     [/ = (\[\]|"")$|\.0 = undefined$|LimitRange spec/, owners],
     [/ = (\[\]|\{\}|undefined)$/, /value: (null|\[\]|\{)/],
     [
