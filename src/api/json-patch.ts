@@ -1,4 +1,5 @@
 import { equalJson, isMap, setOwn } from './json.ts';
+import { isTooDeep, nestingMax } from './nesting.ts';
 
 /**
  * RFC 6902, over values that are never changed in place, as laxly as the real server does it (evanphx/json-patch):
@@ -114,6 +115,7 @@ function change(
 }
 
 function add(document: unknown, path: readonly string[], value: unknown): Outcome {
+  if (isTooDeep(value, nestingMax - path.length)) return undefined;
   return change(document, path, (container, step) => {
     if (Array.isArray(container)) {
       // From the end is counted with the new item in its place.
@@ -125,6 +127,7 @@ function add(document: unknown, path: readonly string[], value: unknown): Outcom
 }
 
 function replace(document: unknown, path: readonly string[], value: unknown): Outcome {
+  if (isTooDeep(value, nestingMax - path.length)) return undefined;
   return change(document, path, (container, step) => {
     if (Array.isArray(container)) {
       const index = indexOf(step, container.length);

@@ -1,6 +1,7 @@
 import { isMap, listOf, mapOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import type { Conversion } from '../kinds/define-version.ts';
+import { embeddedJson } from '../nesting.ts';
 import { canonicalize } from '../schema/canonical.ts';
 import { fromInternalForm, internalForm } from '../schema/internal-form.ts';
 import { fromOldMetric, fromOldState, toOldMetric, toOldState } from './old-metrics.ts';
@@ -117,9 +118,5 @@ function inForm(value: unknown, type: string): JsonMap | undefined {
 
 /** What nobody can read says nothing. */
 function parsed(text: unknown): unknown {
-  try {
-    return typeof text === 'string' ? (JSON.parse(text) as unknown) : undefined;
-  } catch {
-    return undefined;
-  }
+  return typeof text === 'string' ? embeddedJson(text) : undefined;
 }

@@ -2,6 +2,7 @@ import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { equalJson, isMap, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { embeddedJson } from '../nesting.ts';
 import type { Struct } from '../schema/schema.ts';
 import { compareObjects, fieldSetOf } from './comparison.ts';
 import { entriesOf, fieldsOf, identityOf, sorted, withEntries } from './entries.ts';
@@ -100,12 +101,7 @@ function applyOnce(
 function fieldsOfLastApplied(live: JsonMap, struct: Struct, apiVersion: string): FieldSet | undefined {
   const text = lastAppliedOf(live);
   if (text === '') return undefined;
-  let last: unknown;
-  try {
-    last = JSON.parse(text);
-  } catch {
-    return undefined;
-  }
+  const last = embeddedJson(text);
   if (!isMap(last) || last['apiVersion'] !== apiVersion) return undefined;
   const { changed, removed } = compareObjects(last, live, struct);
   return fieldSetOf(last, struct).difference(changed).difference(removed);

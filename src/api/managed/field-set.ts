@@ -1,6 +1,7 @@
 import { compareStrings } from '../../base/order.ts';
 import { isMap } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { embeddedJson } from '../nesting.ts';
 
 /**
  * managed/: who owns which field (structured-merge-diff's fieldpath, typed and merge packages).
@@ -240,12 +241,8 @@ export function keyStep(keys: readonly (readonly [name: string, value: unknown])
 /** Keys may come in any order and with any spacing. */
 function normalStep(step: string): string {
   if (!step.startsWith('k:')) return step;
-  try {
-    const keys: unknown = JSON.parse(step.slice(2));
-    return isMap(keys) ? keyStep(Object.entries(keys)) : step;
-  } catch {
-    return step;
-  }
+  const keys = embeddedJson(step.slice(2));
+  return isMap(keys) ? keyStep(Object.entries(keys)) : step;
 }
 
 const stepOrder = 'fkvi';

@@ -1,5 +1,6 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
+import { nestingMax } from '../nesting.ts';
 
 /**
  * A JSON reader that says what JSON.parse does not: which fields came twice, and what is wrong in the words
@@ -13,16 +14,13 @@ export interface JsonText {
   readonly duplicates: readonly string[];
 }
 
-/** Go's limit; deeper input is an attack. */
-const depthMax = 10_000;
-
 /** Reads `text`; the error is Go's sentence. */
 export function readJson(text: string): Result<JsonText, string> {
   try {
     const value: unknown = JSON.parse(text);
-    if (countKeysInText(text) === countKeysInValue(value)) return ok({ value, duplicates: [] });
+    if (countKeysInText(text) === countKeysInValue(value, 0)) return ok({ value, duplicates: [] });
   } catch {
-    // Syntax errors and too deep nesting are described by the reader below.
+    // Syntax errors are described by the reader below.
   }
   return new Reader(text).read();
 }
@@ -40,15 +38,16 @@ function countKeysInText(text: string): number {
   return count;
 }
 
-/** Plain loops: this is done for every body. */
-function countKeysInValue(value: unknown): number {
+/** Infinity for what is too deep. Plain loops: this is done for every body. */
+function countKeysInValue(value: unknown, depth: number): number {
   if (typeof value !== 'object' || value === null) return 0;
+  if (depth >= nestingMax) return Infinity;
   let count = 0;
   if (Array.isArray(value)) {
-    for (let i = 0; i < value.length; i++) count += countKeysInValue(value[i]);
+    for (let i = 0; i < value.length; i++) count += countKeysInValue(value[i], depth + 1);
     return count;
   }
-  for (const key in value) count += 1 + countKeysInValue((value as Record<string, unknown>)[key]);
+  for (const key in value) count += 1 + countKeysInValue((value as Record<string, unknown>)[key], depth + 1);
   return count;
 }
 
@@ -96,7 +95,7 @@ class Reader {
   #value(path: string, depth: number): unknown {
     this.#skipSpace();
     const character = this.#text[this.#at];
-    if ((character === '{' || character === '[') && depth >= depthMax)
+    if ((character === '{' || character === '[') && depth >= nestingMax)
       return this.#fail('exceeded max depth');
     if (character === '{') return this.#object(path, depth);
     if (character === '[') return this.#array(path, depth);

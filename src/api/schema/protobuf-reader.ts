@@ -3,6 +3,7 @@ import { decodeUtf8 } from '../../base/bytes.ts';
 import { ProtoError, ProtoReader, wire } from '../../base/protobuf.ts';
 import { setOwn } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { embeddedJson } from '../nesting.ts';
 import { canonicalQuantityText, quantityShapeMessage } from '../quantity.ts';
 import { formatTime } from '../time.ts';
 import { isKnownType, structNamed } from './library.ts';
@@ -248,11 +249,9 @@ function readRaw(reader: ProtoReader, depth: number): unknown {
       throw new ProtoError(`no kind "${kind}" is registered for version "${apiVersion}"`);
     return { ...readStruct(structNamed(type), new ProtoReader(inner), depth + 1), kind, apiVersion };
   }
-  try {
-    return JSON.parse(decodeUtf8(raw)) as unknown;
-  } catch (cause) {
-    throw new ProtoError('a raw value holds no JSON', { cause });
-  }
+  const value = embeddedJson(decodeUtf8(raw));
+  if (value === undefined) throw new ProtoError('a raw value holds no JSON');
+  return value;
 }
 
 function sortedMap(map: JsonMap): JsonMap {

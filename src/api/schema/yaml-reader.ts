@@ -1,8 +1,10 @@
-import { LineCounter, isMap as isYamlMap, isScalar, parseDocument, visit } from 'yaml';
-import type { Document, YAMLError } from 'yaml';
+import { Composer, Lexer, LineCounter, Parser, isMap as isYamlMap, isScalar, visit } from 'yaml';
+import type { CST, Document, YAMLError } from 'yaml';
 
+import { must } from '../../base/assert.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
+import { isTooDeep, nestingMax } from '../nesting.ts';
 
 export interface YamlText {
   readonly value: unknown;
@@ -12,17 +14,38 @@ export interface YamlText {
 
 /** An anchor may be used so often before the document counts as an attack. */
 const aliasesMax = 100;
+const tooDeep = `yaml: exceeded max depth of ${nestingMax}`;
 
 /** Reads one document; the error is the sentence of Go's reader, as far as it can be told. */
 export function readYaml(text: string): Result<YamlText, string> {
   const lines = new LineCounter();
-  const document = parseDocument(text, { uniqueKeys: false, merge: true, lineCounter: lines });
+  const tokens = tokensOf(text, lines);
+  if (tokens === undefined) return err(tooDeep);
+  const [first, second] = new Composer({ uniqueKeys: false, merge: true }).compose(tokens, true, text.length);
+  const document = must(first);
   const [problem] = document.errors;
   if (problem !== undefined) return err(sentenceOf(problem, text, lines.linePos(problem.pos[0]).line - 1));
-  return ok({
-    value: document.toJS({ maxAliasCount: aliasesMax }),
-    duplicates: repeatedKeys(document, lines),
-  });
+  if (second !== undefined) return err('yaml: more than one document');
+  let value: unknown;
+  try {
+    value = document.toJS({ maxAliasCount: aliasesMax });
+  } catch (error) {
+    // Aliases that are unknown, too many, or merge what is no map.
+    return err(`yaml: ${(error as Error).message}`);
+  }
+  return isTooDeep(value) ? err(tooDeep) : ok({ value, duplicates: repeatedKeys(document, lines) });
+}
+
+/** Undefined for what is too deep. The composer recurses, and V8 aborts when it has to compile a pattern at the end of its stack. */
+function tokensOf(text: string, lines: LineCounter): CST.Token[] | undefined {
+  const parser = new Parser(lines.addNewLine);
+  const tokens: CST.Token[] = [];
+  lines.addNewLine(0);
+  for (const lexeme of new Lexer().lex(text)) {
+    tokens.push(...parser.next(lexeme));
+    if (parser.stack.length > nestingMax) return undefined;
+  }
+  return [...tokens, ...parser.end()];
 }
 
 /** Go counts lines from 0 where its parser complains, from 1 where its scanner does, and names no first line. */

@@ -1,5 +1,6 @@
 import { mapOf, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
+import { isTooDeep } from '../../api/nesting.ts';
 import { decodeProtobufObject } from '../../api/protobuf.ts';
 import { formatMicroTime } from '../../api/time.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
@@ -199,7 +200,8 @@ function objectIn(
   if (body.length === 0) return undefined;
   try {
     const isProtobuf = mediaTypeOf(headers['content-type']) === 'application/vnd.kubernetes.protobuf';
-    return mapOf(isProtobuf ? decodeProtobufObject(body) : JSON.parse(decodeUtf8(body)));
+    const object: unknown = isProtobuf ? decodeProtobufObject(body) : JSON.parse(decodeUtf8(body));
+    return isTooDeep(object) ? undefined : mapOf(object);
   } catch {
     // A body that nobody can read is refused elsewhere.
     return undefined;

@@ -15,7 +15,6 @@ import { readYaml } from '../../api/schema/yaml-reader.ts';
 import type { ApiObject } from '../../api/types.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
 import type { HttpRequest } from '../../platform/http.ts';
-import { nestingProblem } from './nesting.ts';
 import { cannotUnmarshal } from './patch-body.ts';
 import type { WriteParameters } from './write-options.ts';
 
@@ -38,8 +37,6 @@ export function applyPatchOf(
   { force, fieldValidation }: WriteParameters,
 ): (current: ApiObject | undefined) => Decoded {
   const schema = typeof type === 'string' ? structNamed(type) : type;
-  const deep = nestingProblem(request.body);
-  if (deep !== undefined) throw badRequest(`error decoding YAML: error converting YAML to JSON: ${deep}`);
   const read = readYaml(decodeUtf8(request.body));
   if (!read.ok) throw badRequest(`error decoding YAML: error converting YAML to JSON: ${read.error}`);
   const { duplicates } = read.value;

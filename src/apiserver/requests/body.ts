@@ -3,12 +3,10 @@ import { decodeProtobuf } from '../../api/protobuf.ts';
 import type { Resource } from '../../api/resource.ts';
 import type { TypeReference } from '../../api/schema/schema.ts';
 import { apiVersionOf } from '../../api/resource.ts';
-import { unrecognized } from '../../api/schema/refusals.ts';
 import type { Decoded, FieldValidation } from '../../api/schema/walker.ts';
 import { decodeJson, decodeYaml } from '../../api/schema/walker.ts';
 import type { ApiObject, NewObject } from '../../api/types.ts';
 import type { HttpRequest } from '../../platform/http.ts';
-import { nestingProblem } from './nesting.ts';
 import { json } from '../serialization/json.ts';
 import { mediaTypeOf } from '../serialization/negotiation.ts';
 import { protobuf } from '../serialization/protobuf.ts';
@@ -16,10 +14,6 @@ import { yaml } from '../serialization/yaml.ts';
 
 /** Reads a body as the schema type `type`, in whatever form it came. No Content-Type is JSON. @throws ApiError */
 export function decodeBody(request: HttpRequest, type: TypeReference, mode: FieldValidation): Decoded {
-  const deep = nestingProblem(request.body);
-  if (deep !== undefined) {
-    throw unrecognized(`couldn't get version/kind; json parse error: ${deep}`, request.body, type);
-  }
   const mediaType = mediaTypeOf(request.headers['content-type']);
   if (mediaType === '' || mediaType === json.contentType)
     return valueOf(decodeJson(request.body, type, mode));

@@ -25,7 +25,6 @@ import type { ApiObject } from '../../api/types.ts';
 import { assert } from '../../base/assert.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
 import type { HttpRequest } from '../../platform/http.ts';
-import { nestingProblem } from './nesting.ts';
 import { mediaTypeOf } from '../serialization/negotiation.ts';
 
 /** More operations in one patch are an attack. */
@@ -79,11 +78,9 @@ export function patchOf(
 
 function readPatch(request: HttpRequest, kind: Kind, type: TypeReference): Patch {
   const text = decodeUtf8(request.body);
-  const deep = nestingProblem(request.body);
   const mediaType = mediaTypeOf(request.headers['content-type']);
   const read = (prefix: string): { readonly value: unknown; readonly duplicates: readonly string[] } => {
     const result = readJson(text);
-    if (deep !== undefined) throw badRequest(`${prefix}${deep}`);
     if (!result.ok) throw badRequest(`${prefix}${result.error}`);
     return result.value;
   };
