@@ -85,3 +85,26 @@ it.each([
 ])('refuses an alias that %s', async (_, text) => {
   expect(await send('POST', revisions, 'yaml', text)).toBe(400);
 });
+
+it.each([
+  ['a long sum', `${'1 + '.repeat(390)}1 > 0`, 201],
+  ['a long path', `object${'.a'.repeat(790)} == 1`, 201],
+  ['many parentheses', `${'('.repeat(245)}true${')'.repeat(245)}`, 201],
+  ['an endless sum', `${'1 + '.repeat(20_000)}1 > 0`, 422],
+  ['an endless path', `object${'.a'.repeat(20_000)} == 1`, 422],
+  ['an endless pattern', `'a'.matches('${'('.repeat(20_000)}a${')'.repeat(20_000)}')`, 422],
+])('answers to %s in CEL', async (_, expression, status) => {
+  const resourceRules = [{ apiGroups: [''], apiVersions: ['v1'], operations: ['*'], resources: ['pods'] }];
+  const policy = {
+    metadata: { name: 'p' },
+    spec: { matchConstraints: { resourceRules }, validations: [{ expression }] },
+  };
+  expect(
+    await send(
+      'POST',
+      '/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies',
+      'json',
+      JSON.stringify(policy),
+    ),
+  ).toBe(status);
+});

@@ -1,5 +1,6 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
+import { isTooDeep } from '../nesting.ts';
 import { operators } from './ast.ts';
 import type { Call, Expression, ListExpression, MapExpression, StructExpression } from './ast.ts';
 import { SyntaxIssue } from './issues.ts';
@@ -10,6 +11,9 @@ import { expandMacro } from './macros.ts';
 
 /** Expressions may be nested so deep. */
 const depthMax = 250;
+const tooDeep = `expression recursion limit exceeded: ${depthMax}`;
+/** `a + b + c + …` is read in a loop, and makes a deep tree all the same. A call takes two of these levels. */
+const treeDepthMax = 800;
 
 /** Words that C++ and JavaScript keep for themselves name no variable. */
 const reserved: ReadonlySet<string> = new Set(
@@ -60,6 +64,7 @@ class Parser {
   whole(): Expression {
     const expression = this.#expression();
     const { kind, at, text } = this.#token;
+    if (isTooDeep(expression, treeDepthMax)) throw new SyntaxIssue(expression.at, tooDeep);
     if (kind === 'end') return expression;
     const what = this.#tokens[this.#at + 1]?.kind === 'end' ? 'extraneous' : 'mismatched';
     throw new SyntaxIssue(at, `Syntax error: ${what} input '${text}' expecting <EOF>`);
@@ -86,7 +91,7 @@ class Parser {
 
   #expression(): Expression {
     if (++this.#depth > depthMax) {
-      throw new SyntaxIssue(this.#token.at, `expression recursion limit exceeded: ${depthMax}`);
+      throw new SyntaxIssue(this.#token.at, tooDeep);
     }
     const condition = this.#binary(0);
     const question = this.#take('?');
