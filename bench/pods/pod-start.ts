@@ -1,3 +1,4 @@
+import { isPodTerminating } from '../../src/api/pods/state.ts';
 import { isApiError } from '../../src/api/status.ts';
 import type { NewObject, Pod } from '../../src/api/types.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
@@ -34,6 +35,8 @@ export async function measurePodStart(
   const watching = informer.run(stop.signal);
   await informer.waitForSync(stop.signal);
   const own = client.resource(pods);
+  const remove = (name: string): Promise<unknown> =>
+    own.delete(name, { namespace: 'default' }).catch(unlessGone);
   const names = Array.from({ length: atOnce }, (_, i) => `bench-${Math.round(clock.wallMillis())}-${i}`);
   try {
     await Promise.all(
@@ -50,8 +53,13 @@ export async function measurePodStart(
     const deadline = clock.monotonicMillis() + waitMillisMax;
     while (durations.size < atOnce && clock.monotonicMillis() < deadline) await clock.sleep(20);
   } finally {
-    await Promise.all(names.map((name) => own.delete(name, { namespace: 'default' }).catch(unlessGone)));
-    while (informer.lister.list().length > 0) await clock.sleep(50);
+    await Promise.all(names.map(remove));
+    // A request that went unanswered may make its pod only now.
+    for (let left = informer.lister.list(); left.length > 0; left = informer.lister.list()) {
+      const late = left.find((pod) => !isPodTerminating(pod));
+      if (late !== undefined) await remove(late.metadata.name);
+      await clock.sleep(50);
+    }
     stop.abort();
     await watching;
   }
