@@ -12,7 +12,7 @@ import { CliError } from './cli-error.ts';
 import type { ServingFlag } from './component-flag-table.ts';
 import { listValue, usage, type FlagValues } from './flag-set.ts';
 import { integerOption } from './options.ts';
-import { certificateHosts, checkTlsParts, keepSelfSigned, readTextFile } from './tls-files.ts';
+import { certificateHosts, checkTlsParts, keepSelfSigned, fileOf } from './tls-files.ts';
 
 const selfSignedDays = 365;
 
@@ -65,8 +65,7 @@ export async function serveComponentPages(
 }
 
 async function readTls(component: string, flags: FlagValues<ServingFlag>, host: string) {
-  const read = (flag: ServingFlag): string =>
-    flags[flag] === undefined ? '' : readTextFile(flag, String(flags[flag]));
+  const read = (flag: ServingFlag): string => fileOf(flags, flag) ?? '';
   const ca = read('client-ca-file');
   const given = { cert: read('tls-cert-file'), key: read('tls-private-key-file') };
   if ((given.cert === '') !== (given.key === ''))

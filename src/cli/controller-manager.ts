@@ -18,7 +18,7 @@ import { serveComponentPages } from './component-serving.ts';
 import { flagGroups, type FlagName } from './controller-manager-flag-table.ts';
 import { durationMillis, FlagSet, listValue, usage, type FlagValues, type GivenFlags } from './flag-set.ts';
 import { actAsComponent, componentLogger, electionTiming } from './kube-command.ts';
-import { checkTlsParts, readTextFile } from './tls-files.ts';
+import { checkTlsParts, fileOf } from './tls-files.ts';
 import { keyRingOf } from './token-key.ts';
 
 type Flags = FlagValues<FlagName>;
@@ -134,8 +134,4 @@ function readClusterCidrs(flags: Flags): readonly string[] {
   if (cidrs.length === 0 || cidrs.some((cidr) => legacyCidrProblems(cidr).length > 0))
     throw usage('--allocate-node-cidrs needs a --cluster-cidr like 10.244.0.0/16');
   return cidrs;
-}
-
-function fileOf(flags: Flags, flag: FlagName): string | undefined {
-  return flags[flag] === undefined ? undefined : readTextFile(flag, String(flags[flag]));
 }

@@ -6,6 +6,7 @@ import type { SelfSignedRequest } from '../platform/os/pki.ts';
 import { writeFileAtomically } from './atomic-file.ts';
 import { CliError } from './cli-error.ts';
 import { usage } from './flag-set.ts';
+import type { FlagValues } from './flag-set.ts';
 
 /** Go's names of the suites of TLS 1.2, and OpenSSL's. Those of TLS 1.3 cannot be chosen, as in Go. */
 const cipherSuites: Readonly<Record<string, string>> = {
@@ -85,4 +86,9 @@ export async function keepSelfSigned(
 export function certificateHosts(listened: readonly string[]): readonly string[] {
   const hosts = listened.filter((host) => host !== '0.0.0.0' && host !== '::');
   return [...new Set([...hosts, 'localhost', '127.0.0.1', '::1', hostname()])];
+}
+
+/** What is in the file that a flag names; undefined when the flag is not given. @throws CliError */
+export function fileOf<Name extends string>(flags: FlagValues<Name>, flag: Name): string | undefined {
+  return flags[flag] === undefined ? undefined : readTextFile(flag, String(flags[flag]));
 }
