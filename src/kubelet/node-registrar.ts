@@ -100,7 +100,7 @@ export class NodeRegistrar {
     return written;
   }
 
-  /** Those last told, when the runtime does not answer: the rest of the status must not wait for it. */
+  /** Those last told, when the runtime fails: the rest of the status is written all the same. */
   async #imagesOf(node: Node): Promise<ReturnType<typeof nodeImages>> {
     try {
       return nodeImages(await this.#runtime.listImages());
