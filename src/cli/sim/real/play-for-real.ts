@@ -165,7 +165,6 @@ class RealRun {
   /** The timeline, then the proof that a healthy majority gets on, then health for everyone, as in the simulator. */
   async #run(ground: RealSite): Promise<void> {
     const scenario = this.#scenario;
-    const { livenessMillis } = scenario.expect;
     await this.#start(ground);
     if (this.#over) return;
     const actors = new RealActors(ground, this.#hindsight, {
@@ -193,7 +192,19 @@ class RealRun {
       if (api !== undefined) await createObjects(objects, { api, sleep: (millis) => clock.sleep(millis) });
       await timeline.play();
     };
-    await Promise.race([played(), failed, watching]);
+    try {
+      await Promise.race([played(), failed, watching]);
+      await this.#settle(ground);
+    } finally {
+      // After a step that failed too: a revision that was not read yet would look lost.
+      actors.close();
+      await this.#readUp(ground);
+    }
+  }
+
+  async #settle(ground: RealSite): Promise<void> {
+    const { expect } = this.#scenario;
+    const { livenessMillis } = expect;
     if (livenessMillis !== undefined) {
       const core = healCore(ground);
       this.#say(`a core heals: ${core.map(({ name }) => name).join(' ')}`);
@@ -201,9 +212,7 @@ class RealRun {
       if (stuck !== undefined) this.#found('liveness', stuck);
       healEveryone(ground);
     }
-    this.#violations.push(...(await awaitFinals(ground, scenario.expect, this.#live.finals)));
-    actors.close();
-    await this.#readUp(ground);
+    this.#violations.push(...(await awaitFinals(ground, expect, this.#live.finals)));
   }
 
   async #start(ground: RealSite): Promise<void> {
