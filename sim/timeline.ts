@@ -81,7 +81,7 @@ export class Timeline<H extends GroundHost> {
   }
 
   async #awaitMoment({ moment, line }: Step): Promise<void> {
-    const { world } = this.#options;
+    const { world, conditions } = this.#options;
     switch (moment.type) {
       case 'after':
         await this.#stage.sleep(moment.millis);
@@ -93,9 +93,10 @@ export class Timeline<H extends GroundHost> {
         const deadline = world.now + moment.withinMillis;
         while (!(await this.#holds(moment.condition))) {
           if (world.now > deadline) {
+            const found = conditions.get(moment.condition)?.finish(world.now)?.message;
             throw this.#errorAt(
               line,
-              `what the step waits for did not come true within ${moment.withinMillis} ms; give it longer with \`within\`, or wait for something else`,
+              `what the step waits for did not come true within ${moment.withinMillis} ms${found === undefined ? '' : ` (${found})`}; give it longer with \`within\`, or wait for something else`,
             );
           }
           await this.#stage.sleep(lookMillis);

@@ -51,8 +51,10 @@ export class PodsRunning implements Checker {
     return { checker: this.name, atMillis, message };
   }
 
-  #counts({ metadata: { deletionTimestamp, labels } }: Pod): boolean {
+  #counts({ metadata: { deletionTimestamp, labels }, status }: Pod): boolean {
     if (deletionTimestamp !== undefined) return false;
+    // A pod that its node has evicted stays in the API for people to see. The count tells whether it was replaced.
+    if (status?.reason === 'Evicted' && this.#options.count !== undefined) return false;
     return Object.entries(this.#options.labels ?? {}).every(([label, value]) => labels?.[label] === value);
   }
 }

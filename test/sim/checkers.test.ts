@@ -355,6 +355,15 @@ describe('pod checkers', () => {
     ).toBeUndefined();
     expect(verdict(new PodsRunning({ count: 0, labels: { app: 'x' } }), two)).toBeUndefined();
   });
+
+  it('pods-running: an evicted pod may stay once it is replaced, and no other that failed', () => {
+    const failed = (reason: string) => seen({ ...pod('r'), status: { phase: 'Failed', reason } } as Pod);
+    const facts = (reason: string) => [seen(pod('p', running)), failed(reason)];
+    expect(verdict(new PodsRunning({ count: 1 }), facts('Evicted'))).toBeUndefined();
+    expect(verdict(new PodsRunning({ count: 2 }), facts('Evicted'))).toBe('1 pods run of 2 wanted');
+    expect(verdict(new PodsRunning(), facts('Evicted'))).toContain('default/r is Failed');
+    expect(verdict(new PodsRunning({ count: 1 }), facts('OutOfcpu'))).toContain('default/r is Failed');
+  });
 });
 
 it('the registry names each checker as it names itself', () => {

@@ -637,7 +637,9 @@ describe('what only the moment shows', () => {
     ]);
     const patient = story.replace(second, '{when: {pods-running: {count: 9}}, within: 100ms, heal: all}');
     expect(await broken(patient)).toEqual([
-      'scenario: s.yaml:7: what the step waits for did not come true within 100 ms; give it longer with `within`, or wait for something else',
+      expect.stringMatching(
+        /^scenario: s.yaml:7: what the step waits for did not come true within 100 ms \(0 pods run of 9 wanted: default\/hello-\w+ is Pending.*\); give it longer with `within`, or wait for something else$/,
+      ),
     ]);
   });
 });
