@@ -176,14 +176,11 @@ class ServerExchange implements EndEvents {
   /** A rejection of the handler is a bug of the server, by the contract of HttpHandler. */
   answer(handle: HttpHandler, request: HttpRequest, caller: Caller): void {
     const { identity, remoteHost } = caller;
-    const leaving = (): AbortController => (this.#leaving ??= new AbortController());
     const response = handle({
       ...request,
       headers: { ...request.headers, ...joined(request.repeated) },
       remoteHost,
-      get left() {
-        return leaving().signal;
-      },
+      left: () => (this.#leaving ??= new AbortController()).signal,
       ...(identity === undefined ? {} : { identity }),
     });
     this.#life.guard(response.then((ready) => this.#respond(ready, caller)));

@@ -72,7 +72,7 @@ export class Gateway {
     if (timeoutMillis !== undefined && timeoutMillis < timeoutMillisMin) return failure(timeIsUp);
     const metadata = new HeaderMetadata(request.headers);
     const call = new GatewayCall(binding.path, metadata, request.remoteHost, this.#clock, timeoutMillis);
-    request.left?.addEventListener('abort', () => call.cancel('the client left'), { once: true });
+    request.left?.().addEventListener('abort', () => call.cancel('the client left'), { once: true });
     begin(binding, call, messages);
     const { type } = binding;
     const first = call.next();

@@ -98,7 +98,6 @@ export class HttpExchange implements StreamOwner {
     const body = this.#chunks.length === 0 ? emptyBytes : concatBytes(this.#chunks);
     this.#giveBack();
     const { identity, remoteHost } = this.#stream.connection.transport;
-    const left = (): AbortSignal => this.#left();
     const response = await this.#handle({
       method: this.#block.get(':method') ?? 'GET',
       path: this.#block.get(':path') ?? '/',
@@ -106,9 +105,7 @@ export class HttpExchange implements StreamOwner {
       repeated,
       body,
       remoteHost,
-      get left() {
-        return left();
-      },
+      left: () => this.#left(),
       ...(identity !== undefined && { identity }),
     });
     if (response.body instanceof Uint8Array) {

@@ -129,7 +129,7 @@ export class RemoteService {
       ...identity.headers,
       host: this.#tls.serverName,
     };
-    const options = { tls: this.#tls, ...(left !== undefined && { signal: left }) };
+    const options = { tls: this.#tls, ...(left !== undefined && { signal: left() }) };
     try {
       const response = await this.#platform.network.http.request(
         address.value,

@@ -108,10 +108,7 @@ function ask(
     headers: flatHeaders(request.headers),
     body,
     remoteHost: request.socket.remoteAddress ?? '',
-    // Few want to know.
-    get left() {
-      return (left ??= leavingOf(response));
-    },
+    left: () => (left ??= leavingOf(response)),
     ...(identity !== undefined && { identity }),
     ...(repeated !== undefined && { repeated }),
   };

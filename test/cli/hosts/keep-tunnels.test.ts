@@ -120,7 +120,7 @@ describe('a kubelet whose port is closed to the API server', () => {
     expect(text((await reader.next()).value as Uint8Array)).toMatch(/^0\n0\n/);
     // Others are not held up meanwhile.
     await client.ask(closedNode(), get('/pods'), 200);
-    const left = new Promise((resolve) => asked.at(-2)!.left!.addEventListener('abort', resolve));
+    const left = new Promise((resolve) => asked.at(-2)!.left!().addEventListener('abort', resolve));
     await reader.return?.();
     await left;
   });
