@@ -4,6 +4,7 @@ import type { ResourceClient } from '../client/api-client.ts';
 import type { Platform } from '../platform/platform.ts';
 import { problemOf } from './failures.ts';
 import type { KubeletTiming } from './kubelet-options.ts';
+import { resizeConditions } from './pod-status.ts';
 import { isStatic } from './static-pods.ts';
 import { Wakeup } from './wakeup.ts';
 
@@ -162,16 +163,23 @@ export function statusPatch(wanted: PodStatus, stored: PodStatus | undefined): u
   };
 }
 
-/** It joins conditions field by field: what only the stored one says (why it was not ready) is taken away by a null. */
+/**
+ * It joins conditions field by field: what only the stored one says (why it was not ready) is taken away by a null. That of a resize goes
+ * altogether when the resize is over.
+ */
 function conditionsPatch(
   wanted: readonly Condition[] | undefined,
   stored: readonly Condition[] | undefined,
 ): Readonly<Record<string, unknown>>[] {
-  return (wanted ?? []).map((condition) => {
+  const over = (stored ?? [])
+    .filter(({ type }) => type.startsWith(resizeConditions) && !wanted?.some((each) => each.type === type))
+    .map(({ type }) => ({ type, $patch: 'delete' }));
+  const told = (wanted ?? []).map((condition) => {
     const before = stored?.find((candidate) => candidate.type === condition.type) ?? {};
     const removed = Object.keys(before).filter((name) => !(name in condition));
     return { ...condition, ...Object.fromEntries(removed.map((name) => [name, null])) };
   });
+  return [...told, ...over];
 }
 
 function readyOf(status: PodStatus): string | undefined {

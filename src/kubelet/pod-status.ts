@@ -212,7 +212,7 @@ interface Progress {
 }
 
 /** They are there only while something is to be said. */
-const resizeConditions = 'PodResize';
+export const resizeConditions = 'PodResize';
 
 function conditionsOf(input: PodStatusInput, progress: Progress): Condition[] {
   const { pod, previous, sandbox } = input;

@@ -216,7 +216,10 @@ function mergePatch(target: unknown, patch: unknown): unknown {
 /** What makes a patch of conditions strategic. */
 function mergeByType(target: readonly Json[] = [], patch: readonly Json[]): unknown[] {
   const merged = new Map<unknown, unknown>(target.map((item) => [item['type'], item]));
-  for (const item of patch) merged.set(item['type'], mergePatch(merged.get(item['type']), item));
+  for (const item of patch) {
+    if (item['$patch'] === 'delete') merged.delete(item['type']);
+    else merged.set(item['type'], mergePatch(merged.get(item['type']), item));
+  }
   return [...merged.values()];
 }
 
