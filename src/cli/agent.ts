@@ -155,6 +155,7 @@ export async function runAgent(
       podCidr: config.podCidr,
       dataDirectory: directory,
       ...describeMachine(directory),
+      reserved: config.reserved,
       machineUsage: readMachineUsage,
       isMachineStopping,
       // On a loopback address the machine is somebody's own, and the node a guest on it.

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 
+import type { Reserved } from '../kubelet/allocatable.ts';
 import type { EvictionPolicy } from '../kubelet/eviction/eviction.ts';
 import type { ConfiguredMember } from '../etcd/cluster.ts';
 import type { Address } from '../platform/network.ts';
@@ -46,6 +47,8 @@ export interface AgentConfig {
   readonly runtime?: RuntimeName;
   /** When the node ends pods for its own sake; what is not named is as usual. */
   readonly eviction?: Partial<EvictionPolicy>;
+  /** What is not for pods. Default: nothing. */
+  readonly reserved?: Reserved;
 }
 
 /** What cluster.json keeps. */

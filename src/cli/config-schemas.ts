@@ -1,5 +1,6 @@
 import type { JSONSchemaType } from 'ajv';
 
+import type { Reserved } from '../kubelet/allocatable.ts';
 import type { EvictionPolicy, EvictionThresholds } from '../kubelet/eviction/eviction.ts';
 import type { Address } from '../platform/network.ts';
 import type { AgentConfig, KeptPlan, ServerConfig, ServerMember } from './cluster-plan.ts';
@@ -95,6 +96,15 @@ const eviction: JSONSchemaType<Partial<EvictionPolicy>> = {
   additionalProperties: false,
 };
 
+const amount = { type: 'string', pattern: '^[0-9]+([.][0-9]+)?([mkMGT]|[KMGT]i)?$', nullable: true } as const;
+
+const reserved: JSONSchemaType<Reserved> = {
+  type: 'object',
+  properties: { cpu: amount, memory: amount, 'ephemeral-storage': amount },
+  required: [],
+  additionalProperties: false,
+};
+
 export const agentConfigSchema: JSONSchemaType<AgentConfig> = {
   type: 'object',
   properties: {
@@ -108,6 +118,7 @@ export const agentConfigSchema: JSONSchemaType<AgentConfig> = {
     pkiDirectory: text,
     runtime: { type: 'string', enum: runtimeChoices, nullable: true },
     eviction: { ...eviction, nullable: true },
+    reserved: { ...reserved, nullable: true },
   },
   required: [
     'nodeName',

@@ -28,11 +28,12 @@ export class ContainerResizer {
     this.#capacity = capacity;
   }
 
-  /** `told`: what the API knows; an agent that was restarted has no other memory. */
+  /** `told`: what the API knows; an agent that was restarted has no other memory. `lack`: why the node has no room for it yet. */
   async resize(
     pod: Pod,
     running: readonly RuntimeContainer[],
     told: PodStatus | undefined,
+    lack?: string,
   ): Promise<Resizing> {
     const actual = new Map<string, Resources>();
     let condition: Resizing['condition'];
@@ -42,7 +43,8 @@ export class ContainerResizer {
       const wanted = container.resources ?? {};
       const now = this.#actual.get(id) ?? toldOf(id, told) ?? wanted;
       const changed = changedBetween(now, wanted);
-      if (changed.length > 0) condition = (await this.#change(pod, container, id, changed)) ?? condition;
+      if (changed.length > 0)
+        condition = (await this.#change(pod, container, id, changed, lack)) ?? condition;
       else this.#actual.set(id, wanted);
       actual.set(name, this.#actual.get(id) ?? now);
     }
@@ -59,6 +61,7 @@ export class ContainerResizer {
     container: Container,
     id: string,
     changed: readonly string[],
+    lack: string | undefined,
   ): Promise<Resizing['condition']> {
     const { resources = {}, resizePolicy = [] } = container;
     for (const name of ['cpu', 'memory']) {
@@ -67,6 +70,8 @@ export class ContainerResizer {
       const message = `Node didn't have enough capacity: ${name}, requested: ${request}, capacity: ${capacity}`;
       return { type: 'PodResizePending', status: 'True', reason: 'Infeasible', message };
     }
+    if (lack !== undefined)
+      return { type: 'PodResizePending', status: 'True', reason: 'Deferred', message: lack };
     if (
       resizePolicy.some(
         ({ resourceName, restartPolicy }) =>

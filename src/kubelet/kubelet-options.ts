@@ -1,5 +1,6 @@
 import type { ApiClient } from '../client/api-client.ts';
 import type { Address } from '../platform/network.ts';
+import type { Reserved } from './allocatable.ts';
 import type { EvictionPolicy } from './eviction/eviction.ts';
 import type { MachineUsage } from './node-usage.ts';
 import type { ClusterDns } from './pod-sandbox-config.ts';
@@ -36,6 +37,7 @@ export interface KubeletOptions {
     readonly pods: string;
     readonly 'ephemeral-storage'?: string;
   };
+  readonly reserved?: Reserved | undefined;
   /** Of the Node's status: operatingSystem, architecture, kernelVersion, osImage, kubeletVersion, … */
   readonly nodeInfo: Readonly<Record<string, string>>;
   /** Without it nothing is known of the machine, and no pod is evicted for its memory. */

@@ -14,6 +14,7 @@
  *   K5  A pod is deleted from the API only after all of it has ended, and only if it is still that pod (uid).
  *   K6  A pod that was reported Succeeded or Failed never runs again.
  *   K7  What this kubelet cannot do is refused by name, never left out silently.
+ *   K8  Whether a pod fits is asked once, before anything of it is made.
  */
 
 import { EventRecorder } from '../client/event-recorder.ts';
@@ -27,6 +28,7 @@ import type { KubeletOptions } from './kubelet-options.ts';
 import { NodeLease } from './node-lease.ts';
 import { NodeRegistrar } from './node-registrar.ts';
 import { endAllPods, shuttingDown } from './node-shutdown.ts';
+import { PodAdmission } from './pod-admission.ts';
 import { NodeObjects } from './pod-objects.ts';
 import type { PodWorkerContext } from './pod-worker.ts';
 import { PodWorkers } from './pod-workers.ts';
@@ -131,6 +133,7 @@ export class Kubelet {
       pods: client.resource(pods),
       objects: new NodeObjects(this.#platform, client, scope),
       capacity: this.#options.capacity,
+      admission: new PodAdmission(nodeName, nodeInformer.lister, client.resource(nodes)),
       services: serviceInformer.lister,
       events,
       runtime,
@@ -158,7 +161,7 @@ export class Kubelet {
         changed: () => registrar.notify(),
       });
       registrar.conditions = () => evictor.conditions();
-      workers.admission = (pod) => evictor.refusalOf(pod);
+      context.admission.pressureOn = (pod) => evictor.refusalOf(pod);
       scope.add((ended) => evictor.run(ended));
     }
     const stop = async (): Promise<void> => {

@@ -2,6 +2,7 @@ import { equalJson } from '../api/json.ts';
 import { formatTime } from '../api/time.ts';
 import type { Condition, Node } from '../api/types.ts';
 import { compareStrings } from '../base/order.ts';
+import { allocatableOf } from './allocatable.ts';
 import type { KubeletOptions } from './kubelet-options.ts';
 import type { RuntimeImage } from './runtime/runtime.ts';
 
@@ -48,8 +49,7 @@ export function nodeStatus(
   );
   return {
     capacity,
-    // Nothing is reserved for the system: on a shared machine the capacity given is already the node's part.
-    allocatable: capacity,
+    allocatable: allocatableOf(options),
     conditions,
     addresses: [
       { type: 'InternalIP', address: advertise.host },

@@ -16,6 +16,7 @@ import { problemOf } from './failures.ts';
 import type { KubeletTiming } from './kubelet-options.ts';
 import { planPod } from './pod-actions.ts';
 import type { PodAction } from './pod-actions.ts';
+import type { PodAdmission } from './pod-admission.ts';
 import { removePodCgroups } from './pod-cgroups.ts';
 import type { PodEvents } from './pod-events.ts';
 import { PodFiles } from './pod-files.ts';
@@ -39,6 +40,7 @@ export interface PodWorkerContext {
   readonly objects: NodeObjects;
   /** Of the node. */
   readonly capacity: ResourceList;
+  readonly admission: PodAdmission;
   readonly services: Lister<Service>;
   readonly events: EventRecorder;
   readonly runtime: Runtime;
@@ -126,6 +128,7 @@ export class PodWorker {
     });
     this.#stopper = new ContainerStopper(platform, runtime, events);
     this.#resizer = new ContainerResizer(runtime, context.capacity);
+    if (pod.status?.startTime !== undefined) context.admission.keep(this);
   }
 
   /** The API has a newer version. */
@@ -213,6 +216,7 @@ export class PodWorker {
     } finally {
       this.#probers.stop();
       this.#objects.release();
+      this.#context.admission.release(this);
       signal.removeEventListener('abort', onAbort);
       ended.abort();
       await writing;
@@ -225,6 +229,7 @@ export class PodWorker {
     for (let pass = 0; ; pass++) {
       const now = await this.#observe();
       const { sandbox, containers } = now;
+      if (!this.isEnding) await this.#admit(now);
       const leftMillis = this.#millisToDeadline();
       if (leftMillis <= 0) this.#failure ??= deadlineExceeded;
       const { phase } = this.#status ?? {};
@@ -259,9 +264,19 @@ export class PodWorker {
       for (const action of plan.actions) await this.#act(action, now);
       // Whatever was changed here is looked at again, but a pod never keeps its worker from waiting.
       const changed = plan.actions.some((action) => action.type !== 'stopContainer');
-      if (!changed) return Math.min(plan.wakeAtMillis, finished ? Infinity : nowMillis + leftMillis);
-      if (pass === passesMax) return nowMillis + this.#context.timing.podSyncRetryMillis;
+      const retryAtMillis = nowMillis + this.#context.timing.podSyncRetryMillis;
+      const resizeAtMillis = now.resizing.condition?.reason === 'Deferred' ? retryAtMillis : Infinity;
+      if (!changed)
+        return Math.min(plan.wakeAtMillis, resizeAtMillis, finished ? Infinity : nowMillis + leftMillis);
+      if (pass === passesMax) return retryAtMillis;
     }
+  }
+
+  async #admit({ sandbox }: Observation): Promise<void> {
+    const { admission } = this.#context;
+    if (sandbox !== undefined) return admission.keep(this);
+    const refusal = await admission.admit(this);
+    if (refusal !== undefined) this.end(refusal, 0);
   }
 
   /** How long the pod may still run; Infinity: as long as it likes. */
@@ -273,7 +288,7 @@ export class PodWorker {
   }
 
   async #observe(): Promise<Observation> {
-    const { runtime, hostIP } = this.#context;
+    const { runtime, hostIP, admission } = this.#context;
     const { uid } = this.#pod.metadata;
     const sandbox = (await runtime.listPodSandbox()).find((candidate) => candidate.config.uid === uid);
     const all = sandbox === undefined ? [] : await runtime.listContainers();
@@ -287,7 +302,7 @@ export class PodWorker {
       ({ id, state }) => state === 'Running' && !this.#starter.beginning.has(id),
     );
     this.#probers.match(this.#pod, podIPs[0] ?? '', begun);
-    const resizing = await this.#resizer.resize(this.#pod, begun, this.#status);
+    const resizing = await this.#resizer.resize(this.#pod, begun, this.#status, admission.reallocate(this));
     return { sandbox, containers, podIPs, resizing };
   }
 

@@ -21,16 +21,10 @@ export class PodWorkers {
   readonly #scope: TaskScope;
   /** By uid. */
   readonly #workers = new Map<string, PodWorker>();
-  #admission: ((pod: Pod) => string | undefined) | undefined;
 
   constructor(context: PodWorkerContext, scope: TaskScope) {
     this.#context = context;
     this.#scope = scope;
-  }
-
-  /** `refuse` says why a new pod may not start here now. */
-  set admission(refuse: (pod: Pod) => string | undefined) {
-    this.#admission = refuse;
   }
 
   get(uid: string): PodWorker | undefined {
@@ -82,9 +76,6 @@ export class PodWorkers {
     if (this.#workers.has(uid)) return;
     const worker = new PodWorker(this.#context, pod);
     this.#workers.set(uid, worker);
-    const message = this.#admission?.(pod);
-    if (message !== undefined && pod.status?.startTime === undefined)
-      worker.end({ reason: 'Evicted', message }, 0);
     this.#scope.add(async (signal) => {
       await worker.run(signal);
       this.#workers.delete(uid);

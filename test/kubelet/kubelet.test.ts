@@ -49,6 +49,8 @@ const timing: KubeletOptions['timing'] = {
   restartBackoff: { initialMillis: 150, maxMillis: 600, resetMillis: 60_000 },
 };
 
+const asking = (cpu: string) => ({ container: { resources: { requests: { cpu } } } });
+
 let nextPort = 23_310;
 
 function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
@@ -70,6 +72,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(node.spec.podCIDR).toBe('127.20.0.0/24');
         expect(node.status).toMatchObject({
           capacity: { cpu: '2', memory: '1Gi', pods: '10' },
+          allocatable: { cpu: '1900m', memory: '900Mi', pods: '10' },
           conditions: expect.arrayContaining([
             expect.objectContaining({ type: 'Ready', status: 'True', reason: 'KubeletReady' }),
           ]),
@@ -96,6 +99,40 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
           api.get<Node>('nodes', 'node-1')?.status?.conditions?.find(({ type }) => type === 'Ready')
             ?.status === 'True';
         await until('ready', isReady);
+      }));
+
+    it('rejects a pod for which those that run leave no room, also after a restart', () =>
+      inWorld(async ({ api, apply, status, container, until, restart }) => {
+        apply('old', { does: 'run' }, asking('1'));
+        await until('running', () => container('old')?.state?.running);
+        await restart(() => apply('new', { does: 'run' }, asking('1')));
+        await until('rejected', () => status('new')?.phase === 'Failed');
+        expect(status('new')).toMatchObject({
+          reason: 'OutOfcpu',
+          message:
+            "Pod was rejected: Node didn't have enough resource: cpu, requested: 1000, used: 1000, capacity: 1900",
+        });
+        expect(status('new')?.podIP).toBeUndefined();
+        expect(status('old')?.phase).toBe('Running');
+        api.delete('pods', 'old', 'default', 0);
+        apply('next', { does: 'run' }, asking('1900m'));
+        await until('room again', () => container('next')?.state?.running);
+      }));
+
+    it('defers a resize until there is room, and keeps none for it meanwhile', () =>
+      inWorld(async ({ api, apply, status, container, until }) => {
+        apply('other', { does: 'run' }, asking('1'));
+        apply('web', { does: 'run' }, asking('400m'));
+        await until('running', () => container('web')?.state?.running && container('other')?.state?.running);
+        const web = api.get<Pod>('pods', 'web', 'default')!;
+        const containers = [{ ...web.spec.containers[0]!, ...asking('1').container }];
+        api.put<Pod>('pods', { ...web, spec: { ...web.spec, containers } });
+        const isDeferred = () => status('web')?.conditions?.some(({ reason }) => reason === 'Deferred');
+        await until('deferred', isDeferred);
+        apply('small', { does: 'run' }, asking('500m'));
+        await until('taken', () => container('small')?.state?.running);
+        api.delete('pods', 'other', 'default', 0);
+        await until('room', () => !isDeferred());
       }));
 
     it('runs a pod, and deletes it when it has ended', () =>
@@ -337,7 +374,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         await until('told', () => pressure() === 'True');
         apply('late', { does: 'run' });
         await until('refused', () => status('late')?.reason === 'Evicted');
-        expect(status('late')?.message).toBe('The node had condition: [MemoryPressure]. ');
+        expect(status('late')?.message).toBe('Pod was rejected: The node had condition: [MemoryPressure]. ');
         expect(container('keeper')?.state?.running).toBeDefined();
       }));
 
@@ -493,6 +530,7 @@ async function withKubelet(
     programPath: world.programPath,
     labels: { zone: 'a' },
     capacity: { cpu: '2', memory: '1Gi', pods: '10' },
+    reserved: { cpu: '100m', memory: '24Mi' },
     nodeInfo: { architecture: 'amd64', operatingSystem: 'linux' },
     timing,
     serviceAddress: (clusterIP) => clusterIP,

@@ -48,7 +48,7 @@ export function shortagesOf(
   return (Object.keys(resources) as EvictionSignal[]).flatMap((signal) => {
     const [threshold, measure] = [thresholds[signal], measures[signal]];
     if (threshold === undefined || measure === undefined) return [];
-    const wanted = amountOf(threshold, measure.total);
+    const wanted = thresholdAmount(threshold, measure.total);
     if (measure.available >= wanted) return [];
     const { resource } = resources[signal];
     const text = (amount: number): string =>
@@ -62,7 +62,8 @@ export function shortagesOf(
   });
 }
 
-function amountOf(threshold: string, total: number): number {
+/** `100Mi`, or `10%` of `total`. */
+export function thresholdAmount(threshold: string, total: number): number {
   return threshold.endsWith('%')
     ? (Number(threshold.slice(0, -1)) / 100) * total
     : quantityValue(mustParseQuantity(threshold));
