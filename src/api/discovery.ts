@@ -13,6 +13,8 @@ export type Json = JsonMap;
 
 /** Discovery: what is served, derived from the resources so that it cannot say anything else. */
 
+export type GroupVersion = Pick<ServedResource, 'group' | 'version'>;
+
 /** GET /api. `serverAddress` is `host:port`. */
 export function apiVersions(serverAddress: string): Json {
   return {
@@ -23,7 +25,7 @@ export function apiVersions(serverAddress: string): Json {
 }
 
 /** GET /apis. */
-export function apiGroupList(resources: readonly ServedResource[]): Json {
+export function apiGroupList(resources: readonly GroupVersion[]): Json {
   return {
     kind: 'APIGroupList',
     apiVersion: 'v1',
@@ -32,7 +34,7 @@ export function apiGroupList(resources: readonly ServedResource[]): Json {
 }
 
 /** GET /apis/GROUP; undefined when the group is not served. */
-export function apiGroup(resources: readonly ServedResource[], group: string): Json | undefined {
+export function apiGroup(resources: readonly GroupVersion[], group: string): Json | undefined {
   if (!groupsOf(resources).includes(group)) return undefined;
   return { kind: 'APIGroup', apiVersion: 'v1', ...groupOf(resources, group) };
 }
@@ -77,26 +79,26 @@ export function apiResourceList(
 /** The versions of the aggregated form; they differ in name only. */
 export type AggregatedVersion = 'v2' | 'v2beta1';
 
-/** GET /api or /apis as APIGroupDiscoveryList: everything in one document. */
+/** GET /api or /apis as APIGroupDiscoveryList: everything in one document. `stale`: those whose own servers do not answer. */
 export function aggregatedDiscovery(
   resources: readonly ServedResource[],
   root: 'api' | 'apis',
   formVersion: AggregatedVersion = 'v2',
+  stale: readonly GroupVersion[] = [],
 ): Json {
-  const groups = root === 'api' ? [''] : groupsOf(resources);
+  const places = [...resources, ...stale];
+  const groups = root === 'api' ? [''] : groupsOf(places);
   return {
     kind: 'APIGroupDiscoveryList',
     apiVersion: `apidiscovery.k8s.io/${formVersion}`,
     metadata: {},
     items: groups.map((group) => ({
       metadata: group === '' ? {} : { name: group },
-      versions: versionsOf(resources, group).map((version) => ({
-        version,
-        resources: byName(resources.filter((one) => one.group === group && one.version === version)).map(
-          aggregated,
-        ),
-        freshness: 'Current',
-      })),
+      versions: versionsOf(places, group).map((version) => {
+        const served = resources.filter((one) => one.group === group && one.version === version);
+        if (served.length === 0) return { version, freshness: 'Stale' };
+        return { version, resources: byName(served).map(aggregated), freshness: 'Current' };
+      }),
     })),
   };
 }
@@ -149,7 +151,7 @@ function foreignKind(
   return group === resource.group && version === resource.version ? undefined : { group, version };
 }
 
-function groupOf(resources: readonly ServedResource[], name: string): Json {
+function groupOf(resources: readonly GroupVersion[], name: string): Json {
   const versions = versionsOf(resources, name).map((version) => ({
     groupVersion: `${name}/${version}`,
     version,
@@ -158,7 +160,7 @@ function groupOf(resources: readonly ServedResource[], name: string): Json {
 }
 
 /** Kubernetes' own groups in the order that it gives them, then all others by name. */
-function groupsOf(resources: readonly ServedResource[]): readonly string[] {
+function groupsOf(resources: readonly GroupVersion[]): readonly string[] {
   const own = [...new Set(allResourceFacts().map((one) => one.group))];
   const placeOf = (group: string): number => (own.includes(group) ? own.indexOf(group) : own.length);
   return [...new Set(resources.map((one) => one.group))]
@@ -167,7 +169,7 @@ function groupsOf(resources: readonly ServedResource[]): readonly string[] {
 }
 
 /** Newest first: v2 before v1. */
-function versionsOf(resources: readonly ServedResource[], group: string): readonly string[] {
+function versionsOf(resources: readonly GroupVersion[], group: string): readonly string[] {
   const versions = new Set(resources.filter((one) => one.group === group).map((one) => one.version));
   return [...versions].toSorted(compareVersions);
 }

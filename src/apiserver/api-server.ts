@@ -320,6 +320,7 @@ export class ApiServer {
     ]);
     this.#documents = new DocumentHandler({
       served: () => [this.#registries.resources, this.#aggregator.resources, this.#virtual.passing],
+      stale: () => this.#aggregator.stale,
       foreignSchemas: () => this.#aggregator.schemas(),
       virtual: [...this.#virtual.served, legacyBindings],
       clock: platform.clock,

@@ -6,12 +6,20 @@ export interface ServedRef extends ResourceRef<ApiObject> {
   readonly verbs: readonly string[];
 }
 
+export interface Discovery {
+  /** Each in the version that the server likes best. */
+  readonly served: readonly ServedRef[];
+  /** Each `group/version` whose own server does not answer: `served` may lack what it has. */
+  readonly stale: readonly string[];
+}
+
 /** As far as it is read: apidiscovery.k8s.io/v2. */
 interface GroupList {
   readonly items: readonly {
     readonly metadata?: { readonly name?: string };
     readonly versions?: readonly {
       readonly version: string;
+      readonly freshness?: 'Current' | 'Stale';
       readonly resources?: readonly {
         readonly resource: string;
         readonly responseKind: { readonly kind: string };
@@ -24,14 +32,16 @@ interface GroupList {
 
 const accept = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList';
 
-/** All resources, each in the version that the server likes best. Rejects with ApiError or NetworkError. */
-export async function discoverResources(client: ApiClient): Promise<readonly ServedRef[]> {
+/** All resources. Rejects with ApiError or NetworkError. */
+export async function discoverResources(client: ApiClient): Promise<Discovery> {
   const found = new Map<string, ServedRef>();
+  const stale: string[] = [];
   for (const root of ['/api', '/apis']) {
     const { items } = (await client.read(root, accept)) as GroupList;
     for (const { metadata, versions = [] } of items) {
       const group = metadata?.name ?? '';
-      for (const { version, resources = [] } of versions) {
+      for (const { version, freshness, resources = [] } of versions) {
+        if (freshness === 'Stale') stale.push(`${group}/${version}`);
         for (const { resource, responseKind, scope, verbs } of resources) {
           const name = `${resource}.${group}`;
           if (found.has(name)) continue;
@@ -41,5 +51,5 @@ export async function discoverResources(client: ApiClient): Promise<readonly Ser
       }
     }
   }
-  return [...found.values()];
+  return { served: [...found.values()], stale };
 }

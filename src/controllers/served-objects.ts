@@ -92,7 +92,7 @@ export class ServedObjects {
     while (!signal.aborted) {
       let pauseMillis = discoveryMillis;
       try {
-        this.#follow(await discoverResources(this.#client));
+        this.#follow((await discoverResources(this.#client)).served);
       } catch (error) {
         if (!isRefusal(error)) throw error;
         this.#logger.debug('resources not discovered, will try again', { error: error.message });

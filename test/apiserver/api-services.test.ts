@@ -91,6 +91,9 @@ describe('API services', () => {
     expect(waiting['status'].conditions[0]).toMatchObject({ status: 'False', reason: 'ServiceNotFound' });
     const path = '/apis/metrics.k8s.io/v1beta1/pods?limit=5';
     expect(await harness.get(path)).toMatchObject({ status: 503, text: 'service unavailable\n' });
+    const accept = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList';
+    const discovered = async () => (await harness.get('/apis', { accept })).json['items'].at(-1).versions;
+    expect(await discovered()).toEqual([{ version: 'v1beta1', freshness: 'Stale' }]);
 
     await harness.must('POST', '/api/v1/namespaces/kube-system/services', {
       metadata: { name: 'metrics' },
@@ -105,6 +108,7 @@ describe('API services', () => {
     await harness.platform.clock.advance(2000);
     const found = await harness.must('GET', `${apiServices}/v1beta1.metrics.k8s.io`);
     expect(found['status'].conditions[0]).toMatchObject({ status: 'True', reason: 'Passed' });
+    expect(await discovered()).toMatchObject([{ freshness: 'Current' }]);
 
     const headers = { authorization: 'Bearer secret', 'x-remote-user': 'somebody-else' };
     expect((await harness.get(path, headers)).json).toEqual({ kind: 'PodMetricsList' });

@@ -1,4 +1,5 @@
 import { withCondition } from '../../api/conditions.ts';
+import type { GroupVersion } from '../../api/discovery.ts';
 import { equalJson, mapOf, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
 import { apiServices, isLocal } from '../../api/kinds/apiservices.ts';
@@ -45,6 +46,7 @@ export class Aggregator {
   /** By `group/version`. */
   readonly #remotes = new Map<string, Remote>();
   #resources: readonly ServedResource[] = [];
+  #stale: readonly GroupVersion[] = [];
   #schemas: readonly ForeignSchemas[] = [];
 
   /** `certificate` is how other servers know that it is this one that names a user. */
@@ -55,9 +57,14 @@ export class Aggregator {
     this.#certificate = certificate;
   }
 
-  /** What the other servers serve. Another array after every change. */
+  /** What the other servers serve. Another array after every change, also of `stale`. */
   get resources(): readonly ServedResource[] {
     return this.#resources;
+  }
+
+  /** Those whose servers do not answer. */
+  get stale(): readonly GroupVersion[] {
+    return this.#stale;
   }
 
   /** Whether requests for a `group/version` are another server's, whether it answers or not. */
@@ -139,8 +146,12 @@ export class Aggregator {
     const resources = [...this.#remotes.values()].flatMap(
       ({ availability }) => availability?.resources ?? [],
     );
-    if (!equalJson(resources, this.#resources)) this.#resources = resources;
-    return [...this.#remotes.values()].every(({ availability }) => availability?.condition.status === 'True');
+    const stale = [...this.#remotes]
+      .filter(([, { availability }]) => availability?.condition.status !== 'True')
+      .map(([place]) => splitGroupVersion(place));
+    if (!equalJson([resources, stale], [this.#resources, this.#stale])) this.#resources = resources;
+    this.#stale = stale;
+    return stale.length === 0;
   }
 
   async #checkOne(place: string, object: ApiObject): Promise<void> {

@@ -5,7 +5,7 @@ import {
   apiResourceList,
   apiVersions,
 } from '../../api/discovery.ts';
-import type { AggregatedVersion, Json } from '../../api/discovery.ts';
+import type { AggregatedVersion, GroupVersion, Json } from '../../api/discovery.ts';
 import type { JsonMap } from '../../api/json.ts';
 import type { ServedResource } from '../../api/resource.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
@@ -16,11 +16,13 @@ import { Document, hasCurrent, notModified } from './document.ts';
 /** Which resources there are: /api, /apis and what is below them, each in the old form, the two roots also in the aggregated one. */
 export class DiscoveryDocuments {
   readonly #resources: readonly ServedResource[];
+  readonly #stale: readonly GroupVersion[];
   readonly #advertise: Address;
   readonly #documents = new Map<string, Document>();
 
-  constructor(resources: readonly ServedResource[], advertise: Address) {
+  constructor(resources: readonly ServedResource[], stale: readonly GroupVersion[], advertise: Address) {
     this.#resources = resources;
+    this.#stale = stale;
     this.#advertise = advertise;
   }
 
@@ -34,7 +36,7 @@ export class DiscoveryDocuments {
       return document?.answerObject(request, query);
     }
     const document = this.#document(`${root} ${version}`, () =>
-      aggregatedDiscovery(this.#resources, root, version),
+      aggregatedDiscovery(this.#resources, root, version, this.#stale),
     )!;
     const etag = `"${document.hash}"`;
     const caching = { 'cache-control': 'public', etag, vary: 'Accept' };
@@ -62,9 +64,9 @@ export class DiscoveryDocuments {
     }
     switch (below.length) {
       case 0:
-        return apiGroupList(this.#resources);
+        return apiGroupList([...this.#resources, ...this.#stale]);
       case 1:
-        return apiGroup(this.#resources, first);
+        return apiGroup([...this.#resources, ...this.#stale], first);
       case 2:
         return apiResourceList(this.#resources, first, second);
       default:

@@ -1,3 +1,4 @@
+import type { GroupVersion } from '../../api/discovery.ts';
 import type { JsonMap } from '../../api/json.ts';
 import type { ForeignSchemas } from '../../api/openapi/foreign-schemas.ts';
 import type { ServedResource } from '../../api/resource.ts';
@@ -16,6 +17,7 @@ import { OpenApiDocuments } from './openapi-documents.ts';
  */
 export class DocumentHandler {
   readonly #served: () => readonly (readonly ServedResource[])[];
+  readonly #stale: () => readonly GroupVersion[];
   readonly #foreignSchemas: () => Promise<readonly ForeignSchemas[]>;
   readonly #clock: Clock;
   readonly #advertise: Address;
@@ -31,6 +33,8 @@ export class DocumentHandler {
   constructor(options: {
     /** Arrays of what comes and goes; another array when something has changed. */
     readonly served: () => readonly (readonly ServedResource[])[];
+    /** Those whose own servers do not answer. Asked when `served` has changed. */
+    readonly stale: () => readonly GroupVersion[];
     /** How other servers describe what they serve; another array when something has changed. */
     readonly foreignSchemas: () => Promise<readonly ForeignSchemas[]>;
     /** What is never stored, and always there. */
@@ -41,13 +45,14 @@ export class DocumentHandler {
     readonly otherPaths: readonly string[];
   }) {
     this.#served = options.served;
+    this.#stale = options.stale;
     this.#virtual = options.virtual;
     this.#foreignSchemas = options.foreignSchemas;
     this.#clock = options.clock;
     this.#advertise = options.advertise;
     this.#version = new Document(versionInfo(options.version));
     this.#otherPaths = options.otherPaths;
-    this.#discovery = new DiscoveryDocuments([], options.advertise);
+    this.#discovery = new DiscoveryDocuments([], [], options.advertise);
   }
 
   /** undefined when there is no such document. */
@@ -82,7 +87,7 @@ export class DocumentHandler {
     this.#parts = parts;
     const resources = [...parts.flat(), ...this.#virtual];
     this.#resources = resources;
-    this.#discovery = new DiscoveryDocuments(resources, this.#advertise);
+    this.#discovery = new DiscoveryDocuments(resources, this.#stale(), this.#advertise);
     this.#openApi.update(resources, this.#clock.wallMillis());
     return resources;
   }

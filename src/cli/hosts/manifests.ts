@@ -58,11 +58,11 @@ async function apply(client: ApiClient, path: string): Promise<number> {
   const objects = parseManifests(readFileSync(path, 'utf8'), path);
   if (!objects.ok) throw new ManifestError(objects.error);
   // Of kinds that an object before it defines, too.
-  let served = await discoverResources(client);
+  let { served } = await discoverResources(client);
   for (const object of objects.value) {
     const find = () =>
       served.find((one) => one.kind === object.kind && apiVersionOf(one) === object.apiVersion);
-    if (find() === undefined) served = await discoverResources(client);
+    if (find() === undefined) ({ served } = await discoverResources(client));
     const resource = find();
     if (resource === undefined) {
       throw new ManifestError(

@@ -1,6 +1,6 @@
-import { withCondition, type Condition } from '../../api/conditions.ts';
+import { withCondition } from '../../api/conditions.ts';
 import { mapOf } from '../../api/json.ts';
-import { isApiError } from '../../api/status.ts';
+import { ApiError, isApiError } from '../../api/status.ts';
 import { formatTime } from '../../api/time.ts';
 import type { ApiObject, Namespace } from '../../api/types.ts';
 import type { ResourceRef } from '../../client/api-client.ts';
@@ -10,19 +10,15 @@ import type { Controller, ControllerContext } from '../controller.ts';
 import { forEachParallel, reconcilingController } from '../reconcile-loop.ts';
 import { writeStatus } from '../status.ts';
 import { enqueueFrom } from '../triggers.ts';
+import { namespaceConditions, type Obstacles, type Remnant } from './namespace-conditions.ts';
 
 const workers = 5;
 const finalizer = 'kubernetes';
 
 /** How soon a namespace that is not empty yet is looked at again. */
 const remainingMillis = 1_000;
-
-/** An object that was still there. */
-interface Remnant {
-  /** `deployments.apps` */
-  readonly resource: string;
-  readonly finalizers: readonly string[];
-}
+/** And one that waits for somebody to mend something. */
+const blockedMillis = 5_000;
 
 /** Empties namespaces that are being deleted, and then lets them go. */
 export const namespace: Controller = reconcilingController(
@@ -34,25 +30,35 @@ export const namespace: Controller = reconcilingController(
       const target = known.get(key);
       if (target?.metadata.deletionTimestamp === undefined) return;
       if (!(target.spec?.finalizers ?? []).includes(finalizer)) return;
-      const remnants = await empty(context, key);
-      if (remnants.length === 0) return await finalize(context, target);
-      await report(context, target, remnants);
-      queue.addAfter(key, remainingMillis);
+      const obstacles = await empty(context, key);
+      const isBlocked = obstacles.stale.length + obstacles.failures.length > 0;
+      if (obstacles.remnants.length === 0 && !isBlocked) return await finalize(context, target);
+      await report(context, target, obstacles);
+      queue.addAfter(key, isBlocked ? blockedMillis : remainingMillis);
     };
   },
 );
 
 /** Deletes what is there, read from the server and not from a cache. */
-async function empty(context: ControllerContext, name: string): Promise<readonly Remnant[]> {
-  // No pod may outlive the NetworkPolicy that confines it (KEP-5080).
-  let remnants = await deleteAll(context, pods, name);
-  if (remnants.length > 0) return remnants;
-  for (const ref of await discoverResources(context.client)) {
-    if (ref.namespaced && ref.verbs.includes('list') && ref.verbs.includes('delete')) {
+async function empty(context: ControllerContext, name: string): Promise<Obstacles> {
+  let remnants: readonly Remnant[] = [];
+  const failures: string[] = [];
+  const emptyOne = async (ref: ResourceRef<ApiObject>): Promise<void> => {
+    try {
       remnants = remnants.concat(await deleteAll(context, ref, name));
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      failures.push(error.message);
     }
+  };
+  // No pod may outlive the NetworkPolicy that confines it (KEP-5080).
+  await emptyOne(pods);
+  if (remnants.length + failures.length > 0) return { remnants, failures, stale: [] };
+  const { served, stale } = await discoverResources(context.client);
+  for (const ref of served) {
+    if (ref.namespaced && ref.verbs.includes('list') && ref.verbs.includes('delete')) await emptyOne(ref);
   }
-  return remnants;
+  return { remnants, failures, stale };
 }
 
 async function deleteAll(
@@ -81,47 +87,17 @@ async function deleteAll(
 async function report(
   { client, platform }: ControllerContext,
   target: Namespace,
-  remnants: readonly Remnant[],
+  obstacles: Obstacles,
 ): Promise<void> {
   const now = formatTime(platform.clock.wallMillis());
   await writeStatus(client.resource(namespaces), target, (current) => {
     const before = mapOf(current.status);
-    const status = conditionsOf(remnants).reduce((sofar, each) => withCondition(sofar, each, now), before);
+    const status = namespaceConditions(obstacles).reduce(
+      (sofar, each) => withCondition(sofar, each, now),
+      before,
+    );
     return status === before ? undefined : { ...current, status };
   });
-}
-
-function conditionsOf(remnants: readonly Remnant[]): readonly Condition[] {
-  const resources = remnants.map(({ resource }) => resource);
-  const finalizers = remnants.flatMap((remnant) => remnant.finalizers);
-  return [
-    {
-      type: 'NamespaceContentRemaining',
-      status: 'True',
-      reason: 'SomeResourcesRemain',
-      message: `Some resources are remaining: ${counted(resources, 'has')}`,
-    },
-    {
-      type: 'NamespaceFinalizersRemaining',
-      ...(finalizers.length === 0
-        ? {
-            status: 'False',
-            reason: 'ContentHasNoFinalizers',
-            message: 'All content-preserving finalizers finished',
-          }
-        : {
-            status: 'True',
-            reason: 'SomeFinalizersRemain',
-            message: `Some content in the namespace has finalizers remaining: ${counted(finalizers, 'in')}`,
-          }),
-    },
-  ];
-}
-
-function counted(names: readonly string[], link: string): string {
-  const counts = new Map<string, number>();
-  for (const name of names.toSorted()) counts.set(name, (counts.get(name) ?? 0) + 1);
-  return [...counts].map(([name, count]) => `${name} ${link} ${count} resource instances`).join(', ');
 }
 
 async function finalize({ client }: ControllerContext, target: Namespace): Promise<void> {

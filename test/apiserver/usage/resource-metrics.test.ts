@@ -143,7 +143,9 @@ it('is discovered while there are kubelets, and gives way to a metrics-server', 
   });
   await settle();
   expect((await h.get(`${group}/nodes`)).status).toBe(503);
-  expect((await h.must('GET', '/apis'))['groups']).not.toContainEqual(
-    expect.objectContaining({ name: 'metrics.k8s.io' }),
-  );
+  const accept = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList';
+  expect((await h.get('/apis', { accept })).json['items']).toContainEqual({
+    metadata: { name: 'metrics.k8s.io' },
+    versions: [{ version: 'v1beta1', freshness: 'Stale' }],
+  });
 });

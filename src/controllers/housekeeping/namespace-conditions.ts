@@ -1,0 +1,76 @@
+import type { Condition } from '../../api/conditions.ts';
+
+/** An object that was still there. */
+export interface Remnant {
+  /** `deployments.apps` */
+  readonly resource: string;
+  readonly finalizers: readonly string[];
+}
+
+/** What keeps a namespace from going. */
+export interface Obstacles {
+  readonly remnants: readonly Remnant[];
+  /** Each `group/version` whose server does not answer: nobody knows what it holds. */
+  readonly stale: readonly string[];
+  /** Why resources could not be emptied. */
+  readonly failures: readonly string[];
+}
+
+type Saying = readonly [reason: string, message: string];
+
+/** The five conditions of a namespace that is being deleted, in kube-controller-manager's order and words. */
+export function namespaceConditions({ remnants, stale, failures }: Obstacles): readonly Condition[] {
+  const resources = remnants.map(({ resource }) => resource);
+  const finalizers = remnants.flatMap((remnant) => remnant.finalizers);
+  const silent = stale.map((place) => `${place}: stale GroupVersion discovery: ${place}`).join(', ');
+  return [
+    condition(
+      'NamespaceDeletionDiscoveryFailure',
+      ['ResourcesDiscovered', 'All resources successfully discovered'],
+      stale.length > 0 && [
+        'DiscoveryFailed',
+        `Discovery failed for some groups, ${stale.length} failing: unable to retrieve the complete list of server APIs: ${silent}`,
+      ],
+    ),
+    condition(
+      'NamespaceDeletionGroupVersionParsingFailure',
+      ['ParsedGroupVersions', 'All legacy kube types successfully parsed'],
+      false,
+    ),
+    condition(
+      'NamespaceDeletionContentFailure',
+      ['ContentDeleted', 'All content successfully deleted, may be waiting on finalization'],
+      failures.length > 0 && [
+        'ContentDeletionFailed',
+        `Failed to delete all resource types, ${failures.length} remaining: ${failures.toSorted().join(', ')}`,
+      ],
+    ),
+    condition(
+      'NamespaceContentRemaining',
+      ['ContentRemoved', 'All content successfully removed'],
+      resources.length > 0 && [
+        'SomeResourcesRemain',
+        `Some resources are remaining: ${counted(resources, 'has')}`,
+      ],
+    ),
+    condition(
+      'NamespaceFinalizersRemaining',
+      ['ContentHasNoFinalizers', 'All content-preserving finalizers finished'],
+      finalizers.length > 0 && [
+        'SomeFinalizersRemain',
+        `Some content in the namespace has finalizers remaining: ${counted(finalizers, 'in')}`,
+      ],
+    ),
+  ];
+}
+
+function condition(type: string, well: Saying, trouble: Saying | false): Condition {
+  const [reason, message] = trouble || well;
+  return { type, status: trouble === false ? 'False' : 'True', reason, message };
+}
+
+function counted(names: readonly string[], link: string): string {
+  const counts = new Map<string, number>();
+  for (const name of names.toSorted()) counts.set(name, (counts.get(name) ?? 0) + 1);
+  return [...counts].map(([name, count]) => `${name} ${link} ${count} resource instances`).join(', ');
+}

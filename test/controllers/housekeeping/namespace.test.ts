@@ -1,0 +1,49 @@
+import { expect, it } from 'vitest';
+
+import { listOf, mapOf } from '../../../src/api/json.ts';
+import { encodeUtf8 } from '../../../src/base/bytes.ts';
+import { namespace } from '../../../src/controllers/housekeeping/namespace.ts';
+import { Lab } from '../lab.ts';
+
+const silent = { items: [{ metadata: { name: 'a.io' }, versions: [{ version: 'v1', freshness: 'Stale' }] }] };
+const refusal = { kind: 'Status', status: 'Failure', code: 403, reason: 'Forbidden', message: 'not now' };
+
+it.each([
+  ['DiscoveryFailed', '/apis', 200, silent, 'a.io/v1: stale GroupVersion discovery'],
+  ['ContentDeletionFailed', '/apis/apps/v1/namespaces/old/replicasets', 403, refusal, '1 remaining: not now'],
+])(
+  'a namespace is emptied as far as can be, and stays while %s',
+  async (reason, path, status, answer, message) => {
+    const lab = new Lab(namespace);
+    const { server, platform } = lab;
+    const { handlers } = platform.network.http;
+    const body = encodeUtf8(JSON.stringify(answer));
+    handlers.set(1, async (request) =>
+      request.path === path ? { status, headers: {}, body } : server.handle(request),
+    );
+    server.put('/api/v1/replicationcontrollers', {
+      apiVersion: 'v1',
+      kind: 'ReplicationController',
+      metadata: { name: 'a', namespace: 'old' },
+    });
+    server.put('/api/v1/namespaces', {
+      apiVersion: 'v1',
+      kind: 'Namespace',
+      metadata: { name: 'old', deletionTimestamp: '2026-01-01T00:00:00Z' },
+      spec: { finalizers: ['kubernetes'] },
+    });
+    await lab.pass(10);
+    expect(server.objects('/api/v1/replicationcontrollers')).toEqual([]);
+    const conditions = listOf(mapOf(mapOf(server.get('/api/v1/namespaces/old'))['status'])['conditions']).map(
+      mapOf,
+    );
+    expect(conditions).toHaveLength(5);
+    expect(conditions.filter((each) => each['status'] === 'True')).toMatchObject([
+      { reason, message: expect.stringContaining(message) },
+    ]);
+    handlers.set(1, server.handle);
+    await lab.pass(10);
+    expect(server.get('/api/v1/namespaces/old')).toBeUndefined();
+    await lab.end();
+  },
+);
