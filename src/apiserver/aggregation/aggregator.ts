@@ -12,7 +12,7 @@ import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { User } from '../authentication/user.ts';
 import { Changes } from '../definitions/changes.ts';
-import { isPassing } from '../registry/passing.ts';
+import { logPassing } from '../registry/passing.ts';
 import type { Registries } from '../registry/registries.ts';
 import type { Registry } from '../registry/registry.ts';
 import { textResponse } from '../requests/responses.ts';
@@ -117,8 +117,7 @@ export class Aggregator {
         changes.begin();
         if (!(await this.#check())) pause = retryMillis;
       } catch (error) {
-        if (!isPassing(error)) throw error;
-        logger.debug('API services cannot be looked after yet', { error: error.message });
+        logPassing(logger, 'API services cannot be looked after yet', error);
         pause = retryMillis;
       }
       const next = new AbortController();
@@ -142,7 +141,9 @@ export class Aggregator {
       .filter((object) => !isLocal(object as unknown as JsonMap));
     const places = new Map(remote.map((object) => [placeOf(object), object]));
     for (const place of this.#remotes.keys()) if (!places.has(place)) this.#remotes.delete(place);
-    await Promise.all([...places].map(([place, object]) => this.#checkOne(place, object)));
+    const checks = [...places].map(([place, object]) => this.#checkOne(place, object));
+    // What was heard counts, even if a status cannot be written.
+    await Promise.allSettled(checks);
     const resources = [...this.#remotes.values()].flatMap(
       ({ availability }) => availability?.resources ?? [],
     );
@@ -151,6 +152,7 @@ export class Aggregator {
       .map(([place]) => splitGroupVersion(place));
     if (!equalJson([resources, stale], [this.#resources, this.#stale])) this.#resources = resources;
     this.#stale = stale;
+    await Promise.all(checks);
     return stale.length === 0;
   }
 

@@ -1,3 +1,4 @@
+import { ApiError } from '../../api/status.ts';
 import type { EtcdClient } from '../../etcd/client.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -41,8 +42,8 @@ export async function bootstrap(
         await ensure();
         break;
       } catch (error) {
-        // What the store does passes; anything else is a bug.
-        if (!(error instanceof EtcdError)) throw error;
+        // What the store does passes, and so may what admission says; anything else is a bug.
+        if (!(error instanceof EtcdError || error instanceof ApiError)) throw error;
         logger.warn(`${what} cannot be made yet`, { error: error.message });
       }
       if (signal.aborted || !(await clock.sleep(retryMillis, signal))) return false;

@@ -14,7 +14,7 @@ import type { Platform } from '../../platform/platform.ts';
 import { Changes } from './changes.ts';
 import type { DeleteOptions } from '../requests/delete-options.ts';
 import type { ListOptions } from '../requests/list-options.ts';
-import { isPassing } from '../registry/passing.ts';
+import { logPassing } from '../registry/passing.ts';
 import type { Registries } from '../registry/registries.ts';
 import type { Registry } from '../registry/registry.ts';
 import { ownWrites } from '../requests/write-options.ts';
@@ -88,19 +88,22 @@ export class DefinitionController {
       try {
         await this.#definitions.waitUntilReady();
         changes.begin();
-        await this.#reconcile(signal);
-        await this.#announce();
+        const writes = [...this.#reconcile(signal), this.#announce()];
+        // One that is refused holds up neither the others nor the server's readiness.
+        await Promise.allSettled(writes);
         this.#isSynced = true;
+        await Promise.all(writes);
         await changes.next();
       } catch (error) {
-        if (!isPassing(error)) throw error;
-        logger.debug('definitions cannot be served yet', { error: error.message });
+        logPassing(logger, 'definitions cannot be looked after yet', error);
         await clock.sleep(retryMillis, signal);
       }
     }
   }
 
-  async #reconcile(signal: AbortSignal): Promise<void> {
+  /** Serves what there is, and begins to write each status that is due. */
+  #reconcile(signal: AbortSignal): readonly Promise<void>[] {
+    const writes: Promise<void>[] = [];
     const { cache } = this.#definitions;
     const all = cache
       .snapshot(this.#definitions.keyPrefixOf(undefined))
@@ -121,13 +124,14 @@ export class DefinitionController {
       const status = statusOf(definition, others, this.#now());
       current[index] = { ...definition, status };
       if (hasCondition(current[index], 'Established')) this.#serve(object.metadata.name, current[index]);
-      if (!equalJson(status, definition['status'])) await this.#writeStatus(object, () => status);
+      if (!equalJson(status, definition['status'])) writes.push(this.#writeStatus(object, () => status));
       if (isEnding(object)) {
         for (const resource of this.#served.get(object.metadata.name)?.resources ?? [])
           this.#registries.of(resource).isEnding = true;
         this.#cleanUp(object, signal);
       }
     }
+    return writes;
   }
 
   /** Serves the versions of a definition; anew when they are others than before. */
@@ -190,7 +194,7 @@ export class DefinitionController {
         return;
       } catch (error) {
         if (isApiError(error, 'NotFound')) return;
-        if (!isPassing(error)) throw error;
+        logPassing(this.#platform.logger, `the definition ${name} cannot be removed yet`, error);
         await this.#platform.clock.sleep(retryMillis, signal);
       }
     }
@@ -201,7 +205,11 @@ export class DefinitionController {
     const [resource] = this.#served.get(name)?.resources ?? [];
     if (resource === undefined) return false;
     const registry = this.#registries.of(resource);
-    const { objects } = await registry.deleteCollection(everything, withoutConditions, ownWrites);
+    // As in Kubernetes nobody is asked: an operator's webhook is often gone before its definitions.
+    const { objects } = await registry.deleteCollection(everything, withoutConditions, {
+      ...ownWrites,
+      isAdmitted: true,
+    });
     return objects.length > 0 && (await registry.list(everything)).objects.length > 0;
   }
 

@@ -1,10 +1,18 @@
 import { ApiError } from '../../api/status.ts';
 import { EtcdError } from '../../etcd/errors.ts';
+import type { Logger } from '../../platform/logger.ts';
 
-const passing: ReadonlySet<string> = new Set(['Conflict', 'NotFound', 'TooManyRequests', 'Timeout']);
+/** Others wrote, or a cache is not filled yet. */
+const usual: ReadonlySet<string> = new Set(['Conflict', 'NotFound', 'TooManyRequests', 'Timeout']);
 
-/** What may be otherwise at the next attempt: others wrote, or the store does not answer. */
-export function isPassing(error: unknown): error is EtcdError | ApiError {
-  if (error instanceof EtcdError) return true;
-  return error instanceof ApiError && passing.has(error.reason);
+/**
+ * Logs why a piece of the server's own work has to wait. Its writes are admitted like anybody's, so a policy or a webhook that is down may
+ * refuse them for any reason.
+ *
+ * @throws `error` unless it is such a refusal or a failure of the store
+ */
+export function logPassing(logger: Logger, what: string, error: unknown): void {
+  if (!(error instanceof ApiError || error instanceof EtcdError)) throw error;
+  const isUsual = error instanceof EtcdError || usual.has(error.reason);
+  logger[isUsual ? 'debug' : 'warn'](what, { error: error.message });
 }
