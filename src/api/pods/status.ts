@@ -3,6 +3,7 @@ import { isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { isIpV4, legacyIpProblems } from '../ip.ts';
 import { dnsSubdomainProblems, qualifiedNameProblems } from '../names.ts';
+import { checkDeviceStatuses } from './device-statuses.ts';
 import { eachAt } from './each.ts';
 import { restartsAfter } from './restarts.ts';
 import { checkId } from './security.ts';
@@ -22,6 +23,7 @@ export function checkStatusUpdate(pod: JsonMap, old: JsonMap, errors: FieldError
   });
   checkObserved(status['observedGeneration'], 'status', errors);
   checkClaimStatuses(status['resourceClaimStatuses'], spec, errors);
+  checkDeviceStatuses(status, spec, errors);
   for (const list of ['containerStatuses', 'initContainerStatuses', 'ephemeralContainerStatuses']) {
     // With users of its own a pod has other numbers.
     if (spec['hostUsers'] !== false)
