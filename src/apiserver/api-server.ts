@@ -39,6 +39,7 @@ import type { AuthorizationWebhook } from './authorization/webhook-authorizer.ts
 import { bootstrap } from './bootstrap/bootstrap.ts';
 import { clientTrust } from './bootstrap/client-trust.ts';
 import { serviceRange, type FirstObject } from './bootstrap/first-objects.ts';
+import { keepSchemaStatus } from './flow-control/schema-status.ts';
 import { answersInTurns } from './storage/answers-in-turns.ts';
 import { Compactor } from './storage/compactor.ts';
 import { DefinitionController } from './definitions/definition-controller.ts';
@@ -521,6 +522,7 @@ export class ApiServer {
     const own = [serviceRange(serviceCidrs), ...(trust === undefined ? [] : [trust]), ...firstObjects];
     const registries = this.#registries;
     this.#isBootstrapped = await bootstrap(this.#platform, etcd, registries, own, signal);
+    void keepSchemaStatus(this.#platform, registries, signal);
     const serviceAddress = new AddressRange(serviceCidrs[0]!).first;
     if (!announces) return;
     const { serviceNodePort, serviceEndpoints = 'leased' } = this.#options;

@@ -241,3 +241,14 @@ describeRecorded('the defaults', () => {
     });
   }
 });
+
+it('a flow schema says whether its priority level exists', async () => {
+  const harness = await Harness.start();
+  const group = '/apis/flowcontrol.apiserver.k8s.io/v1';
+  const conditions = async () =>
+    (await harness.must('GET', `${group}/flowschemas/service-accounts`))['status'].conditions;
+  expect(await conditions()).toMatchObject([{ type: 'Dangling', status: 'False', reason: 'Found' }]);
+  await harness.must('DELETE', `${group}/prioritylevelconfigurations/workload-low`);
+  await harness.platform.clock.advance(100);
+  expect(await conditions()).toMatchObject([{ type: 'Dangling', status: 'True', reason: 'NotFound' }]);
+});

@@ -52,8 +52,7 @@ export async function* compare(real: Server, ours: Server, specimen: Specimen): 
 
   const path = `${collection}/${name}`;
   await both((server) => server.demand('POST', collection, object));
-  // Ours says nothing of a FlowSchema.
-  for (const server of resource.kind === 'FlowSchema' ? [real] : [real, ours]) {
+  for (const server of [real, ours]) {
     const isSettled = async (): Promise<boolean> =>
       settled[resource.kind]?.test(JSON.stringify(await server.demand('GET', path))) ?? true;
     await eventually(`${name} has its status`, 60_000, isSettled);

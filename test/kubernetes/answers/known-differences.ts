@@ -61,8 +61,7 @@ const known: Readonly<Record<string, readonly Rule[]>> = {
     [/(APIService|CustomResourceDefinition) /, wording],
   ],
   'drydock falls short': [
-    [/allocatedResourcesStatus|extendedResourceClaimStatus|^status FlowSchema/, any],
-    [/FlowSchema/, /^\.status|api-priority-and-fairness/],
+    [/FlowSchema/, /^\.metadata\.managedFields\.api-priority-and-fairness/],
     [/Pod spec\.containers\.0\.env =|ServiceAccount secrets|metadata\.managedFields\.0/, owners],
     [/CustomResourceDefinition /, /unrecognized format/],
     [/CustomResourceDefinition (status|spec\.conversion\.webhook)/, /^\.(metadata|status\.storedVersions)/],

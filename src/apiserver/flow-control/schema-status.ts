@@ -1,0 +1,74 @@
+import { withCondition, type Condition } from '../../api/conditions.ts';
+import { mapOf } from '../../api/json.ts';
+import { formatTime } from '../../api/time.ts';
+import type { ApiObject } from '../../api/types.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { Changes } from '../definitions/changes.ts';
+import { logPassing } from '../registry/passing.ts';
+import type { Registries } from '../registry/registries.ts';
+import type { Registry } from '../registry/registry.ts';
+import { ownWrites } from '../requests/write-options.ts';
+import type { FlowSchema } from './flow-schema.ts';
+
+const retryMillis = 1000;
+const writing = {
+  ...ownWrites,
+  fieldManager: 'api-priority-and-fairness-config-consumer-v1',
+  scope: 'status',
+  subresource: 'status',
+} as const;
+
+/** Has each FlowSchema say whether its priority level exists (the condition `Dangling`), until `signal` aborts. */
+export async function keepSchemaStatus(
+  { clock, logger }: Platform,
+  registries: Registries,
+  signal: AbortSignal,
+): Promise<void> {
+  const [schemas, levels] = ['flowschemas', 'prioritylevelconfigurations'].map((name) => {
+    const resource = registries.find('flowcontrol.apiserver.k8s.io', 'v1', name);
+    return resource && registries.of(resource);
+  });
+  if (schemas === undefined || levels === undefined) return;
+  const changes = [new Changes(schemas.cache), new Changes(levels.cache)];
+  for (const each of changes) signal.addEventListener('abort', () => each.stop(), { once: true });
+  while (!signal.aborted) {
+    try {
+      await Promise.all([schemas.waitUntilReady(), levels.waitUntilReady()]);
+      for (const each of changes) each.begin();
+      await writeAll(schemas, levels, formatTime(clock.wallMillis()));
+      await Promise.race(changes.map((each) => each.next()));
+    } catch (error) {
+      logPassing(logger, 'the status of flow schemas is not written yet', error);
+      await clock.sleep(retryMillis, signal);
+    }
+  }
+}
+
+async function writeAll(schemas: Registry, levels: Registry, now: string): Promise<void> {
+  const known = new Set(objectsOf(levels).map(({ metadata }) => metadata.name));
+  const told = (object: ApiObject | undefined): ApiObject => {
+    const schema = object as FlowSchema;
+    const level = schema.spec.priorityLevelConfiguration.name;
+    const before = mapOf(mapOf(schema)['status']);
+    const status = withCondition(before, dangling(level, known.has(level)), now);
+    return status === before ? schema : ({ ...schema, status } as ApiObject);
+  };
+  const due = objectsOf(schemas).filter((schema) => told(schema) !== schema);
+  await Promise.all(due.map(({ metadata }) => schemas.update(undefined, metadata.name, told, writing)));
+}
+
+function objectsOf(registry: Registry): readonly ApiObject[] {
+  return registry.cache.snapshot(registry.keyPrefixOf(undefined)).objects.map(({ object }) => object);
+}
+
+function dangling(level: string, exists: boolean): Condition {
+  const reference = `This FlowSchema references the PriorityLevelConfiguration object named "${level}"`;
+  return exists
+    ? { type: 'Dangling', status: 'False', reason: 'Found', message: `${reference} and it exists` }
+    : {
+        type: 'Dangling',
+        status: 'True',
+        reason: 'NotFound',
+        message: `${reference} but there is no such object`,
+      };
+}
