@@ -4,9 +4,19 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 /** The empty byte string; shared, so never written to. */
 export const emptyBytes: Uint8Array = new Uint8Array(0);
 
+/** V8 keeps an array of up to so many bytes in its heap. TextEncoder asks the allocator for every one, at ten times the cost. */
+const shortBytesMax = 64;
+
 /** UTF-8 bytes of `text`. */
 export function encodeUtf8(text: string): Uint8Array {
-  return encoder.encode(text);
+  if (text.length > shortBytesMax) return encoder.encode(text);
+  const bytes = new Uint8Array(text.length);
+  for (let i = 0; i < text.length; i++) {
+    const unit = text.charCodeAt(i);
+    if (unit > 0x7f) return encoder.encode(text);
+    bytes[i] = unit;
+  }
+  return bytes;
 }
 
 /** Text of UTF-8 `bytes`; malformed sequences become U+FFFD. */
@@ -26,7 +36,7 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
 
 /** Whether both hold the same bytes. */
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && compareBytes(a, b) === 0;
+  return a === b || (a.length === b.length && compareBytes(a, b) === 0);
 }
 
 /** One array with the bytes of all `parts` in order. */

@@ -5,8 +5,8 @@
 const polynomial = 0x82f63b78;
 const tables = makeTables();
 
-function makeTables(): Uint32Array {
-  const all = new Uint32Array(8 * 256);
+function makeTables(): Int32Array {
+  const all = new Int32Array(8 * 256);
   for (let byte = 0; byte < 256; byte++) {
     let crc = byte;
     for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ polynomial : crc >>> 1;

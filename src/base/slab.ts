@@ -6,25 +6,26 @@ import { assert } from './assert.ts';
  */
 export class Slab {
   readonly #slabBytes: number;
-  #slab: Uint8Array;
+  #slab = new ArrayBuffer(0);
+  #length = 0;
   #used = 0;
 
   constructor(slabBytes = 64 * 1024) {
     assert(slabBytes > 0, 'a slab has room');
     this.#slabBytes = slabBytes;
-    this.#slab = new Uint8Array(0);
   }
 
   /** `length` zero bytes, or what a slab held at its making: all zero. */
   take(length: number): Uint8Array {
     // What would waste much of a slab gets an array of its own.
     if (length > this.#slabBytes / 4) return new Uint8Array(length);
-    if (this.#used + length > this.#slab.length) {
-      this.#slab = new Uint8Array(this.#slabBytes);
+    if (this.#used + length > this.#length) {
+      this.#slab = new ArrayBuffer(this.#slabBytes);
+      this.#length = this.#slabBytes;
       this.#used = 0;
     }
     const start = this.#used;
     this.#used += length;
-    return this.#slab.subarray(start, this.#used);
+    return new Uint8Array(this.#slab, start, length);
   }
 }

@@ -739,11 +739,14 @@ export class Member implements EtcdServer {
   #queueDrive(): void {
     if (this.#driveQueued) return;
     this.#driveQueued = true;
-    queueMicrotask(() => {
-      this.#driveQueued = false;
-      this.#drive();
-    });
+    // Node's queueMicrotask makes an AsyncResource, which costs more than to answer a heartbeat.
+    void Promise.resolve().then(this.#driveInTurn);
   }
+
+  readonly #driveInTurn = (): void => {
+    this.#driveQueued = false;
+    this.#drive();
+  };
 
   /** Works off what Raft has ready. The next Ready does not wait for the disk: what is being written answers by messages. */
   #drive(): void {

@@ -315,18 +315,17 @@ function readCompare(reader: ProtoReader): Compare {
   if (known === undefined || target < 0 || target > 4) {
     return readUnknownCompare({ key, rangeEnd }, known, target);
   }
-  const common = { key, rangeEnd, result: known };
   switch (target) {
     case 1:
-      return { ...common, target: 'create', createRevision };
+      return { key, rangeEnd, result: known, target: 'create', createRevision };
     case 2:
-      return { ...common, target: 'mod', modRevision };
+      return { key, rangeEnd, result: known, target: 'mod', modRevision };
     case 3:
-      return { ...common, target: 'value', value };
+      return { key, rangeEnd, result: known, target: 'value', value };
     case 4:
-      return { ...common, target: 'lease', lease };
+      return { key, rangeEnd, result: known, target: 'lease', lease };
     default:
-      return { ...common, target: 'version', version };
+      return { key, rangeEnd, result: known, target: 'version', version };
   }
 }
 
