@@ -53,7 +53,7 @@ export type FaultKind = (typeof faultKinds)[number];
 /** How often each fault of a run changed something: a packet was lost, a sector torn, a read failed. */
 export class FaultHits {
   readonly #counts = new Map<FaultKind, number>();
-  readonly #points = new Map<CrashPoint, number>();
+  readonly #points = new Map<CrashPoint, { count: number }>();
   readonly #branches = new Map<RareBranch, number>();
 
   hit(kind: FaultKind, times = 1): void {
@@ -71,7 +71,9 @@ export class FaultHits {
 
   /** Code came by a crash point. */
   reached(point: CrashPoint): void {
-    this.#points.set(point, (this.#points.get(point) ?? 0) + 1);
+    const known = this.#points.get(point);
+    if (known === undefined) this.#points.set(point, { count: 1 });
+    else known.count++;
   }
 
   /** A rare branch was taken. */
@@ -81,7 +83,7 @@ export class FaultHits {
 
   /** The crash points that code came by, and how often. */
   get points(): ReadonlyMap<CrashPoint, number> {
-    return this.#points;
+    return new Map([...this.#points].map(([point, { count }]) => [point, count]));
   }
 
   /** The rare branches that were taken, and how often. */

@@ -40,10 +40,16 @@ export function hashString(text: string): number {
   return finish(hash) | 0;
 }
 
-/** A 32-bit hash of bytes (FNV-1a). */
+/** A 32-bit hash of bytes: FNV-1a over words, with the high bits folded down. */
 export function hashBytes(bytes: Uint8Array): number {
   let hash = 0x811c9dc5 | 0;
-  for (let i = 0; i < bytes.length; i++) hash = Math.imul(hash ^ bytes[i]!, 0x01000193);
+  let i = 0;
+  for (; i + 4 <= bytes.length; i += 4) {
+    const word = bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24);
+    hash = Math.imul(hash ^ word, 0x01000193);
+    hash ^= hash >>> 15;
+  }
+  for (; i < bytes.length; i++) hash = Math.imul(hash ^ bytes[i]!, 0x01000193);
   return finish(hash) | 0;
 }
 

@@ -59,8 +59,9 @@ export function observeMembers(bus: ObservationBus): MemberObserver {
       if (entry.index % stateHashEveryEntries === 0) {
         bus.emit({ type: 'state-hashed', member, index: entry.index, hash: hashOf(store), revision });
       }
-      const every = store.keyCount <= fewKeys ? hashKvEveryEntries : hashKvOfManyEveryEntries;
-      if (entry.index % every === 0 && bus.wants('kv-hashed')) emitHashKv(bus, member, store);
+      if (entry.index % hashKvEveryEntries !== 0 || !bus.wants('kv-hashed')) return;
+      if (store.keyCount <= fewKeys || entry.index % hashKvOfManyEveryEntries === 0)
+        emitHashKv(bus, member, store);
     },
     installed: (member, { metadata }, store) => {
       watchStore(member, store, store.revision + 1);

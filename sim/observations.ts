@@ -285,7 +285,6 @@ export class ObservationBus implements FactSink {
     const observation = fact as Stamped;
     observation.atMillis = this.#now();
     for (const checker of watching) {
-      if (this.#silenced.has(checker)) continue;
       const violation = checker.observe(observation);
       if (violation !== undefined) this.#keep(checker, violation, placeOf(observation));
     }
@@ -302,7 +301,9 @@ export class ObservationBus implements FactSink {
   #watchersOf(type: FactType): readonly Checker[] {
     let watching = this.#watching.get(type);
     if (watching === undefined) {
-      watching = this.#checkers.filter(({ sees }) => sees === undefined || sees.includes(type));
+      watching = this.#checkers.filter(
+        (one) => !this.#silenced.has(one) && (one.sees?.includes(type) ?? true),
+      );
       this.#watching.set(type, watching);
     }
     return watching;
@@ -312,6 +313,7 @@ export class ObservationBus implements FactSink {
     if (violation === undefined) return;
     this.#violations.push(where === undefined ? violation : { where, ...violation });
     this.#silenced.add(checker);
+    this.#watching.clear();
   }
 }
 

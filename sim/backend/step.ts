@@ -1,5 +1,6 @@
 import { assert, unreachable } from '../../src/base/assert.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
+import { Slab } from '../../src/base/slab.ts';
 import type { Backend } from '../../src/mvcc/backend.ts';
 
 /** One change within a step. `before` is what it replaced: known to who does it, not written. */
@@ -16,6 +17,9 @@ export type StepOperation =
 const kinds = { put: 1, delete: 2, set: 3, unset: 4 } as const;
 const headerBytes = 17;
 const nothing = new Uint8Array(0);
+const slab = new Slab();
+const header = new Uint8Array(headerBytes);
+const headerView = new DataView(header.buffer);
 
 /**
  * A step as bytes; integers are little-endian.
@@ -29,17 +33,17 @@ export function encodeStep(operations: readonly StepOperation[]): Uint8Array {
   let length = 0;
   for (const [i, one] of operations.entries())
     length += headerBytes + names[i]!.length + contentsOf(one).length;
-  const bytes = new Uint8Array(length);
-  const view = new DataView(bytes.buffer);
+  const bytes = slab.take(length);
   let at = 0;
   for (const [i, one] of operations.entries()) {
     const name = names[i]!;
     const contents = contentsOf(one);
     const isValue = one.type === 'value';
-    view.setUint8(at, kindOf(one));
-    view.setFloat64(at + 1, isValue ? 0 : one.main, true);
-    view.setUint32(at + 9, isValue ? name.length : one.sub, true);
-    view.setUint32(at + 13, name.length + contents.length, true);
+    headerView.setUint8(0, kindOf(one));
+    headerView.setFloat64(1, isValue ? 0 : one.main, true);
+    headerView.setUint32(9, isValue ? name.length : one.sub, true);
+    headerView.setUint32(13, name.length + contents.length, true);
+    bytes.set(header, at);
     bytes.set(name, at + headerBytes);
     bytes.set(contents, at + headerBytes + name.length);
     at += headerBytes + name.length + contents.length;

@@ -4,6 +4,7 @@ import type { Checker, FactType, Observation, Violation } from '../observations.
 
 interface Known {
   readonly member: MemberId;
+  readonly term: Term;
   readonly dataHash: number;
   /** The term of the entry before; undefined where no log showed it yet. */
   previousTerm: Term | undefined;
@@ -16,7 +17,8 @@ interface Known {
 export class LogMatching implements Checker {
   readonly name = 'log-matching';
   readonly sees: readonly FactType[] = ['log-opened', 'entries-saved', 'snapshot-saved'];
-  readonly #known = new Map<number, Known>();
+  /** By index: one for each term that had an entry there. */
+  readonly #known: Known[][] = [];
   /** Terms by index, of each member's log. */
   readonly #logs = new Map<MemberId, Map<Index, Term>>();
 
@@ -48,11 +50,11 @@ export class LogMatching implements Checker {
     { index, term, data }: Entry,
     previousTerm: Term | undefined,
   ): string | undefined {
-    const name = term * 2 ** 32 + index;
+    const rivals = (this.#known[index] ??= []);
     const dataHash = hashBytes(data);
-    const known = this.#known.get(name);
+    const known = rivals.find((one) => one.term === term);
     if (known === undefined) {
-      this.#known.set(name, { member, dataHash, previousTerm });
+      rivals.push({ member, term, dataHash, previousTerm });
       return undefined;
     }
     if (known.dataHash !== dataHash) {

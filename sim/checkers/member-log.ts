@@ -4,7 +4,7 @@ import type { FactType, Observation } from '../observations.ts';
 /** What a member's disk holds of the log, as far as it has told. */
 export class MemberLog {
   /** Terms of the entries behind the snapshot. */
-  readonly #terms = new Map<Index, Term>();
+  readonly #terms: Term[] = [];
   readonly snapshot: Pick<SnapshotMetadata, 'index' | 'term'>;
   #lastIndex: Index;
 
@@ -22,7 +22,7 @@ export class MemberLog {
   at(index: Index): Term | 'covered' | undefined {
     if (index === this.snapshot.index) return this.snapshot.term;
     if (index < this.snapshot.index) return 'covered';
-    return index <= this.#lastIndex ? this.#terms.get(index) : undefined;
+    return index <= this.#lastIndex ? this.#terms[index - this.snapshot.index - 1] : undefined;
   }
 
   /** Whether the entry is there, or was when the snapshot was made. */
@@ -33,7 +33,7 @@ export class MemberLog {
 
   /** Replaces everything from the first one's index on. */
   append(entries: readonly Entry[]): void {
-    for (const { index, term } of entries) this.#terms.set(index, term);
+    for (const { index, term } of entries) this.#terms[index - this.snapshot.index - 1] = term;
     this.#lastIndex = entries.at(-1)?.index ?? this.#lastIndex;
   }
 }

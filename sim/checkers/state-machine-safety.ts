@@ -9,8 +9,6 @@ interface Link {
   readonly term: Term;
   readonly dataHash: number;
   readonly revision: number;
-  /** Of everything up to here. */
-  readonly chain: string;
 }
 
 interface State {
@@ -36,7 +34,7 @@ export class StateMachineSafety implements Checker {
 
   /** The chain's hash and where it ends: equal for two runs that applied the same. */
   get head(): { readonly index: Index; readonly chain: string } {
-    return { index: this.#newest, chain: this.#chain.get(this.#newest)?.chain ?? '' };
+    return { index: this.#newest, chain: this.#newest === 0 ? '' : this.#hash.digest() };
   }
 
   observe(seen: Observation): Violation | undefined {
@@ -86,10 +84,10 @@ export class StateMachineSafety implements Checker {
     return difference && `${link.member} and ${member} applied ${difference} at index ${index}`;
   }
 
-  #append(link: Omit<Link, 'chain'>, index: Index): void {
+  #append(link: Link, index: Index): void {
     const { term, dataHash, revision } = link;
     for (const part of [index, term, dataHash, revision]) this.#hash.mix(part);
-    this.#chain.set(index, { ...link, chain: this.#hash.digest() });
+    this.#chain.set(index, link);
     this.#newest = Math.max(this.#newest, index) as Index;
   }
 

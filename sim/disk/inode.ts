@@ -103,7 +103,8 @@ export class FileInode {
     for (const old of this.#dirty.values()) {
       if (old !== zeroSector && spareSectors.length < spareSectorsMax) spareSectors.push(old);
     }
-    this.#dirty.clear();
+    // `clear` would call into the runtime, and make its new table among the old objects.
+    this.#dirty = new Map();
     this.#durableSizeBytes = this.#sizeBytes;
   }
 
@@ -194,10 +195,10 @@ export class FileInode {
   #remember(from: number, to: number): void {
     for (let sector = Math.floor(from / sectorBytes); sector * sectorBytes < to; sector++) {
       // What is written again is right again.
-      this.#misplaced.delete(sector);
+      if (this.#misplaced.size > 0) this.#misplaced.delete(sector);
       if (this.#dirty.has(sector)) continue;
       this.#dirty.set(sector, this.#forsaken.get(sector) ?? this.#sector(sector));
-      this.#forsaken.delete(sector);
+      if (this.#forsaken.size > 0) this.#forsaken.delete(sector);
     }
   }
 
@@ -224,7 +225,7 @@ export class FileInode {
       const count = Math.min(pageBytes - within, bytes.length - done);
       const index = (at - within) / pageBytes;
       let page = this.#pages.get(index);
-      const part = bytes.subarray(done, done + count);
+      const part = count === bytes.length ? bytes : bytes.subarray(done, done + count);
       done += count;
       // Zeros ahead of a log take no memory.
       if (page === undefined && part[0] === 0 && isZero(part)) continue;
