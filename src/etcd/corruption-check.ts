@@ -21,17 +21,19 @@ export interface CorruptionCheckOptions {
   readonly askHash: (member: MemberId, revision: number) => Promise<HashAnswer>;
   /** Since when a link to the member stands; undefined while there is none. */
   readonly connectedSinceMillis: (member: MemberId) => number | undefined;
+  /** Whether the member has a link to this one, for its answers. */
+  readonly hasDialled: (member: MemberId) => boolean;
 }
 
 type OwnHash = Awaited<ReturnType<EtcdServer['hashKv']>>;
 
 /** A member that starts waits this long for a link to another one: who is down is not waited for. */
 const linkMillisMax = 1000;
-/** Asked any earlier, the other has not dialled back yet, and its answer finds no link. */
+/** An answer needs a link of the other's own. Who has not dialled back by then is asked all the same. */
 const linkSettledMillis = 400;
 /** How long answers are waited for at a start, besides twice the time that hashing took here. */
 const answerMillisMax = 3000;
-const pollMillis = 50;
+const pollMillis = 10;
 
 /**
  * Compares what members have (etcd's corruption monitor): the leader hashes its history at a revision and asks the others for
@@ -115,13 +117,13 @@ export class CorruptionCheck {
 
   /** undefined: the member is down, or did not answer in time. */
   async #answerOf(id: MemberId, revision: number, untilMillis: number): Promise<HashAnswer | undefined> {
-    const { member, askHash, connectedSinceMillis } = this.#options;
+    const { member, askHash, connectedSinceMillis, hasDialled } = this.#options;
     const { clock } = member.platform;
     const linkUntil = clock.monotonicMillis() + linkMillisMax;
     for (;;) {
       const now = clock.monotonicMillis();
       const since = connectedSinceMillis(id);
-      if (since !== undefined && now - since >= linkSettledMillis) break;
+      if (since !== undefined && (hasDialled(id) || now - since >= linkSettledMillis)) break;
       if (now >= (since === undefined ? linkUntil : untilMillis)) return undefined;
       await clock.sleep(pollMillis);
     }

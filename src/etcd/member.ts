@@ -352,6 +352,7 @@ export class Member implements EtcdServer {
       directory: options.dataDirectory,
       intervalMillis: this.#options.corruptCheckMillis,
       connectedSinceMillis: (member) => this.#peers.connectedSinceMillis(member),
+      hasDialled: (member) => this.#peers.releaseOf(member) !== undefined,
       askHash: (member, revision) => this.#questions.hash(member, revision),
     });
     if (options.autoCompaction !== undefined) {

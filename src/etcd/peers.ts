@@ -1,6 +1,7 @@
 import type { Link, LinkEvents } from '../platform/links.ts';
 import type { Address, Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
+import { Wakeup } from '../platform/wakeup.ts';
 import type { Message } from '../raft/messages.ts';
 import type { MemberId } from '../raft/types.ts';
 import { type PeerMeter, PeerMeters } from './peer-meters.ts';
@@ -200,7 +201,6 @@ export class Peers {
         received: (bytes) => {
           if (from !== undefined) this.meters.of(from).received(bytes);
         },
-        roundTrip: () => {},
       },
       message: (message) => {
         if (this.#stopped || over) return;
@@ -221,6 +221,7 @@ export class Peers {
           from = memberId;
           this.#accepted.set(link, { memberId, release: isRelease(release) ? release : undefined });
           if (hello.purpose === 'snapshot') snapshot = this.#options.receiveSnapshot(from, link);
+          this.#dialled.get(memberId)?.dialBack();
           this.#options.greeted();
         }
       },
@@ -264,6 +265,7 @@ class DialledPeer {
   readonly #member: MemberId;
   readonly #meter: PeerMeter;
   readonly #stop = new AbortController();
+  readonly #wakeup: Wakeup;
   #link: Link | undefined;
   #sinceMillis: number | undefined;
 
@@ -279,6 +281,7 @@ class DialledPeer {
     this.#options = options;
     this.#member = member;
     this.#meter = meter;
+    this.#wakeup = new Wakeup(platform.clock);
     void this.#keepDialling();
   }
 
@@ -299,13 +302,18 @@ class DialledPeer {
     return true;
   }
 
+  /** It has dialled this member, so it is back. */
+  dialBack(): void {
+    if (!this.connected) this.#wakeup.notify();
+  }
+
   stop(): void {
     this.#stop.abort();
     this.#link?.close();
   }
 
   async #keepDialling(): Promise<void> {
-    const { clock, logger } = this.#platform;
+    const { logger } = this.#platform;
     const member = this.#member;
     let told = '';
     while (!this.#stop.signal.aborted) {
@@ -320,7 +328,7 @@ class DialledPeer {
       if (this.#stop.signal.aborted) return;
       if (reason !== told) logger.info('no link to a member', { member, reason });
       told = reason;
-      await clock.sleep(reconnectMillis, this.#stop.signal);
+      await this.#wakeup.wait(reconnectMillis, this.#stop.signal);
     }
   }
 

@@ -5,12 +5,12 @@ import { Backoff } from '../client/backoff.ts';
 import type { Informer } from '../client/informer.ts';
 import { nodes } from '../client/resources.ts';
 import type { Platform } from '../platform/platform.ts';
+import { Wakeup } from '../platform/wakeup.ts';
 import { problemOf } from './failures.ts';
 import type { KubeletOptions } from './kubelet-options.ts';
 import { nodeImages, nodeLabels, nodeStatus, sameEntries, sameNodeStatus } from './node-status.ts';
 import type { NodeVerdict } from './node-status.ts';
 import type { Runtime } from './runtime/runtime.ts';
-import { Wakeup } from './wakeup.ts';
 
 /**
  * Keeps this node's object as it should be: makes it, gives it its labels and its pod block, and writes

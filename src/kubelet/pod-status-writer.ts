@@ -2,11 +2,11 @@ import { isApiError } from '../api/status.ts';
 import type { Condition, Pod, PodStatus } from '../api/types.ts';
 import type { ResourceClient } from '../client/api-client.ts';
 import type { Platform } from '../platform/platform.ts';
+import { Wakeup } from '../platform/wakeup.ts';
 import { problemOf } from './failures.ts';
 import type { KubeletTiming } from './kubelet-options.ts';
 import { resizeConditions } from './pod-status.ts';
 import { isStatic } from './static-pods.ts';
-import { Wakeup } from './wakeup.ts';
 
 /** What a new pod waits for is told only if it has to wait: most run within this time, and save a write. */
 const startingMillis = 100;

@@ -7,6 +7,7 @@ import type { EventRecorder } from '../client/event-recorder.ts';
 import type { Lister } from '../client/informer.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
+import { Wakeup } from '../platform/wakeup.ts';
 import { ContainerResizer } from './container-resizer.ts';
 import type { Resizing } from './container-resizer.ts';
 import { ContainerStarter } from './container-starter.ts';
@@ -31,7 +32,6 @@ import { readWhole } from './runtime/files.ts';
 import type { PodSandbox, Runtime, RuntimeContainer } from './runtime/runtime.ts';
 import { TerminationMessages } from './termination-messages.ts';
 import { PodVolumes } from './volumes/pod-volumes.ts';
-import { Wakeup } from './wakeup.ts';
 
 /** What all pod workers of a node share. */
 export interface PodWorkerContext {

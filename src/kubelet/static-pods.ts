@@ -8,9 +8,9 @@ import type { ResourceClient } from '../client/api-client.ts';
 import { keyOf } from '../client/informer.ts';
 import type { Lister } from '../client/informer.ts';
 import type { Platform } from '../platform/platform.ts';
+import { Wakeup } from '../platform/wakeup.ts';
 import { problemOf } from './failures.ts';
 import { listIfThere, readWhole } from './runtime/files.ts';
-import { Wakeup } from './wakeup.ts';
 
 const hashAnnotation = 'kubernetes.io/config.hash';
 const mirrorAnnotation = 'kubernetes.io/config.mirror';

@@ -37,5 +37,5 @@ export interface LinkMeter {
   sent(bytes: number): void;
   received(bytes: number): void;
   /** A ping was answered after so long. */
-  roundTrip(millis: number): void;
+  roundTrip?(millis: number): void;
 }

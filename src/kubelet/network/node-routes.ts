@@ -3,7 +3,7 @@ import type { Informer } from '../../client/informer.ts';
 import { NetworkCommandError } from '../../linux/network-commands.ts';
 import { ProcessError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { Wakeup } from '../wakeup.ts';
+import { Wakeup } from '../../platform/wakeup.ts';
 import type { BridgeNetwork, NodeRoute } from './bridge-network.ts';
 
 /** How often the host's routes are compared with what they should be although no node has changed. */

@@ -136,21 +136,29 @@ class WebSocketLink implements Link {
     let pingedMillis = 0;
     // Pings are counted, not milliseconds: a stall of this process must not look like silence of the other.
     let silentPings = 0;
+    let wasPinged = false;
     const liveness = setInterval(() => {
       if (silentPings === linkSilentPingsMax) {
         this.#break(`the other side was silent for ${linkSilenceMillisMax} ms`);
       } else {
         silentPings++;
-        pingedMillis = performance.now();
-        webSocket.ping();
+        // One ping and its pong tell both sides; who measures the way there and back needs his own.
+        if (!wasPinged || meter?.roundTrip !== undefined) {
+          pingedMillis = performance.now();
+          webSocket.ping();
+        }
+        wasPinged = false;
       }
     }, linkPingMillis);
+    webSocket.on('ping', () => {
+      wasPinged = true;
+    });
     // A long message counts as life while it arrives, not only when it is whole.
     must(socketOf(webSocket)).on('data', () => {
       silentPings = 0;
     });
     if (meter !== undefined) {
-      webSocket.on('pong', () => meter.roundTrip(performance.now() - pingedMillis));
+      webSocket.on('pong', () => meter.roundTrip?.(performance.now() - pingedMillis));
     }
     webSocket.on('message', (data) => {
       if (this.#closing) return;

@@ -1,6 +1,6 @@
 import type { Platform } from '../../../platform/platform.ts';
+import { Wakeup } from '../../../platform/wakeup.ts';
 import { RuntimeError } from '../runtime.ts';
-import { Wakeup } from '../../wakeup.ts';
 import type { ContainerTable } from './container-table.ts';
 import type { CriClient } from './cri-client.ts';
 import type { LogRotation } from './log-rotation.ts';

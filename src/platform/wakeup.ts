@@ -1,4 +1,4 @@
-import type { Clock } from '../platform/clock.ts';
+import type { Clock } from './clock.ts';
 
 /** Lets one loop sleep until somebody has news for it. News that comes while it works is not lost. */
 export class Wakeup {
