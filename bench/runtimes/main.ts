@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import { Command } from 'commander';
 
-import type { RuntimeName } from '../../src/cli/agent-runtime.ts';
+import type { RuntimeName } from '../../src/cli/runtime-name.ts';
 import { openNodeRuntime } from '../../src/cli/node-runtime.ts';
 
 import { CriRuntime } from '../../src/kubelet/runtime/cri/cri-runtime.ts';

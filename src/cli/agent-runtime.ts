@@ -1,18 +1,11 @@
 import { join } from 'node:path';
 
 import { CriRuntime } from '../kubelet/runtime/cri/cri-runtime.ts';
-import { isolationLevels } from '../kubelet/runtime/isolation/isolation.ts';
 import { RuntimeError } from '../kubelet/runtime/runtime.ts';
 import type { Runtime } from '../kubelet/runtime/runtime.ts';
 import type { Platform } from '../platform/platform.ts';
 import { CliError } from './cli-error.ts';
-
-/**
- * What runs an agent's containers. `auto`: containerd where one answers, else the agent itself; `embedded`: the agent, with the strongest
- * isolation that the host allows; a level: the agent, with that.
- */
-export const runtimeChoices = ['auto', 'embedded', 'containerd', ...isolationLevels] as const;
-export type RuntimeName = (typeof runtimeChoices)[number];
+import type { RuntimeName } from './runtime-name.ts';
 
 export interface RuntimeChoice {
   readonly runtime?: RuntimeName;

@@ -14,7 +14,7 @@ import { mapServiceAddress } from '../proxy/service-address.ts';
 import { ServiceProxy } from '../proxy/service-proxy.ts';
 import { openAgentNetwork, proxyModes } from './agent-network.ts';
 import type { ProxyMode } from './agent-network.ts';
-import { openContainerd, runtimeChoices } from './agent-runtime.ts';
+import { openContainerd } from './agent-runtime.ts';
 import type { RuntimeChoice } from './agent-runtime.ts';
 import { CliError } from './cli-error.ts';
 import { proxyComponent } from './cluster-plan.ts';
@@ -31,6 +31,7 @@ import { isMachineStopping } from './machine-stopping.ts';
 import { describeMachine, memoryDirectoryFor } from './machine.ts';
 import { checkPortsFree } from './ports.ts';
 import { containerdNode, openNodeRuntime } from './node-runtime.ts';
+import { runtimeChoices } from './runtime-name.ts';
 
 /** What the flags choose anew at each start. */
 type AgentChoices = RuntimeChoice & { readonly proxy: ProxyMode };

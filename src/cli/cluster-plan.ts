@@ -5,7 +5,7 @@ import type { EvictionPolicy } from '../kubelet/eviction/eviction.ts';
 import type { ConfiguredMember } from '../etcd/cluster.ts';
 import type { Address } from '../platform/network.ts';
 import type { FailoverProfile } from './failover.ts';
-import type { RuntimeName } from './agent-runtime.ts';
+import type { RuntimeName } from './runtime-name.ts';
 
 /** A store member; with the user that its certificate must name: a link without it would let anybody vote. */
 export type ServerMember = Required<Pick<ConfiguredMember, 'name' | 'peerAddress' | 'user'>>;

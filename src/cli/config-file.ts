@@ -6,7 +6,8 @@ import { diskError, systemCode } from '../platform/os/system-errors.ts';
 import { writeFileAtomically } from './atomic-file.ts';
 import { CliError } from './cli-error.ts';
 
-const ajv = new Ajv();
+/** The compiler has checked the schemas: to do so again would add 50 ms to every start. */
+const ajv = new Ajv({ meta: false, validateSchema: false });
 
 /** The text of a file, or undefined when there is none. @throws DiskError */
 export function readTextIfThere(path: string): string | undefined {

@@ -4,7 +4,7 @@ import type { Reserved } from '../kubelet/allocatable.ts';
 import type { EvictionPolicy, EvictionThresholds } from '../kubelet/eviction/eviction.ts';
 import type { Address } from '../platform/network.ts';
 import type { AgentConfig, KeptPlan, ServerConfig, ServerMember } from './cluster-plan.ts';
-import { runtimeChoices } from './agent-runtime.ts';
+import { runtimeChoices } from './runtime-name.ts';
 
 /** What a configuration file must look like: a damaged one is refused before it can mislead a process. */
 

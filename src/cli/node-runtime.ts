@@ -9,7 +9,7 @@ import type { Runtime } from '../kubelet/runtime/runtime.ts';
 import type { PodNetwork } from '../kubelet/runtime/pod-network.ts';
 import { ProcessError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
-import type { RuntimeName } from './agent-runtime.ts';
+import type { RuntimeName } from './runtime-name.ts';
 import { CliError } from './cli-error.ts';
 import { architecture } from './machine.ts';
 

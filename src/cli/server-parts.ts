@@ -3,8 +3,6 @@
 export { ApiServer } from '../apiserver/api-server.ts';
 export { ControllerManager } from '../controllers/controller-manager.ts';
 export { checkCertificateRequest } from '../platform/os/os-certificate-request.ts';
-export { certificateSignerOf } from '../platform/os/os-certificate-signer.ts';
-export { loadAuthority } from '../platform/os/pki.ts';
 export { Scheduler } from '../scheduler/scheduler.ts';
 export { clusterFirstObjects } from './first-objects.ts';
 export { becomeVoter } from './hosts/become-voter.ts';

@@ -26,6 +26,7 @@ import { addServerRemoveCommand } from './hosts/server-remove.ts';
 import { writeUnit } from './hosts/systemd.ts';
 import { openServer, type ServerOptions } from './hosts/open-server.ts';
 import { checkPortsFree } from './ports.ts';
+import { openSigner } from './server-signer.ts';
 import { askMembers } from './store-members.ts';
 import { startStoreWorker } from './store-worker.ts';
 import { keepTokenKey, keyRingOf } from './token-key.ts';
@@ -174,6 +175,7 @@ export async function runServer(
   const tokenKey = join(config.pkiDirectory, tokenKeyFile);
   const tokenKeys = await keyRingOf(tokenKey, keepTokenKey(tokenKey));
   const rootCa = readFileSync(join(config.pkiDirectory, 'ca.crt'), 'utf8');
+  const signCertificate = openSigner(config.pkiDirectory, rootCa);
   const bindHost = (address: Address): Address => ({ ...address, host: config.bindHost ?? address.host });
   const apiListen = bindHost(config.apiListen);
   const peerListen = bindHost(self.peerAddress);
@@ -201,11 +203,8 @@ export async function runServer(
   });
   // Most of the server is loaded while the store is opened, on its own thread.
   const [store, parts] = await Promise.all([starting, import('./server-parts.ts')]);
-  const { ApiServer, ControllerManager, loadAuthority, Scheduler } = parts;
-  const authority = existsSync(join(config.pkiDirectory, authorityKeyFile))
-    ? await loadAuthority(config.pkiDirectory)
-    : undefined;
-  if (authority === undefined) {
+  const { ApiServer, ControllerManager, Scheduler } = parts;
+  if (signCertificate === undefined) {
     const remedy = `copy the cluster's ${authorityKeyFile} to ${config.pkiDirectory}`;
     platform.logger.warn('requests for certificates stay pending while this server leads', { remedy });
   }
@@ -262,7 +261,7 @@ export async function runServer(
       usesServiceAccounts: true,
       rootCa,
       tokenKeys,
-      signCertificate: authority && parts.certificateSignerOf(authority),
+      signCertificate,
       clusterCidrs: config.clusterCidr?.split(','),
     }).run(stop.signal),
   ]);
