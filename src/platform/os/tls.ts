@@ -2,6 +2,7 @@ import { constants, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import type { Server } from 'node:net';
+import { DEFAULT_CIPHERS } from 'node:tls';
 import type { ConnectionOptions, TLSSocket, TlsOptions } from 'node:tls';
 
 import type { ServerTls } from '../http.ts';
@@ -11,6 +12,9 @@ import { diskError } from './system-errors.ts';
 
 /** Certificates between a client's and its authority's; real ones have one or two. */
 const chainLengthMax = 8;
+
+/** Node's own, but AES-128 first, as Go's servers have it: most of what a long answer costs is its encryption. */
+const servedCiphers = [...new Set(['TLS_AES_128_GCM_SHA256', ...DEFAULT_CIPHERS.split(':')])].join(':');
 
 export type { TlsMaterial } from '../network.ts';
 
@@ -144,6 +148,7 @@ export function serverTlsOptions(tls: TlsMaterial | ServerTls, protocols: readon
   const own = 'clientCertificates' in tls;
   const ca = own ? [tls.ca, ...Object.values(tls.otherAuthorities ?? {})].join('\n').trim() : tls.ca;
   return {
+    ciphers: servedCiphers,
     ...pemOptions({ ...tls, ...tls.serving, ca }),
     ...policyOptions(tls.policy, own ? 'TLSv1.2' : 'TLSv1.3'),
     ALPNProtocols: [...protocols],
