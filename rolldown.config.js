@@ -1,3 +1,5 @@
+import { Visitor } from 'rolldown/utils';
+
 // What runs in browsers, each one script without imports: the page of `drydock sim view` and the worker in it, and the console of the API server.
 const scripts = { 'view/page': 'sim/view/page.ts', 'view/worker': 'sim/view/worker.ts', 'console/page': 'src/console/page.ts' };
 const pages = Object.entries(scripts).map(([name, input]) => ({
@@ -9,6 +11,25 @@ const pages = Object.entries(scripts).map(([name, input]) => ({
 const external = ['lmdb', 'msgpackr', 'bcryptjs', 'vega', 'vega-lite', 'hyparquet-writer', 'amaro'];
 
 /**
+ * Writes `{ ...a, b }` as `{ ...null, ...a, b }`, which means the same. Node 20 gives the first a new hidden class each time that `a` lacks `b`:
+ * 2 µs instead of 0.1, and a miss for all code that reads it.
+ */
+const sharedShapes = {
+  name: 'shared-shapes',
+  renderChunk(code) {
+    const places = [];
+    new Visitor({
+      ObjectExpression({ properties }) {
+        if (properties.length > 1 && properties[0].type === 'SpreadElement') places.push(properties[0].start);
+      },
+    }).visit(this.parse(code));
+    const pieces = [0, ...places.sort((a, b) => a - b)].map((from, i) => code.slice(from, places[i]));
+    // Lines stay where they are, so the source map does too.
+    return { code: pieces.join('...null, '), map: null };
+  },
+};
+
+/**
  * The program as it is run: a thousand modules joined into a few scripts, for each module costs a process half a millisecond at its start. Not made
  * smaller, so that stack traces can be read; with `node --enable-source-maps` they name the sources.
  */
@@ -16,8 +37,12 @@ const program = {
   input: ['drydock', 'store-thread', 'sim-worker', 'bench-worker'].map((name) => `src/cli/${name}.ts`),
   platform: 'node',
   external,
-  output: { dir: 'dist/program/cli', cleanDir: true, chunkFileNames: '[name].js', sourcemap: true },
+  plugins: [sharedShapes],
+  output: { dir: 'dist/program/cli', cleanDir: true, chunkFileNames: '[name].js', sourcemap: true, minify: false },
 };
+
+/** The dock is measured as `drydock sim` runs it. */
+const dockBench = { ...program, input: 'bench/sim/main.ts', output: { file: 'dist/program/bench/sim.js', minify: false } };
 
 /** Started anew for each pod, with nothing but what it needs. */
 const cniPlugin = {
@@ -26,4 +51,4 @@ const cniPlugin = {
   output: { file: 'dist/cni/plugin.js', format: 'esm' },
 };
 
-export default [...pages, program, cniPlugin];
+export default [...pages, program, dockBench, cniPlugin];
