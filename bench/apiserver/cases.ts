@@ -37,9 +37,8 @@ export async function* measure(
   }
 }
 
-/** A pod as a Deployment's controller makes it: 2.3 kB once it is stored. */
+/** A pod as a Deployment's controller makes it: 2.3 kB once it is stored, as those were of which the real figures are. */
 function podNamed(name: string): Uint8Array {
-  const probe = { httpGet: { path: '/healthz', port: 8080 }, periodSeconds: 10 };
   return encodeUtf8(
     JSON.stringify({
       apiVersion: 'v1',
@@ -60,8 +59,6 @@ function podNamed(name: string): Uint8Array {
               { name: 'LOG_LEVEL', value: 'info' },
             ],
             resources: { requests: { cpu: '100m', memory: '128Mi' }, limits: { memory: '256Mi' } },
-            readinessProbe: probe,
-            livenessProbe: probe,
           },
         ],
         nodeSelector: { 'kubernetes.io/os': 'linux' },
@@ -109,14 +106,14 @@ async function* patch(context: Context): AsyncGenerator<Figure, void> {
 }
 
 async function* list({ server, client, scale, pods: count }: Context): AsyncGenerator<Figure, void> {
-  const lists = Math.ceil(40 * scale);
-  for (const [title, query, real, target] of [
-    [`list ${count} pods`, '', 303_000, 15_000],
-    ['list a page of 500', '?limit=500', 32_000, 1600],
+  // CPU time is told in ticks of 10 ms: of pages it takes more to see one.
+  for (const [title, query, lists, real, target] of [
+    [`list ${count} pods`, '', 100, 303_000, 15_000],
+    ['list a page of 500', '?limit=500', 1000, 32_000, 1600],
   ] as const) {
     const ask = (): ReturnType<LoadClient['ask']> => client.ask('GET', pods + query);
-    await ask();
-    const micros = await microsEach(server, lists, ask, 200);
+    await microsEach(server, Math.ceil((lists * scale) / 5), ask, 200);
+    const micros = await microsEach(server, Math.ceil(lists * scale), ask, 200);
     yield { title, unit: 'ms CPU', value: micros / 1000, real: real / 1000, target: target / 1000 };
   }
 }
