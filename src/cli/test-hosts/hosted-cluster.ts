@@ -63,8 +63,12 @@ export class HostedCluster {
   }
 
   /** Ready when its kubelet runs. */
-  launchAgent(host: TestHost, isNew = !this.#processes.has(host)): Launched {
-    const process = this.#start(host, ['agent', ...(isNew ? this.#joinFlags('--server', 'agent') : [])]);
+  launchAgent(host: TestHost, isNew = !this.#processes.has(host), flags: readonly string[] = []): Launched {
+    const process = this.#start(host, [
+      'agent',
+      ...(isNew ? this.#joinFlags('--server', 'agent') : []),
+      ...flags,
+    ]);
     return { process, ready: process.says('kubelet runs', startMillisMax) };
   }
 

@@ -1,0 +1,130 @@
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+
+import { isPodReady } from '../../src/api/pods/state.ts';
+import type { Container, Pod } from '../../src/api/types.ts';
+import type { TestHost } from '../../src/cli/test-hosts/test-host.ts';
+import { hostsCanRun, TestHosts } from '../../src/cli/test-hosts/test-hosts.ts';
+import type { ApiClient } from '../../src/client/api-client.ts';
+import { configMaps, nodes, pods, services } from '../../src/client/resources.ts';
+import { eventually } from '../e2e/live-cluster.ts';
+import { Containerd, containerdMissing } from '../kubelet/runtime/containerd.ts';
+import { TestCluster } from './test-cluster.ts';
+
+const what = 'an agent whose pods run in containerd';
+const missing = containerdMissing();
+if (missing !== undefined) console.warn(`\n*** SKIPPED: ${what}: ${missing} ***\n`);
+
+const image = 'drydock.test/shell:1';
+const namespace = 'default';
+const millisMax = 60_000;
+
+/** docs/containerd.md, done on a host. */
+describe.skipIf(missing !== undefined || !hostsCanRun(what))(what, { timeout: 3 * millisMax }, () => {
+  let hosts: TestHosts;
+  let node: TestHost;
+  let containerd: Containerd;
+  let cluster: TestCluster;
+  let client: ApiClient;
+
+  const startAgent = (isNew: boolean): Promise<void> =>
+    cluster.launchAgent(node, isNew, [
+      '--runtime',
+      'containerd',
+      '--container-runtime-endpoint',
+      containerd.socket,
+    ]).ready;
+  const podNamed = (name: string): Promise<Pod> => client.resource(pods).get(name, namespace);
+  const run = (name: string, script: string, more: Partial<Container> = {}): Promise<Pod> =>
+    client.resource(pods).create({
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name, namespace, labels: { app: name } },
+      spec: {
+        restartPolicy: 'Never',
+        terminationGracePeriodSeconds: 1,
+        containers: [{ name: 'main', image, command: ['sh', '-c', script], ...more }],
+        volumes: [{ name: 'site', configMap: { name: 'site' } }],
+      },
+    });
+  /** What a new pod hears when it asks the Service by its name. */
+  const visit = async (name: string): Promise<string | undefined> => {
+    await run(name, 'until busybox wget -qO /dev/termination-log http://web/; do sleep 1; done');
+    await eventually(
+      `${name} has ended`,
+      millisMax,
+      async () => (await podNamed(name)).status?.phase === 'Succeeded',
+    );
+    return (await podNamed(name)).status?.containerStatuses?.[0]?.state?.terminated?.message;
+  };
+
+  beforeAll(async () => {
+    hosts = await TestHosts.create(2);
+    const server = hosts.all[0]!;
+    node = hosts.all[1]!;
+    cluster = new TestCluster(server);
+    await cluster.startServer(server);
+    client = cluster.clientAt([{ host: '127.0.0.1', port: await server.door(6443) }], millisMax);
+    containerd = await Containerd.start(node);
+    await containerd.importShell(image);
+    await startAgent(true);
+    const { spec } = await client.resource(nodes).get(node.name);
+    const folder = join(containerd.directory, 'cni');
+    const flags = ['--pod-cidr', spec.podCIDR!, '--bin-dir', folder, '--conf-dir', folder];
+    expect(await cluster.run(node, 'cni', ...flags)).toMatchObject({ code: 0 });
+  }, 3 * millisMax);
+
+  afterAll(async () => {
+    await hosts?.close();
+    await containerd?.stop();
+  }, millisMax);
+
+  it('gives them volumes, probes, names and Services', async () => {
+    await client
+      .resource(configMaps)
+      .create({
+        apiVersion: 'v1',
+        kind: 'ConfigMap',
+        metadata: { name: 'site', namespace },
+        data: { 'index.html': 'ahoy' },
+      });
+    await client
+      .resource(services)
+      .create({
+        apiVersion: 'v1',
+        kind: 'Service',
+        metadata: { name: 'web', namespace },
+        spec: { selector: { app: 'web' }, ports: [{ port: 80, targetPort: 8080 }] },
+      });
+    await run('web', 'exec busybox httpd -f -p 8080 -h /site', {
+      volumeMounts: [{ name: 'site', mountPath: '/site' }],
+      readinessProbe: { httpGet: { port: 8080 }, periodSeconds: 1 },
+      resources: { limits: { cpu: '500m', memory: '64Mi' } },
+    });
+    await eventually('web is ready', millisMax, async () => isPodReady(await podNamed('web')));
+    expect(await visit('first')).toBe('ahoy');
+  });
+
+  it('finds them again after kill -9', async () => {
+    const containerID = (await podNamed('web')).status?.containerStatuses?.[0]?.containerID;
+    expect(containerID).toMatch(/^containerd:/);
+    await cluster.processOf(node).stop('SIGKILL');
+    await startAgent(false);
+    expect(await visit('second')).toBe('ahoy');
+    expect((await podNamed('web')).status?.containerStatuses).toMatchObject([
+      { containerID, restartCount: 0 },
+    ]);
+  });
+
+  it('leaves none at the bridge when they are deleted', async () => {
+    const atBridge = async () => (await node.run('bridge', ['link'])).stdout;
+    expect(await atBridge()).not.toBe('');
+    for (const name of ['web', 'first', 'second']) await client.resource(pods).delete(name, { namespace });
+    await eventually(
+      'no pod',
+      millisMax,
+      async () => (await client.resource(pods).list()).items.length === 0,
+    );
+    await eventually('no link', millisMax, async () => (await atBridge()) === '');
+  });
+});
