@@ -89,12 +89,22 @@ Examples:
         const directory = resolve(options.dataDir ?? defaultDataDirectory('agent'));
         const config = await openAgent(directory, options);
         if (options.systemd === true) {
-          writeUnit('agent', directory);
+          writeUnit('agent', directory, flagsOf(options));
           return;
         }
         await runUntilSignal((signal) => runAgent(directory, config, options, signal));
       },
     );
+}
+
+/** What agent.json does not keep, as it was said. */
+function flagsOf({ runtime, containerRuntimeEndpoint, proxy }: AgentChoices): readonly string[] {
+  const flags = {
+    '--runtime': runtime,
+    '--container-runtime-endpoint': containerRuntimeEndpoint,
+    '--proxy': proxy,
+  };
+  return Object.entries(flags).flatMap(([flag, value]) => (value === undefined ? [] : [flag, value]));
 }
 
 /** Runs an agent until `signal` aborts. */

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
@@ -14,6 +15,9 @@ import { TestCluster } from './test-cluster.ts';
 const what = 'an agent whose pods run in containerd';
 const missing = containerdMissing();
 if (missing !== undefined) console.warn(`\n*** SKIPPED: ${what}: ${missing} ***\n`);
+
+const units = '/etc/systemd/system';
+if (!existsSync(units)) console.warn(`\n*** SKIPPED: an agent's systemd unit: there is no ${units} ***\n`);
 
 const image = 'drydock.test/shell:1';
 const namespace = 'default';
@@ -80,22 +84,18 @@ describe.skipIf(missing !== undefined || !hostsCanRun(what))(what, { timeout: 3 
   }, millisMax);
 
   it('gives them volumes, probes, names and Services', async () => {
-    await client
-      .resource(configMaps)
-      .create({
-        apiVersion: 'v1',
-        kind: 'ConfigMap',
-        metadata: { name: 'site', namespace },
-        data: { 'index.html': 'ahoy' },
-      });
-    await client
-      .resource(services)
-      .create({
-        apiVersion: 'v1',
-        kind: 'Service',
-        metadata: { name: 'web', namespace },
-        spec: { selector: { app: 'web' }, ports: [{ port: 80, targetPort: 8080 }] },
-      });
+    await client.resource(configMaps).create({
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata: { name: 'site', namespace },
+      data: { 'index.html': 'ahoy' },
+    });
+    await client.resource(services).create({
+      apiVersion: 'v1',
+      kind: 'Service',
+      metadata: { name: 'web', namespace },
+      spec: { selector: { app: 'web' }, ports: [{ port: 80, targetPort: 8080 }] },
+    });
     await run('web', 'exec busybox httpd -f -p 8080 -h /site', {
       volumeMounts: [{ name: 'site', mountPath: '/site' }],
       readinessProbe: { httpGet: { port: 8080 }, periodSeconds: 1 },
@@ -114,6 +114,14 @@ describe.skipIf(missing !== undefined || !hostsCanRun(what))(what, { timeout: 3 
     expect((await podNamed('web')).status?.containerStatuses).toMatchObject([
       { containerID, restartCount: 0 },
     ]);
+  });
+
+  it.skipIf(!existsSync(units))('is started the same way by its systemd unit', async () => {
+    expect(await cluster.run(node, 'agent', '--systemd', '--runtime', 'containerd')).toMatchObject({
+      code: 0,
+    });
+    const { stdout } = await node.run('cat', [`${units}/drydock-agent.service`]);
+    expect(stdout).toMatch(/^ExecStart=.* "--runtime" "containerd"/m);
   });
 
   it('leaves none at the bridge when they are deleted', async () => {
