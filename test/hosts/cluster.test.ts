@@ -170,6 +170,15 @@ describe.skipIf(!hostsCanRun('a cluster of several hosts'))('a cluster of five h
     60_000,
   );
 
+  it('applies what is put into the manifests of a server', async () => {
+    const input = '{apiVersion: v1, kind: ConfigMap, metadata: {name: dropped-in}}';
+    await h2.run('tee', ['/var/lib/drydock/server/manifests/dropped-in.yaml'], { input });
+    await eventually('it is applied', 20_000, async () => {
+      const { items } = await client.resource(configMaps).list({ namespace: 'default' });
+      return items.some(({ metadata }) => metadata.name === 'dropped-in');
+    });
+  });
+
   it('lets nobody in without the right token, and says why', async () => {
     const join = (token: string, ...args: readonly string[]): Promise<Output> =>
       cluster.run(a1, ...args, '--data-dir', '/var/lib/other', '--token', token);
