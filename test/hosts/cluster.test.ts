@@ -1,3 +1,4 @@
+import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import type { Pod } from '../../src/api/types.ts';
@@ -11,6 +12,8 @@ import {
   replicationControllers,
   services,
 } from '../../src/client/resources.ts';
+import { certificateSignerOf } from '../../src/platform/os/os-certificate-signer.ts';
+import { loadAuthority, requestCertificate } from '../../src/platform/os/pki.ts';
 import { eventually, findKubectl } from '../e2e/live-cluster.ts';
 import { TestCluster, Writer } from './test-cluster.ts';
 import type { Output, TestHost } from '../../src/cli/test-hosts/test-host.ts';
@@ -177,6 +180,45 @@ describe.skipIf(!hostsCanRun('a cluster of several hosts'))('a cluster of five h
       const { items } = await client.resource(configMaps).list({ namespace: 'default' });
       return items.some(({ metadata }) => metadata.name === 'dropped-in');
     });
+  });
+
+  it('makes a token, and takes it back', async () => {
+    const { stdout } = await cluster.run(h3, 'token', 'create');
+    const [, token = '', id = ''] = /--token ((\w+)\.\S+)/.exec(stdout) ?? [];
+    expect((await cluster.run(h1, 'token', 'list')).stdout).toContain(id);
+    expect(await cluster.run(h1, 'token', 'delete', id)).toMatchObject({ code: 0 });
+    const flags = ['--server', `https://${h1.address}:6443`, '--token', token, '--data-dir', '/var/lib/late'];
+    expect(await cluster.run(a1, 'agent', ...flags)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('token'),
+    });
+  });
+
+  it('compares the clock of a host with that of a server', async () => {
+    const { stdout } = await cluster.run(a1, 'check', '--server', `https://${h1.address}:6443`);
+    expect(stdout).toMatch(/^ok +clock of /m);
+  });
+
+  it('renews the certificate of a node that is near its end', async () => {
+    const sign = certificateSignerOf(await loadAuthority(h1.pathOf('/var/lib/drydock/server/pki')));
+    const { request, key } = await requestCertificate({
+      commonName: `system:node:${a1.name}`,
+      organizations: ['system:nodes'],
+      hosts: [],
+    });
+    const hourMillis = 3_600_000;
+    const old = await sign(Buffer.from(request.replaceAll(/-----.*/g, ''), 'base64'), {
+      usages: ['digital signature', 'client auth'],
+      notBeforeMillis: Date.now() - 19 * hourMillis,
+      notAfterMillis: Date.now() + hourMillis,
+    });
+    const own = a1.pathOf('/var/lib/drydock/agent/pki/host');
+    await cluster.processOf(a1).stop();
+    writeFileSync(`${own}.key`, key);
+    writeFileSync(`${own}.crt`, old);
+    await cluster.startAgent(a1, false);
+    await cluster.processOf(a1).says('has a new certificate');
+    expect(readFileSync(`${own}.crt`, 'utf8')).not.toBe(old);
   });
 
   it('lets nobody in without the right token, and says why', async () => {
