@@ -20,7 +20,25 @@ export function staleUdpFlows(
       ...(isNewlyServed ? entrancesOf(before) : []),
     ];
   });
-  return searches.length > searchesMax ? [['--dst-nat']] : searches;
+  const early = changes.flatMap(({ before, after }) => earlyFlows(before, after));
+  return [...(searches.length > searchesMax ? [['--dst-nat']] : searches), ...early];
+}
+
+/**
+ * Of outsiders who asked before an entrance was there. Only flows that were led nowhere are named: to an agent that was restarted every
+ * entrance is new.
+ */
+function earlyFlows(
+  before: ProxyRule | undefined,
+  after: ProxyRule | undefined,
+): readonly (readonly string[])[] {
+  if (after?.protocol !== 'UDP') return [];
+  const { nodePort, ips = [] } = after.entrance ?? {};
+  const flows = ips
+    .filter((ip) => before?.entrance?.ips.includes(ip) !== true)
+    .map((ip) => ['--orig-dst', ip, '--orig-port-dst', String(after.port), '--reply-src', ip]);
+  if (nodePort === undefined || nodePort === before?.entrance?.nodePort) return flows;
+  return [...flows, ['--orig-port-dst', String(nodePort), '--reply-port-src', String(nodePort)]];
 }
 
 function targetsOf(rule: ProxyRule | undefined): readonly string[] {
