@@ -105,6 +105,24 @@ describe.skipIf(missing !== undefined || !hostsCanRun(what))(what, { timeout: 3 
     expect(await visit('first')).toBe('ahoy');
   });
 
+  it('resizes one as far as the node has room', async () => {
+    const resize = (cpu: string) => {
+      const containers = [{ name: 'main', resources: { requests: { cpu }, limits: { cpu } } }];
+      return client
+        .resource(pods)
+        .patch('web', { spec: { containers } }, { type: 'strategic', namespace, subresource: 'resize' });
+    };
+    const isPending = async () =>
+      (await podNamed('web')).status!.conditions!.some(({ type }) => type === 'PodResizePending');
+    await resize('4096');
+    await eventually('it cannot be', millisMax, isPending);
+    await resize('700m');
+    await eventually('it is done', millisMax, async () => !(await isPending()));
+    expect((await podNamed('web')).status?.containerStatuses).toMatchObject([
+      { resources: { limits: { cpu: '700m' } } },
+    ]);
+  });
+
   it('finds them again after kill -9', async () => {
     const containerID = (await podNamed('web')).status?.containerStatuses?.[0]?.containerID;
     expect(containerID).toMatch(/^containerd:/);

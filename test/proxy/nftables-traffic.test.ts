@@ -15,6 +15,8 @@ const hasConntrack = spawnSync('conntrack', ['--version']).status === 0;
 if (!hasConntrack)
   console.warn('\n*** SKIPPED: UDP flows through nftables: install the package conntrack ***\n');
 
+const podCidrsOf = (node: number) => [`10.244.${node + 1}.0/24`, `fd00:244:${node + 1}::/64`] as const;
+
 /** Two nodes with a pod each that serves, a third host outside of the cluster, and a pod that only asks. */
 describe.skipIf(!hostsCanBeMade('Services through nftables'))('Services through nftables', () => {
   let machines: TestHosts;
@@ -29,10 +31,12 @@ describe.skipIf(!hostsCanBeMade('Services through nftables'))('Services through 
   /** The objects as each node's proxy sees them. */
   async function show(service: Service, pods: readonly PodAddress[]): Promise<void> {
     const nodeOf = (ip: string): string => (ip === far.ips[0] ? 'h2' : 'h1');
-    const slice = sliceOf(pods.map(({ ips }) => ips[0]));
+    const isV6 = service.spec.clusterIP!.includes(':');
+    const slice = sliceOf(pods.map(({ ips }) => ips[isV6 ? 1 : 0]!));
     const slices: EndpointSlice[] = [
       {
         ...slice,
+        addressType: isV6 ? 'IPv6' : 'IPv4',
         ports: slice.ports!.map((port) => ({
           ...port,
           protocol: service.spec.ports?.[0]?.protocol ?? 'TCP',
@@ -60,7 +64,7 @@ describe.skipIf(!hostsCanBeMade('Services through nftables'))('Services through 
       nodes.map((commands, i) =>
         BridgeNetwork.open({
           commands,
-          podCidrs: [`10.244.${i + 1}.0/24`],
+          podCidrs: podCidrsOf(i),
           bridge: `${machines.prefix}-b${i + 1}`,
         }),
       ),
@@ -76,8 +80,8 @@ describe.skipIf(!hostsCanBeMade('Services through nftables'))('Services through 
       (commands, i) =>
         new NftablesBackend(machines.platform, {
           commands,
-          podCidrs: [`10.244.${i + 1}.0/24`],
-          serviceCidrs: ['10.96.0.0/16'],
+          podCidrs: podCidrsOf(i),
+          serviceCidrs: ['10.96.0.0/16', 'fd00:96::/112'],
         }),
     );
     tables = [[], []];
@@ -104,6 +108,15 @@ describe.skipIf(!hostsCanBeMade('Services through nftables'))('Services through 
     expect(await fromPod(vip, 80)).toEqual(['refused']);
     await show(serviceOf({ clusterIP: vip }), [near]);
     expect(await fromPod(vip, 81)).toEqual(['refused']);
+  });
+
+  it('does the same over IPv6', async () => {
+    const clusterIP = 'fd00:96::10';
+    await show(serviceOf({ clusterIP, sessionAffinity: 'ClientIP' }), [near]);
+    expect(await fromPod(clusterIP, 80)).toEqual([`near ${client.ips[1]}`]);
+    expect(await ask(near.namespacePath!, clusterIP, 80)).toBe('near fd00:244:1::1');
+    await show(serviceOf({ clusterIP }), []);
+    expect(await fromPod(clusterIP, 80)).toEqual(['refused']);
   });
 
   it('keeps a client at its endpoint', async () => {
