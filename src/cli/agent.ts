@@ -24,6 +24,7 @@ import { timingOf } from './failover.ts';
 import { keepAgent, KnownServers } from './hosts/keep-agent.ts';
 import { keepTunnels } from './hosts/keep-tunnels.ts';
 import { defaultDataDirectory } from './hosts/machine-address.ts';
+import { finishRenewals } from './hosts/node-certificates.ts';
 import { writeUnit } from './hosts/systemd.ts';
 import { openAgent, type AgentOptions } from './hosts/open-agent.ts';
 import { readMachineUsage } from './machine-usage.ts';
@@ -114,6 +115,7 @@ export async function runAgent(
   choice: AgentChoices,
   signal: AbortSignal,
 ): Promise<void> {
+  finishRenewals(config.pkiDirectory);
   const platform = await createComponentPlatform(config.nodeName, config.pkiDirectory);
   const servers = new KnownServers(config.apiServers);
   const clientOf = (own: Platform): ApiClient =>

@@ -214,8 +214,9 @@ describe.skipIf(!hostsCanRun('a cluster of several hosts'))('a cluster of five h
     });
     const own = a1.pathOf('/var/lib/drydock/agent/pki/host');
     await cluster.processOf(a1).stop();
+    // As a crash leaves them that came between the two.
     writeFileSync(`${own}.key`, key);
-    writeFileSync(`${own}.crt`, old);
+    writeFileSync(`${own}.crt.next`, old);
     await cluster.startAgent(a1, false);
     await cluster.processOf(a1).says('has a new certificate');
     expect(readFileSync(`${own}.crt`, 'utf8')).not.toBe(old);

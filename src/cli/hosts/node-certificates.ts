@@ -1,5 +1,5 @@
-import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { existsSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 
 import type { ApiClient } from '../../client/api-client.ts';
@@ -37,6 +37,7 @@ const kinds = {
 export type NodeCertificate = keyof typeof kinds;
 export const nodeCertificates = Object.keys(kinds) as readonly NodeCertificate[];
 
+const nextSuffix = '.next';
 const patienceMillis = 60_000;
 const pollMillis = 50;
 
@@ -83,9 +84,11 @@ export async function obtainCertificate(
           readFileSync(join(pkiDirectory, tlsFiles.ca), 'utf8'),
         );
       }
-      // The key first: a certificate without its key is worth nothing.
+      // Two files cannot be replaced at once: the certificate waits beside the old one until its key is there.
+      const next = join(directory, certFile + nextSuffix);
+      writeFileAtomically(next, Buffer.from(status.certificate, 'base64').toString());
       writeFileAtomically(join(directory, keyFile), key);
-      writeFileAtomically(join(directory, certFile), Buffer.from(status.certificate, 'base64').toString());
+      renameSync(next, join(directory, certFile));
       return;
     }
     const refusal = status?.conditions?.find(({ type }) => type === 'Denied' || type === 'Failed');
@@ -102,6 +105,17 @@ export async function obtainCertificate(
     await new Promise((resume) => {
       setTimeout(resume, pollMillis);
     });
+  }
+}
+
+/** Completes what a crash has left between a new key and its certificate. */
+export function finishRenewals(pkiDirectory: string): void {
+  for (const { folder, files } of Object.values(kinds)) {
+    const [cert, key] = [join(pkiDirectory, folder, files[0]), join(pkiDirectory, folder, files[1])];
+    const next = cert + nextSuffix;
+    if (!existsSync(next)) continue;
+    if (new X509Certificate(readFileSync(next)).checkPrivateKey(createPrivateKey(readFileSync(key))))
+      renameSync(next, cert);
   }
 }
 
