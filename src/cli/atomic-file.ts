@@ -1,18 +1,29 @@
-import { mkdirSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import { closeSync, fsyncSync, mkdirSync, openSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 import { diskError } from '../platform/os/system-errors.ts';
 import { CliError } from './cli-error.ts';
 
-/** @throws CliError or DiskError naming the path */
+/** Durable when it returns: keys and who a host is have to outlast a power cut. @throws CliError or DiskError naming the path */
 export function writeFileAtomically(path: string, text: string): void {
   makeFolder(dirname(path));
   const temporary = `${path}.tmp`;
   try {
     writeFileSync(temporary, text, { mode: 0o600 });
+    sync(temporary);
     renameSync(temporary, path);
+    sync(dirname(path));
   } catch (error) {
     throw diskError(error, 'write', path);
+  }
+}
+
+function sync(path: string): void {
+  const descriptor = openSync(path, 'r');
+  try {
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
   }
 }
 
