@@ -14,7 +14,7 @@ export function packMessage(message: Message): PackedMessage {
   if (message.type === 'MsgApp') {
     const entries: (number | Uint8Array)[] = [];
     for (const { term, type, data } of message.entries) entries.push(term, type === 'normal' ? 0 : 1, data);
-    return { ...message, entries };
+    return appendWith(message, entries);
   }
   if (message.type === 'MsgProp') {
     const entries: (number | Uint8Array)[] = [];
@@ -35,7 +35,7 @@ export function unpackMessage(packed: PackedMessage): Message {
         data: packed.entries[i + 2] as Uint8Array,
       });
     }
-    return { ...packed, entries };
+    return appendWith(packed, entries);
   }
   if (packed.type === 'MsgProp') {
     const entries: MsgProp['entries'][number][] = [];
@@ -48,4 +48,12 @@ export function unpackMessage(packed: PackedMessage): Message {
     return { ...packed, entries };
   }
   return packed;
+}
+
+/** Field by field: a spread costs as much as to answer the message. */
+function appendWith<T>(
+  { type, from, to, term, index, logTerm, commit }: Omit<MsgApp, 'entries'>,
+  entries: T,
+): Required<Omit<MsgApp, 'entries'>> & { readonly entries: T } {
+  return { type, from, to, term, index, logTerm, entries, commit };
 }

@@ -130,6 +130,8 @@ export function decodeFrame(bytes: Uint8Array, offset: number): Frame | undefine
 /** Where the first intact frame at or after `offset` starts; undefined when there is none. */
 export function findFrame(bytes: Uint8Array, offset: number): number | undefined {
   for (let at = padded(offset); at < bytes.length; at += 8) {
+    // Most of what follows a torn end is zeros, and no frame has a length of 0.
+    if ((bytes[at]! | bytes[at + 1]! | bytes[at + 2]! | bytes[at + 3]!) === 0) continue;
     if (decodeFrame(bytes, at) !== undefined) return at;
   }
   return undefined;
