@@ -57,8 +57,8 @@ export const cases: readonly BenchCase[] = [
     async measure(quick) {
       const scenario = readScenario(storeOnly);
       const calls = new CallCounter();
-      await playSeeds(quick ? 1 : 12, () => scenario);
-      const played = await playSeeds(quick ? 1 : 12, () => scenario, { recorders: [calls] });
+      await playSeeds(quick ? 1 : 30, () => scenario);
+      const played = await playSeeds(quick ? 1 : 30, () => scenario, { recorders: [calls] });
       return {
         speed: played.simulatedSeconds / played.cpuSeconds,
         event: (played.cpuSeconds * 1e6) / played.events,
@@ -108,8 +108,8 @@ export const cases: readonly BenchCase[] = [
     async measure(quick) {
       const speedOf = async (timing: 'default' | 'fast'): Promise<number> => {
         const scenario = readScenario(fullStack(timing));
-        await playSeeds(quick ? 1 : 3, () => scenario);
-        const played = await playSeeds(quick ? 1 : 5, () => scenario);
+        await playSeeds(quick ? 1 : 10, () => scenario);
+        const played = await playSeeds(quick ? 1 : 10, () => scenario);
         return played.simulatedSeconds / played.cpuSeconds;
       };
       return { speed: await speedOf('default'), fast: await speedOf('fast') };
