@@ -62,10 +62,11 @@ export function piecesResponse(contentType: string, pieces: readonly Uint8Array[
 async function* chunksOf(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Array, void> {
   let chunk: Uint8Array[] = [];
   let length = 0;
-  for (const piece of pieces) {
+  for (const [index, piece] of pieces.entries()) {
     chunk.push(piece);
     length += piece.length;
-    if (length < chunkBytes) continue;
+    // A long piece is not copied for the sake of a short one before it.
+    if (length < chunkBytes && (pieces[index + 1]?.length ?? 0) < chunkBytes) continue;
     yield chunk.length === 1 ? piece : concatBytes(chunk);
     chunk = [];
     length = 0;
