@@ -89,6 +89,7 @@ for (const stream of [process.stdout, process.stderr]) {
 }
 
 const asked = process.argv[2] ?? '';
+if (asked === 'server') (await import('./spare-thread.ts')).prepareStoreThread();
 // Five processes start together in `up`: each loads only what it runs. Help and completion name every command.
 const named =
   Object.hasOwn(commands, asked) && asked !== 'completion' ? [asked as keyof typeof commands] : undefined;

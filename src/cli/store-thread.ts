@@ -1,4 +1,5 @@
-import { parentPort, workerData } from 'node:worker_threads';
+import { once } from 'node:events';
+import { parentPort } from 'node:worker_threads';
 
 import { must } from '../base/assert.ts';
 import { EtcdError } from '../etcd/errors.ts';
@@ -20,10 +21,10 @@ import type { StoreQuestion, StoreThreadData, StoreThreadOrder, StoreThreadRepor
  * The store member's own thread: no list the API server makes, however large, may delay a heartbeat. It
  * serves etcd calls on the port it was given and reports on its parent port.
  */
-const data = workerData as StoreThreadData;
 const report = (message: StoreThreadReport): void => must(parentPort).postMessage(message);
 
 async function main(): Promise<void> {
+  const [data] = (await once(must(parentPort), 'message')) as [StoreThreadData];
   const { hostname, pkiDirectory } = data;
   const platform =
     pkiDirectory === undefined

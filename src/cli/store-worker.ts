@@ -1,4 +1,4 @@
-import { MessageChannel, Worker, type MessagePort } from 'node:worker_threads';
+import { MessageChannel, type MessagePort } from 'node:worker_threads';
 
 import { deferred, type Deferred } from '../base/deferred.ts';
 import { EtcdError, type GrpcCode } from '../etcd/errors.ts';
@@ -6,7 +6,7 @@ import { LinkEtcdClient } from '../etcd/link-client.ts';
 import type { MemberOptions } from '../etcd/member-options.ts';
 import { linkOverPort } from '../platform/os/port-links.ts';
 import { CliError } from './cli-error.ts';
-import { scriptPath } from './program.ts';
+import { takeStoreThread } from './spare-thread.ts';
 import { administrationMethods, type StoreAdministration } from './store-administration.ts';
 
 /** What the store thread is started with. */
@@ -56,10 +56,8 @@ export interface StoreWorker {
 /** Starts the store member on its own thread. @throws CliError with the member's sentence when it refuses */
 export async function startStoreWorker(data: Omit<StoreThreadData, 'port'>): Promise<StoreWorker> {
   const { port1, port2 } = new MessageChannel();
-  const worker = new Worker(scriptPath('store-thread'), {
-    workerData: { ...data, port: port2 } satisfies StoreThreadData,
-    transferList: [port2],
-  });
+  const worker = takeStoreThread();
+  worker.postMessage({ ...data, port: port2 } satisfies StoreThreadData, [port2]);
   const exited = new Promise<number>((resolve) => {
     worker.once('exit', resolve);
   });
