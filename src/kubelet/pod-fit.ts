@@ -1,5 +1,6 @@
 import { mapOf } from '../api/json.ts';
 import { isRequired, isSelected } from '../api/node-selector.ts';
+import { hostPortsOf, isSamePort } from '../api/pods/host-ports.ts';
 import { podTotals } from '../api/pods/totals.ts';
 import { mustParseQuantity, quantityMilliValue, quantityValue } from '../api/quantity.ts';
 import type { Quantity } from '../api/quantity.ts';
@@ -21,7 +22,7 @@ export function misfitOf(spec: PodSpec, node: Node, others: readonly PodSpec[]):
   if (shortfall !== undefined) return shortfall;
   if (!isSelected(spec.nodeSelector ?? {}, identity) || !isRequired(spec.affinity?.nodeAffinity, identity))
     return failed('NodeAffinity', "node(s) didn't match Pod's node affinity/selector");
-  if (hostPortsOf(spec).some((port) => others.flatMap(hostPortsOf).some((taken) => collide(port, taken))))
+  if (hostPortsOf(spec).some((port) => others.flatMap(hostPortsOf).some((taken) => isSamePort(port, taken))))
     return failed('NodePorts', "node(s) didn't have free ports for the requested pod ports");
   const { taints = [] } = node.spec;
   if (taints.some((taint) => taint.effect === 'NoExecute' && !isTolerated(taint, spec.tolerations ?? [])))
@@ -58,27 +59,4 @@ function amountOf(name: string, quantity: Quantity): number {
 
 function failed(predicate: string, why: string): PodFailure {
   return { reason: predicate, message: `Predicate ${predicate} failed: ${why}` };
-}
-
-interface HostPort {
-  /** `TCP/80` */
-  readonly port: string;
-  readonly ip: string;
-}
-
-const everywhere = '0.0.0.0';
-
-/** Init containers that end hold none. */
-function hostPortsOf({ containers, initContainers = [] }: PodSpec): readonly HostPort[] {
-  return [...containers, ...initContainers.filter(({ restartPolicy }) => restartPolicy === 'Always')]
-    .flatMap(({ ports = [] }) => ports)
-    .filter(({ hostPort = 0 }) => hostPort > 0)
-    .map(({ protocol = 'TCP', hostPort, hostIP = everywhere }) => ({
-      port: `${protocol}/${hostPort}`,
-      ip: hostIP,
-    }));
-}
-
-function collide(a: HostPort, b: HostPort): boolean {
-  return a.port === b.port && (a.ip === b.ip || a.ip === everywhere || b.ip === everywhere);
 }

@@ -1,4 +1,5 @@
 import type { JsonMap } from '../api/json.ts';
+import { hostPortsOf, type HostPort } from '../api/pods/host-ports.ts';
 import { podTotals, type Totals } from '../api/pods/totals.ts';
 import { mustParseQuantity } from '../api/quantity.ts';
 import { claimsOf } from '../api/storage/binding.ts';
@@ -45,13 +46,6 @@ export interface PodShape {
   /** The same once it has a node. Only then do requests of the pod as a whole count, and with them defaults only for what nobody names. */
   readonly scoredOnNode: CpuAndMemory;
   readonly gpu?: GpuRequest;
-}
-
-export interface HostPort {
-  readonly protocol: string;
-  /** '' is every address. */
-  readonly hostIP: string;
-  readonly port: number;
 }
 
 /** A pod as the scheduler knows it. Made once per pod, never changed. */
@@ -153,12 +147,4 @@ function shapeOf({ metadata, spec }: Pod): PodShape {
         : scoredWith(new Map([...scoredWhenUnsaid].filter(([name]) => !requests.has(name))), spec.resources),
     ...(gpu === undefined ? {} : { gpu }),
   };
-}
-
-function hostPortsOf({ containers, initContainers = [] }: PodSpec): readonly HostPort[] {
-  // Init containers hold no port once they have ended; those that go on are sidecars, and hold theirs.
-  return [...containers, ...initContainers.filter(({ restartPolicy }) => restartPolicy === 'Always')]
-    .flatMap(({ ports = [] }) => ports)
-    .filter(({ hostPort = 0 }) => hostPort > 0)
-    .map(({ protocol = 'TCP', hostIP = '', hostPort = 0 }) => ({ protocol, hostIP, port: hostPort }));
 }

@@ -1,5 +1,5 @@
+import { isSamePort } from '../../api/pods/host-ports.ts';
 import { unschedulable, type Plugin } from '../framework.ts';
-import type { HostPort } from '../pod-view.ts';
 
 const taken = unschedulable("node(s) didn't have free ports for the requested pod ports");
 
@@ -16,15 +16,3 @@ export const nodePorts: Plugin = {
     return undefined;
   },
 };
-
-function isSamePort(a: HostPort, b: HostPort): boolean {
-  return (
-    a.port === b.port &&
-    a.protocol === b.protocol &&
-    (a.hostIP === b.hostIP || isEveryAddress(a.hostIP) || isEveryAddress(b.hostIP))
-  );
-}
-
-function isEveryAddress(ip: string): boolean {
-  return ip === '' || ip === '0.0.0.0';
-}
