@@ -472,8 +472,7 @@ export class ApiServer {
   async #tunnelStatus(): Promise<readonly TunnelStatus[]> {
     const nodes = this.#registries.core('nodes');
     await nodes.waitUntilReady();
-    const { objects } = nodes.cache.snapshot(nodes.keyPrefixOf(undefined));
-    return this.#kubelets.tunnelStatus(objects.map(({ object }) => object as Node));
+    return this.#kubelets.tunnelStatus(nodes.cachedObjects() as readonly Node[]);
   }
 
   async #askMembers(): Promise<readonly MemberAnswer[]> {

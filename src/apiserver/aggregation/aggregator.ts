@@ -134,10 +134,8 @@ export class Aggregator {
 
   /** Whether all services answer. */
   async #check(): Promise<boolean> {
-    const { cache } = this.#apiServices;
-    const { objects } = cache.snapshot(this.#apiServices.keyPrefixOf(undefined));
-    const remote = objects
-      .map(({ object }) => object)
+    const remote = this.#apiServices
+      .cachedObjects()
       .filter((object) => !isLocal(object as unknown as JsonMap));
     const places = new Map(remote.map((object) => [placeOf(object), object]));
     for (const place of this.#remotes.keys()) if (!places.has(place)) this.#remotes.delete(place);

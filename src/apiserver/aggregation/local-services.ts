@@ -56,8 +56,7 @@ export async function keepLocalServices(
 ): Promise<void> {
   const registry = registries.of(apiServices);
   await registry.waitUntilReady();
-  const { objects } = registry.cache.snapshot(registry.keyPrefixOf(undefined));
-  const present = new Map(objects.map(({ object }) => [object.metadata.name, object]));
+  const present = new Map(registry.cachedObjects().map((object) => [object.metadata.name, object]));
   const wanted = new Map<string, NewObject<ApiObject>>();
   for (const resource of served) {
     // Kubernetes' aggregator does not announce itself.

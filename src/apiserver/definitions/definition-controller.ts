@@ -104,11 +104,7 @@ export class DefinitionController {
   /** Serves what there is, and begins to write each status that is due. */
   #reconcile(signal: AbortSignal): readonly Promise<void>[] {
     const writes: Promise<void>[] = [];
-    const { cache } = this.#definitions;
-    const all = cache
-      .snapshot(this.#definitions.keyPrefixOf(undefined))
-      .objects.map(({ object }) => object)
-      .toSorted(byAge);
+    const all = this.#definitions.cachedObjects().toSorted(byAge);
     for (const [name, served] of this.#served) {
       if (all.some(({ metadata }) => metadata.name === name)) continue;
       this.#withdraw(served);

@@ -45,7 +45,7 @@ export async function keepSchemaStatus(
 }
 
 async function writeAll(schemas: Registry, levels: Registry, now: string): Promise<void> {
-  const known = new Set(objectsOf(levels).map(({ metadata }) => metadata.name));
+  const known = new Set(levels.cachedObjects().map(({ metadata }) => metadata.name));
   const told = (object: ApiObject | undefined): ApiObject => {
     const schema = object as FlowSchema;
     const level = schema.spec.priorityLevelConfiguration.name;
@@ -53,12 +53,8 @@ async function writeAll(schemas: Registry, levels: Registry, now: string): Promi
     const status = withCondition(before, dangling(level, known.has(level)), now);
     return status === before ? schema : ({ ...schema, status } as ApiObject);
   };
-  const due = objectsOf(schemas).filter((schema) => told(schema) !== schema);
+  const due = schemas.cachedObjects().filter((schema) => told(schema) !== schema);
   await Promise.all(due.map(({ metadata }) => schemas.update(undefined, metadata.name, told, writing)));
-}
-
-function objectsOf(registry: Registry): readonly ApiObject[] {
-  return registry.cache.snapshot(registry.keyPrefixOf(undefined)).objects.map(({ object }) => object);
 }
 
 function dangling(level: string, exists: boolean): Condition {

@@ -249,6 +249,11 @@ export class Registry {
     return this.#storage.prefixOf(namespace);
   }
 
+  /** All objects as the cache has them, in key order. It must be ready. */
+  cachedObjects(): readonly ApiObject[] {
+    return this.cache.snapshot(this.keyPrefixOf(undefined)).objects.map(({ object }) => object);
+  }
+
   /** Waits until a watch can start. @throws ApiError TooManyRequests if the cache stays empty */
   async waitUntilReady(): Promise<void> {
     if (!(await this.cache.waitUntilFresh(0))) throw tooManyRequests('storage is (re)initializing', 1);

@@ -14,8 +14,7 @@ export function mirrorCache(registry: Registry, mirror: Mirror): void {
   const { cache } = registry;
   mirror.reset();
   if (cache.ready) {
-    const { objects } = cache.snapshot(registry.keyPrefixOf(undefined));
-    for (const { object } of objects) mirror.changed(object, undefined);
+    for (const object of registry.cachedObjects()) mirror.changed(object, undefined);
   }
   cache.subscribe({
     changed: ({ current, previous }) => mirror.changed(current?.object, previous?.object),
