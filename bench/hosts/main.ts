@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import Table from 'cli-table3';
@@ -10,7 +9,7 @@ import type { TestHost } from '../../src/cli/test-hosts/test-host.ts';
 import { missingForHosts, TestHosts } from '../../src/cli/test-hosts/test-hosts.ts';
 import { configMaps } from '../../src/client/resources.ts';
 import { cpuMillis, residentBytes } from '../etcd/processes.ts';
-import { positive } from '../soak/options.ts';
+import { drydock, positive } from '../soak/options.ts';
 
 /** Measures what it costs to keep three servers and two agents, each on a test host of its own. A missed target does not fail the run. */
 
@@ -30,7 +29,6 @@ interface Figure {
 /** By then caches are filled, and the garbage of the start is collected. */
 const settleMillis = 60_000;
 const betweenRestartsMillis = 3_000;
-const drydock = [process.execPath, join(import.meta.dirname, '../../program/cli/drydock.js')];
 
 async function measure({ all }: TestHosts, { failover, seconds }: Options): Promise<readonly Figure[]> {
   const [servers, agents] = [all.slice(0, 3), all.slice(3)];
