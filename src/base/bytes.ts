@@ -4,7 +4,7 @@ const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 /** The empty byte string; shared, so never written to. */
 export const emptyBytes: Uint8Array = new Uint8Array(0);
 
-/** V8 keeps an array of up to so many bytes in its heap. TextEncoder asks the allocator for every one, at ten times the cost. */
+/** V8 keeps an array of up to so many bytes in its heap. TextEncoder asks the allocator for every one. */
 const shortBytesMax = 64;
 
 /** UTF-8 bytes of `text`. */

@@ -740,7 +740,7 @@ export class Member implements EtcdServer {
   #queueDrive(): void {
     if (this.#driveQueued) return;
     this.#driveQueued = true;
-    // Node's queueMicrotask makes an AsyncResource, which costs more than to answer a heartbeat.
+    // Node's queueMicrotask makes an AsyncResource for each call, and this runs for every message.
     void Promise.resolve().then(this.#driveInTurn);
   }
 

@@ -50,7 +50,7 @@ export function unpackMessage(packed: PackedMessage): Message {
   return packed;
 }
 
-/** Field by field: a spread costs as much as to answer the message. */
+/** Field by field: a spread of every append showed in the dock's profile. */
 function appendWith<T>(
   { type, from, to, term, index, logTerm, commit }: Omit<MsgApp, 'entries'>,
   entries: T,

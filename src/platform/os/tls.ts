@@ -13,7 +13,7 @@ import { diskError } from './system-errors.ts';
 /** Certificates between a client's and its authority's; real ones have one or two. */
 const chainLengthMax = 8;
 
-/** Node's own, but AES-128 first, as Go's servers have it: most of what a long answer costs is its encryption. */
+/** Node's own, but AES-128 first, as Go's servers have it: encryption is the largest single cost of a long answer. */
 const servedCiphers = [...new Set(['TLS_AES_128_GCM_SHA256', ...DEFAULT_CIPHERS.split(':')])].join(':');
 
 export type { TlsMaterial } from '../network.ts';
