@@ -41,16 +41,15 @@ async function main(): Promise<void> {
   events = serveEtcdLink(client, link);
   void member.failed.then((error) => report({ type: 'failed', message: error.message }));
   const administration = administrationOf(member);
+  const stop = async (): Promise<never> => {
+    await member.resign();
+    await member.stop();
+    link.close();
+    // A member that was being dialled would hold the thread until its time is up.
+    process.exit(0);
+  };
   must(parentPort).on('message', (order: StoreThreadOrder) => {
-    if (order.type === 'ask') {
-      void answer(administration, order);
-      return;
-    }
-    void member.stop().then(() => {
-      link.close();
-      // A member that was being dialled would hold the thread until its time is up.
-      process.exit(0);
-    });
+    void (order.type === 'ask' ? answer(administration, order) : stop());
   });
   report({ type: 'started' });
   if (data.clientSocket === undefined) return;

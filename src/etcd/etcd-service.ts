@@ -195,8 +195,9 @@ export class EtcdService {
     return this.member.failed;
   }
 
-  /** Lets open calls end for a moment, then ends everything. Idempotent. */
+  /** Hands leadership over, lets open calls end for a moment, then ends everything. Idempotent. */
   async stop(): Promise<void> {
+    await this.member.resign();
     const drained = this.#server.drain(drainMillis);
     await this.member.stop();
     await drained;

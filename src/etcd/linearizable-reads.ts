@@ -86,6 +86,13 @@ export class LinearizableReads {
     this.#send({ waiters, index: undefined });
   }
 
+  /** The round that is out will hardly be answered: its reads wait for the next one, with those that came meanwhile. */
+  abandonRound(): void {
+    if (this.#round === undefined) return;
+    this.#queued = [...this.#round.batch.waiters, ...this.#queued];
+    this.#round = undefined;
+  }
+
   /** An answer of the leader. Answers to earlier contexts are stale and say nothing about this round. */
   confirmed(state: ReadState): void {
     const round = this.#round;
@@ -133,13 +140,9 @@ export class LinearizableReads {
     const now = this.#clock.monotonicMillis();
     this.#queued = this.#expire(this.#queued, now);
     for (const batch of this.#batches()) batch.waiters = this.#expire(batch.waiters, now);
-    const round = this.#round;
-    if (round !== undefined && now - round.askedMillis >= retryMillis) {
-      this.#round = undefined;
-      // Those that came meanwhile may join: the new round begins after them.
-      const waiters = [...round.batch.waiters, ...this.#queued];
-      this.#queued = [];
-      if (waiters.length > 0) this.#send({ waiters, index: undefined });
+    if (this.#round !== undefined && now - this.#round.askedMillis >= retryMillis) {
+      this.abandonRound();
+      this.startRound();
     }
     if (this.#waiting > 0) this.#sweep = this.#clock.setTimer(sweepMillis, () => this.#lookAround());
   }

@@ -278,6 +278,10 @@ export class Member implements EtcdServer {
       answerMembers: () =>
         ({ type: 'cluster', clusterId, members: this.members() }) satisfies ClusterIntroduction,
       unreachable: (member) => this.#node.reportUnreachable(member),
+      reachable: () => {
+        this.#node.reportReachable();
+        this.#queueDrive();
+      },
       stranger: (member) => this.#introductions.lookUp(member),
       greeted: () => this.#considerVersion(),
       removed: (reason) => this.#stopOnFailure(new MemberRemovedError(reason)),
@@ -597,15 +601,31 @@ export class Member implements EtcdServer {
     const member = this.#state.membership.get(target);
     if (member === undefined || member.learner) throw badTransfereeError();
     if (target === this.id) return;
+    if (await this.#transferTo(target, this.#options.requestTimeoutMillis)) return;
+    throw this.#stopped ? stoppedError() : leaderTransferTimeoutError();
+  }
+
+  /**
+   * Before a planned stop, as in etcd: a leader hands over to the voter that it has reached for the longest time, which spares the
+   * others an election timeout. Takes no longer than one, and nothing comes of it when nobody follows.
+   */
+  async resign(): Promise<void> {
+    const sinceOf = (voter: MemberId): number | undefined => this.#peers.connectedSinceMillis(voter);
+    const [heir] = this.#confState.voters
+      .filter((voter) => sinceOf(voter) !== undefined)
+      .toSorted((a, b) => sinceOf(a)! - sinceOf(b)!);
+    if (this.leading && heir !== undefined) await this.#transferTo(heir, this.electionTimeoutMillis);
+  }
+
+  /** Whether `target` leads within so long. */
+  async #transferTo(target: MemberId, timeoutMillis: number): Promise<boolean> {
     this.#node.transferLeader(target);
     this.#drive();
     const { clock } = this.platform;
-    const deadline = clock.monotonicMillis() + this.#options.requestTimeoutMillis;
-    while (this.#node.leader !== target) {
-      if (clock.monotonicMillis() >= deadline) throw leaderTransferTimeoutError();
+    const deadline = clock.monotonicMillis() + timeoutMillis;
+    while (this.leader !== target && !this.#stopped && clock.monotonicMillis() < deadline)
       await clock.sleep(this.#options.tickMillis / 2);
-      if (this.#stopped) throw stoppedError();
-    }
+    return this.leader === target;
   }
 
   // ── Maintenance ─────────────────────────────────────────────────────────────────────────────────
@@ -832,6 +852,8 @@ export class Member implements EtcdServer {
       this.#corruption.stop();
     }
     this.#leading = leading;
+    // It was asked of another leader, or of none.
+    this.#reads.abandonRound();
   }
 
   #applyAll(entries: readonly Entry[]): void {

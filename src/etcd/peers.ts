@@ -93,6 +93,8 @@ export interface PeersOptions {
   readonly answerMembers: () => unknown;
   /** A message to this member was dropped. */
   readonly unreachable: (member: MemberId) => void;
+  /** A link to a member has come to stand. */
+  readonly reachable: () => void;
   /** A member that is not known here wants a link. */
   readonly stranger: (member: MemberId) => void;
   /** A member has said who it is, and which release. */
@@ -365,6 +367,7 @@ class DialledPeer {
     link.send(hello);
     this.#link = link;
     this.#sinceMillis = clock.monotonicMillis();
+    this.#options.reachable();
     const reason = await end;
     this.#meter.disconnections.add();
     if (refusal === undefined) return reason;

@@ -184,6 +184,10 @@ export class Leader {
     if (member !== this.#state.id && progress?.state === 'StateReplicate') progress.becomeProbe();
   }
 
+  reportReachable(): void {
+    this.#heartbeatPending = true;
+  }
+
   reportSnapshot(member: MemberId, ok: boolean): void {
     const progress = this.#tracker.get(member);
     if (progress?.state !== 'StateSnapshot') return;

@@ -375,6 +375,10 @@ export class Raft {
     this.#leading?.reportUnreachable(member);
   }
 
+  reportReachable(): void {
+    this.#leading?.reportReachable();
+  }
+
   reportSnapshot(member: MemberId, ok: boolean): void {
     this.#leading?.reportSnapshot(member, ok);
   }

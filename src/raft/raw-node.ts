@@ -242,6 +242,11 @@ export class RawNode {
     this.#raft.reportUnreachable(id);
   }
 
+  /** Some member can be reached again: a leader sends its heartbeats now, so that it learns who leads (etcd's MsgBeat). */
+  reportReachable(): void {
+    this.#raft.reportReachable();
+  }
+
   /** Whether a MsgSnap reached this member. Without a report it counts as lost after ten election timeouts. */
   reportSnapshot(id: MemberId, ok: boolean): void {
     this.#raft.reportSnapshot(id, ok);

@@ -25,6 +25,34 @@ describe('a store of three members', () => {
     }
   });
 
+  it('has another leader at once when one resigns and stops', async () => {
+    const cluster = new StoreCluster(1);
+    const leader = await cluster.elect();
+    await cluster.world.run({ forMillis: 1000 });
+    await cluster.settle('resign', () => cluster.member(leader)!.resign(), 200);
+    leader.kill();
+    const other = cluster.hosts.find((host) => host !== leader)!;
+    await cluster.settle('put', () => cluster.client(other).put(put('k', 'v')), 200);
+  });
+
+  it('lets a leader go whom nobody hears resign', async () => {
+    const cluster = new StoreCluster(1);
+    const leader = await cluster.elect();
+    cluster.world.partition([leader]);
+    await cluster.settle('resign', () => cluster.member(leader)!.resign(), 1100);
+  });
+
+  it('serves the first read of a member that is back without waiting for a heartbeat or a retry', async () => {
+    const cluster = new StoreCluster(1, { tickMillis: 1000 });
+    const leader = await cluster.elect();
+    await cluster.put(leader, 'k', 'v');
+    const back = cluster.hosts.find((host) => host !== leader)!;
+    back.kill();
+    back.restart();
+    await cluster.until('it is back', () => cluster.member(back) !== undefined);
+    await cluster.settle('read', () => cluster.member(back)!.linearizableRead(), 100);
+  });
+
   it('goes on after the leader loses power, and keeps what was acknowledged', async () => {
     const cluster = new StoreCluster(2);
     const leader = await cluster.elect();
