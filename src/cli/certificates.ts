@@ -1,7 +1,9 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
 
 import { DiskError } from '../platform/errors.ts';
-import { loadTlsMaterial, tlsFiles, type TlsMaterial } from '../platform/os/tls.ts';
+import { loadTlsMaterial, nextSuffix, tlsFiles, type TlsMaterial } from '../platform/os/tls.ts';
 import { CliError } from './cli-error.ts';
 
 /**
@@ -40,4 +42,18 @@ export async function loadCertificate(owner: string, directory: string): Promise
     );
   }
   return material;
+}
+
+/** Completes what a crash has left between a new key and its certificate, in this folder and below. */
+export function finishRenewals(directory: string): void {
+  if (!existsSync(directory)) return;
+  for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {
+    if (!name.endsWith(`.crt${nextSuffix}`)) continue;
+    const next = join(directory, name);
+    const cert = next.slice(0, -nextSuffix.length);
+    const key = cert.replace(/crt$/, 'key');
+    if (!existsSync(key)) continue;
+    if (new X509Certificate(readFileSync(next)).checkPrivateKey(createPrivateKey(readFileSync(key))))
+      renameSync(next, cert);
+  }
 }

@@ -10,6 +10,7 @@ import { NetworkError } from '../platform/errors.ts';
 import type { Address } from '../platform/network.ts';
 import { authorityKeyFile } from '../platform/os/tls.ts';
 import type { Platform } from '../platform/platform.ts';
+import { finishRenewals } from './certificates.ts';
 import { CliError } from './cli-error.ts';
 import { tokenKeyFile, type ServerConfig } from './cluster-plan.ts';
 import { aborted, createComponentPlatform, runUntilSignal } from './component.ts';
@@ -96,6 +97,7 @@ Examples:
           );
           return;
         }
+        finishRenewals(config.pkiDirectory);
         const platform = await createComponentPlatform(config.name, config.pkiDirectory);
         const client = createApiClient(platform, {
           servers: config.apiServers,

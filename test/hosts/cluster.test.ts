@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import type { Pod } from '../../src/api/types.ts';
@@ -220,6 +220,14 @@ describe.skipIf(!hostsCanRun('a cluster of several hosts'))('a cluster of five h
     await cluster.startAgent(a1, false);
     await cluster.processOf(a1).says('has a new certificate');
     expect(readFileSync(`${own}.crt`, 'utf8')).not.toBe(old);
+  });
+
+  it('starts a server that crashed between a new key and its certificate', async () => {
+    const own = h1.pathOf('/var/lib/drydock/server/pki/kube-scheduler/host.crt');
+    await cluster.processOf(h1).stop();
+    renameSync(own, `${own}.next`);
+    await cluster.startServer(h1);
+    expect(readFileSync(own, 'utf8')).toContain('CERTIFICATE');
   });
 
   it('lets nobody in without the right token, and says why', async () => {

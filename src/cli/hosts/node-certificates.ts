@@ -1,10 +1,10 @@
-import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { existsSync, readFileSync, renameSync } from 'node:fs';
+import { X509Certificate } from 'node:crypto';
+import { readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 
 import type { ApiClient } from '../../client/api-client.ts';
 import { certificateSigningRequests } from '../../client/resources.ts';
-import { tlsFiles } from '../../platform/os/tls.ts';
+import { nextSuffix, tlsFiles } from '../../platform/os/tls.ts';
 import { writeFileAtomically } from '../atomic-file.ts';
 import { CliError } from '../cli-error.ts';
 import { proxyComponent } from '../cluster-plan.ts';
@@ -37,7 +37,6 @@ const kinds = {
 export type NodeCertificate = keyof typeof kinds;
 export const nodeCertificates = Object.keys(kinds) as readonly NodeCertificate[];
 
-const nextSuffix = '.next';
 const patienceMillis = 60_000;
 const pollMillis = 50;
 
@@ -84,7 +83,6 @@ export async function obtainCertificate(
           readFileSync(join(pkiDirectory, tlsFiles.ca), 'utf8'),
         );
       }
-      // Two files cannot be replaced at once: the certificate waits beside the old one until its key is there.
       const next = join(directory, certFile + nextSuffix);
       writeFileAtomically(next, Buffer.from(status.certificate, 'base64').toString());
       writeFileAtomically(join(directory, keyFile), key);
@@ -105,17 +103,6 @@ export async function obtainCertificate(
     await new Promise((resume) => {
       setTimeout(resume, pollMillis);
     });
-  }
-}
-
-/** Completes what a crash has left between a new key and its certificate. */
-export function finishRenewals(pkiDirectory: string): void {
-  for (const { folder, files } of Object.values(kinds)) {
-    const [cert, key] = [join(pkiDirectory, folder, files[0]), join(pkiDirectory, folder, files[1])];
-    const next = cert + nextSuffix;
-    if (!existsSync(next)) continue;
-    if (new X509Certificate(readFileSync(next)).checkPrivateKey(createPrivateKey(readFileSync(key))))
-      renameSync(next, cert);
   }
 }
 

@@ -74,8 +74,7 @@ export async function issueServerCertificates(
       await saveTlsMaterial(folder, material);
       return material;
     });
-  const [, admin] = await Promise.all([
-    issue(pkiDirectory, serverUser(name), ['system:masters'], [...new Set(hosts)]),
+  const [admin] = await Promise.all([
     issue(join(pkiDirectory, 'admin'), 'kubernetes-admin', ['system:masters'], []),
     ...serverComponents.map((component) =>
       issue(join(pkiDirectory, component), `system:${component}`, [], []),
@@ -83,6 +82,8 @@ export async function issueServerCertificates(
   ]);
   makeFolder(join(directory, manifestsFolder));
   writeFileAtomically(join(directory, kubeconfigFile), kubeconfig([{ name, apiListen }], admin));
+  // Last: its age tells when all are due, also after a crash in between.
+  await issue(pkiDirectory, serverUser(name), ['system:masters'], [...new Set(hosts)]);
 }
 
 /** @throws CliError when a process uses the folder, which only one may */

@@ -22,7 +22,7 @@ import {
 
 import { DiskError } from '../errors.ts';
 import { diskError } from './system-errors.ts';
-import { authorityKeyFile, tlsFiles } from './tls.ts';
+import { authorityKeyFile, nextSuffix, tlsFiles } from './tls.ts';
 import type { TlsMaterial } from './tls.ts';
 
 const { subtle } = webcrypto;
@@ -187,8 +187,10 @@ export async function createSelfSigned(
 /** Writes `ca.crt`, `host.crt` and `host.key` (readable by this user alone), each whole or not at all. */
 export async function saveTlsMaterial(directory: string, material: TlsMaterial): Promise<void> {
   await attempt('make the folder', directory, () => mkdir(directory, { recursive: true, mode: 0o700 }));
+  const cert = `${directory}/${tlsFiles.cert}`;
+  await writeAtomically(cert + nextSuffix, material.cert, 0o644);
   await writeAtomically(`${directory}/${tlsFiles.key}`, material.key, 0o600);
-  await writeAtomically(`${directory}/${tlsFiles.cert}`, material.cert, 0o644);
+  await attempt('write', cert, () => rename(cert + nextSuffix, cert));
   await writeAtomically(`${directory}/${tlsFiles.ca}`, material.ca, 0o644);
 }
 

@@ -27,6 +27,9 @@ export const tlsFiles = {
   servingKey: 'serving.key',
 } as const;
 
+/** Two files cannot be replaced at once: a new certificate waits under this suffix until its key is there. */
+export const nextSuffix = '.next';
+
 /** Beside an authority's `ca.crt`, where it may sign. */
 export const authorityKeyFile = 'ca.key';
 
