@@ -13,17 +13,23 @@ export type EndpointAddresses = (
   known: () => Promise<readonly string[]>,
 ) => Promise<readonly string[]>;
 
-/** Each server has a key in the store that it must renew. */
+/** Each server has a key in the store whose lease it must keep alive, which writes nothing. */
 export function leasedAddresses(etcd: EtcdClient): EndpointAddresses {
   return async (own) => {
-    const { id } = await etcd.leaseGrant(ttlSeconds);
-    await etcd.put({ key: leasesPrefix + own, value: encodeUtf8('{}'), lease: id });
+    const key = leasesPrefix + own;
     const { kvs } = await etcd.range({
       key: leasesPrefix,
       rangeEnd: prefixEnd(leasesPrefix),
       keysOnly: true,
     });
-    return kvs.map(({ key }) => key.slice(leasesPrefix.length)).toSorted(compareStrings);
+    const lease = kvs.find((kv) => kv.key === key)?.lease;
+    if (lease === undefined || (await etcd.leaseKeepAlive(lease)) === 0) {
+      const { id } = await etcd.leaseGrant(ttlSeconds);
+      await etcd.put({ key, value: encodeUtf8('{}'), lease: id });
+    }
+    return [...new Set([own, ...kvs.map((kv) => kv.key.slice(leasesPrefix.length))])].toSorted(
+      compareStrings,
+    );
   };
 }
 
