@@ -53,7 +53,8 @@ export type PropagationPolicy = 'Background' | 'Foreground' | 'Orphan';
 
 /** A typed, single-resource door to the API. Methods reject with ApiError or NetworkError. */
 export interface ResourceClient<T extends ApiObject> {
-  get(name: string, namespace?: string): Promise<T>;
+  /** With resourceVersion '0' any state will do: the server answers from its cache. */
+  get(name: string, namespace?: string, options?: Pick<ListOptions, 'resourceVersion'>): Promise<T>;
   list(options?: ListOptions): Promise<ApiList<T>>;
   /** Ends (without error) when the server ends the watch or `signal` aborts it; throws ApiError 'Expired' if the start is too old. */
   watch(options: WatchOptions): AsyncIterable<WatchEvent<T>>;

@@ -87,8 +87,8 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
     this.#headers = headers;
   }
 
-  async get(name: string, namespace?: string): Promise<T> {
-    return (await this.#exchange('GET', this.#path({ namespace, name }))) as T;
+  async get(name: string, namespace?: string, options?: Pick<ListOptions, 'resourceVersion'>): Promise<T> {
+    return (await this.#exchange('GET', this.#path({ namespace, name }, options))) as T;
   }
 
   async list(options: ListOptions = {}): Promise<ApiList<T>> {

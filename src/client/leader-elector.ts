@@ -183,13 +183,26 @@ export class LeaderElector {
     }
     let lease: Lease;
     try {
-      lease = await this.#leases.get(name, namespace);
+      lease = await this.#leases.get(name, namespace, this.#isStandingBy ? { resourceVersion: '0' } : {});
     } catch (error) {
       if (!isApiError(error, 'NotFound')) throw error;
       return { held: true, lease: await this.#create() };
     }
     if (!this.#mayTake(lease)) return { held: false, lease };
     return { held: true, lease: await this.#leases.update(this.#claim(lease)) };
+  }
+
+  /**
+   * Whether another holder was lately seen to renew. Then a server's cache will do, which asks no quorum: a claim made of a stale record
+   * fails, and a cache that stands still ends this by itself.
+   */
+  get #isStandingBy(): boolean {
+    const sinceMillis = this.#platform.clock.monotonicMillis() - this.#observedAtMillis;
+    return (
+      this.#observed !== undefined &&
+      !this.#mayTake(this.#observed) &&
+      sinceMillis < this.#timing.renewDeadlineMillis / 2
+    );
   }
 
   #mayTake(lease: Lease): boolean {
