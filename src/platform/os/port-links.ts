@@ -1,3 +1,4 @@
+import { must } from '../../base/assert.ts';
 import type { Link, LinkEvents } from '../links.ts';
 import { decodeFrame, encodeFrame } from './link-frames.ts';
 
@@ -9,8 +10,8 @@ export interface MessagePortLike {
   close(): void;
 }
 
-/** What travels through the port: a message as bytes, or how many bytes were taken out of it. */
-type Parcel = Uint8Array | number;
+/** What travels through the port: first the sender's count of bytes that are not taken yet, then messages as bytes. */
+type Parcel = Int32Array | Uint8Array;
 
 /**
  * A Link between two threads of this process. Messages are packed as on a WebSocket: a posted object
@@ -19,15 +20,18 @@ type Parcel = Uint8Array | number;
 export function linkOverPort(port: MessagePortLike, events: LinkEvents): Link {
   let closing = false;
   let reason = 'the other thread closed the link';
-  let bufferedBytes = 0;
+  // In shared memory: a receipt for each message would wake its sender.
+  const buffered = new Int32Array(new SharedArrayBuffer(4));
+  let bufferedByOther: Int32Array | undefined;
+  port.postMessage(buffered);
 
   port.on('message', (value) => {
     if (closing) return;
     const parcel = value as Parcel;
-    if (typeof parcel === 'number') {
-      bufferedBytes -= parcel;
+    if (parcel instanceof Int32Array) {
+      bufferedByOther = parcel;
     } else {
-      port.postMessage(parcel.length);
+      Atomics.sub(must(bufferedByOther), 0, parcel.length);
       events.message(decodeFrame(parcel));
     }
   });
@@ -41,10 +45,10 @@ export function linkOverPort(port: MessagePortLike, events: LinkEvents): Link {
       if (closing) return;
       // A copy of exactly these bytes, which can then change threads without another.
       const bytes = new Uint8Array(encodeFrame(message));
-      bufferedBytes += bytes.length;
+      Atomics.add(buffered, 0, bytes.length);
       port.postMessage(bytes, [bytes.buffer]);
     },
-    bufferedBytes: () => bufferedBytes,
+    bufferedBytes: () => Atomics.load(buffered, 0),
     close() {
       if (closing) return;
       closing = true;
