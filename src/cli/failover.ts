@@ -16,8 +16,8 @@ export interface Timing {
   readonly leaderElection: LeaderElectionTiming;
   readonly controllers: ControllerTiming;
   readonly kubelet: KubeletTiming;
-  /** Of the store: ten of these are an election timeout. */
-  readonly tickMillis: number;
+  /** The store's leader sends a heartbeat each tick. */
+  readonly store: { readonly tickMillis: number; readonly electionTicks: number };
 }
 
 export const timingOf: Readonly<Record<FailoverProfile, Timing>> = {
@@ -25,13 +25,14 @@ export const timingOf: Readonly<Record<FailoverProfile, Timing>> = {
     leaderElection: defaultLeaderElectionTiming,
     controllers: defaultControllerTiming,
     kubelet: defaultKubeletTiming,
-    tickMillis: 100,
+    // Heartbeats are most of what an idle server does. Half as many as etcd's, and a leader may be 0.8 s late with one, as there.
+    store: { tickMillis: 200, electionTicks: 6 },
   },
   fast: {
     // Longer than in the dock, where nobody is busy: a leader whose renewals are answered late loses its turn, and makes all its caches anew.
     leaderElection: { leaseDurationMillis: 5000, renewDeadlineMillis: 3500, retryPeriodMillis: 1000 },
     controllers: fastControllerTiming,
     kubelet: fastKubeletTiming,
-    tickMillis: 50,
+    store: { tickMillis: 50, electionTicks: 10 },
   },
 };

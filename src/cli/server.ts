@@ -197,7 +197,7 @@ export async function runServer(
         state: config.hasJoined === true ? 'existing' : 'new',
       },
       dataDirectory: join(directory, 'etcd'),
-      tickMillis: timing.tickMillis,
+      ...timing.store,
       listenPeer: [peerListen],
       // Servers that join one after the other need not wait for each other's links to grow old.
       healthyLinkMillis: 0,

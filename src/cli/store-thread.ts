@@ -23,6 +23,9 @@ import type { StoreQuestion, StoreThreadData, StoreThreadOrder, StoreThreadRepor
  */
 const report = (message: StoreThreadReport): void => must(parentPort).postMessage(message);
 
+/** The log makes writes durable. With etcd's 100 ms each renewal of a Lease would be a transaction of the backend, with two more fsyncs. */
+const commitMillis = 5_000;
+
 async function main(): Promise<void> {
   const [data] = (await once(must(parentPort), 'message')) as [StoreThreadData];
   const { hostname, pkiDirectory } = data;
@@ -30,7 +33,7 @@ async function main(): Promise<void> {
     pkiDirectory === undefined
       ? createOsPlatform({ hostname, plainLinks: true })
       : await createComponentPlatform(hostname, pkiDirectory);
-  const options: MemberOptions = { ...data.member, backends: new LmdbBackends() };
+  const options: MemberOptions = { ...data.member, backends: new LmdbBackends({ commitMillis }) };
   const member = await Member.start(platform, options);
   const client = new LocalEtcdClient(member);
   let events: LinkEvents | undefined;
