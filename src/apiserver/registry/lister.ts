@@ -50,7 +50,9 @@ export class Lister {
   #listCached(options: ListOptions, limit: number): ListResult {
     const { matches, namespace } = options;
     const prefix = this.#storage.prefixOf(namespace);
-    const { revision, objects } = this.#cache.snapshot(prefix);
+    const beyond = limit > 0 && matches === undefined ? this.#cache.count(prefix) - limit : 0;
+    const { revision, objects } = this.#cache.snapshot(prefix, beyond > 0 ? limit : Infinity);
+    if (beyond > 0) return cutPage(options, prefix, revision, objects, beyond);
     if (limit === 0 || objects.length <= limit) {
       return { revision, objects: matches ? objects.filter(({ object }) => matches(object)) : objects };
     }

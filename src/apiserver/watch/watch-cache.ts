@@ -4,6 +4,7 @@ import { compactBytes } from '../../base/bytes.ts';
 import { assert } from '../../base/assert.ts';
 import type { Deferred } from '../../base/deferred.ts';
 import { deferred } from '../../base/deferred.ts';
+import { OrderedMap } from '../../base/ordered-map.ts';
 import type { Event, Key, Revision, Watch } from '../../etcd/client.ts';
 import { prefixEnd } from '../../etcd/client.ts';
 import { EtcdError } from '../../etcd/errors.ts';
@@ -58,11 +59,9 @@ export class WatchCache {
   readonly #platform: Platform;
   readonly #etcd: ObjectStore;
   readonly #storage: Storage;
-  readonly #objects = new Map<Key, EncodedObject>();
   readonly #listeners = new CacheListeners();
   readonly #abort = new AbortController();
-  /** The same in key order. */
-  #sorted: EncodedObject[] = [];
+  #objects = new OrderedMap<EncodedObject>();
   #history: CacheEvent[] = [];
   #evictedRevision = 0;
   #revision = 0;
@@ -88,18 +87,28 @@ export class WatchCache {
 
   /** How many objects there are. */
   get size(): number {
-    return this.#sorted.length;
+    return this.#objects.size;
   }
 
   get(key: Key): EncodedObject | undefined {
     return this.#objects.get(key);
   }
 
-  /** All objects below `prefix`: the resource's, or a namespace's. */
-  snapshot(prefix: Key): CacheSnapshot {
+  /** The objects below `prefix`, the resource's or a namespace's: all, or the first so many. */
+  snapshot(prefix: Key, limit = Infinity): CacheSnapshot {
     assert(this.#ready, 'a snapshot of a cache that was never filled');
-    const [start, end] = [`${prefix}/`, prefixEnd(`${prefix}/`)].map((key) => this.#placeOf(key));
-    return { revision: this.#revision, objects: this.#sorted.slice(start, end) };
+    const objects: EncodedObject[] = [];
+    const leaves = this.#objects.scanLeaves(`${prefix}/`, prefixEnd(`${prefix}/`));
+    while (objects.length < limit && leaves.next()) {
+      const { values, from, to } = leaves;
+      for (let at = from; at < to && objects.length < limit; at++) objects.push(values[at]!);
+    }
+    return { revision: this.#revision, objects };
+  }
+
+  /** How many objects are below `prefix`. */
+  count(prefix: Key): number {
+    return this.#objects.count(`${prefix}/`, prefixEnd(`${prefix}/`));
   }
 
   /** The changes after `revision`, or undefined when some of them are forgotten. */
@@ -197,9 +206,8 @@ export class WatchCache {
       page = await this.#storage.list(this.#prefix, { limit: listPageObjects, revision, start });
       objects.push(...page.objects);
     }
-    this.#objects.clear();
+    this.#objects = new OrderedMap();
     for (const object of objects) this.#objects.set(object.key, object);
-    this.#sorted = objects;
     this.#history = [];
     this.#evictedRevision = revision;
     this.#ready = true;
@@ -207,18 +215,6 @@ export class WatchCache {
     // A relist may be of a store that went back (restored from a backup): then W3 starts anew.
     this.#revision = revision;
     this.#wakeFresh();
-  }
-
-  /** Where in key order the key is, or would be. */
-  #placeOf(key: Key): number {
-    let low = 0;
-    let high = this.#sorted.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (this.#sorted[middle]!.key < key) low = middle + 1;
-      else high = middle;
-    }
-    return low;
   }
 
   /** Watches from the state on, resuming whenever the watch breaks, until the history is compacted away. */
@@ -272,10 +268,8 @@ export class WatchCache {
       // It came in a frame with many others, and lives longer than they do.
       current = this.#storage.decode({ ...event.kv, value: compactBytes(event.kv.value) });
       this.#objects.set(key, current);
-      this.#sorted.splice(this.#placeOf(key), previous === undefined ? 0 : 1, current);
     } else if (previous !== undefined) {
       this.#objects.delete(key);
-      this.#sorted.splice(this.#placeOf(key), 1);
     }
     // A key that came and went within one transaction was never seen.
     if (current === undefined && previous === undefined) return;
