@@ -12,7 +12,7 @@ const external = ['lmdb', 'msgpackr', 'bcryptjs', 'vega', 'vega-lite', 'hyparque
 
 /**
  * Writes `{ ...a, b }` as `{ ...null, ...a, b }`, which means the same. Node 20 gives the first a new hidden class each time that `a` lacks `b`:
- * 2 µs instead of 0.1, and a miss for all code that reads it.
+ * 2 µs instead of 0.1, and a miss for all code that reads it. So it does to `{ ...a }` when a field is added later.
  */
 const sharedShapes = {
   name: 'shared-shapes',
@@ -20,7 +20,7 @@ const sharedShapes = {
     const places = [];
     new Visitor({
       ObjectExpression({ properties }) {
-        if (properties.length > 1 && properties[0].type === 'SpreadElement') places.push(properties[0].start);
+        if (properties[0]?.type === 'SpreadElement') places.push(properties[0].start);
       },
     }).visit(this.parse(code));
     const pieces = [0, ...places.sort((a, b) => a - b)].map((from, i) => code.slice(from, places[i]));
