@@ -1,3 +1,5 @@
+import { memoized } from '../base/memo.ts';
+
 /** Name rules of RFC 1123 and 1035 with Kubernetes' sentences. Each function returns what is wrong, or nothing. */
 
 const label1123 = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/;
@@ -66,7 +68,7 @@ export function dns1035LabelProblems(name: string): string[] {
 }
 
 /** Keys of labels and annotations, names of resources: `example.com/name` or `name`. */
-export function qualifiedNameProblems(key: string): string[] {
+export const qualifiedNameProblems = memoized((key): readonly string[] => {
   const shapeProblem =
     "must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')";
   const parts = key.split('/');
@@ -86,7 +88,7 @@ export function qualifiedNameProblems(key: string): string[] {
   else if (name.length > labelMaxLength) problems.push(`name part ${tooLong(labelMaxLength)}`);
   if (!qualifiedName.test(name)) problems.push(`name part ${shapeProblem}`);
   return problems;
-}
+});
 
 export function labelValueProblems(value: string): string[] {
   const problems: string[] = [];

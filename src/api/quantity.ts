@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.ts';
+import { memoized } from '../base/memo.ts';
 import { err, ok } from '../base/result.ts';
 import type { Result } from '../base/result.ts';
 
@@ -40,7 +41,7 @@ export const quantityShapeMessage =
   "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'";
 
 /** Reads a quantity. Below one nano rounds away from zero, as the real parser does. */
-export function parseQuantity(text: string): Result<Quantity, string> {
+export const parseQuantity = memoized((text): Result<Quantity, string> => {
   const match = shape.exec(text);
   if (match === null) return err(quantityShapeMessage);
   const [, sign, whole = '', fraction = '', suffix = ''] = match;
@@ -66,7 +67,7 @@ export function parseQuantity(text: string): Result<Quantity, string> {
   const product = digits * scale;
   const nanos = (product + denominator - 1n) / denominator;
   return ok({ nanos: sign === '-' ? -nanos : nanos, format });
-}
+});
 
 /** A quantity that is known to be one: from a validated object. @throws AssertionError when it is not */
 export function mustParseQuantity(text: string): Quantity {
@@ -94,28 +95,14 @@ export function formatQuantity(quantity: Quantity): string {
 
 /** The same amount in its canonical text; text that is no quantity is returned as it is. */
 export function canonicalQuantity(text: string): string {
-  const result = parseQuantity(text);
-  return result.ok ? formatQuantity(result.value) : text;
+  return canonicalQuantityText(text) ?? text;
 }
 
-/** The same few amounts come again and again: so many are remembered. */
-const quantitiesMax = 4096;
-/** What is longer is rare, and may be long indeed. */
-const rememberedLengthMax = 32;
-const quantities = new Map<string, string>();
-
-/** The same amount in its canonical text, undefined when it is none. Remembers what it has seen. */
-export function canonicalQuantityText(text: string): string | undefined {
-  const known = quantities.get(text);
-  if (known !== undefined) return known;
+/** The same amount in its canonical text, undefined when it is none. */
+export const canonicalQuantityText = memoized((text) => {
   const parsed = parseQuantity(text);
-  if (!parsed.ok) return undefined;
-  const canonical = formatQuantity(parsed.value);
-  if (text.length > rememberedLengthMax) return canonical;
-  if (quantities.size >= quantitiesMax) quantities.clear();
-  quantities.set(text, canonical);
-  return canonical;
-}
+  return parsed.ok ? formatQuantity(parsed.value) : undefined;
+});
 
 /** A canonical text, rounded away from zero to thousandths: nothing counts resources more finely. */
 export function inThousandths(text: string): string {

@@ -1,9 +1,15 @@
 import { err, ok } from '../base/result.ts';
 import type { Result } from '../base/result.ts';
 
+/** Nearly every time that is written is now. */
+let latest = { seconds: Number.NaN, text: '' };
+
 /** RFC 3339 with whole seconds, as metav1.Time is written: `2026-11-23T15:04:05Z`. */
 export function formatTime(millis: number): string {
-  return `${new Date(Math.floor(millis / 1000) * 1000).toISOString().slice(0, 19)}Z`;
+  const seconds = Math.floor(millis / 1000);
+  if (seconds !== latest.seconds)
+    latest = { seconds, text: `${new Date(seconds * 1000).toISOString().slice(0, 19)}Z` };
+  return latest.text;
 }
 
 /** RFC 3339 with microseconds, as metav1.MicroTime is written: `2026-11-23T15:04:05.000000Z`. */

@@ -1,12 +1,8 @@
 import { staticTable } from './static-table.ts';
 
-const exact = new Map<string, number>();
+/** The first entry of each name; those of one name follow each other. */
 const named = new Map<string, number>();
-for (let index = staticTable.length - 1; index > 0; index--) {
-  const { name, value } = staticTable[index]!;
-  named.set(name, index);
-  exact.set(`${name}\n${value}`, index);
-}
+for (let index = staticTable.length - 1; index > 0; index--) named.set(staticTable[index]!.name, index);
 
 /**
  * Encodes header fields (name, value, name, value, …; one character per octet) with the static table and literals that
@@ -18,17 +14,25 @@ export function encodeHeaders(fields: readonly string[]): Uint8Array {
   for (let i = 0; i < fields.length; i += 2) {
     const name = fields[i]!;
     const value = fields[i + 1]!;
-    const index = exact.get(`${name}\n${value}`);
+    const nameIndex = named.get(name) ?? 0;
+    const index = nameIndex === 0 ? undefined : indexOfValue(nameIndex, value);
     if (index !== undefined) {
       pushInteger(out, 0x80, 7, index);
       continue;
     }
-    const nameIndex = named.get(name) ?? 0;
     pushInteger(out, 0, 4, nameIndex);
     if (nameIndex === 0) pushString(out, name);
     pushString(out, value);
   }
-  return Uint8Array.from(out);
+  return new Uint8Array(out);
+}
+
+function indexOfValue(first: number, value: string): number | undefined {
+  const { name } = staticTable[first]!;
+  for (let index = first; staticTable[index]?.name === name; index++) {
+    if (staticTable[index]!.value === value) return index;
+  }
+  return undefined;
 }
 
 function pushInteger(out: number[], pattern: number, prefixBits: number, value: number): void {

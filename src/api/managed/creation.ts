@@ -1,3 +1,4 @@
+import { memoized } from '../../base/memo.ts';
 import { equalJson, mapOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import type { FieldType, Struct } from '../schema/schema.ts';
@@ -59,20 +60,8 @@ function fieldsBelow(
   return isFound ? result : isMember ? leaf : undefined;
 }
 
-const stepsMax = 4096;
-const rememberedLengthMax = 64;
-const fieldSteps = new Map<string, string>();
-
-/** `f:name`. A new text would be hashed and interned each time that it becomes a key. */
-function stepOf(name: string): string {
-  let step = fieldSteps.get(name);
-  if (step === undefined) {
-    step = `f:${name}`;
-    if (fieldSteps.size >= stepsMax) fieldSteps.clear();
-    if (name.length <= rememberedLengthMax) fieldSteps.set(name, step);
-  }
-  return step;
-}
+/** A new text would be hashed and interned each time that it becomes a key. */
+const stepOf = memoized((name) => `f:${name}`);
 
 const leaf: JsonMap = {};
 

@@ -58,7 +58,8 @@ export class Registries {
   readonly #revisions: RevisionReader;
   readonly #all = new Map<Resource, Registry>();
   /** The same resources by their places: every request looks for several. */
-  readonly #byPlace = new Map<string, Resource>();
+  /** By their plural, which few share. */
+  readonly #byName = new Map<string, readonly Resource[]>();
   #resources: readonly Resource[] = [];
   #isRunning = false;
 
@@ -85,7 +86,7 @@ export class Registries {
   }
 
   find(group: string, version: string, resource: string): Resource | undefined {
-    return this.#byPlace.get(placeOf(group, version, resource));
+    return this.#byName.get(resource)?.find((one) => one.group === group && one.version === version);
   }
 
   of(resource: Resource): Registry {
@@ -123,8 +124,8 @@ export class Registries {
     assert(this.find(group, version, name) === undefined, () => `${name} is served already`);
     const registry = this.#registryOf(resource);
     this.#all.set(resource, registry);
-    this.#byPlace.set(placeOf(group, version, name), resource);
     this.#resources = [...this.#resources, resource];
+    this.#index(name);
     if (this.#isRunning) void registry.cache.run();
   }
 
@@ -132,8 +133,14 @@ export class Registries {
   remove(resource: Resource): void {
     this.of(resource).cache.stop();
     this.#all.delete(resource);
-    this.#byPlace.delete(placeOf(resource.group, resource.version, resource.resource));
     this.#resources = this.#resources.filter((one) => one !== resource);
+    this.#index(resource.resource);
+  }
+
+  #index(name: string): void {
+    const named = this.#resources.filter(({ resource }) => resource === name);
+    if (named.length > 0) this.#byName.set(name, named);
+    else this.#byName.delete(name);
   }
 
   /** Starts filling the caches. */
@@ -198,10 +205,6 @@ export class Registries {
 function rangesOf(object: ApiObject): readonly AddressRange[] {
   const { spec } = object as ApiObject & { readonly spec?: { readonly cidrs?: readonly string[] } };
   return (spec?.cidrs ?? []).flatMap((cidr) => AddressRange.of(cidr) ?? []);
-}
-
-function placeOf(group: string, version: string, resource: string): string {
-  return `${group}/${version}/${resource}`;
 }
 
 function isCore(resource: Resource, name: string): boolean {

@@ -1,4 +1,5 @@
 import { noRepresentation, notAcceptable, notMarshalable } from '../../api/errors.ts';
+import { memoized } from '../../base/memo.ts';
 import type { HttpRequest } from '../../platform/http.ts';
 import { json, prettyJson } from './json.ts';
 import { protobuf } from './protobuf.ts';
@@ -75,7 +76,7 @@ export function mediaTypeOf(contentType: string | undefined): string {
   return (contentType ?? '').split(';', 1)[0]!.trim().toLowerCase();
 }
 
-export function rangesOf(accept: string): readonly Range[] {
+export const rangesOf = memoized((accept): readonly Range[] => {
   if (accept.trim() === '') return [{ type: '*/*', parameters: new Map(), quality: 1 }];
   return accept
     .split(',')
@@ -85,7 +86,7 @@ export function rangesOf(accept: string): readonly Range[] {
       return { type: type.toLowerCase(), parameters, quality: Number(parameters.get('q') ?? 1) };
     })
     .toSorted((a, b) => b.quality - a.quality);
-}
+});
 
 function matches(type: string, { contentType }: Serializer): boolean {
   return type === contentType || type === '*/*' || type === 'application/*';
