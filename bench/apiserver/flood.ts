@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { once } from 'node:events';
 import { constants, setPriority } from 'node:os';
 import { Worker } from 'node:worker_threads';
@@ -7,22 +6,21 @@ import type { Context, Figure } from './case.ts';
 import { Http2Client } from './client.ts';
 
 const path = '/api/v1/namespaces?resourceVersion=0';
-const requests = 60;
+const phaseMillis = 4000;
 
 /** What others wait for while one user asks as much as he can (`flood-load.ts`), beside what they wait for otherwise. */
-export async function* flood({ server }: Context): AsyncGenerator<Figure, void> {
+export async function* flood({ server, scale }: Context): AsyncGenerator<Figure, void> {
   const calm = new Http2Client(server.port, await server.user('calm'));
-  // How long the server's event loop works is what counts: the machine may be busy with other things.
-  const worked = (): number =>
-    Number(readFileSync(`/proc/${server.pid}/task/${server.pid}/schedstat`, 'latin1').split(' ', 1)[0]);
-  const latency = async (): Promise<number> => {
-    const measured: number[] = [];
-    for (let i = 0; i < requests; i++) {
-      const before = worked();
+  const latency = async (): Promise<{ p50: number; p99: number }> => {
+    const millis: number[] = [];
+    for (const until = performance.now() + phaseMillis * scale; performance.now() < until;) {
+      const before = performance.now();
       await calm.ask('GET', path);
-      measured.push(worked() - before);
+      millis.push(performance.now() - before);
     }
-    return measured.toSorted((a, b) => a - b)[requests / 2] ?? 0;
+    millis.sort((a, b) => a - b);
+    const at = (share: number): number => millis[Math.floor(millis.length * share)]!;
+    return { p50: at(0.5), p99: at(0.99) };
   };
   hearAtOnce();
   await latency();
@@ -31,10 +29,12 @@ export async function* flood({ server }: Context): AsyncGenerator<Figure, void> 
   const load = new Worker(new URL('./flood-load.js', import.meta.url), { workerData });
   // It says when it is turned away for the first time.
   await once(load, 'message');
-  const value = (await latency()) / usual;
+  const flooded = await latency();
   await load.terminate();
   calm.close();
-  yield { title: 'a read while another user floods it', unit: '× as usual', value, target: 2 };
+  const title = 'a read while another user floods it';
+  yield { title: `${title}: p50`, unit: '× as usual', value: flooded.p50 / usual.p50, target: 2 };
+  yield { title: `${title}: p99`, unit: '× as usual', value: flooded.p99 / usual.p99, target: 2 };
 }
 
 /**
