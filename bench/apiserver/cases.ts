@@ -15,6 +15,7 @@ export const cases: Readonly<Record<string, Case>> = {
   heartbeats,
   flood,
   memory,
+  'create-later': createLater,
 };
 
 const podCount = 5300;
@@ -74,7 +75,7 @@ async function* create({ server, client, pods: count }: Context): AsyncGenerator
   yield { title: 'ready', unit: 'ms', value: server.readyMillis, real: 7000, target: 1000 };
   const ask = (index: number): ReturnType<LoadClient['ask']> =>
     client.ask('POST', pods, podNamed(nameOf(index)));
-  // The first ones are slower: a JIT compiler is warm in real life.
+  // The first ones are slower still; a quarter of what the others cost is the compiler's.
   const warm = Math.ceil(count / 5);
   await microsEach(server, warm, ask, 201);
   const value = await microsEach(server, count - warm, (index) => ask(warm + index), 201);
@@ -154,4 +155,15 @@ async function* watch(context: Context): AsyncGenerator<Figure, void> {
 async function* memory({ server }: Context): AsyncGenerator<Figure, void> {
   const value = server.residentBytes() / 1e6;
   yield { title: 'memory after all that', unit: 'MB', value, real: 527, target: 264 };
+}
+
+/** What a create costs a server whose compiler is done with it. Last, for it makes three times as many pods. */
+async function* createLater({ server, client, pods: count }: Context): AsyncGenerator<Figure, void> {
+  let made = 0;
+  // Where nobody watches.
+  const path = '/api/v1/namespaces/kube-public/pods';
+  const ask = (): ReturnType<LoadClient['ask']> => client.ask('POST', path, podNamed(nameOf(made++)));
+  await microsEach(server, count, ask, 201);
+  const value = await microsEach(server, count, ask, 201);
+  yield { title: `create a pod, after ${2 * count}`, unit: 'µs CPU', value, real: 2550, target: 640 };
 }
