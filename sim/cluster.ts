@@ -7,6 +7,7 @@ import { ControllerManager } from '../src/controllers/controller-manager.ts';
 import { defaultControllerTiming, fastControllerTiming } from '../src/controllers/timing.ts';
 import type { EtcdClient } from '../src/etcd/client.ts';
 import { connectEtcd } from '../src/etcd/link-client.ts';
+import { serverCommitMillis } from '../src/etcd/member-options.ts';
 import { Kubelet } from '../src/kubelet/kubelet.ts';
 import { defaultKubeletTiming, fastKubeletTiming } from '../src/kubelet/kubelet-options.ts';
 import type { MachineUsage } from '../src/kubelet/node-usage.ts';
@@ -79,8 +80,12 @@ export class Cluster {
 
   constructor(world: World, options: ClusterOptions) {
     world.programs.set('node', helloServer());
-    this.store = new StoreHosts(world, options);
     this.#storeOnly = options.agents === undefined;
+    const settings = {
+      ...(!this.#storeOnly && { backendCommitMillis: serverCommitMillis }),
+      ...options.settings,
+    };
+    this.store = new StoreHosts(world, { ...options, settings });
     this.#timing = profiles[options.timing ?? 'fast'];
     this.#observeClient = options.observeClient ?? ((client) => client);
     this.#observeStore = options.observeStore ?? ((etcd) => etcd);

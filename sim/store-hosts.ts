@@ -37,7 +37,7 @@ export type StoreSettings = Partial<
     | 'requestTimeoutMillis'
     | 'quotaBytes'
     | 'corruptCheckMillis'
-  >
+  > & { readonly backendCommitMillis: number }
 >;
 
 export interface StoreHostsOptions {
@@ -186,7 +186,10 @@ export class StoreHosts implements MembershipStage {
         ...(seat === 'joiner' ? { state: 'existing' } : {}),
       },
       dataDirectory: storeDirectory,
-      backends: new JournalBackends(platform, { records: this.#records }),
+      backends: new JournalBackends(platform, {
+        records: this.#records,
+        commitMillis: settings.backendCommitMillis,
+      }),
       ...(observer === undefined ? {} : { observer: whileAlive(host, observer) }),
     };
     let member: Member;

@@ -23,7 +23,7 @@ import { applyStep, decodeStep, encodeStep, type StepOperation } from './step.ts
 
 export interface JournalBackendOptions {
   /** What was committed is written this many milliseconds later. Default 100, as LMDB's and etcd's. */
-  readonly commitMillis?: number;
+  readonly commitMillis?: number | undefined;
   /** The journal is written anew when it is larger than this and four times what is alive. Default 1 MiB. */
   readonly checkpointBytes?: number;
   /** What the members of one store have in common. Default: this one shares with nobody. */

@@ -51,7 +51,7 @@ type RawCluster = Readonly<
       | 'quota-bytes',
       number
     > &
-      Record<'tick' | 'request-timeout' | 'corrupt-check', string> & {
+      Record<'tick' | 'request-timeout' | 'corrupt-check' | 'backend-commit', string> & {
         readonly timing: FailoverProfile;
         readonly release: Release;
       }
@@ -203,6 +203,7 @@ function buildCluster(raw: RawCluster): ScenarioCluster {
     segmentBytes: raw['segment-bytes'],
     quotaBytes: raw['quota-bytes'],
     corruptCheckMillis: millisOf(raw['corrupt-check']),
+    backendCommitMillis: millisOf(raw['backend-commit']),
   };
   return {
     servers: raw.store ?? raw.servers!,

@@ -77,6 +77,7 @@ export const scenarioSchema: Schema = strict(
       timing: { enum: ['fast', 'default'], description: '`fast`, or `default` for the times of Kubernetes' },
       release: releaseSchema,
       tick: durationSchema,
+      'backend-commit': durationSchema,
       'election-ticks': { type: 'integer', minimum: 2, maximum: 100 },
       'request-timeout': durationSchema,
       'snapshot-entries': { type: 'integer', minimum: 1 },

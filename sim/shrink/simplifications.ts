@@ -9,6 +9,7 @@ const shortestMillis = 250;
 
 /** Sizes that the members have when a scenario does not say: fewer words are simpler than smaller numbers. */
 const optionalSettings = [
+  'backend-commit',
   'segment-bytes',
   'catch-up-entries',
   'snapshot-entries',

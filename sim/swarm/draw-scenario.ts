@@ -36,6 +36,8 @@ export function drawScenario(seed: number): RawScenario {
       'snapshot-entries': shape.pick([2 + shape.integer(20), 50, 1000]),
       'catch-up-entries': shape.pick([0, shape.integer(6), 20, 500]),
       'segment-bytes': shape.pick([500 + shape.integer(4000), 20_000, 1_000_000]),
+      // As `drydock etcd` has it, or `drydock server`.
+      'backend-commit': shape.pick(['100ms', '5s']),
     },
     workload,
     timeline,

@@ -6,7 +6,7 @@ import { EtcdError } from '../etcd/errors.ts';
 import { LocalEtcdClient } from '../etcd/local-client.ts';
 import { serveEtcdLink } from '../etcd/link-server.ts';
 import { Member } from '../etcd/member.ts';
-import type { MemberOptions } from '../etcd/member-options.ts';
+import { serverCommitMillis, type MemberOptions } from '../etcd/member-options.ts';
 import type { LinkEvents } from '../platform/links.ts';
 import { LmdbBackends } from '../platform/os/lmdb-backend.ts';
 import { createOsPlatform } from '../platform/os/os-platform.ts';
@@ -23,9 +23,6 @@ import type { StoreQuestion, StoreThreadData, StoreThreadOrder, StoreThreadRepor
  */
 const report = (message: StoreThreadReport): void => must(parentPort).postMessage(message);
 
-/** The log makes writes durable. With etcd's 100 ms each renewal of a Lease would be a transaction of the backend, with two more fsyncs. */
-const commitMillis = 5_000;
-
 async function main(): Promise<void> {
   const [data] = (await once(must(parentPort), 'message')) as [StoreThreadData];
   const { hostname, pkiDirectory } = data;
@@ -33,7 +30,10 @@ async function main(): Promise<void> {
     pkiDirectory === undefined
       ? createOsPlatform({ hostname, plainLinks: true })
       : await createComponentPlatform(hostname, pkiDirectory);
-  const options: MemberOptions = { ...data.member, backends: new LmdbBackends({ commitMillis }) };
+  const options: MemberOptions = {
+    ...data.member,
+    backends: new LmdbBackends({ commitMillis: serverCommitMillis }),
+  };
   const member = await Member.start(platform, options);
   const client = new LocalEtcdClient(member);
   let events: LinkEvents | undefined;

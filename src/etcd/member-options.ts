@@ -80,3 +80,9 @@ export function withDefaults(
     ...options,
   };
 }
+
+/**
+ * How long the backend of a server's member gathers what was applied; the log has made it durable. With etcd's 100 ms each renewal of a
+ * Lease would be a transaction of its own, with two more fsyncs.
+ */
+export const serverCommitMillis = 5_000;

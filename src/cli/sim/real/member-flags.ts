@@ -25,6 +25,7 @@ export function memberFlags(settings: StoreSettings): {
     catchUpEntries,
     quotaBytes,
     corruptCheckMillis,
+    backendCommitMillis,
     segmentBytes,
     requestTimeoutMillis,
   } = settings;
@@ -42,6 +43,7 @@ export function memberFlags(settings: StoreSettings): {
     'snapshot-catchup-entries': catchUpEntries,
     'quota-backend-bytes': quotaBytes === 0 ? -1 : quotaBytes,
     'corrupt-check-time': corruptCheckMillis === undefined ? undefined : `${corruptCheckMillis}ms`,
+    'backend-batch-interval': backendCommitMillis === undefined ? undefined : `${backendCommitMillis}ms`,
     ...quick,
   };
   return {
