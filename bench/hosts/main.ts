@@ -3,10 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import Table from 'cli-table3';
 import { Command, Option } from 'commander';
 
+import { ApiError } from '../../src/api/status.ts';
 import type { FailoverProfile } from '../../src/cli/failover.ts';
 import { apiPort, HostedCluster } from '../../src/cli/test-hosts/hosted-cluster.ts';
 import type { TestHost } from '../../src/cli/test-hosts/test-host.ts';
 import { missingForHosts, TestHosts } from '../../src/cli/test-hosts/test-hosts.ts';
+import type { ApiClient } from '../../src/client/api-client.ts';
 import { configMaps } from '../../src/client/resources.ts';
 import { cpuMillis, residentBytes } from '../etcd/processes.ts';
 import { drydock, positive } from '../soak/options.ts';
@@ -51,6 +53,15 @@ async function measure({ all }: TestHosts, { failover, seconds }: Options): Prom
 
   const restarts = [];
   for (const host of [...servers, ...servers]) restarts.push(await restart(cluster, host));
+  const outages = [];
+  for (const host of servers)
+    outages.push(
+      await outage(
+        cluster,
+        host,
+        servers.find((other) => other !== host)!,
+      ),
+    );
   return [
     { title: 'a server joins, ms', values: joins.slice(0, -agents.length), atMost: 3000 },
     { title: 'an agent joins, ms', values: joins.slice(-agents.length), atMost: 3000 },
@@ -60,6 +71,7 @@ async function measure({ all }: TestHosts, { failover, seconds }: Options): Prom
     { title: 'an agent, MB', values: memory.slice(servers.length), atMost: 80 },
     { title: 'a restarted server serves, ms', values: restarts.map(({ serves }) => serves), atMost: 1000 },
     { title: '… and has taken a write, ms', values: restarts.map(({ writes }) => writes) },
+    { title: 'a write after a host is lost, ms', values: outages, atMost: 3000 },
   ];
 }
 
@@ -71,9 +83,30 @@ async function restart(cluster: HostedCluster, host: TestHost): Promise<{ serves
   const startedAt = performance.now();
   await cluster.launchServer(host).ready;
   const serves = performance.now() - startedAt;
-  const metadata = { generateName: 'restart-', namespace: 'default' };
-  await client.resource(configMaps).create({ apiVersion: 'v1', kind: 'ConfigMap', metadata });
+  await write(client);
   return { serves, writes: performance.now() - startedAt };
+}
+
+/** Milliseconds from a host's loss of power until another one has taken a write. Of all servers in turn, at least one led. */
+async function outage(cluster: HostedCluster, lost: TestHost, other: TestHost): Promise<number> {
+  const client = cluster.clientAt([{ host: '127.0.0.1', port: await other.door(apiPort) }], 10_000);
+  await sleep(betweenRestartsMillis);
+  const lostAt = performance.now();
+  await lost.crash({ silently: true });
+  await write(client).catch((error: unknown) => {
+    if (!(error instanceof ApiError)) throw error;
+    // It went to the lost leader, and was given up when there was another.
+    return write(client);
+  });
+  const millis = performance.now() - lostAt;
+  await lost.boot();
+  await cluster.launchServer(lost).ready;
+  return millis;
+}
+
+async function write(client: ApiClient): Promise<void> {
+  const metadata = { generateName: 'bench-', namespace: 'default' };
+  await client.resource(configMaps).create({ apiVersion: 'v1', kind: 'ConfigMap', metadata });
 }
 
 function renderTable(figures: readonly Figure[]): string {
@@ -87,7 +120,7 @@ function renderTable(figures: readonly Figure[]): string {
 
 const command = new Command('bench:hosts')
   .description(
-    'measure servers and agents on test hosts: join, idle CPU, memory, restart (needs root and nft)',
+    'measure servers and agents on test hosts: join, idle CPU, memory, restart, loss (needs root and nft)',
   )
   .addOption(
     new Option('--failover <profile>', 'as for `drydock server`')
