@@ -1,5 +1,6 @@
 import { markedForDeletion } from '../custom/definition-status.ts';
 import { validateDefinition, validateDefinitionStatus } from '../custom/definition-validation.ts';
+import { formatWarnings } from '../custom/format-warnings.ts';
 import { listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems } from '../names.ts';
@@ -43,6 +44,7 @@ export const customResourceDefinitions: Resource = define(
     validateCreate: (definition) => validateDefinition(definition),
     validateUpdate: validateDefinition,
     validateStatusUpdate: (definition) => validateDefinitionStatus(definition),
+    warnings: formatWarnings,
   },
 );
 

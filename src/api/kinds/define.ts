@@ -1,4 +1,5 @@
 import { must } from '../../base/assert.ts';
+import { withoutDisabledFields } from '../disabled-fields.ts';
 import type { FieldError } from '../field-error.ts';
 import { equalJson, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
@@ -58,9 +59,9 @@ export interface KindDefinition {
   validateCreate?(object: JsonMap): readonly FieldError[];
   validateUpdate?(object: JsonMap, old: JsonMap): readonly FieldError[];
   validateStatusUpdate?(object: JsonMap, old: JsonMap): readonly FieldError[];
-  /** `old` is what an update changed. */
   /** By the name of the subresource. */
   readonly parts?: Readonly<Record<string, KindPart>>;
+  /** `old` is what an update changed. */
   warnings?(object: JsonMap, old: JsonMap | undefined): readonly string[];
 }
 
@@ -197,7 +198,8 @@ function strategyOf(definition: KindDefinition, namespaced: boolean, struct: Str
       return outer(canonical(definition.defaults?.(declared) ?? declared, known));
     },
     prepareForCreate(object, context) {
-      let result = definition.prepareForCreate?.(inner(object), context) ?? inner(object);
+      const given = withoutDisabledFields(inner(object), struct);
+      let result = definition.prepareForCreate?.(given, context) ?? given;
       if (definition.newStatus !== undefined)
         result = withParts(result, { status: definition.newStatus(result, context) });
       if (countsGenerations) {
@@ -206,7 +208,7 @@ function strategyOf(definition: KindDefinition, namespaced: boolean, struct: Str
       return outer(canonical(result, inner(object)));
     },
     prepareForUpdate(object, old) {
-      const kept = keepStatus(inner(object), inner(old));
+      const kept = keepStatus(withoutDisabledFields(inner(object), struct, inner(old)), inner(old));
       // What applyDefaults made is canonical already; only a kind's own changes can undo that.
       const prepared =
         definition.prepareForUpdate && canonical(definition.prepareForUpdate(kept, inner(old)), kept);
@@ -215,7 +217,7 @@ function strategyOf(definition: KindDefinition, namespaced: boolean, struct: Str
     ...(keepsStatus
       ? {
           prepareForStatusUpdate(object: ApiObject, old: ApiObject, context: WriteContext) {
-            const { status } = inner(object);
+            const { status } = withoutDisabledFields(inner(object), struct, inner(old));
             const oldMeta = mapOf(inner(old)['metadata']);
             const kept: JsonMap = {
               ...inner(old),

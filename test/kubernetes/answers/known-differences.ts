@@ -22,8 +22,7 @@ const known: Readonly<Record<string, readonly Rule[]>> = {
     [/ PriorityLevelConfiguration /, /type: (Required|Unsupported)/],
   ],
   'drydock keeps fields that the real server drops, for their feature is off or gone': [
-    [/clusterTrustBundle|podCertificate|stopSignal|seLinuxChangePolicy|dataSourceRef\.namespace/, any],
-    [/configSource|Node status\.config|deprecatedTopology|Lease spec\.(strategy|preferredHolder)/, any],
+    [/stopSignal|seLinuxChangePolicy|dataSourceRef\.namespace/, any],
     [/StatefulSet spec\.updateStrategy\.rollingUpdate\.maxUnavailable/, any],
     [/ Service spec\.internalTrafficPolicy/, /^\.spec\.internalTrafficPolicy/],
   ],
@@ -42,6 +41,7 @@ const known: Readonly<Record<string, readonly Rule[]>> = {
   'accidents of the real server': [
     [/runtimeClassName|Job spec\.completions|clientConfig\.service|Service spec\.ports =/, wording],
     [/Pod spec\.resources/, /qosClass/],
+    [/deprecatedTopology/, /^\.metadata\.generation/],
     [
       /LimitRange metadata|allowedTopologies\.0|RuntimeClass overhead.*0\.0015|ConfigMap metadata\.generateName/,
       any,
@@ -63,7 +63,6 @@ const known: Readonly<Record<string, readonly Rule[]>> = {
   'drydock falls short': [
     [/FlowSchema/, /^\.metadata\.managedFields\.api-priority-and-fairness/],
     [/Pod spec\.containers\.0\.env =|ServiceAccount secrets|metadata\.managedFields\.0/, owners],
-    [/CustomResourceDefinition /, /unrecognized format/],
     [/CustomResourceDefinition (status|spec\.conversion\.webhook)/, /^\.(metadata|status\.storedVersions)/],
   ],
 };

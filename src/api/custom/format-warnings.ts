@@ -1,0 +1,28 @@
+import { isMap, listOf, mapOf, textOf } from '../json.ts';
+import type { JsonMap } from '../json.ts';
+import { hasStringFormat } from '../string-formats.ts';
+
+/** One for each format of a string in a definition's schemas that checks nothing, unless `old` named it already. */
+export function formatWarnings(definition: JsonMap, old: JsonMap | undefined): readonly string[] {
+  const told = new Set(unknownFormats(old ?? {}));
+  return unknownFormats(definition)
+    .filter((format) => !told.has(format))
+    .map((format) => `unrecognized format ${JSON.stringify(format)}`);
+}
+
+function unknownFormats(definition: JsonMap): readonly string[] {
+  return listOf(mapOf(definition['spec'])['versions']).flatMap((version) =>
+    unknownBelow(mapOf(mapOf(version)['schema'])['openAPIV3Schema']),
+  );
+}
+
+function unknownBelow(schema: unknown): readonly string[] {
+  if (!isMap(schema)) return [];
+  const format = textOf(schema['format']);
+  const below = [
+    ...['items', 'allOf', 'anyOf', 'oneOf', 'not', 'additionalProperties'].flatMap((key) => schema[key]),
+    ...Object.values(mapOf(schema['properties'])),
+  ].flatMap(unknownBelow);
+  const isUnknown = schema['type'] === 'string' && format !== '' && hasStringFormat(format, '') === undefined;
+  return isUnknown ? [format, ...below] : below;
+}

@@ -1,0 +1,23 @@
+import { describe, expect, it } from 'vitest';
+
+import { withoutDisabledFields } from '../../src/api/disabled-fields.ts';
+import { structNamed } from '../../src/api/schema/library.ts';
+
+const deployment = structNamed('apps/v1.Deployment');
+const projecting = (...sources: readonly object[]) => ({
+  spec: { template: { spec: { volumes: [{ name: 'a' }, { name: 'b', projected: { sources } }] } } },
+});
+const [secret, bundle, certificate] = [{ secret: {} }, { clusterTrustBundle: {} }, { podCertificate: {} }];
+
+describe('fields of features that are off', () => {
+  it('are dropped wherever their type is', () => {
+    expect(withoutDisabledFields(projecting(secret, bundle), deployment)).toStrictEqual(
+      projecting(secret, {}),
+    );
+  });
+
+  it('stay where the old object uses them, each for itself', () => {
+    const kept = withoutDisabledFields(projecting(certificate, bundle), deployment, projecting(bundle));
+    expect(kept).toStrictEqual(projecting({}, bundle));
+  });
+});
