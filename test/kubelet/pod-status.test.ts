@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
+import { structNamed } from '../../src/api/schema/library.ts';
+import { strategicMerge } from '../../src/api/strategic-merge-patch.ts';
 import type { PodStatus } from '../../src/api/types.ts';
+import { statusPatch } from '../../src/kubelet/pod-status-writer.ts';
 import { buildPodStatus, qosClassOf } from '../../src/kubelet/pod-status.ts';
 import type { PodStatusInput } from '../../src/kubelet/pod-status.ts';
 import { exited, podOf, running, sandbox } from './objects.ts';
@@ -172,5 +175,15 @@ describe('pod status', () => {
     ['Burstable', { limits: { cpu: '1', memory: '1Gi' }, requests: { cpu: '900m', memory: '1Gi' } }],
   ])('qosClass %s of %j', (qosClass, resources) => {
     expect(qosClassOf(podOf({ container: { resources } }))).toBe(qosClass);
+  });
+});
+
+describe('the patch of a status', () => {
+  it('takes away the address that a pod had before it was started anew', () => {
+    const [stored, wanted] = [{ podIPs: [{ ip: '10.0.0.1' }] }, { podIPs: [{ ip: '10.0.0.2' }] }];
+    const patch = { status: statusPatch(wanted, stored) };
+    expect(strategicMerge({ status: stored }, patch, structNamed('v1.Pod'))).toMatchObject({
+      value: { status: wanted },
+    });
   });
 });
