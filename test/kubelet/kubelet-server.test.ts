@@ -102,6 +102,7 @@ it('wants a certificate under mutual TLS, and lets a follower leave', async () =
     });
     expect(JSON.parse(await text('/runningpods/'))).toMatchObject({ items: [{ metadata: { name: 'web' } }] });
     expect(JSON.parse(await text('/configz'))).toEqual({ kubeletconfig: { port: 10_250 } });
+    expect(await text('/__proto__')).toBe('404 page not found\n');
     expect(await text('/metrics')).toContain('kubelet_running_containers{container_state="running"} 1\n');
 
     const run = (code: number) =>

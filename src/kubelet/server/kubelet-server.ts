@@ -1,4 +1,5 @@
 import type { Pod, ResourceList } from '../../api/types.ts';
+import { dictionary } from '../../base/dictionary.ts';
 import { Metrics } from '../../base/metrics.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Lister } from '../../client/informer.ts';
@@ -45,6 +46,8 @@ interface Asked {
   readonly query: URLSearchParams;
 }
 
+type Route = (asked: Asked) => HttpResponse | Promise<HttpResponse>;
+
 /**
  * server/: the kubelet's own HTTP API, with the real one's paths and shapes: what the API server needs for logs, exec and port-forward, and
  * what metrics are made of. With mutual TLS everything but `/healthz` is for who may have it (access.ts).
@@ -62,9 +65,7 @@ export class KubeletServer {
     containers: new Map(),
   };
   /** GET, by the first part of the path. */
-  readonly #routes: Readonly<
-    Record<string, ((asked: Asked) => HttpResponse | Promise<HttpResponse>) | undefined>
-  >;
+  readonly #routes: Readonly<Record<string, Route>>;
 
   constructor(platform: Platform, options: KubeletServerOptions) {
     this.#platform = platform;
@@ -92,7 +93,7 @@ export class KubeletServer {
       () => Array.from(this.#running.containers, ([state, count]) => [[state], count] as const),
     );
     const { runtime, pods, configuration } = options;
-    this.#routes = {
+    this.#routes = dictionary<Route>({
       pods: () => jsonAnswer(podList(pods.list())),
       runningpods: () => this.#runningPods(),
       configz: () => jsonAnswer({ kubeletconfig: configuration }),
@@ -102,7 +103,7 @@ export class KubeletServer {
         segments.length === 3
           ? containerLogs({ runtime, pods, nowMillis: platform.clock.wallMillis() }, segments, query)
           : notFound,
-    };
+    });
   }
 
   /** Rejects with a NetworkError when the address cannot be had. */
