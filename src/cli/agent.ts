@@ -181,7 +181,10 @@ export async function runAgent(
           ...config.eviction?.hard,
         },
       },
-      staticPodDirectory: join(directory, 'manifests'),
+      staticPods: {
+        directory: join(directory, 'manifests'),
+        check: async (manifest) => (await import('../kubelet/static-pod-check.ts')).checkStaticPod(manifest),
+      },
       ...memoryDirectoryFor(directory),
       timing: timingOf[config.failover].kubelet,
       serviceAddress,

@@ -7,6 +7,7 @@ import type { ClusterDns } from './pod-sandbox-config.ts';
 import { defaultRestartBackoff } from './restart-backoff.ts';
 import type { BackoffLimits } from './restart-backoff.ts';
 import type { Runtime } from './runtime/runtime.ts';
+import type { StaticPodSource } from './static-pods.ts';
 
 export interface KubeletOptions {
   readonly nodeName: string;
@@ -24,7 +25,7 @@ export interface KubeletOptions {
   /** Where what must not reach a disk is: a tmpfs. Default: a folder in `dataDirectory`. */
   readonly memoryDirectory?: string;
   /** A folder with manifests of pods that run without the API. */
-  readonly staticPodDirectory?: string;
+  readonly staticPods?: StaticPodSource;
   /** The cluster's name service; without one pods ask whom the node asks. */
   readonly clusterDns?: ClusterDns;
   /** PATH of containers that set none. Default: the usual folders. */

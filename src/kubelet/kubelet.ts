@@ -87,13 +87,12 @@ export class Kubelet {
       runtime,
       `${runtimeName}://${runtimeVersion}`,
     );
-    const { staticPodDirectory } = this.#options;
     const staticPods =
-      staticPodDirectory === undefined
+      this.#options.staticPods === undefined
         ? undefined
         : new StaticPods(this.#platform, {
             nodeName,
-            directory: staticPodDirectory,
+            ...this.#options.staticPods,
             checkMillis: timing.staticPodMillis,
             pods: client.resource(pods),
             nodes: nodeInformer.lister,

@@ -4,6 +4,7 @@ import { formatTime } from '../api/time.ts';
 import type { ApiObject, NewObject, Node, Pod } from '../api/types.ts';
 import { decodeUtf8 } from '../base/bytes.ts';
 import { fnv1a64 } from '../base/hash.ts';
+import type { Result } from '../base/result.ts';
 import type { ResourceClient } from '../client/api-client.ts';
 import { keyOf } from '../client/informer.ts';
 import type { Lister } from '../client/informer.ts';
@@ -15,10 +16,15 @@ import { listIfThere, readWhole } from './runtime/files.ts';
 const hashAnnotation = 'kubernetes.io/config.hash';
 const mirrorAnnotation = 'kubernetes.io/config.mirror';
 
-export interface StaticPodsOptions {
-  readonly nodeName: string;
+export interface StaticPodSource {
   /** Manifests of pods, one or more a file: YAML or JSON. */
   readonly directory: string;
+  /** static-pod-check.ts, which most nodes never need to load. */
+  readonly check: (manifest: object) => Promise<Result<Pod, string>>;
+}
+
+export interface StaticPodsOptions extends StaticPodSource {
+  readonly nodeName: string;
   readonly checkMillis: number;
   readonly pods: ResourceClient<Pod>;
   /** This node's, by its name. */
@@ -96,12 +102,13 @@ export class StaticPods implements Lister<Pod> {
 
   /** What is in the folder now. */
   async read(): Promise<void> {
-    const { directory } = this.#options;
-    const { disk } = this.#platform;
+    const { directory, check } = this.#options;
+    const { disk, files } = this.#platform;
     const pods = new Map<string, Pod>();
     for (const name of await listIfThere(disk, directory)) {
       if (name.startsWith('.')) continue;
       const path = `${directory}/${name}`;
+      if ((await files.describe(path))?.type !== 'file') continue;
       const bytes = await readWhole(disk, path);
       if (bytes === undefined) continue;
       const text = decodeUtf8(bytes);
@@ -115,7 +122,12 @@ export class StaticPods implements Lister<Pod> {
           this.#complain(path, `${path}: holds a ${object.kind}; only pods run from files`);
           continue;
         }
-        const pod = this.#podOf(object as unknown as NewObject<Pod>, `${path}\n${text}`);
+        const checked = await check(object);
+        if (!checked.ok) {
+          this.#complain(path, `${path}: ${checked.error}`);
+          continue;
+        }
+        const pod = this.#podOf(checked.value, `${path}\n${text}`);
         const before = this.#pods.get(keyOf(pod));
         pods.set(keyOf(pod), before?.metadata.uid === pod.metadata.uid ? before : pod);
       }
@@ -130,10 +142,10 @@ export class StaticPods implements Lister<Pod> {
   }
 
   /** A changed file is another pod. */
-  #podOf({ metadata, spec }: NewObject<Pod>, source: string): Pod {
+  #podOf({ metadata, spec }: Pod, source: string): Pod {
     const { nodeName } = this.#options;
     const hashOf = (text: string): string => fnv1a64(text).toString(16).padStart(16, '0');
-    const name = `${metadata.name ?? 'pod'}-${nodeName}`;
+    const name = `${metadata.name}-${nodeName}`;
     const hash = hashOf(`${name}\n${source}`) + hashOf(`${source}\n${name}`);
     const now = formatTime(this.#platform.clock.wallMillis());
     return {
@@ -142,7 +154,6 @@ export class StaticPods implements Lister<Pod> {
       metadata: {
         ...metadata,
         name,
-        namespace: metadata.namespace ?? 'default',
         uid: hash,
         resourceVersion: '',
         creationTimestamp: now,

@@ -15,6 +15,7 @@ import { Kubelet } from '../../src/kubelet/kubelet.ts';
 import { defaultKubeletTiming } from '../../src/kubelet/kubelet-options.ts';
 import type { KubeletOptions } from '../../src/kubelet/kubelet-options.ts';
 import { readWhole, replaceWhole } from '../../src/kubelet/runtime/files.ts';
+import { checkStaticPod } from '../../src/kubelet/static-pod-check.ts';
 import type { Program } from '../platform/worlds.ts';
 import { endPods } from './runtime/embedded.ts';
 import { FakeApiClient } from './fake-api-client.ts';
@@ -332,6 +333,11 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         const manifest = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'etcd' }, spec: { containers } };
         await replaceWhole(disk, directory, 'etcd.yaml', encodeUtf8(JSON.stringify(manifest)));
         await replaceWhole(disk, directory, 'bad.yaml', encodeUtf8('kind: {'));
+        await disk.makeDirectory(`${directory}/backup`);
+        for (const [i, spec] of [undefined, {}, { containers: 'main' }, { containers: [null] }].entries()) {
+          const odd = { ...manifest, metadata: { name: `odd-${i}` }, spec };
+          await replaceWhole(disk, directory, `odd-${i}.yaml`, encodeUtf8(JSON.stringify(odd)));
+        }
         const id = await until('running', () => {
           const shown = container('etcd-node-1');
           return shown?.state?.running && shown.containerID;
@@ -526,7 +532,10 @@ async function withKubelet(
     tls: 'none',
     podCidr: '127.20.0.0/24',
     dataDirectory: world.directory,
-    staticPodDirectory: `${world.directory}/manifests`,
+    staticPods: {
+      directory: `${world.directory}/manifests`,
+      check: async (manifest: object) => checkStaticPod(manifest),
+    },
     programPath: world.programPath,
     labels: { zone: 'a' },
     capacity: { cpu: '2', memory: '1Gi', pods: '10' },

@@ -10,8 +10,8 @@ export function configurationOf(options: KubeletOptions): object {
     address: listen.host,
     port: listen.port,
     ...(clusterDns !== undefined && { clusterDomain: clusterDns.domain, clusterDNS: clusterDns.servers }),
-    ...(options.staticPodDirectory !== undefined && {
-      staticPodPath: options.staticPodDirectory,
+    ...(options.staticPods !== undefined && {
+      staticPodPath: options.staticPods.directory,
       fileCheckFrequency: seconds(timing.staticPodMillis),
     }),
     syncFrequency: seconds(timing.syncMillis),
