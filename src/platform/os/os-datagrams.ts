@@ -26,7 +26,9 @@ export class OsDatagrams implements Datagrams {
     return {
       address: { host: address.host, port: socket.address().port },
       send: (bytes, to) => {
-        if (closed === undefined) socket.send(bytes, to.port, to.host, () => {});
+        // A question may claim to come from port 0, and Node throws for that.
+        if (closed === undefined && to.port > 0 && to.port <= 0xffff)
+          socket.send(bytes, to.port, to.host, () => {});
       },
       close: () => (closed ??= new Promise((resolve) => void socket.close(() => resolve()))),
     };

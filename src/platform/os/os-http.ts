@@ -11,6 +11,7 @@ import { assert, must } from '../../base/assert.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import { deferred } from '../../base/deferred.ts';
 
+import { percentEncoded } from '../../base/percent.ts';
 import { NetworkError } from '../errors.ts';
 import type {
   ForeignTls,
@@ -29,7 +30,7 @@ import { listenOn } from './listening.ts';
 import { answerMalformed } from './malformed-request.ts';
 import { serveRequest, serveUpgrade } from './served-request.ts';
 import { takeOver } from './socket-stream.ts';
-import { addressText, connectError } from './system-errors.ts';
+import { addressText, connectError, dialling } from './system-errors.ts';
 import { divertHttp2 } from './http2-sniffer.ts';
 import {
   noMaterialError,
@@ -141,14 +142,14 @@ export class OsHttp implements Http {
       host: address.host,
       port: address.port,
       method: request.method,
-      path: request.path,
+      path: percentEncoded(request.path),
       headers: {
         ...request.headers,
         ...(request.repeated as Record<string, string[]> | undefined),
         'content-length': String(request.body.length),
       },
     };
-    const outgoing = this.#send(requestOptions, options);
+    const outgoing = dialling(address, () => this.#send(requestOptions, options));
     const timer = setTimeout(() => {
       const message = `cannot talk to ${addressText(address)}: no answer within ${timeoutMillis} ms`;
       outgoing.destroy(new NetworkError('ETIMEDOUT', message));
@@ -178,7 +179,12 @@ export class OsHttp implements Http {
       clearTimeout(timer);
       signal?.removeEventListener('abort', abort);
     });
-    outgoing.end(request.body);
+    try {
+      outgoing.end(request.body);
+    } catch (error) {
+      // Only now does Node look whether the headers go together.
+      outgoing.destroy(connectError(error, address));
+    }
     return head.promise;
   }
 

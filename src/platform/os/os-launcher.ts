@@ -8,7 +8,7 @@ import { ProcessError } from '../errors.ts';
 import type { KeptProcess, LaunchSpec } from '../processes.ts';
 import { FolderWatch, OsKeptProcess } from './os-kept-process.ts';
 import { shimScript, stageScript } from './shim.ts';
-import { diskError, systemCode } from './system-errors.ts';
+import { diskError, spawning, systemCode } from './system-errors.ts';
 
 /** Where the shim's own tools are when this process has no PATH. */
 const usualPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
@@ -40,7 +40,7 @@ export async function launch(spec: LaunchSpec): Promise<KeptProcess> {
     if (name === undefined || name === 'report') void look(false);
   });
   try {
-    const shim = startShim(spec, prepares);
+    const shim = spawning(command[0], () => startShim(spec, prepares));
     shim.once('error', (error) => {
       reported.reject(new ProcessError('EOTHER', `cannot start sh: ${error.message}`, { cause: error }));
     });

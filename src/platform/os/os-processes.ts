@@ -20,7 +20,7 @@ import type {
 } from '../processes.ts';
 import { findLaunched, launch } from './os-launcher.ts';
 import { isProcessAlive, readGroupUsage, readProcessStat } from './process-stat.ts';
-import { messageOf, systemCode } from './system-errors.ts';
+import { messageOf, spawning, systemCode } from './system-errors.ts';
 
 /** How long a program's output is awaited after its end: a grandchild may hold the pipe for ever. */
 const outputGraceMillis = 500;
@@ -30,13 +30,15 @@ export class OsProcesses implements Processes {
   async spawn(spec: ProcessSpec): Promise<ChildProcess> {
     const [program, ...programArguments] = spec.command;
     await requireFolder(spec.workingDirectory, program);
-    const child = spawn(program, programArguments, {
-      cwd: spec.workingDirectory,
-      env: spec.environment,
-      // A session and group of its own: a signal to -pid reaches whatever it starts.
-      detached: true,
-      stdio: [spec.talks === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'],
-    }) as ChildProcessByStdio<Writable | null, Readable, Readable>;
+    const child = spawning(program, () =>
+      spawn(program, programArguments, {
+        cwd: spec.workingDirectory,
+        env: spec.environment,
+        // A session and group of its own: a signal to -pid reaches whatever it starts.
+        detached: true,
+        stdio: [spec.talks === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'],
+      }),
+    ) as ChildProcessByStdio<Writable | null, Readable, Readable>;
     const pipes = spec.talks && pipesOf(child, spec.talks.drained);
     child.stdout.on('data', (bytes: Buffer) => spec.output('stdout', new Uint8Array(bytes)));
     child.stderr.on('data', (bytes: Buffer) => spec.output('stderr', new Uint8Array(bytes)));

@@ -9,7 +9,7 @@ import type { ByteStream, StreamConnectOptions, StreamEvents, Streams } from '..
 import { SocketStream, begin } from './socket-stream.ts';
 import { clientTlsOptions, noMaterialError } from './tls.ts';
 import { listenOn } from './listening.ts';
-import { addressText, connectError } from './system-errors.ts';
+import { addressText, connectError, dialling } from './system-errors.ts';
 
 const connectMillisDefault = 5_000;
 
@@ -33,14 +33,15 @@ export class OsStreams implements Streams {
     return new Promise((resolve, reject) => {
       const place = isUnixSocket(address) ? { path: address.host } : { ...address, noDelay: true };
       const tcp = { ...place, allowHalfOpen: true };
-      const socket =
+      const socket = dialling(address, () =>
         tls === 'none'
           ? createConnection(tcp)
           : connectTls({
               ...tcp,
               ...clientTlsOptions(tls === 'mutual' ? this.#material() : tls, protocol),
               ...(isIP(address.host) === 0 && { servername: address.host }),
-            });
+            }),
+      );
       const timer = setTimeout(() => {
         const message = `cannot talk to ${addressText(address)}: no answer within ${timeoutMillis} ms`;
         socket.destroy(new NetworkError('ETIMEDOUT', message));

@@ -1,5 +1,5 @@
 import { ServerResponse } from 'node:http';
-import type { IncomingMessage } from 'node:http';
+import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 
 import { must } from '../../base/assert.ts';
@@ -8,6 +8,7 @@ import { DiskError, NetworkError } from '../errors.ts';
 import type { HttpHandler, HttpResponse, HttpServerRequest } from '../http.ts';
 import { flatHeaders, repeatedHeaders } from './http-headers.ts';
 import { takeOver } from './socket-stream.ts';
+import { systemCode } from './system-errors.ts';
 import { peerIdentity } from './tls.ts';
 
 /** Kubernetes' limit for request bodies. A longer one is answered with 413. */
@@ -129,12 +130,22 @@ function leavingOf(response: ServerResponse): AbortSignal {
 async function write(response: ServerResponse, { status, headers, body }: HttpResponse): Promise<void> {
   response.on('error', destroy);
   if (body instanceof Uint8Array) {
-    if (!response.destroyed) response.writeHead(status, { ...headers, 'content-length': body.length });
-    response.end(body);
+    writeHead(response, status, { ...headers, 'content-length': body.length });
+    if (!response.destroyed) response.end(body);
     return;
   }
-  if (!response.destroyed) response.writeHead(status, headers);
+  writeHead(response, status, headers);
   await stream(response, body);
+}
+
+/** A proxied head is somebody else's, and may be one that Node will not write: then the client sees its connection break. */
+function writeHead(response: ServerResponse, status: number, headers: OutgoingHttpHeaders): void {
+  try {
+    if (!response.destroyed) response.writeHead(status, headers);
+  } catch (error) {
+    if (systemCode(error) === '') throw error;
+    response.destroy();
+  }
 }
 
 function destroy(this: ServerResponse): void {

@@ -1,4 +1,4 @@
-import { DiskError, NetworkError } from '../errors.ts';
+import { DiskError, NetworkError, ProcessError } from '../errors.ts';
 
 import type { DiskErrorCode, NetworkErrorCode } from '../errors.ts';
 import { isUnixSocket } from '../network.ts';
@@ -78,6 +78,34 @@ export function connectError(error: unknown, address: Address): NetworkError {
   const detail = sentence === undefined ? messageOf(error) : `${sentence} (${messageOf(error)})`;
   return new NetworkError(code, `cannot talk to ${addressText(address)}: ${detail}`, { cause: error });
 }
+
+/** Node throws at once for a port, a name or a header that cannot be, and those are often other people's words. @throws NetworkError */
+export function dialling<T>(address: Address, dial: () => T): T {
+  try {
+    return dial();
+  } catch (error) {
+    throw systemCode(error) === '' ? error : connectError(error, address);
+  }
+}
+
+/** Node throws at once for a NUL in an argument, or for more than the kernel takes (E2BIG). @throws ProcessError */
+export function spawning<T>(program: string, spawn: () => T): T {
+  try {
+    return spawn();
+  } catch (error) {
+    const code = systemCode(error);
+    if (code === '') throw error;
+    // Not Node's sentence: it quotes the value, which may be a secret.
+    throw new ProcessError('EOTHER', `cannot start ${program}: ${spawnSentences[code] ?? code}`, {
+      cause: error,
+    });
+  }
+}
+
+const spawnSentences: Readonly<Record<string, string>> = {
+  E2BIG: 'its arguments or its environment are too long',
+  ERR_INVALID_ARG_VALUE: 'its name is empty, or an argument or a variable holds a NUL',
+};
 
 const listenSentences: Readonly<Partial<Record<NetworkErrorCode, string>>> = {
   EADDRINUSE: 'another process has that port; stop it or choose another port',
