@@ -1,3 +1,4 @@
+import { dictionary } from '../base/dictionary.ts';
 import { Metrics } from '../base/metrics.ts';
 import type { EtcdClient } from '../etcd/client.ts';
 import { noMember } from '../etcd/client.ts';
@@ -53,7 +54,7 @@ export class HealthHandler {
     ];
     const informers = check('informer-sync', isSynced, 'watch caches are not filled yet');
     const shutdown = check('shutdown', () => !isStopping(), 'process is shutting down');
-    this.#checks = { healthz: always, livez: always, readyz: [...always, informers, shutdown] };
+    this.#checks = dictionary({ healthz: always, livez: always, readyz: [...always, informers, shutdown] });
     this.#logger = logger;
     this.metrics.labelled(
       'kubernetes_healthcheck',

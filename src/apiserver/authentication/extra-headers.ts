@@ -1,4 +1,5 @@
 import { setOwn } from '../../api/json.ts';
+import { percentDecoded } from '../../base/percent.ts';
 import { headerValues } from '../../platform/http.ts';
 import type { HttpServerRequest } from '../../platform/http.ts';
 import type { User } from './user.ts';
@@ -9,18 +10,10 @@ export function extraOf(request: HttpServerRequest, prefixes: readonly string[])
   for (const prefix of prefixes) {
     for (const header of Object.keys(request.headers)) {
       if (!header.startsWith(prefix)) continue;
-      const key = unescaped(header.slice(prefix.length));
+      const key = percentDecoded(header.slice(prefix.length));
       const known = Object.hasOwn(extra, key) ? extra[key]! : [];
       setOwn(extra, key, [...known, ...headerValues(request, header)]);
     }
   }
   return extra;
-}
-
-function unescaped(key: string): string {
-  try {
-    return decodeURIComponent(key);
-  } catch {
-    return key;
-  }
 }

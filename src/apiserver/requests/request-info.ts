@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import { percentDecoded } from '../../base/percent.ts';
 
 /**
  * requests/: HTTP in front of the registries: what a request line, its options and its body say, and how it is answered. Nothing here
@@ -132,11 +133,6 @@ export function isTrue(value: string | null): boolean {
 
 /** Escapes are undone before the path is taken apart, as in the real server: `%2f` is a slash like any other. */
 function decodePath(path: string): string {
-  if (!path.includes('%')) return path;
-  try {
-    return decodeURIComponent(path);
-  } catch {
-    // A malformed escape names nothing that exists; the raw text will simply not be found.
-    return path;
-  }
+  // A malformed escape names nothing that exists; the raw text will simply not be found.
+  return path.includes('%') ? percentDecoded(path) : path;
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 
 import { mapOf, textOf } from '../../api/json.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
+import { percentDecoded } from '../../base/percent.ts';
 import { addressOf } from '../../etcd/cluster.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { ClusterMember } from '../../etcd/membership.ts';
@@ -79,7 +80,7 @@ export function joinService(
       return { status: 200, headers: { 'content-type': 'application/octet-stream' }, body: onceFrom(file) };
     }
     if (path.startsWith(`${membersPath}/`) && method === 'DELETE') {
-      const name = decodeURIComponent(path.slice(membersPath.length + 1));
+      const name = percentDecoded(path.slice(membersPath.length + 1));
       const members = await administration.members();
       const member = members.find((one) => nameOf(one) === name);
       if (member === undefined) {

@@ -8,6 +8,7 @@ import { compareStrings } from '../../base/order.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { discoverResources } from '../../client/discovery.ts';
 import { NetworkError } from '../../platform/errors.ts';
+import { diskError } from '../../platform/os/system-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 
 /** In a server's data directory: what is in it is applied when it changes. */
@@ -55,7 +56,7 @@ class ManifestError extends Error {
 }
 
 async function apply(client: ApiClient, path: string): Promise<number> {
-  const objects = parseManifests(readFileSync(path, 'utf8'), path);
+  const objects = parseManifests(readText(path), path);
   if (!objects.ok) throw new ManifestError(objects.error);
   // Of kinds that an object before it defines, too.
   let { served } = await discoverResources(client);
@@ -79,6 +80,14 @@ async function apply(client: ApiClient, path: string): Promise<number> {
       .patch(name, object, { type: 'apply', fieldManager, ...(resource.namespaced && { namespace }) });
   }
   return objects.value.length;
+}
+
+function readText(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    throw new ManifestError(diskError(error, 'read', path).message, { cause: error });
+  }
 }
 
 function filesIn(folder: string): readonly string[] {

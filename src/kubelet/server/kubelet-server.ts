@@ -1,6 +1,7 @@
 import type { Pod, ResourceList } from '../../api/types.ts';
 import { dictionary } from '../../base/dictionary.ts';
 import { Metrics } from '../../base/metrics.ts';
+import { percentDecoded } from '../../base/percent.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Lister } from '../../client/informer.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
@@ -117,7 +118,7 @@ export class KubeletServer {
 
   async handle(request: HttpServerRequest): Promise<HttpResponse> {
     const [path = '', text = ''] = request.path.split('?', 2);
-    const [root = '', ...rest] = path.slice(1).split('/').map(decodeSegment);
+    const [root = '', ...rest] = path.slice(1).split('/').map(percentDecoded);
     const segments = rest.at(-1) === '' ? rest.slice(0, -1) : rest;
     const query = new URLSearchParams(text);
     if (root === 'healthz') return textAnswer(200, 'ok');
@@ -207,13 +208,4 @@ function metricsAnswer(text: string): HttpResponse {
     ...textAnswer(200, text),
     headers: { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' },
   };
-}
-
-function decodeSegment(segment: string): string {
-  try {
-    return decodeURIComponent(segment);
-  } catch (error) {
-    if (!(error instanceof URIError)) throw error;
-    return segment;
-  }
 }

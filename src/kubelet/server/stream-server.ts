@@ -1,5 +1,6 @@
 import type { Pod } from '../../api/types.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
+import { percentDecoded } from '../../base/percent.ts';
 import type { Lister } from '../../client/informer.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -34,10 +35,7 @@ export class StreamServer {
     path: string,
     query: URLSearchParams,
   ): Promise<HttpResponse | undefined> {
-    const [root, namespace = '', name = '', container = ''] = path
-      .slice(1)
-      .split('/')
-      .map(decodeURIComponent);
+    const [root, namespace = '', name = '', container = ''] = path.slice(1).split('/').map(percentDecoded);
     if (root !== 'exec' && root !== 'attach' && root !== 'portForward') return undefined;
     const pod = this.#pods.get(`${namespace}/${name}`);
     if (pod === undefined) return text(404, `pod "${name}" not found in namespace "${namespace}"`);
