@@ -1,6 +1,7 @@
 import type { JsonMap } from '../../api/json.ts';
 import type { ApiError, Status } from '../../api/status.ts';
 import { concatBytes, encodeUtf8 } from '../../base/bytes.ts';
+import { byteStringOf } from '../../base/protobuf.ts';
 import type { HttpResponse } from '../../platform/http.ts';
 import { json } from '../serialization/json.ts';
 import type { Serializer } from '../serialization/serializer.ts';
@@ -35,8 +36,28 @@ export function textResponse(status: number, text: string, headers: Headers = {}
 
 /** The response with a Warning header for each sentence. */
 export function withWarnings(response: HttpResponse, sentences: Iterable<string>): HttpResponse {
-  const warning = [...new Set(sentences)].map((text) => `299 - ${JSON.stringify(text)}`).join(', ');
-  return warning === '' ? response : { ...response, headers: { ...response.headers, warning } };
+  const text = shortened([...new Set(sentences)])
+    .map((one) => `299 - ${JSON.stringify(one)}`)
+    .join(', ');
+  if (text === '') return response;
+  // A header holds bytes, and no controls: JSON has escaped all but this one.
+  const warning = byteStringOf(encodeUtf8(text.replaceAll('\x7f', '\\u007f')));
+  return { ...response, headers: { ...response.headers, warning } };
+}
+
+/** The real server's bounds, in characters: clients refuse a head that is too long. */
+const warningsLengthMax = 4096;
+const shortenedLength = 256;
+
+/** When they are too long together each is cut, and those beyond the bound are left out. */
+function shortened(sentences: readonly string[]): readonly string[] {
+  if (sentences.join('').length <= warningsLengthMax) return sentences;
+  const kept: string[] = [];
+  for (const sentence of sentences) {
+    if (kept.join('').length >= warningsLengthMax) break;
+    kept.push(sentence.slice(0, shortenedLength));
+  }
+  return kept;
 }
 
 export function errorResponse(error: ApiError, serializer: Serializer): HttpResponse {
