@@ -181,6 +181,57 @@ describe.skipIf(!isRoot).each(['namespaces', 'user-namespaces'] as const)('isola
     expect(await runtime.containerStatus(id)).toMatchObject({ exitCode: 5, reason: 'Error' });
   });
 
+  /** What a command says in a container that runs. */
+  async function said(id: string, script: string, terminal = false): Promise<string> {
+    let text = '';
+    const output = (_stream: unknown, bytes: Uint8Array) => void (text += Buffer.from(bytes).toString());
+    const child = await runtime.exec(id, {
+      command: ['/bin/sh', '-c', script],
+      terminal,
+      output,
+      talks: { drained() {} },
+    });
+    await child.exited;
+    return text.trim();
+  }
+
+  it('lets no variable of a container choose what runs on the host', async () => {
+    const id = await start('/bin/sleep 60', { environment: { SHELL: '/bin/echo' } });
+    expect(await said(id, 'echo $SHELL', true)).toBe('/bin/echo');
+    await runtime.stopContainer(id, 0);
+  });
+
+  it.runIf(level === 'namespaces')(
+    'loads nothing that a container names while it has the rights of the host',
+    async () => {
+      const id = await start('sleep 60');
+      await said(id, 'echo /own.so >/etc/ld.so.preload');
+      expect((await said(id, ':')).match(/own\.so/g), 'only its own shell tries').toHaveLength(1);
+      await runtime.stopContainer(id, 0);
+    },
+  );
+
+  it('takes the name of a capability for a word, not for a command', async () => {
+    const { log } = await run('true', { security: { addCapabilities: ['$(echo $((6*7)) >&2)'] } });
+    expect(log).not.toContain('42');
+  });
+
+  it('refuses mounts on its own tools, and a NUL, which a shell would drop', async () => {
+    const mounts = [{ hostPath: '/tmp', containerPath: '/mnt/../dev/.tools', readOnly: true }];
+    await expect(start('true', { mounts })).rejects.toThrow('a mount at /mnt/../dev/.tools');
+    await expect(start('tr\0ue')).rejects.toThrow('holds a NUL');
+  });
+
+  it('refuses those who come in as a container ends', async () => {
+    const id = await start('sleep 0.2');
+    const knocks: Promise<unknown>[] = [];
+    while ((await runtime.containerStatus(id)).state === 'Running') {
+      knocks.push(said(id, '\0').catch((error: Error) => error.name));
+      await new Promise((resume) => setTimeout(resume, 1));
+    }
+    expect(new Set(await Promise.all(knocks))).toEqual(new Set(['RuntimeError']));
+  });
+
   it.runIf(level === 'namespaces')('ends what uses more memory than it may, and says so', async () => {
     const resources = { memoryLimitBytes: 32 << 20, cpuShares: 512, cpuQuotaMicros: 50_000 };
     const { exitCode, reason } = await run('word=a; while :; do word=$word$word; done', { resources });

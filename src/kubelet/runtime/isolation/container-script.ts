@@ -60,7 +60,7 @@ export interface ScriptMount {
 
 /** The host's root once it is the container's turn; it goes before the program comes. */
 const host = '/dev/.host';
-/** Programs of `toolsFolder`, with their own loader and libraries. */
+/** Programs of `toolsFolder`, with their own loader and libraries. `mount` and `umount` get -i: their helpers would be the image's. */
 export const tools = '/dev/.tools/ld.so --library-path /dev/.tools /dev/.tools';
 export const devices = ['null', 'zero', 'full', 'random', 'urandom', 'tty'];
 
@@ -116,8 +116,8 @@ export function insideScript(script: ContainerScript, fstabPath: string): string
     `tools=${quote(tools)} complaints=${quote(`${host}${complaintsFile(runFolder)}`)}`,
     ...(mounts.length === 0 ? [] : mountOwn(script)),
     `[ -d ${quote(workingDirectory)} ] || attempt $tools/mkdir -p ${quote(workingDirectory)}`,
-    script.readOnlyRoot && 'attempt $tools/mount -o remount,bind,ro /',
-    `attempt $tools/umount -l ${host}`,
+    script.readOnlyRoot && 'attempt $tools/mount -i -o remount,bind,ro /',
+    `attempt $tools/umount -i -l ${host}`,
     `cd ${quote(workingDirectory)} || fail cannot enter ${quote(workingDirectory)}`,
     script.mustNotBeRoot && '[ "$uid" != 0 ] || fail container has runAsNonRoot and image will run as root',
     findProgram(command[0]!, environment['PATH'] ?? ''),
@@ -132,7 +132,7 @@ export function insideScript(script: ContainerScript, fstabPath: string): string
  * It leaves out what is mounted already, so it can be asked again where a file's place is in a folder that had to come first.
  */
 function mountOwn({ mounts, runFolder, hasUserNamespace }: ContainerScript): readonly string[] {
-  const mount = `$tools/mount -a -T ${quote(`${host}${ownFstabFile(runFolder)}`)}`;
+  const mount = `$tools/mount -i -a -T ${quote(`${host}${ownFstabFile(runFolder)}`)}`;
   const files = mounts.filter(({ isFolder }) => !isFolder);
   const places = files.map(({ containerPath }) => {
     const [place, folder] = [quote(containerPath), quote(containerPath.replace(/\/[^/]*$/, '/'))];
@@ -143,7 +143,7 @@ function mountOwn({ mounts, runFolder, hasUserNamespace }: ContainerScript): rea
     `${mount} 2>/dev/null || { makePlaces; attempt ${mount}; }`,
     // In a user namespace a mount cannot be made read-only without the other options it has: mount looks them up.
     ...(hasUserNamespace ? mounts.filter(({ readOnly }) => readOnly) : []).map(
-      ({ containerPath }) => `attempt $tools/mount -o remount,bind,ro ${quote(containerPath)}`,
+      ({ containerPath }) => `attempt $tools/mount -i -o remount,bind,ro ${quote(containerPath)}`,
     ),
   ];
 }
@@ -177,7 +177,7 @@ function becoming(script: ContainerScript): string {
     ...(script.hasUserNamespace ? [] : ['--reuid "$uid" --regid "$gid" --groups "$groups"']),
     ...(noNewPrivileges ? ['--no-new-privs'] : []),
     '--inh-caps=-all',
-    `--bounding-set=${script.boundingSet}`,
+    quote(`--bounding-set=${script.boundingSet}`),
   ];
   const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
   const clean = ['$tools/env -i --'];

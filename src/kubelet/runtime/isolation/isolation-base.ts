@@ -23,7 +23,7 @@ keep() {
   cp -L "$path" tools/
 }
 if ! [ -e ready ]; then
-  rm -rf tools bottom devices host
+  rm -rf sealed tools bottom devices host
   mkdir -p tools bottom/dev bottom/proc bottom/sys bottom/etc bottom/tmp devices/.host devices/.tools devices/pts devices/shm host
   chmod 1777 bottom/tmp
   chmod 755 . tools bottom bottom/* devices devices/* host
@@ -39,6 +39,14 @@ if ! [ -e ready ]; then
   done
   chmod 1777 host/tmp
   : >ready
+fi
+# They run among a container's files with the host's rights, and these two files would name libraries for them to load.
+if ! [ -e sealed ]; then
+  for file in tools/ld.so tools/libc.so.*; do
+    [ -e "$file" ] || continue
+    LC_ALL=C sed -i 's,/etc/ld[.]so[.]preload,/dev/.tools/absent,; s,/etc/nsswitch[.]conf,/dev/.tools/absent,' "$file"
+  done
+  : >sealed
 fi
 # Only seccomp needs it (seccomp/seccomp.ts); it may be installed later.
 if ! [ -e tools/perl ] && command -v perl >/dev/null; then keep perl; fi

@@ -3,7 +3,7 @@ import { decodeUtf8, encodeUtf8 } from '../../../base/bytes.ts';
 import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { ChildProcess, KeptProcess } from '../../../platform/processes.ts';
-import { openEmpty, openIfThere, readWhole } from '../files.ts';
+import { openEmpty, readWhole } from '../files.ts';
 import { RuntimeError } from '../runtime.ts';
 import type {
   ContainerConfig,
@@ -44,7 +44,10 @@ export interface NamespaceIsolationOptions {
 }
 
 /** Variables that change what the host's own tools do, before a program has lost their rights (I2). */
-const loaderVariable = /^(LD_|GLIBC_|GCONV_|LOCPATH|NLSPATH|MALLOC_|PERL)/;
+const loaderVariable =
+  /^(LD_|GLIBC_|GCONV_|LOCPATH|NLSPATH|MALLOC_|PERL|BASH|SHELL|LANG|LC_|(PATH|ENV|PS4)$)/;
+/** Where the tools and the host's root are while a container is made (container-script.ts). */
+const ownPlace = /(^|\/)dev\/(.*\/)?\.(tools|host)(\/|$)/;
 
 const complaintLength = 200;
 const cgroupWaitsMillis = [10, 50, 200, 1000];
@@ -80,7 +83,7 @@ export class NamespaceIsolation implements Isolation {
     this.description = `containers have their own files, processes and host name, ${users}, ${calls}, ${limits}`;
   }
 
-  async refusals({ security = {} }: ContainerConfig): Promise<readonly string[]> {
+  async refusals({ security = {}, mounts = [] }: ContainerConfig): Promise<readonly string[]> {
     const { seccomp, hasUserNamespace } = this.#options;
     const { user, group, supplementalGroups = [], seccompProfile } = security;
     await seccomp?.filterFor(security);
@@ -92,6 +95,7 @@ export class NamespaceIsolation implements Isolation {
       seccomp === undefined &&
         seccompProfile !== undefined &&
         `the seccomp profile ${seccompProfile} (is perl installed?)`,
+      ...mounts.map(({ containerPath }) => ownPlace.test(containerPath) && `a mount at ${containerPath}`),
     ].filter((refused) => refused !== false);
   }
 
@@ -169,14 +173,16 @@ export class NamespaceIsolation implements Isolation {
   async exec(place: ContainerPlace, program: KeptProcess, options: ExecOptions): Promise<ChildProcess> {
     const { terminal, command, output, talks } = options;
     const { cgroups, hasUserNamespace, toolPath } = this.#options;
-    const first = must(await this.#firstProcess(place, program), 'a running container has a first process');
+    const first = await this.#firstProcess(place, program);
+    const identity = await readWhole(this.#platform.disk, rightsFile(must(place.runFolder)));
+    if (first === undefined || identity === undefined)
+      throw new RuntimeError('NotFound', 'the container has just ended');
     const environment = terminal ? { TERM: 'xterm', ...place.environment } : place.environment;
     const variables = Object.entries(environment);
     const late = variables
       .filter(([name]) => loaderVariable.test(name))
       .map(([name, value]) => `${name}=${value}`);
-    const identity = await readWhole(this.#platform.disk, rightsFile(must(place.runFolder)));
-    const [uid, gid, groups] = decodeUtf8(must(identity)).trim().split(' ');
+    const [uid, gid, groups] = decodeUtf8(identity).trim().split(' ');
     const enter = [
       'nsenter',
       `--target=${first}`,
@@ -207,19 +213,14 @@ export class NamespaceIsolation implements Isolation {
           : [...tool('perl'), ...installing(filter, { isPrivileged: true }), ...setRights, ...setVariables];
     const own = [...enter, ...steps, ...command];
     const folders = place.cgroup === undefined ? [] : (cgroups?.folders(place.cgroup) ?? []);
-    const script = [
-      ...folders.map((folder) => `echo $$ >${folder}/cgroup.procs`),
-      // The host's tools are found by the host's PATH; the program by its own.
-      `nsenter=$(PATH=${quoteAll([toolPath])}; command -v nsenter)`,
-      'shift',
-      'exec "$nsenter" "$@"',
-    ].join('\n');
+    const script = [...folders.map((folder) => `echo $$ >${folder}/cgroup.procs`), 'exec "$@"'].join('\n');
     const inside: readonly [string, ...string[]] = ['/bin/sh', '-c', script, 'drydock-exec', ...own];
     let said = '';
     const child = await this.#platform.processes.spawn({
       command: terminal ? inTerminal(inside) : inside,
       environment: {
         ...Object.fromEntries(variables.filter(([name]) => !loaderVariable.test(name))),
+        PATH: toolPath,
         ...(filter !== undefined && { PERL_BADLANG: '0' }),
       },
       workingDirectory: '/',
@@ -311,12 +312,14 @@ export class NamespaceIsolation implements Isolation {
   }
 
   async #readProc(path: string): Promise<string | undefined> {
-    const file = await openIfThere(this.#platform.disk, path);
-    if (file === undefined) return undefined;
     try {
-      return decodeUtf8(await file.read(0, 16 * 1024));
-    } finally {
-      await file.close();
+      const file = await this.#platform.disk.open(path, 'read');
+      return decodeUtf8(await file.read(0, 16 * 1024).finally(() => file.close()));
+    } catch (error) {
+      // ENOENT, or ESRCH when the process ends just now.
+      if (error instanceof DiskError && (error.code === 'ENOENT' || error.code === 'EOTHER'))
+        return undefined;
+      throw error;
     }
   }
 
@@ -358,6 +361,9 @@ export class NamespaceIsolation implements Isolation {
   }
 
   async #write(path: string, text: string): Promise<void> {
+    // A shell drops it, and then reads other words than were checked.
+    if (text.includes('\0'))
+      throw new RuntimeError('StartFailed', 'a command, a variable or a path of the container holds a NUL');
     const file = await openEmpty(this.#platform.disk, path);
     try {
       await file.write(0, encodeUtf8(text));
