@@ -1,0 +1,128 @@
+import { mkdirSync, readFileSync } from 'node:fs';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+
+import { isApiError } from '../../src/api/status.ts';
+import type { Pod } from '../../src/api/types.ts';
+import { encodeUtf8 } from '../../src/base/bytes.ts';
+import { inParallel } from '../../src/base/parallel.ts';
+import { readKubeconfig } from '../../src/cli/kubeconfig-file.ts';
+import { apiPort, HostedCluster } from '../../src/cli/test-hosts/hosted-cluster.ts';
+import type { TestHost } from '../../src/cli/test-hosts/test-host.ts';
+import { hostsCanRun, TestHosts } from '../../src/cli/test-hosts/test-hosts.ts';
+import type { ResourceClient } from '../../src/client/api-client.ts';
+import { pods } from '../../src/client/resources.ts';
+import type { HttpResponse } from '../../src/platform/http.ts';
+import type { Address } from '../../src/platform/network.ts';
+import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
+import { drydock, eventually } from '../e2e/live-cluster.ts';
+import { isThorough } from '../thorough.ts';
+
+/** What a real machine refuses and a simulated one takes: test/sim/any-object.test.ts cannot see these. As a hostPath one is made: /run is the host’s own. */
+const oddWords = ['a\0b', `/run/€ \ud800%\n'"$(false)\\`, 'x'.repeat(140_000)];
+/** Where words go straight to a system call; `npm run test:thorough` tries all. */
+const usualPlaces = /readinessProbe|livenessProbe|postStart\.exec\.command\.1/;
+const podsAtOnce = 8;
+/** In which a pod starts and is probed, unless it is refused. */
+const lifeMillis = 4000;
+const usualSpec: unknown = parse(readFileSync(new URL('odd-pod.yaml', import.meta.url), 'utf8'));
+
+/** `value` with each of its texts in turn replaced by each odd word. */
+function variantsOf(value: unknown, place: string): readonly unknown[] {
+  if (typeof value === 'string') return isThorough || usualPlaces.test(place) ? oddWords : [];
+  if (typeof value !== 'object' || value === null) return [];
+  const replaced = (key: string, odd: unknown): unknown =>
+    Array.isArray(value) ? value.with(Number(key), odd) : { ...value, [key]: odd };
+  return Object.entries(value).flatMap(([key, inner]) =>
+    variantsOf(inner, `${place}.${key}`).map((odd) => replaced(key, odd)),
+  );
+}
+
+describe.skipIf(!hostsCanRun('odd input on real hosts'))('neither server nor agent ends for', () => {
+  let hosts: TestHosts;
+  let server: TestHost;
+  let agent: TestHost;
+  let cluster: HostedCluster;
+  let door: Address;
+  let client: ResourceClient<Pod>;
+
+  const create = (name: string, spec: unknown): Promise<Pod> =>
+    client.create({
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name, namespace: 'default' },
+      spec: { ...(spec as Pod['spec']), nodeName: agent.name },
+    });
+
+  function ask(method: string, path: string, body = ''): Promise<HttpResponse> {
+    const { ca, client: own } = readKubeconfig(
+      'kubeconfig',
+      server.pathOf('/var/lib/drydock/server/kubeconfig'),
+    );
+    const { http } = createOsPlatform({ hostname: 'people', tls: { ca, ...own } }).network;
+    return http.request(door, { method, path, headers: {}, body: encodeUtf8(body) }, { tls: 'mutual' });
+  }
+
+  beforeAll(async () => {
+    hosts = await TestHosts.create(2);
+    [server, agent] = hosts.all as readonly [TestHost, TestHost];
+    cluster = new HostedCluster({ drydock: [process.execPath, drydock], first: server, failover: 'default' });
+    await cluster.launchServer(server).ready;
+    await cluster.launchAgent(agent).ready;
+    door = { host: '127.0.0.1', port: await server.door(apiPort) };
+    client = cluster.clientAt([door], 20_000).resource(pods);
+    await eventually('a pod is taken', 30_000, () => create('usual', usualSpec).then(() => true));
+    await eventually(
+      'it runs',
+      60_000,
+      async () => (await client.get('usual', 'default')).status?.phase === 'Running',
+    );
+  }, 180_000);
+
+  afterEach(() => {
+    for (const { hasEnded, output } of hosts.all.map((host) => cluster.processOf(host)))
+      expect(hasEnded, output.slice(-2000)).toBe(false);
+  });
+
+  afterAll(() => hosts.close(), 30_000);
+
+  it.each([
+    ['GET', '/constructor', 404],
+    ['DELETE', '/drydock/members/%', 404],
+    ['GET', '/api/v1/nodes/NODE/proxy/%', 404],
+    ['GET', '/api/v1/nodes/NODE/proxy/%20%E2%82%AC', 404],
+    ['GET', '/api/v1/nodes/NODE:-1/proxy/', 503],
+    ['POST', '/api/v1/nodes/NODE/proxy/run/default/usual/main?cmd=%00', 500],
+  ])('%s %s', async (method, path, status) => {
+    expect((await ask(method, path.replace('NODE', agent.name))).status).toBe(status);
+  });
+
+  it('a warning that is not ASCII, or long', async () => {
+    const body = JSON.stringify({ metadata: { name: 'a' }, '€\x7f': 1, ['x'.repeat(20_000)]: 1 });
+    const { headers } = await ask('POST', '/api/v1/namespaces/default/configmaps', body);
+    expect(Buffer.from(headers['warning'] ?? '', 'latin1').toString()).toContain('unknown field \\"€');
+  });
+
+  it('a folder among the manifests', async () => {
+    mkdirSync(server.pathOf('/var/lib/drydock/server/manifests/a.yaml'));
+    await cluster.processOf(server).says('a.yaml: it is a folder');
+  });
+
+  it('odd words in a pod', { timeout: 600_000 }, async () => {
+    await inParallel([...variantsOf(usualSpec, 'spec').entries()], podsAtOnce, async ([index, spec]) => {
+      try {
+        await create(`odd-${index}`, spec);
+      } catch (error) {
+        if (isApiError(error, 'Invalid')) return;
+        throw error;
+      }
+      await new Promise((resume) => setTimeout(resume, lifeMillis));
+      await client.delete(`odd-${index}`, { namespace: 'default' });
+    });
+    await eventually(
+      'the agent has ended them all',
+      90_000,
+      async () => (await client.list()).items.length === 1,
+    );
+  });
+});
