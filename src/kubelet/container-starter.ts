@@ -79,7 +79,7 @@ export class ContainerStarter {
     }
     starts.release(name);
     const last = latestAttempts(before).get(name);
-    if (last !== undefined) starts.restarted(last);
+    if (last?.state === 'Exited') starts.restarted(last);
     const hook = container.lifecycle?.postStart;
     if (hook !== undefined) this.#beginning.add(id);
     try {

@@ -166,7 +166,8 @@ export function planPod(view: PodView): PodPlan {
       else if (isOutdated(view, container, current)) actions.push(stop(current, graceMillis, 'outdated'));
       continue;
     }
-    if (current !== undefined && !wantsRestart(pod, container.name, current.exitCode ?? 0)) continue;
+    // One that was created and no more (a full disk, an agent that was killed) has not had its turn.
+    if (current?.state === 'Exited' && !wantsRestart(pod, container.name, current.exitCode ?? 0)) continue;
     const atMillis = view.startableAtMillis(container.name);
     if (atMillis > view.nowMillis) {
       wakeAtMillis = Math.min(wakeAtMillis, atMillis);

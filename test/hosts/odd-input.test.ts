@@ -21,7 +21,7 @@ import { isThorough } from '../thorough.ts';
 /** What a real machine refuses and a simulated one takes: test/sim/any-object.test.ts cannot see these. As a hostPath one is made: /run is the host’s own. */
 const oddWords = ['a\0b', `/run/€ \ud800%\n'"$(false)\\`, 'x'.repeat(140_000)];
 /** Where words go straight to a system call; `npm run test:thorough` tries all. */
-const usualPlaces = /readinessProbe|livenessProbe|postStart\.exec\.command\.1/;
+const usualPlaces = /env\.0\.value|readinessProbe|livenessProbe|postStart\.exec\.command\.1/;
 const podsAtOnce = 8;
 /** In which a pod starts and is probed, unless it is refused. */
 const lifeMillis = 4000;

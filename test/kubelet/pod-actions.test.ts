@@ -53,6 +53,11 @@ describe('what to do with a pod', () => {
     ],
     ['OnFailure leaves a success', { pod: withPolicy('OnFailure'), containers: [exited(0)] }, []],
     ['Never restarts nothing', { pod: withPolicy('Never'), containers: [exited(1)] }, []],
+    [
+      'what was only created is started, whatever the policy',
+      { pod: withPolicy('Never'), containers: [{ ...running(), state: 'Created' }] },
+      ['start main#1'],
+    ],
     ['back-off is waited for', { containers: [exited(1)], startableAtMillis: () => 100_001 }, []],
     [
       'an unhealthy container is stopped',

@@ -202,16 +202,15 @@ export class EmbeddedRuntime implements Runtime {
     const sandbox = this.#sandbox(container.sandboxId);
     const folder = this.#runFolder(container);
     await disk.makeDirectory(folder);
-    const { launch, place } = await this.#options.isolation.prepare(
-      await this.#plan(container, config, sandbox),
-    );
-    container.state = 'Running';
-    container.startedAtMillis = clock.wallMillis();
-    const { input, terminal = false } = config;
-    container.place = { ...place, ...(input !== undefined && { input }), ...(terminal && { terminal }) };
-    await this.#save(sandbox);
+    const plan = await this.#plan(container, config, sandbox);
     let program: KeptProcess;
     try {
+      const { launch, place } = await this.#options.isolation.prepare(plan);
+      container.state = 'Running';
+      container.startedAtMillis = clock.wallMillis();
+      const { input, terminal = false } = config;
+      container.place = { ...place, ...(input !== undefined && { input }), ...(terminal && { terminal }) };
+      await this.#save(sandbox);
       program = await processes.launch({
         folder,
         ...launch,
@@ -219,7 +218,8 @@ export class EmbeddedRuntime implements Runtime {
         hasInput: terminal || input !== undefined,
       });
     } catch (error) {
-      if (!(error instanceof ProcessError)) throw error;
+      if (!(error instanceof ProcessError || error instanceof RuntimeError || error instanceof DiskError))
+        throw error;
       // The exit code and reason that containerd gives to a program which could not be started.
       const end = { exitCode: 128, reason: 'StartError', message: error.message };
       await this.#writeEnd(container, { ...end, atMillis: clock.wallMillis() });
