@@ -7,7 +7,8 @@ let spare: Worker | undefined;
 /** Has a store's thread load its code while the server loads its own: a fifth of a restart. One that is never taken keeps no process. */
 export function prepareStoreThread(): void {
   spare = takeStoreThread();
-  spare.unref();
+  // Not before it has loaded: a thread that is ended while LMDB's native part registers aborts the process.
+  spare.once('message', () => spare?.unref());
 }
 
 /** A thread that waits to be sent its StoreThreadData. */

@@ -24,6 +24,7 @@ import type { StoreQuestion, StoreThreadData, StoreThreadOrder, StoreThreadRepor
 const report = (message: StoreThreadReport): void => must(parentPort).postMessage(message);
 
 async function main(): Promise<void> {
+  report({ type: 'loaded' });
   const [data] = (await once(must(parentPort), 'message')) as [StoreThreadData];
   const { hostname, pkiDirectory } = data;
   const platform =

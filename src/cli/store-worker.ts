@@ -33,6 +33,7 @@ export type StoreThreadOrder = { readonly type: 'stop' } | StoreQuestion;
 
 /** What it tells its parent. */
 export type StoreThreadReport =
+  | { readonly type: 'loaded' }
   | { readonly type: 'started' }
   | { readonly type: 'refused'; readonly message: string }
   | { readonly type: 'failed'; readonly message: string }
@@ -75,7 +76,7 @@ export async function startStoreWorker(data: Omit<StoreThreadData, 'port'>): Pro
         if (error === undefined) asked.get(id)?.resolve(value);
         else asked.get(id)?.reject(new EtcdError(error.code, error.message));
         asked.delete(id);
-      } else fail(report.message);
+      } else if (report.type === 'failed') fail(report.message);
     });
     worker.once('error', (error) => {
       reject(error);
