@@ -143,7 +143,7 @@ describe('the history, for others', () => {
 const scenario = `
 name: store
 cluster: {store: 3}
-workload: {kv: {clients: 2, keys: 2, mix: {txn: 1, range: 1}}}
+workload: {kv: {clients: 3, keys: 2, mix: {txn: 1, range: 1}}}
 timeline:
   - {at: 1s, crash: leader, as: lost}
   - {at: 2s, restart: lost}
