@@ -68,7 +68,7 @@ export function dns1035LabelProblems(name: string): string[] {
 }
 
 /** Keys of labels and annotations, names of resources: `example.com/name` or `name`. */
-export const qualifiedNameProblems = memoized((key): readonly string[] => {
+export const qualifiedNameProblems = memoized({ lengthMax: 256 }, (key): readonly string[] => {
   const shapeProblem =
     "must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')";
   const parts = key.split('/');

@@ -40,8 +40,11 @@ const exponentMax = 60;
 export const quantityShapeMessage =
   "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'";
 
+/** The same few amounts come again and again. What is longer is rare, and may be long indeed. */
+const remembered = { lengthMax: 32 };
+
 /** Reads a quantity. Below one nano rounds away from zero, as the real parser does. */
-export const parseQuantity = memoized((text): Result<Quantity, string> => {
+export const parseQuantity = memoized(remembered, (text): Result<Quantity, string> => {
   const match = shape.exec(text);
   if (match === null) return err(quantityShapeMessage);
   const [, sign, whole = '', fraction = '', suffix = ''] = match;
@@ -99,7 +102,7 @@ export function canonicalQuantity(text: string): string {
 }
 
 /** The same amount in its canonical text, undefined when it is none. */
-export const canonicalQuantityText = memoized((text) => {
+export const canonicalQuantityText = memoized(remembered, (text) => {
   const parsed = parseQuantity(text);
   return parsed.ok ? formatQuantity(parsed.value) : undefined;
 });

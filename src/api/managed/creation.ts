@@ -61,7 +61,7 @@ function fieldsBelow(
 }
 
 /** A new text would be hashed and interned each time that it becomes a key. */
-const stepOf = memoized((name) => `f:${name}`);
+const stepOf = memoized({ lengthMax: 64 }, (name) => `f:${name}`);
 
 const leaf: JsonMap = {};
 

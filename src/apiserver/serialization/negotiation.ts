@@ -76,7 +76,8 @@ export function mediaTypeOf(contentType: string | undefined): string {
   return (contentType ?? '').split(';', 1)[0]!.trim().toLowerCase();
 }
 
-export const rangesOf = memoized((accept): readonly Range[] => {
+/** Few are remembered: anybody may send one, and each comma in it makes a range. */
+export const rangesOf = memoized({ textsMax: 64, lengthMax: 256 }, (accept): readonly Range[] => {
   if (accept.trim() === '') return [{ type: '*/*', parameters: new Map(), quality: 1 }];
   return accept
     .split(',')
