@@ -126,7 +126,7 @@ export class KubeletServer {
       const refusal = await this.#access.refuse(request, root);
       if (refusal !== undefined) return refusal;
     }
-    const stream = await this.#streams.handle(request, path, query);
+    const stream = await this.#streams.handle(request, [root, ...segments], query);
     if (stream !== undefined) return stream;
     if (root === 'run' && request.method === 'POST') return await this.#run({ request, segments, query });
     if (request.method !== 'GET') return textAnswer(405, 'only GET is served here\n');

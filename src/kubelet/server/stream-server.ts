@@ -1,6 +1,5 @@
 import type { Pod } from '../../api/types.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
-import { percentDecoded } from '../../base/percent.ts';
 import type { Lister } from '../../client/informer.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -32,10 +31,10 @@ export class StreamServer {
   /** undefined for what is not served here. */
   async handle(
     request: HttpServerRequest,
-    path: string,
+    segments: readonly string[],
     query: URLSearchParams,
   ): Promise<HttpResponse | undefined> {
-    const [root, namespace = '', name = '', container = ''] = path.slice(1).split('/').map(percentDecoded);
+    const [root, namespace = '', name = '', container = ''] = segments;
     if (root !== 'exec' && root !== 'attach' && root !== 'portForward') return undefined;
     const pod = this.#pods.get(`${namespace}/${name}`);
     if (pod === undefined) return text(404, `pod "${name}" not found in namespace "${namespace}"`);
