@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { constants, setPriority } from 'node:os';
 import { Worker } from 'node:worker_threads';
 
+import { quantile } from '../replay/metrics.ts';
 import type { Context, Figure } from './case.ts';
 import { Http2Client } from './client.ts';
 
@@ -18,9 +19,7 @@ export async function* flood({ server, scale }: Context): AsyncGenerator<Figure,
       await calm.ask('GET', path);
       millis.push(performance.now() - before);
     }
-    millis.sort((a, b) => a - b);
-    const at = (share: number): number => millis[Math.floor(millis.length * share)]!;
-    return { p50: at(0.5), p99: at(0.99) };
+    return { p50: quantile(millis, 0.5), p99: quantile(millis, 0.99) };
   };
   hearAtOnce();
   await latency();

@@ -57,8 +57,7 @@ export class Registries {
   readonly #objects = new CachedObjects(this);
   readonly #revisions: RevisionReader;
   readonly #all = new Map<Resource, Registry>();
-  /** The same resources by their places: every request looks for several. */
-  /** By their plural, which few share. */
+  /** The same resources by their plural, which few share: every request looks for several. */
   readonly #byName = new Map<string, readonly Resource[]>();
   #resources: readonly Resource[] = [];
   #isRunning = false;

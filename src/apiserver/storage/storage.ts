@@ -2,6 +2,7 @@ import { ApiError } from '../../api/status.ts';
 import type { ApiObject } from '../../api/types.ts';
 import { assert } from '../../base/assert.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
+import { byteStringOf } from '../../base/protobuf.ts';
 import type { Compare, EtcdClient, Key, KeyValue, LeaseId } from '../../etcd/client.ts';
 import type { RequestOp, ResponseOp, TxnRequest, TxnResponse } from '../../etcd/client.ts';
 import { prefixEnd } from '../../etcd/client.ts';
@@ -329,5 +330,5 @@ function rangeOf(reply: ResponseOp | undefined): KeyValue | undefined {
 /** A key of etcd holds bytes: names that are not ASCII become their UTF-8. */
 function byteString(text: string): Key {
   // eslint-disable-next-line no-control-regex
-  return /^[\x00-\x7f]*$/.test(text) ? text : String.fromCharCode(...encodeUtf8(text));
+  return /^[\x00-\x7f]*$/.test(text) ? text : byteStringOf(encodeUtf8(text));
 }

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { parseManifests } from '../../api/manifest.ts';
@@ -7,9 +7,9 @@ import { ApiError } from '../../api/status.ts';
 import { compareStrings } from '../../base/order.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { discoverResources } from '../../client/discovery.ts';
-import { NetworkError } from '../../platform/errors.ts';
-import { diskError } from '../../platform/os/system-errors.ts';
+import { DiskError, NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { readTextIfThere } from '../config-file.ts';
 
 /** In a server's data directory: what is in it is applied when it changes. */
 export const manifestsFolder = 'manifests';
@@ -39,7 +39,14 @@ export async function keepManifests(
         applied.set(path, changedMillis);
         logger.info('applied a manifest', { path, objects: count });
       } catch (error) {
-        if (!(error instanceof ApiError || error instanceof NetworkError || error instanceof ManifestError))
+        if (
+          !(
+            error instanceof ApiError ||
+            error instanceof NetworkError ||
+            error instanceof DiskError ||
+            error instanceof ManifestError
+          )
+        )
           throw error;
         // A server that is about to serve refuses for a while.
         if (`${path} ${error.message}` !== told)
@@ -56,7 +63,9 @@ class ManifestError extends Error {
 }
 
 async function apply(client: ApiClient, path: string): Promise<number> {
-  const objects = parseManifests(readText(path), path);
+  const text = readTextIfThere(path);
+  if (text === undefined) throw new ManifestError(`cannot read ${path}: it does not exist`);
+  const objects = parseManifests(text, path);
   if (!objects.ok) throw new ManifestError(objects.error);
   // Of kinds that an object before it defines, too.
   let { served } = await discoverResources(client);
@@ -80,14 +89,6 @@ async function apply(client: ApiClient, path: string): Promise<number> {
       .patch(name, object, { type: 'apply', fieldManager, ...(resource.namespaced && { namespace }) });
   }
   return objects.value.length;
-}
-
-function readText(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch (error) {
-    throw new ManifestError(diskError(error, 'read', path).message, { cause: error });
-  }
 }
 
 function filesIn(folder: string): readonly string[] {
