@@ -37,7 +37,10 @@ export interface SoakOptions {
   /** The first of two ports for each member. Below what the system gives to callers, which would take those of the dead. */
   readonly basePort: number;
   readonly onCycle?: (figures: SoakFigures) => void;
-  /** Between a kill and the next start: what a test breaks, to see it found. */
+  /**
+   * Between a kill and the next start: what a test breaks, to see it found. Clients rest from then to the end of the cycle: else they
+   * race the judge to the damage, and write over it.
+   */
   readonly whileDown?: (dataDirectory: string, cycle: number) => void;
 }
 
@@ -225,13 +228,20 @@ class SoakRun {
           await this.#kill(member);
           await dying;
         }
-        this.#options.whileDown?.(member.dataDirectory, this.#cycles + 1);
+        if (this.#options.whileDown !== undefined) {
+          await this.#pauseWorkers();
+          this.#options.whileDown(member.dataDirectory, this.#cycles + 1);
+        }
         await this.#start(member);
       }),
     );
     await sleep(random.between(loadMillis.min, loadMillis.max));
-    await Promise.all(this.#workers.map((worker) => worker.pause()));
+    await this.#pauseWorkers();
     await this.#judge();
+  }
+
+  async #pauseWorkers(): Promise<void> {
+    await Promise.all(this.#workers.map((worker) => worker.pause()));
   }
 
   #victims(): readonly Member[] {
