@@ -91,6 +91,11 @@ describe('HPACK (RFC 7541 appendix C)', () => {
     );
   });
 
+  it('encodes values of any length, and leaves earlier blocks as they are', () => {
+    const fields = Array.from({ length: 2200 }, (_, length) => ['warning', 'x'.repeat(length)]);
+    expect(decodeAll(fields.map(encodeHeaders))).toEqual(fields);
+  });
+
   it('forgets remembered blocks when the table changes', () => {
     // 0xbe is the newest entry, whatever that is.
     const insert = (value: string) => hex(`4001 61 01 ${Buffer.from(value).toString('hex')}`);
