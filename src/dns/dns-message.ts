@@ -136,8 +136,12 @@ export function readAddresses(bytes: Uint8Array): readonly DnsRecord[] | undefin
     at = data + view.getUint16(end + 8);
     if (at > bytes.length) return undefined;
     const octets = bytes.subarray(data, at);
-    if (type === recordTypes.A) records.push({ type: 'A', name, data: octets.join('.') });
+    if (type === recordTypes.A) {
+      if (octets.length !== 4) return undefined;
+      records.push({ type: 'A', name, data: octets.join('.') });
+    }
     if (type === recordTypes.AAAA) {
+      if (octets.length !== 16) return undefined;
       const groups = Array.from({ length: 8 }, (_, group) => view.getUint16(data + 2 * group).toString(16));
       records.push({ type: 'AAAA', name, data: groups.join(':') });
     }
@@ -192,12 +196,12 @@ class MessageWriter {
     for (const value of values) this.#octets.push(value >> 8, value & 0xff);
   }
 
-  name(name: string): void {
+  name(name: string, form: 'compressed' | 'whole' = 'compressed'): void {
     const labels = name === '' ? [] : name.split('.');
     for (const [i, label] of labels.entries()) {
       const rest = labels.slice(i).join('.');
       const known = this.#names.get(rest);
-      if (known !== undefined) return this.shorts(0xc000 | known);
+      if (known !== undefined && form === 'compressed') return this.shorts(0xc000 | known);
       if (this.#octets.length < 0x4000) this.#names.set(rest, this.#octets.length);
       const text = encodeUtf8(label);
       this.#octets.push(text.length, ...text);
@@ -235,7 +239,8 @@ class MessageWriter {
       }
       case 'SRV':
         this.shorts(0, record.weight, record.port);
-        return this.name(record.target);
+        // RFC 2782 forbids compression here, and c-ares refuses the whole answer for it.
+        return this.name(record.target, 'whole');
       case 'SOA':
         this.name(`ns.dns.${record.name}`);
         this.name(`hostmaster.${record.name}`);
