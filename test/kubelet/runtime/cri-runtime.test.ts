@@ -81,6 +81,18 @@ describe.skipIf(missing !== undefined).concurrent('containerd', { timeout: 120_0
 });
 
 describe.skipIf(missing !== undefined)('a containerd', { timeout: 120_000 }, () => {
+  it('may lose an image between its pull and its use', async () => {
+    const { socket, directory } = must(containerd);
+    const options = { socket, nodeName: 'pruned', logDirectory: directory, hostIP: '127.0.0.1' };
+    const runtime = await CriRuntime.open(platform, options);
+    const pod = { namespace: 'default', name: 'pruned', uid: 'pruned', host: { network: true } };
+    const sandbox = await runtime.runPodSandbox(pod);
+    vi.spyOn(runtime, 'pullImage').mockResolvedValue(`sha256:${'0'.repeat(64)}`);
+    const config = { name: 'main', attempt: 0, image, command: ['sh'], environment: {} };
+    const created = runtime.createContainer(sandbox, config).finally(() => endPods(runtime));
+    await expect(created).rejects.toMatchObject({ code: 'ImagePull' });
+  });
+
   it('has its logs begun anew when they are large, and may die without harm to containers', async () => {
     const { socket, directory } = must(containerd);
     const options = { socket, nodeName: 'last', logDirectory: join(directory, 'last'), hostIP: '127.0.0.1' };

@@ -10,7 +10,6 @@
  *   C3  What fails rejects with a RuntimeError, which names the method and the runtime's own words.
  */
 
-import { must } from '../../../base/assert.ts';
 import { compareStrings } from '../../../base/order.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { logFileAt, removeLog } from '../log-files.ts';
@@ -214,7 +213,9 @@ export class CriRuntime implements Runtime {
       throw new RuntimeError('Unsupported', message);
     }
     const imageRef = await this.pullImage(config.image);
-    const image = must(await this.#imageStatus(imageRef), 'an image was pulled');
+    const image = await this.#imageStatus(imageRef);
+    if (image === undefined)
+      throw new RuntimeError('ImagePull', `image "${config.image}" has just been removed`);
     const { nodeName } = this.#options;
     const logDirectory = this.#logDirectoryOf(sandbox.config);
     await this.#platform.disk.makeDirectory(`${logDirectory}/${config.name}`);
