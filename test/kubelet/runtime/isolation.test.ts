@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
 import { chooseIsolation } from '../../../src/kubelet/runtime/isolation/choose-isolation.ts';
 import type { Runtime, ContainerConfig } from '../../../src/kubelet/runtime/runtime.ts';
@@ -194,6 +194,18 @@ describe.skipIf(!isRoot).each(['namespaces', 'user-namespaces'] as const)('isola
     await child.exited;
     return text.trim();
   }
+
+  it('keeps a variable out of the host’s list of processes, however its name begins', async () => {
+    const environment = { LANGCHAIN_KEY: 'hush', SHELLY_KEY: 'hush', BASHO_KEY: 'hush' };
+    const id = await start('/bin/sleep 60', { environment });
+    const spawn = vi.spyOn(platform.processes, 'spawn');
+    expect(await said(id, 'echo $LANGCHAIN_KEY')).toBe('hush');
+    const words = spawn.mock.calls.flatMap(([{ command }]) => command);
+    spawn.mockRestore();
+    expect(words).toContain('nsenter');
+    expect(words.join(' ')).not.toContain('hush');
+    await runtime.stopContainer(id, 0);
+  });
 
   it('lets no variable of a container choose what runs on the host', async () => {
     const id = await start('/bin/sleep 60', { environment: { SHELL: '/bin/echo' } });

@@ -45,7 +45,7 @@ export interface NamespaceIsolationOptions {
 
 /** Variables that change what the host's own tools do, before a program has lost their rights (I2). */
 const loaderVariable =
-  /^(LD_|GLIBC_|GCONV_|LOCPATH|NLSPATH|MALLOC_|PERL|BASH|SHELL|LANG|LC_|(PATH|ENV|PS4)$)/;
+  /^(LD_|GLIBC_|GCONV_|LOCPATH|NLSPATH|MALLOC_|PERL|BASH_|LC_|(PATH|ENV|PS4|(BASH|SHELL)(OPTS)?|LANG(UAGE)?)$)/;
 /** Where the tools and the host's root are while a container is made (container-script.ts). */
 const ownPlace = /(^|\/)dev\/(.*\/)?\.(tools|host)(\/|$)/;
 
