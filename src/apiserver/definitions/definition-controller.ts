@@ -10,6 +10,7 @@ import { isApiError } from '../../api/status.ts';
 import { formatTime } from '../../api/time.ts';
 import type { ApiObject } from '../../api/types.ts';
 import { compareStrings } from '../../base/order.ts';
+import { Slots } from '../../base/slots.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Changes } from './changes.ts';
 import type { DeleteOptions } from '../requests/delete-options.ts';
@@ -20,6 +21,8 @@ import type { Registry } from '../registry/registry.ts';
 import { ownWrites } from '../requests/write-options.ts';
 
 const retryMillis = 200;
+/** A chart brings hundreds of definitions, each up to a megabyte long. */
+const statusWritesAtOnceMax = 16;
 /** How often it is looked whether objects with finalizers are gone. */
 const cleanupPollMillis = 500;
 
@@ -64,6 +67,7 @@ export class DefinitionController {
   /** By the definition's name. */
   readonly #served = new Map<string, Served>();
   readonly #cleanups = new Set<string>();
+  readonly #statusWrites = new Slots(statusWritesAtOnceMax);
   readonly #announce: () => Promise<void>;
   #isSynced = false;
 
@@ -157,7 +161,9 @@ export class DefinitionController {
       return { ...definition, status: next(mapOf(definition['status'])) } as unknown as ApiObject;
     };
     const options = { ...ownWrites, scope: 'status', subresource: 'status' } as const;
-    await this.#definitions.update(undefined, object.metadata.name, change, options);
+    await this.#statusWrites.run(() =>
+      this.#definitions.update(undefined, object.metadata.name, change, options),
+    );
   }
 
   /** Deletes all objects of a definition that is to go, waits until they are gone, and lets it go. */
