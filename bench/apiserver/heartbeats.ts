@@ -1,4 +1,5 @@
 import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
+import { quantile } from '../replay/metrics.ts';
 import { microsEach, type Context, type Figure } from './case.ts';
 
 /**
@@ -107,10 +108,8 @@ export async function* heartbeats({ server, client, scale }: Context): AsyncGene
   }
   await Promise.all(answers);
   const cpuShare = (server.cpuMillis() - cpuAt) / (performance.now() - wallAt);
-  latencies.sort((a, b) => a - b);
-  const quantile = (share: number): number => latencies[Math.floor(latencies.length * share)] ?? 0;
   const title = `heartbeats of ${count} nodes`;
-  yield { title: `${title}: p50`, unit: 'ms', value: quantile(0.5), target: 20 };
-  yield { title: `${title}: p99`, unit: 'ms', value: quantile(0.99), target: 100 };
+  yield { title: `${title}: p50`, unit: 'ms', value: quantile(latencies, 0.5), target: 20 };
+  yield { title: `${title}: p99`, unit: 'ms', value: quantile(latencies, 0.99), target: 100 };
   yield { title: `${title}: share of a core`, unit: '% CPU', value: cpuShare * 100, target: 50 };
 }

@@ -1,5 +1,6 @@
 import { RE2JS, RE2JSSyntaxException } from 're2js';
 
+import { memoized } from '../../base/memo.ts';
 import { EvaluationError } from './failure.ts';
 
 /** A compiled expression of RE2's syntax: time grows with the text only, whatever pattern a client sends. */
@@ -10,18 +11,16 @@ export interface Regex {
   findAll(text: string, max: number): readonly string[];
 }
 
-/** Patterns stand in schemas and rules and come again with every object. */
-const rememberedMax = 1000;
-const remembered = new Map<string, Regex>();
-
-/** @throws EvaluationError with Go's sentence when `pattern` is none */
-export function compileRegex(pattern: string): Regex {
-  const known = remembered.get(pattern);
-  if (known !== undefined) return known;
+/**
+ * Patterns stand in schemas and rules and come again with every object.
+ *
+ * @throws EvaluationError with Go's sentence when the pattern is none
+ */
+export const compileRegex = memoized({ textsMax: 1000, lengthMax: 8192 }, (pattern): Regex => {
   const problem = regexProblem(pattern);
   if (problem !== undefined) throw new EvaluationError(problem);
   const compiled = RE2JS.compile(pattern);
-  const regex: Regex = {
+  return {
     test: (text) => compiled.matcher(text).find(),
     findAll(text, max) {
       const matcher = compiled.matcher(text);
@@ -30,10 +29,7 @@ export function compileRegex(pattern: string): Regex {
       return found;
     },
   };
-  if (remembered.size >= rememberedMax) remembered.clear();
-  remembered.set(pattern, regex);
-  return regex;
-}
+});
 
 /** Why `pattern` is no regular expression, as Go says it. */
 export function regexProblem(pattern: string): string | undefined {
