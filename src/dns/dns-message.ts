@@ -11,6 +11,8 @@ const internet = 1;
 /** What everybody takes by UDP; more is taken by those who say so (EDNS, RFC 6891). */
 const udpBytesDefault = 512;
 const udpBytesMax = 1232;
+/** On the wire (RFC 1035 §2.3.4). */
+const nameBytesMax = 255;
 
 export type DnsRecord =
   | { readonly type: 'A' | 'AAAA' | 'CNAME' | 'PTR' | 'TXT'; readonly name: string; readonly data: string }
@@ -161,6 +163,7 @@ function readName(bytes: Uint8Array, start: number): { name: string; end: number
   let at = start;
   let end: number | undefined;
   let before = start;
+  let nameBytes = 1;
   while (at < bytes.length) {
     const length = bytes[at]!;
     if (length === 0) return { name: labels.join('.'), end: end ?? at + 1 };
@@ -171,7 +174,8 @@ function readName(bytes: Uint8Array, start: number): { name: string; end: number
       if (target >= before) return undefined;
       at = before = target;
     } else {
-      if (length > 63 || at + 1 + length > bytes.length) return undefined;
+      nameBytes += 1 + length;
+      if (length > 63 || nameBytes > nameBytesMax || at + 1 + length > bytes.length) return undefined;
       labels.push(decodeUtf8(bytes.subarray(at + 1, at + 1 + length)));
       at += 1 + length;
     }

@@ -14,11 +14,10 @@
 import type { Datagrams, DatagramSocket } from '../platform/datagrams.ts';
 import type { Address, Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
-import type { ByteStream, StreamEvents } from '../platform/streams.ts';
 import type { ClusterZone } from './cluster-zone.ts';
 import { readAddresses, readQuery, writeAnswer, writeQuery } from './dns-message.ts';
 import type { DnsAnswer, DnsQuery, DnsRecord } from './dns-message.ts';
-import { FrameReader, framed } from './frames.ts';
+import { TcpSession } from './tcp-session.ts';
 import { Upstream } from './upstream.ts';
 
 /** How long clients may keep an answer: CoreDNS' own choice for Kubernetes. */
@@ -76,25 +75,10 @@ export class DnsServer {
       });
     });
     this.#socket = socket;
-    this.#listener = await platform.network.streams.listen(socket.address, (stream) => this.#accept(stream));
-  }
-
-  #accept(stream: ByteStream): StreamEvents {
-    const reader = new FrameReader();
-    return {
-      data: (bytes) => {
-        for (const message of reader.push(bytes)) {
-          void this.#answer(message, 'tcp').then((answer) => {
-            if (answer === undefined) stream.destroy();
-            else stream.write(framed(answer));
-          });
-        }
-      },
-      drained() {},
-      // Answers may be on their way: the client closes once it has them.
-      ended() {},
-      closed() {},
-    };
+    this.#listener = await platform.network.streams.listen(
+      socket.address,
+      (stream) => new TcpSession(platform.clock, stream, (query) => this.#answer(query, 'tcp')),
+    );
   }
 
   async #answer(message: Uint8Array, transport: 'udp' | 'tcp'): Promise<Uint8Array | undefined> {

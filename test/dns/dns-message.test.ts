@@ -24,3 +24,9 @@ describe('an answer', () => {
     expect(readAddresses(bytes.with(-length - 1, length - 1).subarray(0, -1))).toBeUndefined();
   });
 });
+
+it('takes no question for a name that is longer than names are', () => {
+  const ask = (last: string) => readQuery(writeQuery(1, 'a.'.repeat(126) + last, recordTypes.A));
+  expect(ask('a')?.name).toHaveLength(253);
+  expect(ask('aa')).toBeUndefined();
+});

@@ -1,0 +1,76 @@
+import type { Clock, Timer } from '../platform/clock.ts';
+import type { ByteStream, StreamEvents } from '../platform/streams.ts';
+import { FrameReader, framed } from './frames.ts';
+
+/** Without an answer for so long a connection is closed (RFC 7766 §6.2.3). */
+const idleMillisMax = 10_000;
+
+/** One client's connection. Its questions are answered one after the other, and no more is read meanwhile. */
+export class TcpSession implements StreamEvents {
+  readonly #clock: Clock;
+  readonly #stream: ByteStream;
+  readonly #answer: (query: Uint8Array) => Promise<Uint8Array | undefined>;
+  readonly #reader = new FrameReader();
+  /** Those of one read. */
+  readonly #queries: Uint8Array[] = [];
+  #idle: Timer | undefined;
+  #state: 'reading' | 'answering' | 'writing' | 'closed' = 'reading';
+  #hasEnded = false;
+
+  /** `answer` gives undefined for what is no query. */
+  constructor(
+    clock: Clock,
+    stream: ByteStream,
+    answer: (query: Uint8Array) => Promise<Uint8Array | undefined>,
+  ) {
+    this.#clock = clock;
+    this.#stream = stream;
+    this.#answer = answer;
+    this.#prolong();
+  }
+
+  data(bytes: Uint8Array): void {
+    for (const query of this.#reader.push(bytes)) this.#queries.push(query);
+    if (this.#state === 'reading') this.#next();
+  }
+
+  drained(): void {
+    if (this.#state === 'writing') this.#next();
+  }
+
+  ended(): void {
+    this.#hasEnded = true;
+    if (this.#state === 'reading') this.#next();
+  }
+
+  closed(): void {
+    this.#state = 'closed';
+    this.#idle?.cancel();
+  }
+
+  #next(): void {
+    const query = this.#queries.shift();
+    if (query === undefined) {
+      this.#state = 'reading';
+      if (this.#hasEnded) this.#stream.end();
+      else this.#stream.resume();
+      return;
+    }
+    this.#state = 'answering';
+    this.#stream.pause();
+    void this.#answer(query).then((answer) => this.#send(answer));
+  }
+
+  #send(answer: Uint8Array | undefined): void {
+    if (this.#state === 'closed') return;
+    if (answer === undefined) return this.#stream.destroy();
+    this.#prolong();
+    this.#state = 'writing';
+    if (this.#stream.write(framed(answer))) this.#next();
+  }
+
+  #prolong(): void {
+    this.#idle?.cancel();
+    this.#idle = this.#clock.setTimer(idleMillisMax, () => this.#stream.destroy());
+  }
+}
