@@ -24,7 +24,7 @@ export interface Alias {
  * The names of Services and their pods, as Kubernetes' DNS specification 1.1 has them. Nothing is kept for a name: each question is
  * answered from the caches of Services and EndpointSlices.
  *
- *   SERVICE.NAMESPACE.svc.DOMAIN               its ClusterIPs; without one its ready endpoints
+ *   SERVICE.NAMESPACE.svc.DOMAIN               its ClusterIPs; without one its ready endpoints, also as SRV (peers find each other so)
  *   HOSTNAME.SERVICE.NAMESPACE.svc.DOMAIN      an endpoint of a Service without a ClusterIP
  *   _PORT._PROTOCOL.SERVICE.NAMESPACE.svc.…    SRV: port and name of where it is served
  *   10-244-1-7.NAMESPACE.pod.DOMAIN            the address in it
@@ -32,6 +32,8 @@ export interface Alias {
 export class ClusterZone {
   readonly #options: ClusterZoneOptions;
   #slicesOf: { readonly from: readonly EndpointSlice[]; readonly groups: ReturnType<typeof groupByService> };
+  /** An answer with SRV records looks at them once for each of its targets. */
+  readonly #endpoints = new WeakMap<readonly EndpointSlice[], readonly NamedEndpoint[]>();
   #reverse: { readonly from: readonly unknown[]; readonly names: ReadonlyMap<string, string> };
 
   constructor(options: ClusterZoneOptions) {
@@ -122,10 +124,9 @@ export class ClusterZone {
   ): readonly DnsRecord[] | undefined {
     const endpoints = this.#endpointsOf(service);
     const [first] = inner;
-    if (first === undefined) {
-      return [...new Set(endpoints.map(({ ip }) => ip))].map((ip) => addressRecord(name, ip));
-    }
-    if (!first.startsWith('_')) {
+    // §2.4.1: without a ready endpoint there is no such name.
+    if (endpoints.length === 0) return undefined;
+    if (first !== undefined && !first.startsWith('_')) {
       const named = inner.length === 1 ? endpoints.filter((endpoint) => endpoint.label === first) : [];
       return named.length > 0 ? named.map(({ ip }) => addressRecord(name, ip)) : undefined;
     }
@@ -136,6 +137,10 @@ export class ClusterZone {
           ({ port = 0 }) => ({ type: 'SRV', name, port, target: `${label}.${own}`, weight: 100 }) as const,
         ),
     );
+    if (first === undefined) {
+      const ips = [...new Set(endpoints.map(({ ip }) => ip))];
+      return [...ips.map((ip) => addressRecord(name, ip)), ...served];
+    }
     if (served.length === 0) return undefined;
     return inner.length === 1 ? [] : served;
   }
@@ -143,14 +148,10 @@ export class ClusterZone {
   #endpointsOf({ metadata }: Service): readonly NamedEndpoint[] {
     const from = this.#options.slices.list();
     if (this.#slicesOf.from !== from) this.#slicesOf = { from, groups: groupByService(from) };
-    return (this.#slicesOf.groups.get(`${metadata.namespace}/${metadata.name}`) ?? []).flatMap(
-      ({ endpoints, ports }) =>
-        (endpoints ?? [])
-          .filter(isReady)
-          .flatMap(({ addresses, hostname }) =>
-            addresses.slice(0, 1).map((ip) => ({ ip, label: hostname ?? labelOf(ip), ports: ports ?? [] })),
-          ),
-    );
+    const slices = this.#slicesOf.groups.get(`${metadata.namespace}/${metadata.name}`) ?? [];
+    const endpoints = this.#endpoints.get(slices) ?? slices.flatMap(readyEndpointsOf);
+    this.#endpoints.set(slices, endpoints);
+    return endpoints;
   }
 
   /** The name of an address: of a Service, or of an endpoint of a Service without one. */
@@ -179,6 +180,14 @@ interface NamedEndpoint {
   readonly ports: NonNullable<EndpointSlice['ports']>;
 }
 
+function readyEndpointsOf({ endpoints, ports }: EndpointSlice): readonly NamedEndpoint[] {
+  return (endpoints ?? [])
+    .filter(isReady)
+    .flatMap(({ addresses, hostname }) =>
+      addresses.slice(0, 1).map((ip) => ({ ip, label: hostname ?? labelOf(ip), ports: ports ?? [] })),
+    );
+}
+
 function answered(type: number, zone: string, records: readonly DnsRecord[]): DnsAnswer {
   const answers = records.filter((record) => type === anyType || recordTypes[record.type] === type);
   return { code: 'NOERROR', answers, zone };
@@ -186,6 +195,7 @@ function answered(type: number, zone: string, records: readonly DnsRecord[]): Dn
 
 /** `inner` from the right: `_tcp`, `_http`. A shorter one stands for all that begin so. */
 function isPort([protocol, port, ...more]: readonly string[], name = '', wanted = 'TCP'): boolean {
+  if (protocol === undefined) return true;
   if (protocol !== `_${wanted.toLowerCase()}` || more.length > 0) return false;
   return port === undefined || port === `_${name}`;
 }

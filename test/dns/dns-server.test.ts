@@ -1,11 +1,15 @@
 import { Resolver } from 'node:dns/promises';
+import { connect } from 'node:net';
+import { buffer } from 'node:stream/consumers';
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import type { EndpointSlice, Service } from '../../src/api/types.ts';
 import { ObjectStore } from '../../src/client/object-store.ts';
 import { ClusterZone } from '../../src/dns/cluster-zone.ts';
+import { recordTypes, writeQuery } from '../../src/dns/dns-message.ts';
 import { DnsServer } from '../../src/dns/dns-server.ts';
+import { FrameReader, framed } from '../../src/dns/frames.ts';
 import { OsDatagrams } from '../../src/platform/os/os-datagrams.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { silent } from '../kubelet/worlds.ts';
@@ -49,6 +53,7 @@ describe('the cluster’s names', () => {
         serviceOf({ clusterIPs: ['127.96.0.10', 'fd01::10'], ports: [{ name: 'http', port: 80 }] }),
         serviceOf({ clusterIP: 'None', ports: [{ name: 'db', port: 5432 }] }, 'db'),
         serviceOf({ clusterIP: 'None' }, 'crowd'),
+        serviceOf({ clusterIP: 'None' }, 'empty'),
         serviceOf({ type: 'ExternalName', externalName: 'www.default.svc.example.' }, 'outside'),
       ],
       [
@@ -88,6 +93,19 @@ describe('the cluster’s names', () => {
 
   it('of many pods come by TCP', async () => {
     expect(await resolver.resolve4(`crowd.${zone}`)).toHaveLength(120);
+  });
+
+  it('of peers are found without the name of a port, and are not there before one is ready', async () => {
+    const peers = (await resolver.resolveSrv(`db.${zone}`)).map(({ name }) => name);
+    expect(peers.toSorted()).toEqual([`10-244-1-4.db.${zone}`, `db-0.db.${zone}`]);
+    await expect(resolver.resolve4(`empty.${zone}`)).rejects.toMatchObject({ code: 'ENOTFOUND' });
+  });
+
+  it('all come to who has ended his connection, which is then closed', async () => {
+    const names = ['www.default.svc.example', ...Array.from({ length: 200 }, () => `crowd.${zone}`)];
+    const queries = names.map((name, id) => framed(writeQuery(id, name, recordTypes.A)));
+    const answers = await buffer(connect(servers.at(-1)!.address).end(Buffer.concat(queries)));
+    expect(new FrameReader().push(answers).map((answer) => answer[1])).toEqual([...names.keys()]);
   });
 
   it('lead outside, and other names are asked for there', async () => {
