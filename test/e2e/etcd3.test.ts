@@ -438,7 +438,9 @@ describe.skipIf(!drydockServes()).each(flavours)(
         privateKey: Buffer.from(certificate.key),
         certChain: Buffer.from(certificate.cert),
       };
-      const client = new Etcd3({ hosts: member.clientUrl, credentials });
+      // Its gRPC names the host to TLS, and newer Node refuses an address there.
+      const hosts = member.clientUrl.replace('127.0.0.1', 'localhost');
+      const client = new Etcd3({ hosts, credentials });
       try {
         const watcher = await client.watch().key('k').create();
         const seen = new Promise<string>((resolve) =>
@@ -451,7 +453,7 @@ describe.skipIf(!drydockServes()).each(flavours)(
         client.close();
       }
       for (const options of [{ credentials: { rootCertificate: ca } }, {}]) {
-        const stranger = new Etcd3({ hosts: member.clientUrl, dialTimeout: 1000, ...options });
+        const stranger = new Etcd3({ hosts, dialTimeout: 1000, ...options });
         try {
           await expect(stranger.get('k').exec()).rejects.toThrow();
         } finally {
