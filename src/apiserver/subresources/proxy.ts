@@ -3,8 +3,9 @@ import { listOf, mapOf, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
 import type { Node, Pod } from '../../api/types.ts';
 import { NetworkError } from '../../platform/errors.ts';
-import type { HttpResponse } from '../../platform/http.ts';
+import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
+import { Tunnel } from '../../streaming/tunnel.ts';
 import type { ResourceCall } from '../requests/resource-call.ts';
 import type { SubresourceHandler } from './subresources.ts';
 
@@ -26,7 +27,7 @@ interface Target {
 
 /** `nodes/proxy`, `pods/proxy` and `services/proxy`: HTTP, handed on to who is meant, and his answer back. */
 export const proxy: SubresourceHandler = async (call, { kind }) => {
-  const { request, info, parts } = call;
+  const { request, info } = call;
   const start = info.path.indexOf('/proxy', info.path.indexOf(`/${info.resource}/`)) + '/proxy'.length;
   const query = info.query.toString();
   await call.admit('CONNECT', { kind, apiVersion: 'v1', path: info.path.slice(start) });
@@ -35,21 +36,30 @@ export const proxy: SubresourceHandler = async (call, { kind }) => {
   const headers = Object.fromEntries(
     Object.entries(request.headers).filter(([name]) => !ownHeaders.has(name)),
   );
-  const forwarded = { ...headers, 'x-forwarded-for': request.remoteHost, 'x-forwarded-uri': info.path };
+  const { upgrade } = request.headers;
+  const tunnel = upgrade === undefined ? undefined : new Tunnel();
+  const forwarded = {
+    ...headers,
+    ...(upgrade !== undefined && { connection: 'Upgrade', upgrade }),
+    'x-forwarded-for': request.remoteHost,
+    'x-forwarded-uri': info.path,
+  };
   let response: HttpResponse;
   try {
-    const handedOn = { method: request.method, path, headers: forwarded, body: request.body };
-    if ('metadata' in target) {
-      response = await parts.kubelets.request(target, handedOn);
-    } else {
-      const { address, tls } = target;
-      response = await parts.platform.network.http.request(address, handedOn, {
-        tls: tls === 'foreign' ? { ca: '', serverName: address.host } : tls,
-      });
-    }
+    response = await handOn(
+      call,
+      target,
+      { method: request.method, path, headers: forwarded, body: request.body },
+      tunnel,
+    );
   } catch (error) {
     if (!(error instanceof NetworkError)) throw error;
     throw serviceUnavailable(`error trying to reach service: ${error.message}`);
+  }
+  if (response.status === 101) {
+    if (tunnel === undefined)
+      throw serviceUnavailable('error trying to reach service: it switches protocols unasked');
+    return { ...response, upgrade: tunnel.second };
   }
   const {
     connection: _,
@@ -59,6 +69,26 @@ export const proxy: SubresourceHandler = async (call, { kind }) => {
   } = response.headers;
   return { ...response, headers: kept };
 };
+
+/** `tunnel` takes the connection if it goes on in another protocol. */
+function handOn(
+  { parts }: ResourceCall,
+  target: Target | Node,
+  request: HttpRequest,
+  tunnel: Tunnel | undefined,
+): Promise<HttpResponse> {
+  if ('metadata' in target)
+    return parts.kubelets.request(target, request, tunnel && { accept: tunnel.first });
+  const { address, tls } = target;
+  const { http } = parts.platform.network;
+  // As kube-apiserver's proxy transport: nobody has a certificate for a pod's address. No credentials go that way.
+  const options = {
+    tls: tls === 'foreign' ? { ca: '', serverName: address.host, isUnchecked: true } : tls,
+  } as const;
+  return tunnel === undefined
+    ? http.request(address, request, options)
+    : http.upgrade(address, request, options, tunnel.first);
+}
 
 /** Names may say how and where: `https:web:8443`, `web:http`. A node: its kubelet is meant. */
 async function targetOf(call: ResourceCall): Promise<Target | Node> {

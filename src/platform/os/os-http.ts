@@ -166,14 +166,14 @@ export class OsHttp implements Http {
         body: bodyOf(incoming, address, signal),
       });
     });
-    if (accept !== undefined) {
-      outgoing.once('upgrade', (incoming: IncomingMessage, socket: Socket, rest: Buffer) => {
-        clearTimeout(timer);
-        takeOver(socket, rest, accept);
-        const headers = flatHeaders(incoming.headers);
-        head.resolve({ status: must(incoming.statusCode), headers, body: emptyBytes });
-      });
-    }
+    // Also where none was asked for: Node would hang up, and tell neither of an answer nor of an error.
+    outgoing.once('upgrade', (incoming: IncomingMessage, socket: Socket, rest: Buffer) => {
+      clearTimeout(timer);
+      if (accept === undefined) socket.destroy();
+      else takeOver(socket, rest, accept);
+      const headers = flatHeaders(incoming.headers);
+      head.resolve({ status: must(incoming.statusCode), headers, body: emptyBytes });
+    });
     outgoing.on('error', (error) => head.reject(connectError(error, address)));
     outgoing.once('close', () => {
       clearTimeout(timer);

@@ -1,0 +1,60 @@
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { createServer, type Server } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { WebSocket, WebSocketServer } from 'ws';
+
+import { ApiServerProcess } from './apiserver-process.ts';
+
+describe('pods/proxy before a real server', () => {
+  const pods = '/api/v1/namespaces/default/pods';
+  let api: ApiServerProcess;
+  let pod: Server;
+  let path: string;
+
+  const file = (name: string): Buffer => readFileSync(api.path(name));
+
+  beforeAll(async () => {
+    api = await ApiServerProcess.start({ flags: ['--disable-admission-plugins=ServiceAccount'] });
+    await api.addUser('pod', []);
+    pod = createServer({ cert: file('pod.crt'), key: file('pod.key') }, ({ url }, response) => {
+      if (url === '/switch') response.writeHead(101, { connection: 'Upgrade', upgrade: 'other' });
+      response.end('{}');
+    });
+    new WebSocketServer({ server: pod }).on('connection', (socket) =>
+      socket.on('message', (said) => socket.send(said)),
+    );
+    await once(pod.listen(0, '127.0.0.1'), 'listening');
+    const spec = { containers: [{ name: 'main', image: 'host' }] };
+    const made = await api.demand('POST', pods, { metadata: { name: 'web' }, spec });
+    await api.demand('PUT', `${pods}/web/status`, { ...made, status: { podIP: '127.0.0.1' } });
+    path = `${pods}/https:web:${(pod.address() as AddressInfo).port}/proxy`;
+  }, 60_000);
+
+  afterAll(async () => {
+    await api.close();
+    pod.close();
+  });
+
+  it('takes whatever certificate it has', async () => {
+    expect((await api.ask('GET', `${path}/`)).status).toBe(200);
+  });
+
+  it('carries a WebSocket', async () => {
+    const socket = new WebSocket(`${api.url}${path}/`, {
+      ca: file('ca.crt'),
+      cert: file('admin.crt'),
+      key: file('admin.key'),
+    });
+    await once(socket, 'open');
+    socket.send('ahoy');
+    expect(String((await once(socket, 'message'))[0])).toBe('ahoy');
+    socket.close();
+    await once(socket, 'close');
+  });
+
+  it('does not wait for one that switches protocols unasked', async () => {
+    expect((await api.ask('GET', `${path}/switch`)).status).toBe(503);
+  });
+});
