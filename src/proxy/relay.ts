@@ -27,9 +27,10 @@ export class Relay {
       this.#clientEnded = true;
       this.#upstream?.end();
     },
-    closed: () => {
+    closed: (error) => {
       this.#closed = true;
-      this.#upstream?.destroy();
+      // After an orderly end what is still queued for the endpoint must leave.
+      if (error !== undefined || !this.#clientEnded) this.#upstream?.destroy();
     },
   };
 

@@ -69,6 +69,7 @@ export class SpdyConnection implements StreamEvents {
   readonly #headerWriter = new HeaderWriter();
   readonly #headerReader = new HeaderReader();
   #nextId: number;
+  #isClosing = false;
   #received: Uint8Array = emptyBytes;
 
   constructor(stream: ByteStream, side: 'client' | 'server', events: SpdyConnectionEvents) {
@@ -92,13 +93,15 @@ export class SpdyConnection implements StreamEvents {
     return new SpdyStream(this, id, headers);
   }
 
-  /** Lets what was written go out, and closes. */
+  /** Lets what was written go out, and closes. It reads on: the other side's end is behind all that it has sent. */
   close(): void {
+    this.#isClosing = true;
     this.#stream.end();
+    this.#stream.resume();
   }
 
   pause(): void {
-    this.#stream.pause();
+    if (!this.#isClosing) this.#stream.pause();
   }
 
   resume(): void {

@@ -34,15 +34,21 @@ export class Tunnel {
   attach(side: 0 | 1, end: End): StreamEvents {
     const other = (): End | undefined => this.#ends[1 - side];
     this.#ends[side] = end;
+    let hasEnded = false;
     return {
       data: (bytes) => {
         if (other()?.write(bytes) === false) end.pause();
       },
       drained: () => other()?.resume(),
-      ended: () => other()?.end(),
+      ended: () => {
+        hasEnded = true;
+        other()?.end();
+      },
       closed: () => {
         this.#isBroken = true;
-        other()?.destroy();
+        // What it has said to its end may still be on the way out.
+        if (hasEnded) other()?.resume();
+        else other()?.destroy();
       },
     };
   }

@@ -17,6 +17,8 @@ import type { ByteStream, StreamEvents } from '../platform/streams.ts';
 
 const acceptSuffix = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
 const messageBytesMax = 16 * 1024 * 1024;
+/** Of one message: the longest, in the pieces of 4 KiB that Go's clients make. */
+const fragmentsMax = 4096;
 
 const opcodes = { continuation: 0, text: 1, binary: 2, close: 8, ping: 9, pong: 10 } as const;
 const normalClosure = 1000;
@@ -77,10 +79,12 @@ export class WebSocket implements StreamEvents {
     this.#write(opcodes.close, Uint8Array.of(code >> 8, code & 0xff));
     this.#isClosing = true;
     this.#stream.end();
+    // The client's end is behind all that it has sent.
+    this.#stream.resume();
   }
 
   pause(): void {
-    this.#stream.pause();
+    if (!this.#isClosing) this.#stream.pause();
   }
 
   resume(): void {
@@ -88,6 +92,7 @@ export class WebSocket implements StreamEvents {
   }
 
   data(bytes: Uint8Array): void {
+    if (this.#isClosing) return;
     this.#received = this.#received.length === 0 ? bytes : concatBytes([this.#received, bytes]);
     while (!this.#isClosing && this.#readFrame());
   }
@@ -147,7 +152,7 @@ export class WebSocket implements StreamEvents {
       case opcodes.continuation: {
         this.#parts.push(payload);
         const length = this.#parts.reduce((sum, part) => sum + part.length, 0);
-        if (length > messageBytesMax) return this.#refuse(messageTooBig);
+        if (length > messageBytesMax || this.#parts.length > fragmentsMax) return this.#refuse(messageTooBig);
         if (!isLast) return true;
         const message = concatBytes(this.#parts);
         this.#parts = [];

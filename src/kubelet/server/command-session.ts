@@ -15,6 +15,9 @@ export interface CommandOptions {
   readonly streams: readonly ('input' | 'output' | 'error')[];
 }
 
+/** With so much input and no program yet, no more is read. */
+const earlyBytesMax = 256 * 1024;
+
 /** What streams are called by those who open them. */
 const streamTypes = { input: 'stdin', output: 'stdout', error: 'stderr' } as const;
 
@@ -23,12 +26,14 @@ export class CommandSession {
   readonly connection: SpdyConnection;
   readonly #options: CommandOptions;
   readonly #streams = new Map<string, SpdyStream>();
-  readonly #expected: ReadonlySet<string>;
+  readonly #missing: Set<string>;
   /** Input that came before the program was there. */
   readonly #early: Uint8Array[] = [];
+  #earlyBytes = 0;
   #child: ContainerProcess | undefined;
   #isInputOver = false;
   #hasLeft = false;
+  #isFinished = false;
   /** The last that was told, maybe before the program was there. */
   #size: TerminalSize | undefined;
 
@@ -37,13 +42,14 @@ export class CommandSession {
     const { terminal, streams } = options;
     // A terminal has one output.
     const wanted = streams.filter((one) => !(terminal && one === 'error')).map((one) => streamTypes[one]);
-    this.#expected = new Set(['error', ...wanted, ...(terminal ? ['resize'] : [])]);
+    this.#missing = new Set(['error', ...wanted, ...(terminal ? ['resize'] : [])]);
     this.connection = new SpdyConnection(stream, 'server', {
       opened: (opened) => this.#open(opened),
       drained: () => this.#child?.pipes?.resume(),
       closed: () => {
         this.#hasLeft = true;
         this.#child?.signal('SIGKILL');
+        this.#child?.pipes?.resume();
       },
     });
   }
@@ -51,13 +57,13 @@ export class CommandSession {
   #open(stream: SpdyStream): SpdyStreamEvents {
     const type = stream.headers['streamtype'] ?? '';
     this.#streams.set(type, stream);
-    if ([...this.#expected].every((one) => this.#streams.has(one))) void this.#run();
+    if (this.#missing.delete(type) && this.#missing.size === 0) void this.#run();
     const isInput = type === 'stdin';
     return {
       data: (bytes) => {
         if (type === 'resize') this.#resize(bytes);
         if (!isInput) return;
-        if (this.#child === undefined) this.#early.push(bytes);
+        if (this.#child === undefined) this.#keep(bytes);
         else if (this.#child.pipes?.write(bytes) === false) this.connection.pause();
       },
       ended: () => {
@@ -67,6 +73,13 @@ export class CommandSession {
       },
       broken: () => {},
     };
+  }
+
+  #keep(bytes: Uint8Array): void {
+    if (this.#isFinished) return;
+    this.#early.push(bytes);
+    this.#earlyBytes += bytes.length;
+    if (this.#earlyBytes > earlyBytesMax) this.connection.pause();
   }
 
   async #run(): Promise<void> {
@@ -95,7 +108,8 @@ export class CommandSession {
         : await runtime.exec(containerId, { ...io, command: [program, ...rest] });
     this.#child = child;
     if (this.#size !== undefined) child.resize(this.#size);
-    for (const bytes of this.#early) child.pipes?.write(bytes);
+    for (const bytes of this.#early.splice(0)) child.pipes?.write(bytes);
+    this.connection.resume();
     if (this.#isInputOver || !hasInput) child.pipes?.end();
     if (this.#hasLeft) child.signal('SIGKILL');
     const end = await child.exited;
@@ -112,6 +126,7 @@ export class CommandSession {
   }
 
   #finish(end: End): void {
+    this.#isFinished = true;
     this.#streams.get('error')?.write(encodeUtf8(JSON.stringify(statusOf(end))));
     for (const stream of this.#streams.values()) stream.end();
     this.connection.close();

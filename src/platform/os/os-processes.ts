@@ -127,10 +127,17 @@ function spawnFailure(error: unknown, program: string): ProcessError {
 function exitOf(child: ChildProcessByStdio<Writable | null, Readable, Readable>): Promise<ExitStatus> {
   return new Promise((resolve) => {
     child.once('exit', () => {
-      const grace = setTimeout(() => {
-        child.stdout.destroy();
-        child.stderr.destroy();
-      }, outputGraceMillis);
+      const outputs = [child.stdout, child.stderr];
+      let grace: NodeJS.Timeout | undefined;
+      // Time does not count while the reader is behind: what is left in the pipes is the program's own.
+      const wait = (): void => {
+        clearTimeout(grace);
+        const open = outputs.filter((output) => !output.destroyed);
+        if (open.length === 0 || open.some((output) => output.isPaused())) return;
+        grace = setTimeout(() => open.forEach((output) => output.destroy()), outputGraceMillis);
+      };
+      for (const output of outputs) output.on('pause', wait).on('resume', wait);
+      wait();
       child.once('close', () => clearTimeout(grace));
     });
     child.once('close', (code, signal) => {

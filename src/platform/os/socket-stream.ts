@@ -21,6 +21,12 @@ export function begin(socket: Socket, events: StreamEvents): void {
 
 /** Hands a connection that began as HTTP to `accept`, with the bytes that came behind the head. */
 export function takeOver(socket: Socket, rest: Buffer, accept: (stream: ByteStream) => StreamEvents): void {
+  if (socket.destroyed || socket.readableEnded) {
+    // Its events have passed while the answer was made.
+    const events = accept(new SocketStream(socket.destroy()));
+    process.nextTick(() => events.closed('it has left'));
+    return;
+  }
   socket.setTimeout(0);
   socket.setNoDelay(true);
   if (rest.length > 0) socket.unshift(rest);
