@@ -13,7 +13,8 @@ import { concatBytes, decodeUtf8, encodeUtf8 } from '../base/bytes.ts';
 import { ProcessError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 
-const searchPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+/** Where the host's own tools are looked for. */
+export const searchPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 /** Of a failed command's own words. */
 const complaintLengthMax = 600;
 /** Of one answer: a table with tens of thousands of rules. */

@@ -8,7 +8,7 @@ import type { TestHost } from '../../src/cli/test-hosts/test-host.ts';
 import { hostsCanRun, TestHosts } from '../../src/cli/test-hosts/test-hosts.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { configMaps, nodes, pods, services } from '../../src/client/resources.ts';
-import { eventually } from '../e2e/live-cluster.ts';
+import { eventually, findKubectl } from '../e2e/live-cluster.ts';
 import { Containerd, containerdMissing } from '../kubelet/runtime/containerd.ts';
 import { TestCluster } from './test-cluster.ts';
 
@@ -96,13 +96,23 @@ describe.skipIf(missing !== undefined || !hostsCanRun(what))(what, { timeout: 3 
       metadata: { name: 'web', namespace },
       spec: { selector: { app: 'web' }, ports: [{ port: 80, targetPort: 8080 }] },
     });
-    await run('web', 'exec busybox httpd -f -p 8080 -h /site', {
+    await run('web', 'busybox httpd -p 127.0.0.1:8081 -h /site; exec busybox httpd -f -p 8080 -h /site', {
       volumeMounts: [{ name: 'site', mountPath: '/site' }],
       readinessProbe: { httpGet: { port: 8080 }, periodSeconds: 1 },
       resources: { limits: { cpu: '500m', memory: '64Mi' } },
     });
     await eventually('web is ready', millisMax, async () => isPodReady(await podNamed('web')));
     expect(await visit('first')).toBe('ahoy');
+  });
+
+  it.skipIf(findKubectl() === undefined)('forwards a port of a pod’s own localhost', async () => {
+    const server = hosts.all[0]!;
+    const flags = ['--kubeconfig', '/var/lib/drydock/server/kubeconfig'];
+    const forward = server.start(findKubectl()!, [...flags, 'port-forward', 'web', '8081']);
+    await forward.says('Forwarding from 127.0.0.1');
+    const ask = `fetch('http://127.0.0.1:8081').then((answer) => answer.text()).then(console.log)`;
+    expect(await server.run('node', ['-e', ask])).toMatchObject({ stdout: 'ahoy\n' });
+    await forward.stop();
   });
 
   it('resizes one as far as the node has room', async () => {

@@ -132,6 +132,12 @@ export class EmbeddedRuntime implements Runtime {
     for (const container of sandbox.containers) this.#containers.delete(container.id);
   }
 
+  async networkPath(sandboxId: string): Promise<string | undefined> {
+    const config = this.#sandboxes.get(sandboxId)?.config;
+    if (config === undefined || config.host?.network === true) return undefined;
+    return (await this.#options.network.list()).get(config.uid)?.namespacePath;
+  }
+
   listPodSandbox(): Promise<readonly PodSandbox[]> {
     const sandboxes = [...this.#sandboxes.values()].toSorted((a, b) => compareStrings(a.id, b.id));
     return Promise.resolve(sandboxes.map(publicSandbox));
@@ -368,10 +374,7 @@ export class EmbeddedRuntime implements Runtime {
       id: container.id,
       pod: sandbox.config,
       ip: sandbox.ip,
-      networkPath:
-        sandbox.config.host?.network === true
-          ? undefined
-          : (await this.#options.network.list()).get(sandbox.config.uid)?.namespacePath,
+      networkPath: await this.networkPath(sandbox.id),
       layers: image?.layers,
       command: [must(program), ...rest],
       environment: {

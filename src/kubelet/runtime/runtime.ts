@@ -18,6 +18,8 @@ export interface Runtime {
   removePodSandbox(sandboxId: string): Promise<void>;
   /** In order of id. */
   listPodSandbox(): Promise<readonly PodSandbox[]>;
+  /** The file by which a sandbox's network namespace is entered; undefined where there is none, or no such sandbox. */
+  networkPath(sandboxId: string): Promise<string | undefined>;
 
   /**
    * Makes an image ready and returns its reference: that which is here already, or else the registry's. Rejects with 'ImagePull' when it

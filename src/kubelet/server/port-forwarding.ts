@@ -1,9 +1,10 @@
 import { encodeUtf8 } from '../../base/bytes.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
-import type { ByteStream } from '../../platform/streams.ts';
+import type { ByteStream, StreamEvents } from '../../platform/streams.ts';
 import { SpdyConnection } from '../../streaming/spdy-connection.ts';
 import type { SpdyStream, SpdyStreamEvents } from '../../streaming/spdy-connection.ts';
+import { connectToPod, type PodPlace } from './pod-port.ts';
 
 const ignored: SpdyStreamEvents = { data: () => {}, ended: () => {}, broken: () => {} };
 
@@ -11,14 +12,16 @@ const ignored: SpdyStreamEvents = { data: () => {}, ended: () => {}, broken: () 
 export class PortForwarding {
   readonly connection: SpdyConnection;
   readonly #platform: Platform;
-  readonly #ip: string;
+  readonly #pod: PodPlace;
   /** By the id of the request. */
   readonly #errorStreams = new Map<string, SpdyStream>();
   readonly #sockets = new Set<ByteStream>();
+  /** Those whose port takes nothing just now. SPDY has no windows here: all wait for them. */
+  readonly #behind = new Set<SpdyStream>();
 
-  constructor(platform: Platform, ip: string, stream: ByteStream) {
+  constructor(platform: Platform, pod: PodPlace, stream: ByteStream) {
     this.#platform = platform;
-    this.#ip = ip;
+    this.#pod = pod;
     this.connection = new SpdyConnection(stream, 'server', {
       opened: (opened) => this.#open(opened),
       drained: () => {
@@ -44,51 +47,61 @@ export class PortForwarding {
   #forward(stream: SpdyStream, errors: SpdyStream | undefined, port: number): SpdyStreamEvents {
     const early: Uint8Array[] = [];
     let socket: ByteStream | undefined;
+    let hasEnded = false;
     let isOver = false;
     const finish = (failure?: string): void => {
-      if (failure !== undefined) {
-        const why = `error forwarding port ${port} to pod: ${failure}`;
-        errors?.write(encodeUtf8(why));
-      }
+      isOver = true;
+      if (socket !== undefined) this.#sockets.delete(socket);
+      this.#release(stream);
+      if (failure !== undefined)
+        errors?.write(encodeUtf8(`error forwarding port ${port} to pod: ${failure}`));
       errors?.end();
       stream.end();
     };
-    const connect = async (): Promise<void> => {
-      try {
-        const connected = await this.#platform.network.streams.connect(
-          { host: this.#ip, port },
-          {
-            data: (bytes) => {
-              if (!stream.write(bytes)) socket?.pause();
-            },
-            drained: () => this.connection.resume(),
-            ended: () => stream.end(),
-            closed: () => {
-              if (socket !== undefined) this.#sockets.delete(socket);
-              finish();
-            },
-          },
-        );
-        socket = connected;
-        this.#sockets.add(connected);
-        for (const bytes of early) connected.write(bytes);
-        if (isOver) connected.end();
-      } catch (error) {
-        if (!(error instanceof NetworkError)) throw error;
-        finish(error.message);
-      }
+    const send = (bytes: Uint8Array): void => {
+      if (isOver) return;
+      if (socket === undefined) early.push(bytes);
+      if (socket?.write(bytes) !== true) this.#waitFor(stream);
     };
-    void connect();
-    return {
+    const start = (connected: ByteStream): void => {
+      if (isOver) return connected.destroy();
+      socket = connected;
+      this.#sockets.add(connected);
+      this.#release(stream);
+      for (const bytes of early.splice(0)) send(bytes);
+      if (hasEnded) connected.end();
+    };
+    const events: StreamEvents = {
       data: (bytes) => {
-        if (socket === undefined) early.push(bytes);
-        else if (!socket.write(bytes)) this.connection.pause();
+        if (!stream.write(bytes)) socket?.pause();
       },
+      drained: () => this.#release(stream),
+      ended: () => stream.end(),
+      closed: () => finish(),
+    };
+    connectToPod(this.#platform, this.#pod, port, events).then(start, (error: unknown) => {
+      if (!(error instanceof NetworkError)) throw error;
+      finish(error.message);
+    });
+    return {
+      data: send,
       ended: () => {
-        isOver = true;
+        hasEnded = true;
         socket?.end();
       },
-      broken: () => socket?.destroy(),
+      broken: () => {
+        isOver = true;
+        socket?.destroy();
+      },
     };
+  }
+
+  #waitFor(stream: SpdyStream): void {
+    this.#behind.add(stream);
+    this.connection.pause();
+  }
+
+  #release(stream: SpdyStream): void {
+    if (this.#behind.delete(stream) && this.#behind.size === 0) this.connection.resume();
   }
 }

@@ -42,11 +42,11 @@ export class StreamServer {
     const sandbox = sandboxes.find(({ config }) => config.uid === pod.metadata.uid);
     if (root === 'portForward') {
       if (sandbox?.state !== 'Ready') return text(404, `pod ${namespace}/${name} is not running`);
-      const { ip } = sandbox;
+      const place = { ip: sandbox.ip, networkPath: await this.#runtime.networkPath(sandbox.id) };
       return agree(
         request,
         portProtocols,
-        (stream) => new PortForwarding(this.#platform, ip, stream).connection,
+        (stream) => new PortForwarding(this.#platform, place, stream).connection,
       );
     }
     const running = (await this.#runtime.listContainers()).find(

@@ -147,6 +147,12 @@ export class CriRuntime implements Runtime {
     this.#watch.notify();
   }
 
+  async networkPath(podSandboxId: string): Promise<string | undefined> {
+    const answer = await unlessGone(this.#client.call('PodSandboxStatus', { podSandboxId, verbose: true }));
+    // CRI has no field for it. The path is the pod's own for ever; a pid could become another's.
+    return /"type":"network","path":"([^"]+)"/.exec(valueOf(answer?.info ?? [], 'info') ?? '')?.[1];
+  }
+
   async listPodSandbox(): Promise<readonly PodSandbox[]> {
     const items = await this.#sandboxes({});
     const sandboxes = await Promise.all(

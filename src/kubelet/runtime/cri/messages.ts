@@ -269,7 +269,10 @@ export const runtimeService = {
   ],
   StopPodSandbox: [ofSandbox, nothing],
   RemovePodSandbox: [ofSandbox, nothing],
-  PodSandboxStatus: [ofSandbox, message('PodSandboxStatusResponse', { status: part(1, SandboxStatus) })],
+  PodSandboxStatus: [
+    message('PodSandboxStatusRequest', { pod_sandbox_id: string(1), verbose: bool(2) }),
+    message('PodSandboxStatusResponse', { status: part(1, SandboxStatus), info: map(2) }),
+  ],
   ListPodSandbox: [filtered(3), message('ListPodSandboxResponse', { items: repeated(part(1, Sandbox)) })],
   CreateContainer: [
     message('CreateContainerRequest', {

@@ -1,0 +1,84 @@
+import { must } from '../../base/assert.ts';
+import { deferred } from '../../base/deferred.ts';
+import { searchPath } from '../../linux/network-commands.ts';
+import { NetworkError, ProcessError } from '../../platform/errors.ts';
+import type { Platform } from '../../platform/platform.ts';
+import type { ByteStream, StreamEvents } from '../../platform/streams.ts';
+
+export interface PodPlace {
+  readonly ip: string;
+  /** Of its network namespace; undefined: it has none of its own. */
+  readonly networkPath: string | undefined;
+}
+
+/** Connects to a port of localhost, says so with one byte, and copies both ways until the server has ended. */
+const relay = `
+sub dial { IO::Socket::IP->new(PeerHost => $_[0], PeerPort => $ARGV[0], GetAddrInfoFlags => 0, Timeout => 5) }
+my $socket = dial('127.0.0.1') // dial('::1') // exit 1;
+sub copy { while (sysread $_[0], my $bytes, 65536) { print { $_[1] } $bytes or last } }
+$| = 1;
+print '+';
+my $upward = fork // exit 1;
+if ($upward == 0) { copy(STDIN, $socket); shutdown $socket, 1; exit }
+close STDIN;
+copy($socket, STDOUT);
+kill KILL => $upward;
+wait;`;
+
+/**
+ * Connects to a port of a pod: at its address, or else at its own localhost, where debuggers and admin pages listen. Node cannot enter
+ * a network namespace, so that way costs a process. Rejects with the NetworkError of the first way.
+ */
+export async function connectToPod(
+  platform: Platform,
+  { ip, networkPath }: PodPlace,
+  port: number,
+  events: StreamEvents,
+): Promise<ByteStream> {
+  try {
+    return await platform.network.streams.connect({ host: ip, port }, events);
+  } catch (error) {
+    if (!(error instanceof NetworkError) || networkPath === undefined) throw error;
+    try {
+      return await connectInside(platform, networkPath, port, events, error);
+    } catch (second) {
+      throw second instanceof ProcessError ? error : second;
+    }
+  }
+}
+
+async function connectInside(
+  { processes }: Platform,
+  networkPath: string,
+  port: number,
+  events: StreamEvents,
+  refusal: NetworkError,
+): Promise<ByteStream> {
+  const greeted = deferred<void>();
+  let isConnected = false;
+  const child = await processes.spawn({
+    command: ['nsenter', `--net=${networkPath}`, 'perl', '-MIO::Socket::IP', '-e', relay, '--', String(port)],
+    environment: { PATH: searchPath },
+    workingDirectory: '/',
+    output(stream, bytes) {
+      if (stream === 'stderr') return;
+      const said = isConnected ? bytes : bytes.subarray(1);
+      isConnected = true;
+      greeted.resolve();
+      if (said.length > 0) events.data(said);
+    },
+    talks: { drained: () => events.drained() },
+  });
+  await Promise.race([greeted.promise, child.exited]);
+  if (!isConnected) throw refusal;
+  void child.exited.then(() => {
+    events.ended();
+    events.closed();
+  });
+  const pipes = must(child.pipes);
+  const destroy = (): void => {
+    child.signal('SIGKILL');
+    pipes.resume();
+  };
+  return { ...pipes, remoteHost: 'localhost', isWrittenOut: false, destroy };
+}

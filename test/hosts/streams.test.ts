@@ -1,0 +1,134 @@
+import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+
+import { isPodReady } from '../../src/api/pods/state.ts';
+import { apiPort, HostedCluster } from '../../src/cli/test-hosts/hosted-cluster.ts';
+import type { TestHost } from '../../src/cli/test-hosts/test-host.ts';
+import { hostsCanRun, TestHosts } from '../../src/cli/test-hosts/test-hosts.ts';
+import { pods } from '../../src/client/resources.ts';
+import { drydock, eventually, findKubectl } from '../e2e/live-cluster.ts';
+
+const what = 'streams into a pod, with people who are slow or leave';
+const binary = findKubectl();
+if (binary === undefined) console.warn(`\n*** SKIPPED: ${what}: run .ci/fetch-kubectl ***\n`);
+
+/** 80 and, for the pod alone, 81 echo; 82 reads nothing and hangs up. */
+const servers = `
+const serve = (port, host, talk) => net.createServer({ allowHalfOpen: true }, (s) => talk(s.on('error', () => {}))).listen(port, host);
+serve(80, '0.0.0.0', (s) => s.pipe(s));
+serve(81, '127.0.0.1', (s) => s.pipe(s));
+serve(82, '0.0.0.0', (s) => setTimeout(() => s.destroy(), 700));`;
+
+/** Sends so many bytes to a port, and says how many came back. */
+const visitor = `
+const [port, length] = process.argv.slice(1).map(Number);
+let heard = 0;
+net.connect(port, '127.0.0.1').on('data', (b) => (heard += b.length)).on('error', () => {}).on('close', () => console.log(heard)).end(Buffer.alloc(length));`;
+
+/** Writes until nothing has been taken for a while, so that every buffer on the way is full when it ends; notes how much that was. */
+const filler = `
+process.stdout;
+let sent = 0;
+for (let takenAt = Date.now(); Date.now() - takenAt < 300; ) {
+  try { sent += fs.writeSync(1, Buffer.alloc(16384)); takenAt = Date.now(); } catch {}
+}
+fs.writeFileSync("/tmp/sent", String(sent));`;
+
+describe.skipIf(binary === undefined || !hostsCanRun(what))(what, { timeout: 90_000 }, () => {
+  let hosts: TestHosts;
+  let server: TestHost;
+  let agent: TestHost;
+  let cluster: HostedCluster;
+
+  const shell = async (script: string): Promise<string> =>
+    (await server.run('timeout', ['30', 'sh', '-c', script])).stdout.trim();
+  const visit = async (port: number, length: number): Promise<number> =>
+    Number((await server.run('timeout', ['20', 'node', '-e', visitor, `${port}`, `${length}`])).stdout);
+
+  /** Connections that a process of the host still holds, with this port at either end. */
+  async function held(host: TestHost, port: number): Promise<readonly string[]> {
+    const { stdout } = await host.run('ss', ['-Htnp', `sport = ${port} or dport = ${port}`]);
+    return stdout.split('\n').filter((line) => line.includes('users:'));
+  }
+
+  beforeAll(async () => {
+    hosts = await TestHosts.create(2);
+    [server, agent] = hosts.all as readonly [TestHost, TestHost];
+    cluster = new HostedCluster({ drydock: [process.execPath, drydock], first: server, failover: 'default' });
+    await cluster.launchServer(server).ready;
+    await cluster.launchAgent(agent).ready;
+    const client = cluster.clientAt([{ host: '127.0.0.1', port: await server.door(apiPort) }], 20_000);
+    const readinessProbe = { tcpSocket: { port: 82 }, periodSeconds: 1 };
+    const containers = [{ name: 'main', image: 'host', command: ['node', '-e', servers], readinessProbe }];
+    const metadata = { name: 'it', namespace: 'default' };
+    const pod = {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata,
+      spec: { nodeName: agent.name, containers },
+    } as const;
+    await eventually('a pod is taken', 30_000, () =>
+      client
+        .resource(pods)
+        .create(pod)
+        .then(() => true),
+    );
+    await eventually('it is ready', 60_000, async () =>
+      isPodReady(await client.resource(pods).get('it', 'default')),
+    );
+  }, 180_000);
+
+  afterAll(() => hosts.close(), 30_000);
+
+  describe.each([
+    ['WebSocket', true],
+    ['SPDY', false],
+  ])('over %s', (_, isWebSocket) => {
+    const variables = ['REMOTE_COMMAND', 'PORT_FORWARD'].map(
+      (name) => `KUBECTL_${name}_WEBSOCKETS=${isWebSocket}`,
+    );
+    const kubectl = `env ${variables.join(' ')} ${binary} --kubeconfig /var/lib/drydock/server/kubeconfig`;
+
+    async function forwarding(work: () => Promise<void>): Promise<void> {
+      const forward = server.start('sh', ['-c', `exec ${kubectl} port-forward it 9080:80 9081:81 9082:82`]);
+      await forward.says('Forwarding from 127.0.0.1:9082');
+      await work().finally(() => forward.stop('SIGKILL'));
+    }
+
+    afterEach(async () => {
+      for (const host of hosts.all)
+        await vi.waitFor(async () => expect(await held(host, 10_250)).toEqual([]), {
+          timeout: 20_000,
+          interval: 200,
+        });
+    }, 60_000);
+
+    it('loses nothing of what a program wrote before its end', async () => {
+      const hasEnded = `${kubectl} exec it -- sh -c 'until [ -s /tmp/sent ]; do sleep 0.1; done; cat /tmp/sent; rm /tmp/sent' </dev/null`;
+      const said = await shell(
+        `${kubectl} exec it -- node -e '${filler}' | { ${hasEnded}; echo; sleep 1; wc -c; }`,
+      );
+      const [sent, heard] = said.split('\n').map(Number);
+      expect(sent).toBeGreaterThan(100_000);
+      expect(heard).toBe(sent);
+    });
+
+    it('ends a program whose reader is behind, and leaves', async () => {
+      expect(await shell(`${kubectl} exec it -- yes | { read word; echo $word; sleep 1; }`)).toBe('y');
+      const names = `${kubectl} exec it -- sh -c 'cat /proc/[0-9]*/comm'`;
+      await vi.waitFor(async () => expect(await shell(names)).not.toContain('yes'), 10_000);
+    });
+
+    it('tells the end of a program that has not read its input', async () => {
+      expect(await shell(`${kubectl} exec -i it -- sh -c 'sleep 1; exit 7' </dev/zero; echo $?`)).toBe('7');
+    });
+
+    it('forwards a port that only the pod itself can reach', () =>
+      forwarding(async () => expect(await visit(9081, 1_000_000)).toBe(1_000_000)));
+
+    it('goes on forwarding after a server has hung up on an upload', () =>
+      forwarding(async () => {
+        await visit(9082, 30_000_000);
+        expect(await visit(9080, 1_000_000)).toBe(1_000_000);
+      }));
+  });
+});
