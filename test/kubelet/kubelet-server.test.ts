@@ -1,8 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
 import type { Pod } from '../../src/api/types.ts';
 import { must } from '../../src/base/assert.ts';
 import { decodeUtf8 } from '../../src/base/bytes.ts';
+import { RuntimeError } from '../../src/kubelet/runtime/runtime.ts';
 import { parseLogOptions } from '../../src/kubelet/server/container-logs.ts';
 import { KubeletServer } from '../../src/kubelet/server/kubelet-server.ts';
 import { FakeApiClient } from './fake-api-client.ts';
@@ -70,6 +71,8 @@ it('wants a certificate under mutual TLS, and lets a follower leave', async () =
     expect((await get('/containerLogs/default/web/main', nobody)).status).toBe(401);
     expect((await get('/containerLogs/default/web/main', otherNode)).status).toBe(403);
     expect((await get('/pods')).status).toBe(200);
+    vi.spyOn(runtime, 'listContainers').mockRejectedValueOnce(new RuntimeError('Unavailable', 'it restarts'));
+    expect((await get('/metrics')).status).toBe(500);
     const refused = await get('/containerLogs/default/web/main');
     expect([refused.status, decodeUtf8(refused.body as Uint8Array)]).toEqual([
       400,

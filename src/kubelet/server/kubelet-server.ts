@@ -8,6 +8,7 @@ import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Address, Listener } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { runInContainer } from '../container-command.ts';
+import { problemOf } from '../failures.ts';
 import { podUsages } from '../node-usage.ts';
 import type { MachineUsage } from '../node-usage.ts';
 import type { Runtime } from '../runtime/runtime.ts';
@@ -117,6 +118,15 @@ export class KubeletServer {
   }
 
   async handle(request: HttpServerRequest): Promise<HttpResponse> {
+    try {
+      return await this.#route(request);
+    } catch (error) {
+      // A runtime that is being restarted, mostly.
+      return textAnswer(500, `${problemOf(error)}\n`);
+    }
+  }
+
+  async #route(request: HttpServerRequest): Promise<HttpResponse> {
     const [path = '', text = ''] = request.path.split('?', 2);
     const [root = '', ...rest] = path.slice(1).split('/').map(percentDecoded);
     const segments = rest.at(-1) === '' ? rest.slice(0, -1) : rest;
