@@ -1,3 +1,4 @@
+import { mapOf } from '../api/json.ts';
 import type { Container, Pod, Secret } from '../api/types.ts';
 import { decodeBase64 } from '../base/base64.ts';
 import { decodeUtf8, emptyBytes } from '../base/bytes.ts';
@@ -106,8 +107,11 @@ function entriesOf({ data = {} }: Secret): readonly (readonly [string, RegistryE
   const { '.dockerconfigjson': config, '.dockercfg': legacy } = data;
   try {
     const parsed = JSON.parse(textOf(config ?? legacy ?? '')) as unknown;
-    const entries = config === undefined ? parsed : (parsed as { readonly auths?: unknown }).auths;
-    return Object.entries((entries ?? {}) as Readonly<Record<string, RegistryEntry>>);
+    const entries = config === undefined ? parsed : mapOf(parsed)['auths'];
+    return Object.entries(mapOf(entries)).map(([key, entry]) => {
+      const texts = Object.entries(mapOf(entry)).filter(([, value]) => typeof value === 'string');
+      return [key, Object.fromEntries(texts)];
+    });
   } catch (error) {
     // A secret of another kind: as if it were not named.
     if (error instanceof SyntaxError) return [];

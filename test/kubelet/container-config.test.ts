@@ -193,4 +193,12 @@ describe('images', () => {
     expect(credentialsFor('r.io/team/x:1', secrets)).toEqual({ username: 'team', password: 'q' });
     expect(credentialsFor('q.io/team/x:1', secrets)).toBeUndefined();
   });
+
+  it.each(['null', '{"auths":{"r.io":null}}', '{"auths":{"r.io":{"auth":1,"password":[]}}}'])(
+    'finds no password in %s',
+    (text) => {
+      const secret = { data: { '.dockerconfigjson': btoa(text) } } as unknown as Secret;
+      expect(credentialsFor('r.io/x', [secret])?.password ?? '').toBe('');
+    },
+  );
 });

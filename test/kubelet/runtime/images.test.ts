@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -11,6 +11,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { EmbeddedRuntime } from '../../../src/kubelet/runtime/embedded-runtime.ts';
 import { ImageStore } from '../../../src/kubelet/runtime/images/image-store.ts';
+import { unpackLayer } from '../../../src/kubelet/runtime/images/layer-unpacker.ts';
 import { parseReference } from '../../../src/kubelet/runtime/images/reference.ts';
 import { chooseIsolation } from '../../../src/kubelet/runtime/isolation/choose-isolation.ts';
 import { LoopbackNetwork } from '../../../src/kubelet/runtime/loopback-network.ts';
@@ -45,6 +46,7 @@ describe.skipIf(!canRun)('an image from a registry', () => {
   let directory: string;
   let runtime: EmbeddedRuntime;
   let name: string;
+  let pinned: string;
 
   beforeAll(async () => {
     const add = (mediaType: string, bytes: Buffer) => {
@@ -90,6 +92,7 @@ describe.skipIf(!canRun)('an image from a registry', () => {
         { ...manifest, platform: { os: 'linux', architecture } },
       ],
     });
+    pinned = add('application/vnd.oci.image.index.v1+json', index).digest;
     registry = createServer((request, response) => {
       const url = request.url ?? '';
       asked.push(url);
@@ -147,6 +150,31 @@ describe.skipIf(!canRun)('an image from a registry', () => {
       'ahoy\n/data\n/data:\nkept\n\n/hidden:\ny\nuid=77(mate) gid=78 groups=78,90(crew)\n/home/mate\n',
     );
     expect(await runtime.containerStatus(container)).toMatchObject({ exitCode: 0, imageRef: id });
+  });
+
+  it('is found by the digest of its index', async () => {
+    const id = await runtime.pullImage(`${name}@${pinned}`);
+    expect(await runtime.pullImage(`${name}@${pinned}`, { never: true })).toBe(id);
+  });
+
+  it.each([
+    '<html>',
+    'null',
+    '{"manifests":[null]}',
+    '{"config":{"digest":"../../out","size":1},"layers":[]}',
+  ])('is not pulled with the manifest %s', async (text) => {
+    blobs.set('1-odd', Buffer.from(text));
+    const pulled = runtime.pullImage(`${name}-odd`).finally(() => blobs.delete('1-odd'));
+    await expect(pulled).rejects.toMatchObject({ code: 'ImagePull' });
+    expect(existsSync(`${directory}/out.draft`)).toBe(false);
+  });
+
+  it('hides no file of the host, whatever its folders are called', async () => {
+    await writeFile(`${directory}/own`, 'kept');
+    await writeFile(`${directory}/layer.tar`, tar([{ path: `a\n${directory}/.wh.own` }]));
+    const unpacker = { processes: platform.processes, toolPath, isRoot: true };
+    await unpackLayer(unpacker, `${directory}/layer.tar`, `${directory}/layer`, []);
+    expect(readFileSync(`${directory}/own`, 'utf8')).toBe('kept');
   });
 
   it('takes room until it is removed', async () => {

@@ -7,8 +7,8 @@ import { openEmpty, readWhole, removeIfThere, replaceWhole } from '../files.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { ImageFilesystem, PullOptions, RuntimeImage } from '../runtime.ts';
 import { unpackLayer } from './layer-unpacker.ts';
-import { chooseManifest, parseManifest } from './manifest.ts';
-import type { Descriptor, ImageConfig, Index, Manifest } from './manifest.ts';
+import { chooseManifest, parseConfig, parseManifest } from './manifest.ts';
+import type { Descriptor, ImageConfig, Index } from './manifest.ts';
 import { parseReference } from './reference.ts';
 import { RegistryClient } from './registry-client.ts';
 
@@ -93,7 +93,7 @@ export class ImageStore {
     if (stored === undefined) return undefined;
     const bytes = await readWhole(this.#platform.disk, this.#blobPath(stored.id));
     if (bytes === undefined) return undefined;
-    const { config = {} } = JSON.parse(decodeUtf8(bytes)) as ImageConfig;
+    const config = parseConfig(bytes);
     return { id: stored.id, layers: stored.layers.map((name) => this.#layerPath(name)), config };
   }
 
@@ -107,8 +107,10 @@ export class ImageStore {
     const known = this.#find(image);
     if (known !== undefined && always !== true) return known.id;
     if (never === true) throw new RuntimeError('ImagePull', `image "${image}" is not on this node`);
-    const registry = new RegistryClient(this.#platform.network.http, reference, credentials);
-    return await this.#inTurn(() => this.#take(registry, reference.version, reference.name));
+    const registry = new RegistryClient(this.#platform, reference, credentials);
+    return await this.#inTurn(() =>
+      this.#take(registry, reference.version, reference.name).finally(() => registry.close()),
+    );
   }
 
   /** Takes the images of an OCI layout on disk; `name` instead of the one that it says. Returns their names. */
@@ -155,16 +157,17 @@ export class ImageStore {
   async #take(source: ImageSource, version: string, name: string): Promise<string> {
     let bytes = await source.manifest(version);
     let parsed = parseManifest(bytes);
-    let digest = digestOf(bytes);
+    // Of the index, where there is one: that is what people pin.
+    const digest = digestOf(bytes);
     if (version.startsWith('sha256:')) requireDigest(version, digest, name);
     if ('manifests' in parsed) {
       const chosen = chooseManifest(parsed, this.#options.architecture);
       bytes = await source.manifest(chosen.digest);
       requireDigest(chosen.digest, digestOf(bytes), name);
       parsed = parseManifest(bytes);
-      digest = chosen.digest;
     }
-    const { config, layers } = parsed as Manifest;
+    if ('manifests' in parsed) throw new RuntimeError('ImagePull', `${name} is an index of indexes`);
+    const { config, layers } = parsed;
     await this.#fetch(source, config, name);
     const folders: string[] = [];
     let chain = '';
@@ -206,7 +209,7 @@ export class ImageStore {
   }
 
   /** Brings a blob to disk, unless it is there. */
-  async #fetch(source: ImageSource, { digest }: Descriptor, name: string): Promise<void> {
+  async #fetch(source: ImageSource, { digest, size }: Descriptor, name: string): Promise<void> {
     const { disk } = this.#platform;
     const path = this.#blobPath(digest);
     if (await disk.exists(path)) return;
@@ -217,14 +220,18 @@ export class ImageStore {
     try {
       for await (const chunk of await source.blob(digest)) {
         hash.update(chunk);
+        // Its digest is wrong by now.
+        if (offset + chunk.length > size) break;
         await file.write(offset, chunk);
         offset += chunk.length;
       }
+      await file.sync();
     } finally {
       await file.close();
     }
     requireDigest(digest, `sha256:${toHex(hash.digest())}`, name);
     await disk.rename(`${path}.draft`, path);
+    await disk.syncDirectory(`${this.#options.directory}/blobs`);
   }
 
   #find(image: string): StoredImage | undefined {

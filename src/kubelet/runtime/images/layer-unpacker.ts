@@ -19,7 +19,8 @@ else
 fi
 cd "$folder.draft"
 chmod 755 .
-find . -name '.wh.*' | while IFS= read -r mark; do
+# Not below a name with a line break: its second line would be read as a path of the host.
+find . -name '*\n*' -prune -o -name '.wh.*' -print | while IFS= read -r mark; do
   place=\${mark%/*} name=\${mark##*/.wh.}
   rm -rf "$mark"
   if [ "$name" = .wh..opq ]; then
@@ -35,7 +36,10 @@ find . -name '.wh.*' | while IFS= read -r mark; do
     mknod "$place/$name" c 0 0
   fi
 done
+# A folder with its name is taken for whole, also after a loss of power.
+sync -f .
 mv "$folder.draft" "$folder"
+sync "\${folder%/*}"
 `;
 
 export interface LayerUnpacker {

@@ -1,3 +1,4 @@
+import { isMap, listOf, mapOf, textOf, type JsonMap } from '../../../api/json.ts';
 import { decodeUtf8 } from '../../../base/bytes.ts';
 import { RuntimeError } from '../runtime.ts';
 
@@ -44,13 +45,43 @@ export const manifestTypes = [
   'application/vnd.docker.distribution.manifest.v2+json',
 ];
 
-export function parseManifest(bytes: Uint8Array): Manifest | Index {
-  const value = JSON.parse(decodeUtf8(bytes)) as Partial<Manifest & Index>;
-  const isManifest = value.config !== undefined && Array.isArray(value.layers);
-  if (!isManifest && !Array.isArray(value.manifests)) {
-    throw new RuntimeError('ImagePull', 'neither an image manifest nor an index of them');
+/** What a registry says is anything until it is looked at. @throws RuntimeError ImagePull */
+export function parseDocument(bytes: Uint8Array, what: string): JsonMap {
+  try {
+    return mapOf(JSON.parse(decodeUtf8(bytes)));
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    throw new RuntimeError('ImagePull', `${what} is not JSON: ${error.message}`);
   }
-  return value as Manifest | Index;
+}
+
+/** @throws RuntimeError ImagePull */
+export function parseManifest(bytes: Uint8Array): Manifest | Index {
+  const { config, layers, manifests } = parseDocument(bytes, 'the manifest');
+  if (Array.isArray(manifests) && manifests.every(isDescriptor)) return { manifests };
+  if (isDescriptor(config) && Array.isArray(layers) && layers.every(isDescriptor)) return { config, layers };
+  throw new RuntimeError('ImagePull', 'neither an image manifest nor an index of them');
+}
+
+/** Digests become names of files. */
+function isDescriptor(value: unknown): value is Descriptor {
+  const { digest, size, platform = {} } = mapOf(value);
+  return /^sha256:[\da-f]{64}$/.test(textOf(digest)) && typeof size === 'number' && isMap(platform);
+}
+
+/** @throws RuntimeError ImagePull */
+export function parseConfig(bytes: Uint8Array): NonNullable<ImageConfig['config']> {
+  const { Env, Entrypoint, Cmd, User, WorkingDir, StopSignal } = mapOf(
+    parseDocument(bytes, 'the config of the image')['config'],
+  );
+  return {
+    Env: listOf(Env).map(textOf),
+    Entrypoint: listOf(Entrypoint).map(textOf),
+    Cmd: listOf(Cmd).map(textOf),
+    User: textOf(User),
+    WorkingDir: textOf(WorkingDir),
+    StopSignal: textOf(StopSignal) || 'SIGTERM',
+  };
 }
 
 /** The image of an index that runs on this machine. */

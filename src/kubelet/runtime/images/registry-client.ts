@@ -1,36 +1,73 @@
+import { textOf } from '../../../api/json.ts';
 import { encodeBase64 } from '../../../base/base64.ts';
-import { concatBytes, decodeUtf8, emptyBytes, encodeUtf8 } from '../../../base/bytes.ts';
+import { concatBytes, emptyBytes, encodeUtf8 } from '../../../base/bytes.ts';
+import type { Timer } from '../../../platform/clock.ts';
 import { NetworkError } from '../../../platform/errors.ts';
-import type { Http, HttpResponse } from '../../../platform/http.ts';
+import type { HttpResponse } from '../../../platform/http.ts';
+import type { Platform } from '../../../platform/platform.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { RegistryCredentials } from '../runtime.ts';
-import { manifestTypes } from './manifest.ts';
+import { manifestTypes, parseDocument } from './manifest.ts';
 import type { ImageReference } from './reference.ts';
 
 const jsonBytesMax = 4 * 1024 * 1024;
 const redirectsMax = 5;
+/** In the middle of an answer. All other pulls of the node wait meanwhile. */
+const silenceMillisMax = 60_000;
 
 /** Fetches from one repository of a registry (OCI distribution spec, `/v2/`). */
 export class RegistryClient {
-  readonly #http: Http;
+  readonly #platform: Platform;
+  /** Of the one request that is under way. */
+  #current: AbortController | undefined;
   readonly #reference: ImageReference;
   readonly #credentials: RegistryCredentials;
   #authorization: string | undefined;
 
-  constructor(http: Http, reference: ImageReference, credentials: RegistryCredentials = {}) {
-    this.#http = http;
+  constructor(platform: Platform, reference: ImageReference, credentials: RegistryCredentials = {}) {
+    this.#platform = platform;
     this.#reference = reference;
     this.#credentials = credentials;
     if (credentials.registryToken !== undefined) this.#authorization = `Bearer ${credentials.registryToken}`;
   }
 
   async manifest(version: string): Promise<Uint8Array> {
-    return await collect(await this.#get(`manifests/${version}`, manifestTypes.join(', ')));
+    return await collect(this.#bodyOf(await this.#get(`manifests/${version}`, manifestTypes.join(', '))));
   }
 
   async blob(digest: string): Promise<AsyncIterable<Uint8Array>> {
-    const { body } = await this.#get(`blobs/${digest}`, '*/*');
-    return body instanceof Uint8Array ? only(body) : body;
+    return this.#bodyOf(await this.#get(`blobs/${digest}`, '*/*'));
+  }
+
+  /** Lets go of an answer that was not read to its end. */
+  close(): void {
+    this.#current?.abort();
+  }
+
+  #begin(): AbortSignal {
+    this.close();
+    this.#current = new AbortController();
+    return this.#current.signal;
+  }
+
+  async *#bodyOf({ body }: HttpResponse): AsyncGenerator<Uint8Array> {
+    const wait = (): Timer => this.#platform.clock.setTimer(silenceMillisMax, () => this.close());
+    let silence = wait();
+    try {
+      for await (const chunk of body instanceof Uint8Array ? [body] : body) {
+        silence.cancel();
+        yield chunk;
+        silence = wait();
+      }
+    } catch (error) {
+      if (!(error instanceof NetworkError)) throw error;
+      throw new RuntimeError(
+        'ImagePull',
+        `cannot pull ${this.#reference.name}: the answer broke off or stood still: ${error.message}`,
+      );
+    } finally {
+      silence.cancel();
+    }
   }
 
   async #get(path: string, accept: string): Promise<HttpResponse> {
@@ -38,7 +75,7 @@ export class RegistryClient {
     const host = registry === 'docker.io' ? 'registry-1.docker.io' : registry;
     // As everywhere: a registry of this very machine needs no certificate.
     const scheme = /^(localhost|127\.[\d.]+)(:|$)/.test(host) ? 'http' : 'https';
-    const url = new URL(`${scheme}://${host}/v2/${repository}/${path}`);
+    const url = urlOf(`${scheme}://${host}/v2/${repository}/${path}`);
     let response = await this.#request(url, { accept });
     if (response.status === 401) {
       this.#authorization = await this.#logIn(response.headers['www-authenticate'] ?? '');
@@ -60,7 +97,7 @@ export class RegistryClient {
       });
       const { location } = response.headers;
       if (response.status < 300 || response.status > 399 || location === undefined) return response;
-      target = new URL(location, target);
+      target = urlOf(location, target);
     }
     throw new RuntimeError('ImagePull', `${url.href} leads from one place to the next`);
   }
@@ -76,7 +113,7 @@ export class RegistryClient {
     };
     try {
       const tls = isPlain ? 'none' : { ca: '', serverName: url.hostname };
-      return await this.#http.request(address, request, { tls });
+      return await this.#platform.network.http.request(address, request, { tls, signal: this.#begin() });
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
       throw new RuntimeError('ImagePull', `cannot pull ${this.#reference.name}: ${error.message}`, {
@@ -100,7 +137,7 @@ export class RegistryClient {
         `cannot pull ${this.#reference.name}: the registry wants credentials; name a Secret in imagePullSecrets`,
       );
     }
-    const url = new URL(realm);
+    const url = urlOf(realm);
     for (const name of ['service', 'scope']) {
       const [, value] = new RegExp(`\\b${name}="([^"]*)"`).exec(challenge) ?? [];
       if (value !== undefined) url.searchParams.set(name, value);
@@ -110,16 +147,12 @@ export class RegistryClient {
       const message = `cannot pull ${this.#reference.name}: ${url.host} gives no token (${response.status})`;
       throw new RuntimeError('ImagePull', message);
     }
-    const answer = JSON.parse(decodeUtf8(await collect(response))) as {
-      token?: string;
-      access_token?: string;
-    };
-    return `Bearer ${answer.token ?? answer.access_token ?? ''}`;
+    const answer = parseDocument(await collect(this.#bodyOf(response)), `the token of ${url.host}`);
+    return `Bearer ${textOf(answer['token'] ?? answer['access_token'])}`;
   }
 }
 
-async function collect({ body }: HttpResponse): Promise<Uint8Array> {
-  if (body instanceof Uint8Array) return body;
+async function collect(body: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let length = 0;
   for await (const chunk of body) {
@@ -130,6 +163,10 @@ async function collect({ body }: HttpResponse): Promise<Uint8Array> {
   return concatBytes(chunks);
 }
 
-async function* only(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
-  yield await Promise.resolve(bytes);
+function urlOf(text: string, base?: URL): URL {
+  try {
+    return new URL(text, base);
+  } catch (cause) {
+    throw new RuntimeError('ImagePull', `${JSON.stringify(text)} is no address of a registry`, { cause });
+  }
 }
