@@ -200,24 +200,33 @@ export class ContainerLog {
     this.tap.write(stream, bytes);
     this.#positions[stream] = next;
     if (isNextSegment) {
-      await this.#storePosition();
-      await program.discard(stream, next);
+      await this.#insist(async () => {
+        await this.#storePosition();
+        await program.discard(stream, next);
+      });
     }
-    if (this.#sizeBytes > this.#options.bounds.fileBytesMax) await this.#rotate();
+    if (this.#isFull) await this.#insist(() => this.#rotate());
     return hasMore;
   }
 
   async #write(stream: OutputStream, pieces: readonly LogPiece[]): Promise<void> {
     if (pieces.length === 0) return;
-    const { clock, disk, logger, directory, name } = this.#options;
+    const { clock, disk, directory, name } = this.#options;
     const timeMillis = clock.wallMillis();
     const bytes = concatBytes(pieces.map((piece) => formatLogEntry({ timeMillis, stream, ...piece })));
+    await this.#insist(async () => {
+      this.#file ??= await openEmpty(disk, `${directory}/${name}`);
+      await this.#file.write(this.#sizeBytes, bytes);
+      this.#sizeBytes += bytes.length;
+    });
+  }
+
+  /** Does `work` again and again until the disk takes it, or the program has ended. */
+  async #insist(work: () => Promise<void>): Promise<void> {
+    const { clock, logger } = this.#options;
     while (!this.#released) {
       try {
-        this.#file ??= await openEmpty(disk, `${directory}/${name}`);
-        await this.#file.write(this.#sizeBytes, bytes);
-        this.#sizeBytes += bytes.length;
-        return;
+        return await work();
       } catch (error) {
         if (!(error instanceof DiskError)) throw error;
         const problem = { code: error.code, problem: error.message };
@@ -233,19 +242,30 @@ export class ContainerLog {
     }
   }
 
+  get #isFull(): boolean {
+    return this.#sizeBytes > this.#options.bounds.fileBytesMax;
+  }
+
+  /** May be done again after it has failed at any step. */
   async #rotate(): Promise<void> {
     const { disk, directory, name, bounds } = this.#options;
     const path = `${directory}/${name}`;
-    const rotation = this.#rotations + 1;
     this.#isRotating = true;
-    await this.#storePosition(rotation);
-    await this.#file?.close();
-    await disk.rename(path, rotatedPath(path, rotation));
-    this.#file = await openEmpty(disk, path);
-    this.#sizeBytes = 0;
-    this.#rotations = rotation;
-    this.#isRotating = false;
-    const oldest = rotation - bounds.filesMax + 1;
+    try {
+      if (this.#isFull) {
+        await this.#storePosition(this.#rotations + 1);
+        await disk.rename(path, rotatedPath(path, this.#rotations + 1));
+        const old = this.#file;
+        this.#file = undefined;
+        this.#sizeBytes = 0;
+        this.#rotations++;
+        await old?.close();
+      }
+      this.#file ??= await openEmpty(disk, path);
+    } finally {
+      this.#isRotating = false;
+    }
+    const oldest = this.#rotations - bounds.filesMax + 1;
     if (oldest > 0) await removeIfThere(disk, rotatedPath(path, oldest));
   }
 

@@ -1,8 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
 import { must } from '../../../src/base/assert.ts';
 import { decodeUtf8 } from '../../../src/base/bytes.ts';
 import { LogTrail } from '../../../src/kubelet/runtime/log-trail.ts';
+import { DiskError } from '../../../src/platform/errors.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import type { ProgramProcess } from '../../../sim/programs.ts';
 import { World } from '../../../sim/world.ts';
@@ -66,6 +67,34 @@ describe('a container log', () => {
       expect(must(result).stderr).toBe(heard);
     },
   );
+
+  it('waits where the disk is full just when a file is to be begun anew', async () => {
+    const world = new World({ seed: 1, engine, loop: { traps: false } });
+    world.programs.set('talk', async (self) => {
+      await talk(self);
+      await self.platform.clock.sleep(10_000);
+      return 0;
+    });
+    let result: Streams | undefined;
+    world.addHost('node-1', { identity: { user: 'node-1', groups: [] } }).boot(async (platform) => {
+      const runtime = await openEmbedded({ platform, directory: '/data', programPath: '/bin' }, 60_000);
+      const sandbox = await runtime.runPodSandbox({ namespace: 'default', name: 'web', uid: 'u1' });
+      const config = { name: 'main', attempt: 0, image: 'host', command: ['talk'], environment: {} };
+      await runtime.startContainer(await runtime.createContainer(sandbox, config));
+      const rename = platform.disk.rename.bind(platform.disk);
+      const refused = new Set<string>();
+      vi.spyOn(platform.disk, 'rename').mockImplementation(async (from, to) => {
+        if (refused.has(to)) return rename(from, to);
+        refused.add(to);
+        throw new DiskError('ENOSPC', to, 'full');
+      });
+      await platform.clock.sleep(9000);
+      result = await readStreams(platform, `/data/pods/${sandbox}/main`);
+    });
+    const { failure } = await world.run({ until: () => result !== undefined, forMillis: 60_000 });
+    expect(failure).toBeUndefined();
+    expect(result).toEqual({ stdout: words, stderr: heard });
+  });
 });
 
 interface Streams {
