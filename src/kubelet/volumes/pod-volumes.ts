@@ -1,7 +1,6 @@
 import { allContainers } from '../../api/pods/all-containers.ts';
 import type { Container, Pod, ResourceList } from '../../api/types.ts';
 import type { EmptyDirSource, Volume, VolumeMount } from '../../api/types/volumes.ts';
-import { must } from '../../base/assert.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { problemOf } from '../failures.ts';
 import { expandVariables } from '../pod-environment.ts';
@@ -54,15 +53,19 @@ export class PodVolumes {
     const mounted = new Set(
       allContainers(pod.spec).flatMap(({ volumeMounts = [] }) => volumeMounts.map(({ name }) => name)),
     );
+    let missing: string | undefined;
+    // All of them, whatever fails: the token comes last, and must be renewed.
     for (const volume of volumesOf(pod)) {
       if (!mounted.has(volume.name)) continue;
       try {
         await this.#setUp(volume, pod);
       } catch (error) {
-        return `MountVolume.SetUp failed for volume "${volume.name}" : ${problemOf(error)}`;
+        const problem = `MountVolume.SetUp failed for volume "${volume.name}" : ${problemOf(error)}`;
+        if (!this.#ready.has(volume.name)) missing ??= problem;
+        else this.#platform.logger.warn('a volume keeps its old files', { pod: pod.metadata.name, problem });
       }
     }
-    return undefined;
+    return missing;
   }
 
   /** What a container gets of them. Rejects with a VolumeError or DiskError. After `setUp`. */
@@ -72,7 +75,8 @@ export class PodVolumes {
   ): Promise<readonly Mount[]> {
     const mounts: Mount[] = [];
     for (const mount of volumeMounts) {
-      const volume = must(this.#ready.get(mount.name), 'a mounted volume was set up');
+      const volume = this.#ready.get(mount.name);
+      if (volume === undefined) throw new VolumeError(`volume "${mount.name}" is not set up yet`);
       const subPath = subPathOf(mount, environment);
       const isToken = mount.mountPath === tokenDirectory && mount.name.startsWith(tokenVolumePrefix);
       mounts.push({

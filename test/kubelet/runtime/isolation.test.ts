@@ -195,6 +195,16 @@ describe.skipIf(!isRoot).each(['namespaces', 'user-namespaces'] as const)('isola
     return text.trim();
   }
 
+  it('mounts a volume inside another, whichever is named first', async () => {
+    const [inner, outer] = [await mkdtemp(`${directory}/in-`), await mkdtemp(`${directory}/out-`)];
+    await writeFile(`${inner}/word`, 'ahoy\n');
+    const mounts = [
+      { hostPath: inner, containerPath: '/tmp/a/b', readOnly: false },
+      { hostPath: outer, containerPath: '/tmp/a', readOnly: false },
+    ];
+    expect((await run('cat /tmp/a/b/word', { mounts })).log).toBe('ahoy\n');
+  });
+
   it('keeps a variable out of the host’s list of processes, however its name begins', async () => {
     const environment = { LANGCHAIN_KEY: 'hush', SHELLY_KEY: 'hush', BASHO_KEY: 'hush' };
     const id = await start('/bin/sleep 60', { environment });

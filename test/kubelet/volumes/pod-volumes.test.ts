@@ -92,6 +92,27 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
       }
     };
 
+    it('makes a subPath as open as its volume', () =>
+      inWorld(async ({ world, pod, place }) => {
+        const path = await place(pod({ emptyDir: {} }, { mount: { subPath: 'a/b' } }));
+        expect(await world.platform.files.describe(path)).toMatchObject({ mode: 0o777 });
+      }));
+
+    it('renews a token, and holds nothing up, when a ConfigMap was deleted under a pod', () =>
+      inWorld(async ({ objects, place, read }) => {
+        const volumes = [
+          { name: 'map', configMap: { name: 'map' } },
+          { name: 'token', projected: { sources: [{ serviceAccountToken: { path: 'token' } }] } },
+        ];
+        const volumeMounts = ['token', 'map'].map((each) => ({ name: each, mountPath: `/${each}` }));
+        const web = podOf({ spec: { volumes }, container: { volumeMounts } });
+        objects.configMap = {};
+        await place(web);
+        delete objects.configMap;
+        objects.token = 'new';
+        expect(await read(`${await place(web)}/token`)).toBe('new');
+      }));
+
     it('keeps an emptyDir for as long as the pod, open to every user', () =>
       inWorld(async ({ world, volumes, pod, place }) => {
         const { disk, files } = world.platform;

@@ -59,6 +59,11 @@ function tool(name: string): readonly string[] {
   return `${tools}/${name}`.split(' ');
 }
 
+/** What is mounted inside another mount must come after it. */
+function depthOf({ containerPath }: ScriptMount): number {
+  return containerPath.split('/').filter((name) => name !== '').length;
+}
+
 /** A container is a process tree with its own root, made of overlays, mounts and namespaces by the host's own tools. */
 export class NamespaceIsolation implements Isolation {
   readonly level: 'namespaces' | 'user-namespaces';
@@ -130,7 +135,7 @@ export class NamespaceIsolation implements Isolation {
         await this.#findMount({ hostPath: workFolder, containerPath: workFolder, readOnly: false }),
         ...(await this.#networkFiles(plan, runFolder, hostname)),
         ...(await Promise.all(mounts.map((mount) => this.#findMount(mount)))),
-      ],
+      ].toSorted((a, b) => depthOf(a) - depthOf(b)),
       isPrivileged: security.privileged === true,
       readOnlyRoot: security.readOnlyRoot === true,
       noNewPrivileges: security.noNewPrivileges === true,
