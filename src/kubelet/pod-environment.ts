@@ -156,6 +156,7 @@ export function serviceEnvironment(
     const prefix = `${environmentName(name)}_SERVICE`;
     environment[`${prefix}_HOST`] = serviceAddress(clusterIP);
     environment[`${prefix}_PORT`] = String(first.port);
+    Object.assign(environment, linkVariables(name, serviceAddress(clusterIP), ports ?? []));
     for (const port of ports ?? []) {
       if (port.name !== undefined && port.name !== '') {
         environment[`${prefix}_PORT_${environmentName(port.name)}`] = String(port.port);
@@ -163,6 +164,27 @@ export function serviceEnvironment(
     }
   }
   return environment;
+}
+
+/** As Docker's links had them: `HELLO_PORT=tcp://10.96.0.7:80`, `HELLO_PORT_80_TCP_ADDR`. Scripts still find the API so. */
+function linkVariables(
+  name: string,
+  host: string,
+  ports: NonNullable<Service['spec']['ports']>,
+): Record<string, string> {
+  const variables: Record<string, string> = {};
+  const base = `${environmentName(name)}_PORT`;
+  for (const { port, protocol = 'TCP' } of ports) {
+    const scheme = protocol.toLowerCase();
+    const url = `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`;
+    const prefix = `${base}_${port}_${protocol}`;
+    variables[base] ??= url;
+    variables[prefix] = url;
+    variables[`${prefix}_PROTO`] = scheme;
+    variables[`${prefix}_PORT`] = String(port);
+    variables[`${prefix}_ADDR`] = host;
+  }
+  return variables;
 }
 
 function environmentName(name: string): string {

@@ -130,12 +130,22 @@ describe('environment of a container', () => {
     ];
     const mapped = (clusterIP: string): string => clusterIP.replace('127.96', '127.97');
     const api = {
+      KUBERNETES_PORT: 'tcp://127.97.0.1:8080',
+      KUBERNETES_PORT_8080_TCP: 'tcp://127.97.0.1:8080',
+      KUBERNETES_PORT_8080_TCP_ADDR: '127.97.0.1',
+      KUBERNETES_PORT_8080_TCP_PORT: '8080',
+      KUBERNETES_PORT_8080_TCP_PROTO: 'tcp',
       KUBERNETES_SERVICE_HOST: '127.97.0.1',
       KUBERNETES_SERVICE_PORT: '8080',
       KUBERNETES_SERVICE_PORT_HTTP_ALT: '8080',
     };
     expect(serviceEnvironment(podOf(), services, mapped)).toEqual({
       ...api,
+      MY_WEB_PORT: 'tcp://127.97.0.10:8080',
+      MY_WEB_PORT_8080_TCP: 'tcp://127.97.0.10:8080',
+      MY_WEB_PORT_8080_TCP_ADDR: '127.97.0.10',
+      MY_WEB_PORT_8080_TCP_PORT: '8080',
+      MY_WEB_PORT_8080_TCP_PROTO: 'tcp',
       MY_WEB_SERVICE_HOST: '127.97.0.10',
       MY_WEB_SERVICE_PORT: '8080',
       MY_WEB_SERVICE_PORT_HTTP_ALT: '8080',

@@ -382,7 +382,7 @@ export class EmbeddedRuntime implements Runtime {
           ? { PATH: this.#options.programPath, HOME: workFolder }
           : { PATH: usualPath, ...(Object.fromEntries(variables) as Record<string, string>) }),
         ...(config.terminal === true && { TERM: 'xterm' }),
-        HOSTNAME: sandbox.config.name,
+        HOSTNAME: sandbox.config.hostname ?? sandbox.config.name,
         POD_IP: sandbox.ip,
         ...config.environment,
       },
@@ -391,7 +391,7 @@ export class EmbeddedRuntime implements Runtime {
       runFolder: this.#runFolder(container),
       workFolder,
       stopSignal: config.stopSignal ?? ofImage.StopSignal ?? 'SIGTERM',
-      user: group === undefined ? String(user) : `${user === '' ? 0 : user}:${group}`,
+      user: group === undefined ? String(user) : `${String(user).split(':')[0] || 0}:${group}`,
       config,
     };
   }
