@@ -2,7 +2,7 @@ import { allContainers, allContainerStatuses } from '../api/pods/all-containers.
 import type { Container, Pod, PodStatus } from '../api/types.ts';
 import { concatBytes, decodeUtf8, emptyBytes } from '../base/bytes.ts';
 import type { Platform } from '../platform/platform.ts';
-import { openEmpty, readWhole } from './runtime/files.ts';
+import { openEmpty, readEnd } from './runtime/files.ts';
 import { RuntimeError } from './runtime/runtime.ts';
 import type { Mount, Runtime, RuntimeContainer } from './runtime/runtime.ts';
 
@@ -68,9 +68,9 @@ export class TerminationMessages {
   }
 
   async #read({ id, name, attempt, exitCode }: RuntimeContainer, pod: Pod): Promise<string | undefined> {
-    const bytes = await readWhole(this.#platform.disk, this.#pathOf(name, attempt));
+    const bytes = await readEnd(this.#platform.disk, this.#pathOf(name, attempt), messageBytesMax);
     if (bytes === undefined) return undefined;
-    if (bytes.length > 0) return decodeUtf8(bytes.subarray(0, messageBytesMax));
+    if (bytes.length > 0) return decodeUtf8(bytes);
     const policy = allContainers(pod.spec).find((each) => each.name === name)?.terminationMessagePolicy;
     if (policy !== 'FallbackToLogsOnError' || exitCode === 0) return undefined;
     const chunks: Uint8Array[] = [];

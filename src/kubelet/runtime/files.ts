@@ -2,11 +2,17 @@ import type { Disk, DiskFile } from '../../platform/disk.ts';
 import { DiskError } from '../../platform/errors.ts';
 
 /** The whole file, or undefined when there is none. */
-export async function readWhole(disk: Disk, path: string): Promise<Uint8Array | undefined> {
+export function readWhole(disk: Disk, path: string): Promise<Uint8Array | undefined> {
+  return readEnd(disk, path, Infinity);
+}
+
+/** The last `bytesMax` of a file, or undefined when there is none. */
+export async function readEnd(disk: Disk, path: string, bytesMax: number): Promise<Uint8Array | undefined> {
   const file = await openIfThere(disk, path);
   if (file === undefined) return undefined;
   try {
-    return await file.read(0, await file.size());
+    const size = await file.size();
+    return await file.read(Math.max(0, size - bytesMax), Math.min(size, bytesMax));
   } finally {
     await file.close();
   }
