@@ -19,26 +19,36 @@ export interface ProbeNews {
   failed(kind: ProbeKind, message: string): void;
 }
 
+/** What is known of a container before it is probed: a restart of the agent must not take its pods out of their Services. */
+export interface ProbedPast {
+  readonly ageMillis: number;
+  readonly started: boolean;
+  readonly ready: boolean;
+}
+
 /** Probes one running container until it is stopped; readiness and liveness once it has started. */
 export class ContainerProber {
   readonly counts: ProbeCount[] = [];
   readonly #platform: Platform;
   readonly #probed: ProbedContainer;
   readonly #news: ProbeNews;
+  /** Monotonic. Initial delays count from here. */
+  readonly #bornAtMillis: number;
   readonly #stopped = new AbortController();
   readonly #readiness: ProbeVerdict | undefined;
   readonly #liveness: ProbeVerdict | undefined;
   /** Whether it has started, and whether it still may. */
   readonly #startup: readonly [ProbeVerdict, ProbeVerdict] | undefined;
 
-  constructor(platform: Platform, probed: ProbedContainer, news: ProbeNews) {
+  constructor(platform: Platform, probed: ProbedContainer, past: ProbedPast, news: ProbeNews) {
+    this.#bornAtMillis = platform.clock.monotonicMillis() - past.ageMillis;
     this.#platform = platform;
     this.#probed = probed;
     this.#news = news;
     const { readinessProbe, livenessProbe, startupProbe } = probed.container;
-    if (readinessProbe !== undefined) this.#readiness = new ProbeVerdict(readinessProbe, false);
+    if (readinessProbe !== undefined) this.#readiness = new ProbeVerdict(readinessProbe, past.ready);
     if (livenessProbe !== undefined) this.#liveness = new ProbeVerdict(livenessProbe, true);
-    if (startupProbe === undefined) {
+    if (startupProbe === undefined || past.started) {
       this.#watch();
     } else {
       this.#startup = [new ProbeVerdict(startupProbe, false), new ProbeVerdict(startupProbe, true)];
@@ -81,7 +91,8 @@ export class ContainerProber {
     const { initialDelayMillis, periodMillis } = probeTiming(probe);
     const { signal } = this.#stopped;
     let before = 'success';
-    if (!(await clock.sleep(initialDelayMillis, signal))) return;
+    const delayMillis = Math.max(0, this.#bornAtMillis + initialDelayMillis - clock.monotonicMillis());
+    if (!(await clock.sleep(delayMillis, signal))) return;
     do {
       const { outcome, message } = await runProbe(this.#platform, probe, this.#probed);
       if (signal.aborted) return;

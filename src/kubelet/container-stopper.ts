@@ -27,6 +27,8 @@ export class ContainerStopper {
   readonly #runtime: Runtime;
   readonly #events: PodEvents;
   readonly #stopping = new Map<string, Stopping>();
+  /** The grace is the pod's: sidecars get what the others have left of it. */
+  #podEndsAtMillis = Infinity;
 
   constructor(platform: Platform, runtime: Runtime, events: PodEvents) {
     this.#platform = platform;
@@ -37,7 +39,9 @@ export class ContainerStopper {
   /** Returns at once: a deletion that comes later may shorten the grace. */
   stop(pod: Pod, podIP: string, action: Extract<PodAction, { type: 'stopContainer' }>): void {
     const { id, name, graceMillis, why } = action;
-    const killAtMillis = this.#platform.clock.monotonicMillis() + graceMillis;
+    let killAtMillis = this.#platform.clock.monotonicMillis() + graceMillis;
+    if (why === 'terminating')
+      killAtMillis = this.#podEndsAtMillis = Math.min(this.#podEndsAtMillis, killAtMillis);
     const before = this.#stopping.get(id);
     if (before !== undefined) {
       if (before.graceMillis <= graceMillis) return;
@@ -86,10 +90,11 @@ export class ContainerStopper {
         if (problem !== undefined)
           this.#events.tell('Warning', 'FailedPreStopHook', `PreStopHook failed: ${problem}`);
       }
-      const leftMillis = (): number =>
-        hook === undefined
-          ? stopping.graceMillis
-          : Math.max(graceMillisMin, stopping.killAtMillis - clock.monotonicMillis());
+      const leftMillis = (): number => {
+        const leastMillis =
+          hook === undefined ? Math.min(graceMillisMin, stopping.graceMillis) : graceMillisMin;
+        return Math.max(leastMillis, stopping.killAtMillis - clock.monotonicMillis());
+      };
       stopping.hurry = () => void this.#signal(id, leftMillis());
       await this.#runtime.stopContainer(id, leftMillis());
     } catch (error) {

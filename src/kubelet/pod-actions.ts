@@ -1,4 +1,4 @@
-import { isSidecar } from '../api/pods/all-containers.ts';
+import { allContainerStatuses, isSidecar } from '../api/pods/all-containers.ts';
 import { restartsAfter } from '../api/pods/restarts.ts';
 import type { Container, Pod } from '../api/types.ts';
 import type { PodSandbox, RuntimeContainer } from './runtime/runtime.ts';
@@ -151,10 +151,10 @@ export function planPod(view: PodView): PodPlan {
     const atMillis = view.startableAtMillis('');
     return atMillis > view.nowMillis ? plan([], { wakeAtMillis: atMillis }) : plan([{ type: 'runSandbox' }]);
   }
-  if (sandbox.state === 'NotReady') return plan([{ type: 'removeSandbox' }]);
 
   const latest = latestAttempts(containers);
   if (isOver(pod, latest)) return plan(stopAll);
+  if (sandbox.state === 'NotReady') return plan([{ type: 'removeSandbox' }]);
   const actions: PodAction[] = [];
   let wakeAtMillis = Number.POSITIVE_INFINITY;
   // Who debugs does not wait for init containers: they may be what is wrong.
@@ -175,11 +175,17 @@ export function planPod(view: PodView): PodPlan {
       actions.push({
         type: 'startContainer',
         container,
-        attempt: current === undefined ? 0 : current.attempt + 1,
+        attempt: current === undefined ? firstAttempt(pod, container.name) : current.attempt + 1,
       });
     }
   }
   return plan(actions, { wakeAtMillis });
+}
+
+/** In a new sandbox, after a reboot, the count goes on where the API has it. */
+function firstAttempt({ status }: Pod, name: string): number {
+  const told = allContainerStatuses(status).find((each) => each.name === name);
+  return told?.containerID === undefined ? 0 : told.restartCount + 1;
 }
 
 /** Whether its pod describes another by now. One that might not come back is left to end by itself. */

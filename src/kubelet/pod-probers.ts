@@ -1,4 +1,4 @@
-import { allContainers } from '../api/pods/all-containers.ts';
+import { allContainers, allContainerStatuses } from '../api/pods/all-containers.ts';
 import type { Pod } from '../api/types.ts';
 import type { Platform } from '../platform/platform.ts';
 import { runInContainer } from './container-command.ts';
@@ -28,12 +28,17 @@ export class PodProbers {
       prober.stop();
       this.#probers.delete(id);
     }
-    for (const { id, name } of running) {
+    for (const { id, name, startedAtMillis = Infinity } of running) {
       const container = allContainers(pod.spec).find((candidate) => candidate.name === name);
       if (container === undefined || this.#probers.has(id)) continue;
       const run: ProbedContainer['run'] = (command, timeoutMillis) =>
         runInContainer(this.#platform.clock, this.#runtime, id, command, timeoutMillis);
-      this.#probers.set(id, new ContainerProber(this.#platform, { container, podIP, run }, this.#news));
+      const told = allContainerStatuses(pod.status).find(({ containerID }) =>
+        containerID?.endsWith(`//${id}`),
+      );
+      const ageMillis = Math.max(0, this.#platform.clock.wallMillis() - startedAtMillis);
+      const past = { ageMillis, started: told?.started === true, ready: told?.ready === true };
+      this.#probers.set(id, new ContainerProber(this.#platform, { container, podIP, run }, past, this.#news));
     }
   }
 

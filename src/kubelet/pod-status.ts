@@ -1,5 +1,5 @@
 import { isIpV4, isIpV6 } from '../api/ip.ts';
-import { allContainers, isSidecar } from '../api/pods/all-containers.ts';
+import { allContainers, allContainerStatuses, isSidecar } from '../api/pods/all-containers.ts';
 import { canonicalQuantity } from '../api/quantity.ts';
 import { formatTime } from '../api/time.ts';
 import type {
@@ -114,9 +114,18 @@ function containerStatusOf(
     );
   const running = current?.state === 'Running';
   const resources = input.resizing.actual.get(container.name);
+  // Attempts go with their sandbox; what was told of them stands.
+  const told = allContainerStatuses(input.previous).find(({ name }) => name === container.name);
+  const containerID = current === undefined ? told?.containerID : containerIdOf(input, current);
+  const toldEnd =
+    current === undefined && told?.state?.terminated !== undefined ? told.state : told?.lastState;
   let state: ContainerState;
   let lastState: ContainerState =
-    before?.state === 'Exited' ? { terminated: terminatedState(input, before) } : {};
+    before?.state === 'Exited'
+      ? { terminated: terminatedState(input, before) }
+      : current?.attempt === 0
+        ? {}
+        : (toldEnd ?? {});
   if (running) {
     state = { running: { startedAt: formatTime(current.startedAtMillis ?? current.createdAtMillis) } };
   } else if (waiting !== undefined && !input.terminated) {
@@ -133,10 +142,10 @@ function containerStatusOf(
     lastState,
     ready: running && input.ready.has(current.id),
     started: running && input.started.has(current.id),
-    restartCount: current?.attempt ?? 0,
+    restartCount: current?.attempt ?? told?.restartCount ?? 0,
     image: container.image,
     imageID: current?.imageRef ?? '',
-    ...(current === undefined ? {} : { containerID: containerIdOf(input, current) }),
+    ...(containerID !== undefined && { containerID }),
     ...(running && resources !== undefined && isLimited(resources) && { resources }),
   };
 }
@@ -214,6 +223,7 @@ interface Progress {
 /** They are there only while something is to be said. */
 export const resizeConditions = 'PodResize';
 
+/** Only the kubelet's own. The patch leaves the others as they are; a copy from here could undo what their owner has just written. */
 function conditionsOf(input: PodStatusInput, progress: Progress): Condition[] {
   const { pod, previous, sandbox } = input;
   const known = previous?.conditions ?? pod.status?.conditions ?? [];
@@ -227,23 +237,16 @@ function conditionsOf(input: PodStatusInput, progress: Progress): Condition[] {
     { type: 'PodScheduled', status: 'True' },
     ...[input.failure?.condition, input.resizing.condition].filter((each) => each !== undefined),
   ];
-  const names = new Set(own.map((condition) => condition.type));
-  const foreign = (pod.status?.conditions ?? []).filter(
-    ({ type }) => !names.has(type) && !type.startsWith(resizeConditions),
-  );
   const { generation } = pod.metadata;
-  return [
-    ...own.map((condition): Condition => {
-      const before = known.find((candidate) => candidate.type === condition.type);
-      const unchanged = before?.status === condition.status ? before.lastTransitionTime : undefined;
-      return {
-        ...condition,
-        ...(generation === undefined ? {} : { observedGeneration: generation }),
-        lastTransitionTime: unchanged ?? formatTime(input.nowMillis),
-      };
-    }),
-    ...foreign,
-  ];
+  return own.map((condition): Condition => {
+    const before = known.find((candidate) => candidate.type === condition.type);
+    const unchanged = before?.status === condition.status ? before.lastTransitionTime : undefined;
+    return {
+      ...condition,
+      ...(generation === undefined ? {} : { observedGeneration: generation }),
+      lastTransitionTime: unchanged ?? formatTime(input.nowMillis),
+    };
+  });
 }
 
 type Verdict = Pick<Condition, 'status' | 'reason' | 'message'>;

@@ -183,6 +183,11 @@ export class PodWorker {
     return this.#volumes.scratchOf(this.#pod);
   }
 
+  /** The next container waits for the postStart hook of the one before: a mesh's proxy holds its application back so. */
+  get #isHookRunning(): boolean {
+    return this.#starter.beginning.size > 0;
+  }
+
   get #isDeleted(): boolean {
     return this.#pod.metadata.deletionTimestamp !== undefined;
   }
@@ -247,7 +252,8 @@ export class PodWorker {
         outgrown: this.#resizer.outgrown,
         unhealthy: this.#probers.unhealthy,
         started: this.#probers.started,
-        startableAtMillis: (name) => this.#starts.startableAtMillis(name, containers),
+        startableAtMillis: (name) =>
+          this.#isHookRunning ? Infinity : this.#starts.startableAtMillis(name, containers),
         nowMillis,
       });
       const isRunning = containers.some(({ state }) => state === 'Running');
@@ -345,6 +351,7 @@ export class PodWorker {
       case 'stopSandbox':
         return await runtime.stopPodSandbox(must(sandbox).id);
       case 'startContainer': {
+        if (this.#isHookRunning) return;
         const { container, attempt } = action;
         const place = { sandbox: must(sandbox), podIPs };
         await this.#starter.start(this.#pod, container, attempt, place, containers);

@@ -306,6 +306,77 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(world.platform.clock.monotonicMillis() - sinceMillis).toBeGreaterThanOrEqual(999);
       }));
 
+    it('starts the next container when the hook of the one before has ended', () =>
+      inWorld(async ({ world, apply, status, until }) => {
+        const both = { image: 'host', command: world.command({ does: 'run' }) };
+        const containers = [
+          { ...both, name: 'a', lifecycle: { postStart: { sleep: { seconds: 1 } } } },
+          { ...both, name: 'b' },
+        ];
+        apply('web', { does: 'run' }, { spec: { containers } });
+        await until('b runs', () => status('web')?.containerStatuses?.[1]?.state?.running);
+        expect(status('web')?.containerStatuses?.[0]?.state?.running).toBeDefined();
+      }));
+
+    it.runIf(make === simWorld)('gives sidecars what is left of the pod’s grace', () =>
+      inWorld(async ({ world, api, apply, container, status, until }) => {
+        const command = world.command({ does: 'ignore-sigterm' });
+        const initContainers = [{ name: 'side', image: 'host', command, restartPolicy: 'Always' } as const];
+        apply('web', { does: 'ignore-sigterm' }, { spec: { initContainers } });
+        await until('running', () => container('web')?.state?.running);
+        api.delete('pods', 'web', 'default', 10);
+        await world.platform.clock.sleep(13_000);
+        expect(status('web')).toBeUndefined();
+      }),
+    );
+
+    it('takes no pod out of its Services by being restarted', () =>
+      inWorld(async ({ world, api, apply, container, until, restart }) => {
+        const probe = {
+          exec: { command: world.command({ does: 'exit', code: 0 }) },
+          initialDelaySeconds: 1,
+          periodSeconds: 1,
+        };
+        apply('web', { does: 'run' }, { container: { readinessProbe: probe, startupProbe: probe } });
+        await until('ready', () => container('web')?.ready);
+        let before = 0;
+        await restart(() => (before = api.writes.length));
+        await until('told again', () => api.writes.slice(before).includes('PATCH(status) pods/web'));
+        expect(container('web')).toMatchObject({ ready: true, started: true });
+      }));
+
+    it('goes on counting restarts when the runtime has forgotten a pod', () =>
+      inWorld(async ({ world, api, container, until }) => {
+        const state = { terminated: { exitCode: 137 } };
+        const told = {
+          name: 'main',
+          image: 'host',
+          imageID: '',
+          containerID: 'drydock://gone',
+          ready: false,
+          restartCount: 4,
+          state,
+        };
+        const pod = podOf({ container: { command: world.command({ does: 'run' }) } });
+        api.put<Pod>('pods', { ...pod, status: { phase: 'Running', containerStatuses: [told] } });
+        await until('running', () => container('web')?.state?.running);
+        expect(container('web')).toMatchObject({ restartCount: 5, lastState: state });
+      }));
+
+    it('leaves the conditions of others alone', () =>
+      inWorld(async ({ api, apply, container, status, until }) => {
+        apply('web', { does: 'run' }, { spec: { readinessGates: [{ conditionType: 'gate' }] } });
+        await until('running', () => container('web')?.state?.running);
+        const pod = api.get<Pod>('pods', 'web', 'default')!;
+        const gate = { type: 'gate', status: 'True' } as const;
+        api.put<Pod>('pods', {
+          ...pod,
+          status: { ...pod.status, conditions: [...pod.status!.conditions!, gate] },
+        });
+        await until('ready', () => status('web')?.conditions?.every((each) => each.status === 'True'));
+        expect(status('web')?.conditions).toContainEqual(gate);
+      }));
+
     it('tells a container’s last words', () =>
       inWorld(async ({ world, api, apply, container, status, until }) => {
         const policy = { terminationMessagePolicy: 'FallbackToLogsOnError' };
@@ -318,7 +389,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         const { uid } = api.get<Pod>('pods', 'writes', 'default')!.metadata;
         const { disk } = world.platform;
         const file = await disk.open(`${world.directory}/volumes/${uid}/messages/main.0`, 'update');
-        await file.write(0, encodeUtf8('x'.repeat(5000)));
+        await file.write(2 ** 24, encodeUtf8('x'.repeat(5000)));
         await file.close();
         const end = await until('ended', () => container('writes')?.state?.terminated);
         expect(end.message).toBe('x'.repeat(4096));

@@ -149,7 +149,7 @@ describe('pod status', () => {
     expect(statusOf({ ...known, previous: late }).reason).toBe('DeadlineExceeded');
   });
 
-  it('keeps transition times while a condition stays, and conditions of others', () => {
+  it('keeps transition times while a condition stays, and repeats no conditions of others', () => {
     const foreign = { type: 'DisruptionTarget', status: 'True' } as const;
     const before = statusOf({ containers: [running()] });
     const pod = podOf({ status: { conditions: [foreign] } });
@@ -162,7 +162,7 @@ describe('pod status', () => {
     });
     expect(conditionOf(after, 'Initialized')?.lastTransitionTime).toBe('2026-11-23T12:00:00Z');
     expect(conditionOf(after, 'Ready')?.lastTransitionTime).toBe('2026-11-23T12:01:00Z');
-    expect(after.conditions?.at(-1)).toEqual(foreign);
+    expect(after.conditions).not.toContainEqual(foreign);
     expect(after.startTime).toBe('2026-11-23T12:00:00Z');
   });
 
