@@ -1,4 +1,4 @@
-import { must } from '../../base/assert.ts';
+import { equalJson } from '../../api/json.ts';
 import { isApiError } from '../../api/status.ts';
 import type { ApiObject, OwnerReference } from '../../api/types.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
@@ -12,7 +12,7 @@ import { decideDependant, decideOwner, waitsForDependants, type OwnerState } fro
 import { OwnedObjects } from './owned-objects.ts';
 
 const workers = 5;
-/** Owners that are known to be gone: their uids never come back. */
+/** Owners that are known not to be where a reference says: their uids never come back. */
 const absentMax = 500;
 
 /**
@@ -52,6 +52,8 @@ class GarbageCollector {
 
   #changed(before: ApiObject | undefined, object: ApiObject): void {
     this.#owned.changed(before, object);
+    if (before !== undefined && !equalJson(before.metadata.ownerReferences, object.metadata.ownerReferences))
+      this.#addWaitingOwners(before);
     const { ownerReferences = [], deletionTimestamp } = object.metadata;
     if (ownerReferences.length > 0 || deletionTimestamp !== undefined) this.#add(object);
     // Those that it owns go before it.
@@ -62,7 +64,10 @@ class GarbageCollector {
   #gone(object: ApiObject): void {
     this.#owned.changed(object, undefined);
     for (const dependant of this.#owned.of(object)) this.#add(dependant);
-    const { namespace, ownerReferences = [] } = object.metadata;
+    this.#addWaitingOwners(object);
+  }
+
+  #addWaitingOwners({ metadata: { namespace, ownerReferences = [] } }: ApiObject): void {
     for (const reference of ownerReferences) {
       const owner = this.#cached(reference, namespace);
       if (owner !== undefined && waitsForDependants(owner)) this.#add(owner);
@@ -75,8 +80,11 @@ class GarbageCollector {
 
   /** `key` is the kind, its group, and the object's key: `Pod. default/web-1`. */
   async #reconcile(key: string): Promise<void> {
-    const [kind = '', place = ''] = key.split(' ');
-    const [name = '', namespace] = place.split('/').toReversed();
+    const [kind = ''] = key.split(' ', 1);
+    const [name = '', namespace] = key
+      .slice(kind.length + 1)
+      .split('/')
+      .toReversed();
     const object = this.#context.served.get(kind, namespace, name);
     if (object === undefined) return;
     try {
@@ -101,7 +109,7 @@ class GarbageCollector {
         ownerReferences.map((reference) => ({ ...reference, blockOwnerDeletion: false })),
       );
     }
-    await this.#resourceOf(object).delete(name, {
+    await this.#resourceOf(object)?.delete(name, {
       ...placeOf(object),
       uid,
       // It may have another owner by now.
@@ -133,18 +141,20 @@ class GarbageCollector {
     const patch = {
       metadata: { uid, resourceVersion, finalizers: finalizers.filter((each) => each !== served) },
     };
-    await this.#resourceOf(owner).patch(name, patch, { type: 'merge', ...placeOf(owner) });
+    await this.#resourceOf(owner)?.patch(name, patch, { type: 'merge', ...placeOf(owner) });
   }
 
   async #setOwners(object: ApiObject, owners: readonly OwnerReference[]): Promise<void> {
     const patch = ownersPatch(object, owners);
-    await this.#resourceOf(object).patch(object.metadata.name, patch, { type: 'merge', ...placeOf(object) });
+    await this.#resourceOf(object)?.patch(object.metadata.name, patch, { type: 'merge', ...placeOf(object) });
   }
 
   /** The cache may be behind; only the server's word makes an owner absent. */
   async #stateOf(reference: OwnerReference, namespace: string | undefined): Promise<OwnerState> {
     const { uid, name } = reference;
-    if (this.#absent.has(uid)) return 'absent';
+    // Not by uid alone: the copy of a dependant in another namespace must not make its owner absent for all.
+    const place = `${kindNameOf(reference)} ${namespace ?? ''}/${name} ${uid}`;
+    if (this.#absent.has(place)) return 'absent';
     const ref = this.#context.served.refOf(kindNameOf(reference));
     // What is in no namespace cannot be owned by what is in one.
     if (ref === undefined || (ref.namespaced && namespace === undefined)) return 'unknown';
@@ -159,7 +169,7 @@ class GarbageCollector {
       if (!isApiError(error, 'NotFound')) throw error;
     }
     if (this.#absent.size >= absentMax) this.#absent.clear();
-    this.#absent.add(uid);
+    this.#absent.add(place);
     return 'absent';
   }
 
@@ -168,9 +178,10 @@ class GarbageCollector {
     return owner?.metadata.uid === reference.uid ? owner : undefined;
   }
 
-  #resourceOf(object: ApiObject): ResourceClient<ApiObject> {
-    const ref = must(this.#context.served.refOf(kindNameOf(object)), 'only what is served is known');
-    return this.#context.client.resource(ref);
+  /** undefined: its definition has gone meanwhile. */
+  #resourceOf(object: ApiObject): ResourceClient<ApiObject> | undefined {
+    const ref = this.#context.served.refOf(kindNameOf(object));
+    return ref && this.#context.client.resource(ref);
   }
 }
 

@@ -75,3 +75,30 @@ it('sets free what an owner leaves behind', async () => {
   expect(left()).toEqual(['a']);
   expect(lab.pods()[0]?.metadata.ownerReferences).toEqual([]);
 });
+
+it('takes no owner for gone because a copy in another namespace names it', async () => {
+  lab = new Lab(garbageCollector);
+  const owner = put('apps/v1', 'Deployment', 'web');
+  put('v1', 'ConfigMap', 'copy', { ...ownedBy(owner), namespace: 'other' });
+  await lab.pass(3);
+  put('v1', 'ConfigMap', 'own', ownedBy(owner));
+  await lab.pass(3);
+  expect(left()).toEqual(['web', 'own']);
+});
+
+it('lets an owner go whose dependant stays with another', async () => {
+  lab = new Lab(garbageCollector);
+  const owners = ['a', 'b'].map((name) => put('apps/v1', 'Deployment', name));
+  put('v1', 'ConfigMap', 'shared', {
+    ownerReferences: owners.flatMap((owner) => ownedBy(owner).ownerReferences),
+  });
+  await lab.pass(2);
+  const { uid } = owners[0]!.metadata;
+  put('apps/v1', 'Deployment', 'a', {
+    uid,
+    deletionTimestamp: '2026-11-23T00:00:00Z',
+    finalizers: ['foregroundDeletion'],
+  });
+  await lab.pass(3);
+  expect(left()).toEqual(['b', 'shared']);
+});
