@@ -8,6 +8,8 @@ import type { NftFamily } from '../linux/nft-family.ts';
 import type { NftObjects } from '../linux/nft-objects.ts';
 
 export const tableName = 'network-policy';
+/** A policy with a longer name is known by its uid: for one chain's name of more than 255 characters nft refuses the whole table. */
+const nameLengthMax = 128;
 
 export interface PolicyWorld {
   readonly policies: readonly NetworkPolicy[];
@@ -175,7 +177,7 @@ function isAbout({ spec }: NetworkPolicy, direction: Direction): boolean {
 }
 
 function nameOf({ metadata }: NetworkPolicy): string {
-  return `${metadata.namespace}/${metadata.name}`;
+  return metadata.name.length > nameLengthMax ? metadata.uid : `${metadata.namespace}/${metadata.name}`;
 }
 
 function isOf({ table }: NftFamily, address: string): boolean {

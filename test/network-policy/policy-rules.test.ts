@@ -58,6 +58,11 @@ describe('NetworkPolicies as nftables', () => {
     });
   });
 
+  it('have names that nft takes, however long their own are', () => {
+    const names = Object.keys(chainsOf(policyOf({ podSelector: web }, 'p'.repeat(253))));
+    expect(Math.max(...names.map(({ length }) => length))).toBeLessThan(256);
+  });
+
   it('allow pods by labels, namespaces, blocks and ports', () => {
     const from = [
       { podSelector: { matchLabels: { app: 'client' } } },
