@@ -4,6 +4,7 @@ import { canonicalSubsets } from '../../api/kinds/endpoints.ts';
 import { isPodReady, isPodTerminal, isPodTerminating } from '../../api/pods/state.ts';
 import { isApiError } from '../../api/status.ts';
 import type { Endpoints, EndpointSubset, NewObject, Pod, Service } from '../../api/types.ts';
+import { keyOf } from '../../client/informer.ts';
 import { endpoints as resource } from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
@@ -23,7 +24,9 @@ export const endpoints: Controller = reconcilingController(
   workers,
   (context, queue) => {
     const services = new ServicesOfPods(context, queue, (key) => queue.add(key));
-    const { lister } = context.informers.get(resource);
+    const informer = context.informers.get(resource);
+    informer.addHandler({ deleted: (gone) => queue.add(keyOf(gone)) });
+    const { lister } = informer;
     const client = context.client.resource(resource);
     return async (key) => {
       const service = services.get(key);

@@ -99,9 +99,12 @@ function hintsOf(
   zone: string | undefined,
 ): Endpoint['hints'] {
   const wish = spec.trafficDistribution;
-  if (wish === undefined || zone === undefined) return undefined;
   const isNode = wish === 'PreferSameNode' && nodeName !== undefined;
-  return { forZones: [{ name: zone }], ...(isNode && { forNodes: [{ name: nodeName }] }) };
+  if (wish === undefined || (zone === undefined && !isNode)) return undefined;
+  return {
+    ...(zone !== undefined && { forZones: [{ name: zone }] }),
+    ...(isNode && { forNodes: [{ name: nodeName }] }),
+  };
 }
 
 function resolvePort(port: ServicePort, pod: Pod): SlicePorts {

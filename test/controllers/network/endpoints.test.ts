@@ -30,6 +30,8 @@ it('a service of two families has slices of both, with names, zones, and hints f
     { addressType: 'IPv6', endpoints: [{ addresses: ['fd00::1'], ...named }] },
     { addressType: 'IPv4', endpoints: [{ addresses: ['10.0.0.1'], ...named }] },
   ]);
+  const zoneless = reconcileSlices(both, [{ ...plain, status: { ...plain.status, ...ips } }], []).create;
+  expect(zoneless[0]?.endpoints?.[0]?.hints).toEqual({ forNodes: near.forNodes });
   expect(reconcileSlices(both, [], []).create.map((slice) => slice.addressType)).toEqual(['IPv6', 'IPv4']);
 });
 
@@ -54,6 +56,9 @@ it('endpoints tell in one object who is ready and who is not, and go with their 
   server.put('/api/v1/pods', pod('b', { node: 'n1', ip: '10.0.0.2', restarts: 1 }));
   await lab.pass(2);
   expect(server.writes.length).toBe(writes);
+  server.remove('/api/v1/namespaces/default/endpoints/web');
+  await lab.pass(2);
+  expect(shown()?.subsets).toHaveLength(1);
   // They are ours: proxies have slices of the pods already.
   expect(server.objects('/apis/discovery.k8s.io/v1/endpointslices')).toEqual([]);
   server.remove('/api/v1/namespaces/default/services/web');
