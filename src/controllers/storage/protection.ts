@@ -1,4 +1,5 @@
 import { claimsOf } from '../../api/storage/binding.ts';
+import type { Pod } from '../../api/types.ts';
 import { listNamespace } from '../../client/object-store.ts';
 import {
   persistentVolumeClaims,
@@ -15,6 +16,7 @@ import { enqueueFrom } from '../triggers.ts';
 /** Claims and volumes that were deleted stay while somebody uses them; the API server gives each a finalizer for that. */
 
 const workers = 2;
+const lookAgainMillis = 5_000;
 
 /** Lets a claim go when no pod on a node uses it any more: one without a node will not be started any more. */
 export const claimProtection: Controller = reconcilingController(
@@ -29,11 +31,13 @@ export const claimProtection: Controller = reconcilingController(
       const claim = claims.get(key);
       if (claim?.metadata.deletionTimestamp === undefined) return;
       const { name, namespace = '' } = claim.metadata;
-      const isUsed = listNamespace(users, namespace).some(
-        (pod) => pod.spec.nodeName !== undefined && !isPodTerminal(pod) && claimsOf(pod).includes(name),
-      );
-      if (!isUsed)
-        await removeFinalizer(client.resource(persistentVolumeClaims), claim, 'kubernetes.io/pvc-protection');
+      const isUser = (pod: Pod): boolean =>
+        pod.spec.nodeName !== undefined && !isPodTerminal(pod) && claimsOf(pod).includes(name);
+      if (listNamespace(users, namespace).some(isUser)) return;
+      // M3: the data goes with the claim, and the cache may not know of a new pod yet.
+      if ((await client.resource(pods).list({ namespace })).items.some(isUser))
+        return queue.addAfter(key, lookAgainMillis);
+      await removeFinalizer(client.resource(persistentVolumeClaims), claim, 'kubernetes.io/pvc-protection');
     };
   },
   'pvc-protection-controller',
