@@ -76,7 +76,11 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
 
   /** All that the owner controls, those included that end or match no longer. */
   controlledBy(owner: O): readonly D[] {
-    return [...(this.#groups.get(owner.metadata.uid)?.values() ?? [])];
+    const { uid, namespace } = owner.metadata;
+    // Anybody may name any uid as an owner.
+    return [...(this.#groups.get(uid)?.values() ?? [])].filter(
+      ({ metadata }) => metadata.namespace === namespace,
+    );
   }
 
   /** The owner's own among what `counts`, after adoptions and releases. */

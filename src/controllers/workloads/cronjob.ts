@@ -74,6 +74,9 @@ class CronJobReconciler {
     const { concurrencyPolicy = 'Allow' } = cronJob.spec;
     const running = own.filter((job) => !isOver(job));
     const lastScheduleTime = formatTime(dueMillis);
+    // The same run has the same name: nobody starts it twice.
+    const name = `${cronJob.metadata.name}-${Math.floor(dueMillis / 60_000)}`;
+    if (own.some(({ metadata }) => metadata.name === name)) return { ...status, lastScheduleTime };
     if (concurrencyPolicy === 'Forbid' && running.length > 0) {
       const message = 'Not starting job because prior execution is running and concurrency policy is Forbid';
       recorder.record(cronJob, 'Normal', 'JobAlreadyActive', message);
@@ -86,8 +89,6 @@ class CronJobReconciler {
       }
     }
     const { metadata = {}, spec } = cronJob.spec.jobTemplate;
-    // The same run has the same name: nobody starts it twice.
-    const name = `${cronJob.metadata.name}-${Math.floor(dueMillis / 60_000)}`;
     let made: Job;
     try {
       made = await this.#jobs.create({

@@ -1,7 +1,7 @@
 import { equalJson } from '../../api/json.ts';
+import { parseTime } from '../../api/time.ts';
 import type { Node, Pod } from '../../api/types.ts';
 import type { DaemonSet } from '../../api/types/apps.ts';
-import { must } from '../../base/assert.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import { keyOf, type Lister, type ObjectKey } from '../../client/informer.ts';
 import { daemonSets, nodes as nodeResource, pods as podResource } from '../../client/resources.ts';
@@ -11,11 +11,14 @@ import { Dependents } from '../dependents.ts';
 import { PodControl, podFromTemplate } from '../pod-control.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { writeStatus } from '../status.ts';
-import { revisionLabel } from './template-hash.ts';
+import { nextAvailabilityMillis } from './replicaset-decision.ts';
+import { revisionLabel, templateHash } from './template-hash.ts';
 import { countedStatus, nextSteps, specOn } from './daemonset-decision.ts';
 import { TemplateHistory } from './template-history.ts';
 
 const workers = 2;
+/** A pod that has failed stays until it is so old: a kubelet that rejects it would reject the next, as fast as they come. */
+const failedPodAgeMillisMin = 10_000;
 
 /** Keeps a pod on each node that it fits. */
 export const daemonSet: Controller = reconcilingController(
@@ -30,6 +33,7 @@ export const daemonSet: Controller = reconcilingController(
 
 class DaemonSetReconciler {
   readonly #context: ControllerContext;
+  readonly #queue: WorkQueue;
   readonly #sets: ResourceClient<DaemonSet>;
   readonly #history: TemplateHistory<DaemonSet>;
   readonly #pods: Dependents<DaemonSet, Pod>;
@@ -38,6 +42,7 @@ class DaemonSetReconciler {
 
   constructor(context: ControllerContext, queue: WorkQueue) {
     this.#context = context;
+    this.#queue = queue;
     this.#sets = context.client.resource(daemonSets);
     this.#history = new TemplateHistory(context, queue, daemonSets, revisionLabel);
     this.#pods = new Dependents(context, queue, {
@@ -68,13 +73,19 @@ class DaemonSetReconciler {
     // Asked before the cache is read: what arrives in between is then counted.
     const maySettle = this.#pods.isSettled(key);
     const templates = await this.#history.upToDate(set);
-    const hash = must(templates.update.metadata.labels?.[revisionLabel], 'a revision says its hash');
+    const hash =
+      templates.update.metadata.labels?.[revisionLabel] ??
+      templateHash(set.spec.template, templates.collisionCount);
     const pods = await this.#pods.claim(set);
     const nodes = this.#nodes.list();
     const nowMillis = this.#context.platform.clock.wallMillis();
+    const waitMillis = nextAvailabilityMillis(set, pods, nowMillis);
+    if (waitMillis !== undefined) this.#queue.addAfter(key, waitMillis);
     if (maySettle) {
       const { create, remove } = nextSteps(set, nodes, pods, hash, nowMillis);
-      if (remove.length > 0) await this.#podControl.delete(set, remove);
+      const due = remove.filter((pod) => !hasJustFailed(pod, nowMillis));
+      if (due.length < remove.length) this.#queue.addAfter(key, failedPodAgeMillisMin);
+      if (due.length > 0) await this.#podControl.delete(set, due);
       const { template } = set.spec;
       const generation = set.metadata.annotations?.['deprecated.daemonset.template.generation'];
       const labels = {
@@ -103,4 +114,10 @@ class DaemonSetReconciler {
     const names = [templates.update, ...inUse].map(({ metadata }) => metadata.name);
     await this.#history.forgetOldest(set, templates, new Set(names));
   }
+}
+
+function hasJustFailed({ metadata, status }: Pod, nowMillis: number): boolean {
+  // Made by another host's clock, which may be far ahead.
+  const ageMillis = Math.abs(nowMillis - (parseTime(metadata.creationTimestamp) ?? 0));
+  return status?.phase === 'Failed' && ageMillis < failedPodAgeMillisMin;
 }

@@ -123,7 +123,11 @@ export function deadlineMillis({ spec, status }: Deployment): number | undefined
   const { progressDeadlineSeconds = 600 } = spec;
   const progressing = status?.conditions?.find(({ type }) => type === 'Progressing');
   if (progressDeadlineSeconds === noDeadline || progressing === undefined) return undefined;
-  if (['NewReplicaSetAvailable', 'ProgressDeadlineExceeded'].includes(progressing.reason ?? ''))
+  if (
+    ['NewReplicaSetAvailable', 'ProgressDeadlineExceeded', 'DeploymentPaused'].includes(
+      progressing.reason ?? '',
+    )
+  )
     return undefined;
   const since = parseTime(progressing.lastUpdateTime ?? '');
   return since === undefined ? undefined : since + progressDeadlineSeconds * 1000;

@@ -10,13 +10,19 @@ export function indexOf({ metadata: { annotations } }: Pod): number {
   return /^\d+$/.test(text) ? Number(text) : -1;
 }
 
+/** `0,3-5` → 0 to 0, 3 to 5. */
+export function rangesIn(text = ''): readonly { readonly first: number; readonly last: number }[] {
+  return text.split(',').flatMap((part) => {
+    const [first = 0, last = first] = part.split('-').map(Number);
+    return part === '' ? [] : { first, last };
+  });
+}
+
 /** `0,3-5` → 0, 3, 4, 5. */
 export function indexesIn(text = ''): readonly number[] {
-  return text.split(',').flatMap((part) => {
-    if (part === '') return [];
-    const [first = 0, last = first] = part.split('-').map(Number);
-    return Array.from({ length: last - first + 1 }, (_, i) => first + i);
-  });
+  return rangesIn(text).flatMap(({ first, last }) =>
+    Array.from({ length: last - first + 1 }, (_, i) => first + i),
+  );
 }
 
 /** The reverse; two in a row are `0,1`. */

@@ -2,7 +2,7 @@ import { formatTime } from '../../api/time.ts';
 import type { Condition } from '../../api/types.ts';
 import type { Job } from '../../api/types/batch.ts';
 import { containerStatusesOf, rulingOn } from './job-failures.ts';
-import { indexesIn } from './job-indexes.ts';
+import { rangesIn } from './job-indexes.ts';
 import { totalOf, type Progress } from './job-progress.ts';
 
 /** How a Job ends, and the conditions that say so. */
@@ -63,9 +63,13 @@ function failureOf(job: Job, progress: Progress, isLate: boolean): Verdict | und
 
 function successOf({ spec }: Job, { active, successes, completedIndexes }: Progress): Verdict | undefined {
   const rule = (spec.successPolicy?.rules ?? []).findIndex(({ succeededIndexes, succeededCount }) => {
-    const named = succeededIndexes === undefined ? [...completedIndexes] : indexesIn(succeededIndexes);
-    const count = named.filter((index) => completedIndexes.has(index)).length;
-    return count > 0 && count >= (succeededCount ?? named.length);
+    // A rule may name two billion.
+    const ranges = rangesIn(succeededIndexes ?? `0-${(spec.completions ?? 1) - 1}`);
+    const named = ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0);
+    const count = [...completedIndexes].filter((index) =>
+      ranges.some(({ first, last }) => first <= index && index <= last),
+    ).length;
+    return count > 0 && count >= (succeededCount ?? named);
   });
   if (rule >= 0)
     return { type: 'Complete', reason: 'SuccessPolicy', message: `Matched rules at index ${rule}` };

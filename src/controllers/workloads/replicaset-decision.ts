@@ -135,7 +135,7 @@ function sameConditions(a: readonly Condition[], b: readonly Condition[]): boole
 
 /** When a ready pod next becomes available; undefined if none is waiting for that. */
 export function nextAvailabilityMillis(
-  owner: ReplicaOwner,
+  owner: { readonly spec: { readonly minReadySeconds?: number } },
   pods: readonly Pod[],
   nowMillis: number,
 ): number | undefined {

@@ -2,6 +2,7 @@ import type { OwnerReference, Pod } from '../../api/types.ts';
 import type { StatefulSet, StatefulSetStatus } from '../../api/types/apps.ts';
 import { isPodReady, isPodTerminal, isPodTerminating, millisUntilAvailable } from '../../api/pods/state.ts';
 import { controllerReference } from '../ownership.ts';
+import { burstReplicas } from './replicaset-decision.ts';
 import { resolveShare } from './rollout.ts';
 import { revisionLabel } from './template-hash.ts';
 
@@ -57,6 +58,7 @@ export function nextSteps(
     const pod = byOrdinal.get(ordinal);
     if (pod === undefined) create.push(ordinal);
     else if (isPodTerminal(pod) && !isPodTerminating(pod)) remove.push(pod);
+    if (create.length === burstReplicas) return { create, remove };
     // Whoever comes after it may count on it.
     if (isInOrder && (pod === undefined || !isHealthy(pod))) return { create, remove };
   }

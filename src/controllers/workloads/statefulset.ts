@@ -11,7 +11,7 @@ import type { Controller, ControllerContext } from '../controller.ts';
 import { Dependents } from '../dependents.ts';
 import { controllerOf } from '../ownership.ts';
 import { PodControl, podFromTemplate } from '../pod-control.ts';
-import { millisUntilAvailable } from '../../api/pods/state.ts';
+import { nextAvailabilityMillis } from './replicaset-decision.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { writeStatus } from '../status.ts';
 import {
@@ -70,13 +70,13 @@ class StatefulSetReconciler {
     const maySettle = this.#pods.isSettled(key);
     const templates = await this.#history.upToDate(set);
     const pods = await this.#pods.claim(set, (pod) => ordinalOf(set, pod) !== undefined);
-    const { clock } = this.#context.platform;
+    const nowMillis = this.#context.platform.clock.wallMillis();
     const updateRevision = templates.update.metadata.name;
     const known = templates.all.find(({ metadata }) => metadata.name === set.status?.currentRevision);
     const currentRevision = (known ?? templates.update).metadata.name;
     if (maySettle) {
       for (const pod of pods) await this.#keepClaimOwners(set, pod);
-      const { create, remove } = nextSteps(set, pods, updateRevision, clock.wallMillis());
+      const { create, remove } = nextSteps(set, pods, updateRevision, nowMillis);
       if (remove.length > 0) await this.#podControl.delete(set, remove);
       const made: NewObject<Pod>[] = [];
       for (const ordinal of create) {
@@ -88,17 +88,14 @@ class StatefulSetReconciler {
     }
     const { collisionCount } = templates;
     const revisions = { currentRevision, updateRevision, collisionCount };
-    const status = countedStatus(set, pods, revisions, clock.wallMillis());
+    const status = countedStatus(set, pods, revisions, nowMillis);
     await writeStatus(this.#sets, set, (current) =>
       equalJson(current.status, status) ? undefined : { ...current, status },
     );
     const inUse = pods.flatMap((pod) => pod.metadata.labels?.[revisionLabel] ?? []);
     await this.#history.forgetOldest(set, templates, new Set([currentRevision, updateRevision, ...inUse]));
-    const waits = pods.map(
-      (pod) => millisUntilAvailable(pod, set.spec.minReadySeconds ?? 0, clock.wallMillis()) ?? 0,
-    );
-    const soonest = Math.min(...waits.filter((wait) => wait > 0));
-    if (soonest < Infinity) this.#queue.addAfter(key, soonest);
+    const waitMillis = nextAvailabilityMillis(set, pods, nowMillis);
+    if (waitMillis !== undefined) this.#queue.addAfter(key, waitMillis);
   }
 
   /** Claims that are there stay: the pod before had them. False: one of them is on its way out, and the pod has to wait for that. */
@@ -115,18 +112,19 @@ class StatefulSetReconciler {
         annotations: metadata.annotations ?? {},
         ownerReferences: claimOwners(set),
       };
+      // Asked first: a quota that is used up refuses also what exists.
       try {
+        const claim = await this.#claimClient.get(name, namespace);
+        if (claim.metadata.deletionTimestamp !== undefined || controllerOf(claim)?.name === podName)
+          return false;
+      } catch (error) {
+        if (!isApiError(error, 'NotFound')) throw error;
         await this.#claimClient.create({
           apiVersion: 'v1',
           kind: 'PersistentVolumeClaim',
           metadata: own,
           spec,
         });
-      } catch (error) {
-        if (!isApiError(error, 'AlreadyExists')) throw error;
-        const claim = await this.#claimClient.get(name, namespace);
-        if (claim.metadata.deletionTimestamp !== undefined || controllerOf(claim)?.name === podName)
-          return false;
       }
     }
     return true;

@@ -35,6 +35,7 @@ function node(name: string, labels: Record<string, string> = {}, taints: Node['s
   lab.server.put('/api/v1/nodes', { apiVersion: 'v1', kind: 'Node', metadata, spec: { taints } });
 }
 
+const now = (): string => new Date(lab.platform.clock.wallMillis()).toISOString();
 const places = (): string[] =>
   lab
     .pods()
@@ -60,6 +61,56 @@ describe('a daemon set', () => {
     node('d', { disk: 'ssd' });
     await lab.pass(6);
     expect(places()).toEqual(['d 1']);
+  });
+
+  it('notices by itself that a pod has been ready for long enough', async () => {
+    lab = new Lab(daemonSet);
+    node('a');
+    apply('1', { minReadySeconds: 5 });
+    await lab.pass(2);
+    const ready = { type: 'Ready', status: 'True', lastTransitionTime: now() };
+    lab.server.put('/api/v1/pods', { ...lab.pods()[0]!, status: { phase: 'Running', conditions: [ready] } });
+    await lab.pass(2);
+    expect(shown()?.status?.numberAvailable).toBe(0);
+    await lab.pass(5);
+    expect(shown()?.status?.numberAvailable).toBe(1);
+  });
+
+  it('waits before it replaces a pod that its kubelet has rejected', async () => {
+    lab = new Lab(daemonSet);
+    node('a');
+    apply('1');
+    await lab.pass(2);
+    const pod = lab.pods()[0]!;
+    lab.server.put('/api/v1/pods', {
+      ...pod,
+      metadata: { ...pod.metadata, creationTimestamp: now() },
+      status: { phase: 'Failed' },
+    });
+    await lab.pass(5);
+    expect(places()).toEqual([]);
+    await lab.pass(10);
+    expect(places()).toEqual(['a 1']);
+  });
+
+  it('does not count a pod of another namespace that calls it its owner', async () => {
+    lab = new Lab(daemonSet);
+    node('a');
+    apply('1');
+    await lab.pass(2);
+    const pod = lab.pods()[0]!;
+    lab.server.put('/api/v1/pods', {
+      ...pod,
+      metadata: {
+        ...pod.metadata,
+        name: 'a',
+        namespace: 'other',
+        uid: 'other',
+        creationTimestamp: '2000-01-01T00:00:00Z',
+      },
+    });
+    await lab.pass(3);
+    expect(lab.pods().map(({ metadata }) => metadata.uid)).toContain(pod.metadata.uid);
   });
 
   it('is updated node by node, or with the new beside the old', async () => {

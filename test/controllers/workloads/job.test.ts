@@ -144,6 +144,22 @@ describe('a job', () => {
 describe('a cron job', () => {
   afterEach(() => lab.end());
 
+  it('does not replace a run by itself when its status was lost', async () => {
+    lab = new Lab(cronJob);
+    const cron = {
+      apiVersion: 'batch/v1',
+      kind: 'CronJob',
+      metadata: meta('tick', { creationTimestamp: new Date(lab.platform.clock.wallMillis()).toISOString() }),
+      spec: { schedule: '* * * * *', concurrencyPolicy: 'Replace', jobTemplate: { spec: { template } } },
+    };
+    lab.server.put('/apis/batch/v1/cronjobs', cron);
+    await lab.pass(65);
+    const before = jobs();
+    lab.server.put('/apis/batch/v1/cronjobs', cron);
+    await lab.pass(2);
+    expect(jobs()).toEqual(before);
+  });
+
   it('makes a job when it is due, and keeps the last few', async () => {
     lab = new Lab(cronJob, job);
     lab.endOf = () => 'Succeeded';

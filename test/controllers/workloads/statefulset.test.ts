@@ -65,6 +65,18 @@ describe('a stateful set', () => {
     expect(shown()?.status).toMatchObject({ replicas: 3, readyReplicas: 3, updatedReplicas: 3 });
   });
 
+  it('makes a pod anew where no more claims may be made', async () => {
+    lab = new Lab(statefulSet);
+    apply('a');
+    await lab.pass(8);
+    const refusal = { status: 403, headers: {}, body: new Uint8Array(0) };
+    lab.server.intercept = ({ method, path }) =>
+      method === 'POST' && path.includes('persistentvolumeclaims') ? refusal : undefined;
+    lab.server.remove('/api/v1/namespaces/default/pods/db-1');
+    await lab.pass(3);
+    expect(names()).toEqual(['db-0', 'db-1', 'db-2']);
+  });
+
   it('waits for whom the next may count on', async () => {
     lab = new Lab(statefulSet);
     lab.isHealthy = ({ metadata }) => metadata.name !== 'db-1';
