@@ -227,6 +227,8 @@ export async function runServer(
     serviceAccounts: { keys: tokenKeys, issuers: [tokenIssuer] },
     checkCertificateRequest: parts.checkCertificateRequest,
     enableBootstrapTokenAuth: true,
+    // Without it the Node authorizer lets any node make any pod.
+    admission: { enable: ['NodeRestriction'] },
     firstObjects: parts.clusterFirstObjects(config, rootCa),
     ownPaths: joinService({
       config,

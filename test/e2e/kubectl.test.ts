@@ -309,6 +309,13 @@ describe.skipIf(binary === undefined)('kubectl', () => {
     await kubectl('delete', 'pod', 'served');
   }, 90_000);
 
+  it('lets a node make no pod', async () => {
+    const asNode = ['--as=system:node:agent-1', '--as-group=system:nodes'];
+    await expect(kubectl('run', 'stowaway', '--image=host', ...asNode)).rejects.toThrow(
+      'can only create mirror pods',
+    );
+  });
+
   it('debugs a pod with one more container, and resizes one by a restart', async () => {
     const resizePolicy = [{ resourceName: 'memory', restartPolicy: 'RestartContainer' }];
     const containers = [{ ...sleeper, resizePolicy, resources: { requests: { memory: '10Mi' } } }];

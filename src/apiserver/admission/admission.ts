@@ -94,7 +94,10 @@ export interface AdmissionOptions {
 }
 
 /** For the dock: its programs ask the API nothing, and a token for each pod would be three watches and a request more. */
-export const embeddedAdmission: AdmissionOptions = { disable: ['ServiceAccount'] };
+export const embeddedAdmission: AdmissionOptions = {
+  enable: ['NodeRestriction'],
+  disable: ['ServiceAccount'],
+};
 
 /** The chain of all enabled plugins. */
 export class Admission {

@@ -34,12 +34,22 @@ export function nodeRestriction({ objects }: AdmissionContext): AdmissionPlugin 
       if (node === '')
         throw refusal(request, `could not determine node from user ${JSON.stringify(request.user.name)}`);
       const { group, resource } = request.resource;
-      const isEviction = resource === 'pods' && request.subresource === 'eviction';
-      const old = isEviction ? await objects.find(pods, request.namespace, request.name) : request.old;
+      const pod = podMeantBy(request);
+      const old = pod === '' ? request.old : await objects.find(pods, request.namespace, pod);
       const problem = rules[group === '' ? resource : `${resource}.${group}`]?.({ ...request, old }, node);
       if (problem !== undefined) throw refusal(request, problem);
     },
   };
+}
+
+/** The name of the pod that an eviction or a token is for: the rules get it as `old`. */
+function podMeantBy({ resource, subresource, name, object }: AdmissionRequest): string {
+  if (resource.resource === 'pods' && subresource === 'eviction') return name;
+  return subresource === 'token' ? textOf(mapOf(specOf(object)['boundObjectRef'])['name']) : '';
+}
+
+function specOf(object: unknown): JsonMap {
+  return mapOf(mapOf(object)['spec']);
 }
 
 function isNode({ name, groups }: User): boolean {
@@ -51,6 +61,11 @@ type Rule = (request: AdmissionRequest, node: string) => string | undefined;
 const rules: Readonly<Record<string, Rule | undefined>> = {
   pods: podProblem,
   nodes: nodeProblem,
+  serviceaccounts: tokenProblem,
+  'resourceslices.resource.k8s.io': ({ operation, object, old }, node) =>
+    specOf(object ?? old)['nodeName'] === node
+      ? undefined
+      : `can only ${operation.toLowerCase()} ResourceSlice with the same NodeName as the requesting node`,
   persistentvolumeclaims: ({ subresource }) =>
     subresource === 'status' ? undefined : 'may only update PVC status',
   'leases.coordination.k8s.io'({ namespace, name }, node) {
@@ -62,9 +77,19 @@ const rules: Readonly<Record<string, Rule | undefined>> = {
     name === node ? undefined : 'can only access CSINode with the same name as the requesting node',
 };
 
+/** A token that ends with no pod of this node would outlast the node's right to it. */
+function tokenProblem({ subresource, object, old: pod }: AdmissionRequest, node: string): string | undefined {
+  if (subresource !== 'token') return undefined;
+  const { apiVersion, kind, uid } = mapOf(specOf(object)['boundObjectRef']);
+  if (apiVersion !== 'v1' || kind !== 'Pod') return 'node requested token not bound to a pod';
+  if (textOf(uid) === '') return 'node requested token with a pod binding without a uid';
+  const isOwn = pod?.metadata.uid === uid && specOf(pod)['nodeName'] === node;
+  return isOwn ? undefined : 'node requested token bound to a pod scheduled on a different node';
+}
+
 function podProblem(request: AdmissionRequest, node: string): string | undefined {
   const { operation, subresource, object, old } = request;
-  const nodeOf = (pod: unknown): unknown => mapOf(mapOf(pod)['spec'])['nodeName'];
+  const nodeOf = (pod: unknown): unknown => specOf(pod)['nodeName'];
   const only = `node "${node}" can only`;
   switch (subresource) {
     case '':
@@ -123,7 +148,7 @@ function nodeProblem({ operation, object, old, name }: AdmissionRequest, node: s
       : `is not allowed to modify labels: ${forbidden}`;
   }
   if (isNew) return undefined;
-  const taintsOf = (one: unknown): readonly unknown[] => listOf(mapOf(mapOf(one)['spec'])['taints']);
+  const taintsOf = (one: unknown): readonly unknown[] => listOf(specOf(one)['taints']);
   if (!equalJson(taintsOf(object), taintsOf(old))) return `node "${node}" is not allowed to modify taints`;
   return equalJson(object.metadata.ownerReferences ?? [], old?.metadata.ownerReferences ?? [])
     ? undefined

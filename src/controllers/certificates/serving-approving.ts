@@ -50,6 +50,7 @@ export function servingProblem(
   const { commonName, dnsNames, ipAddresses } = requested;
   if (username !== commonName) return `it is for ${commonName}, and ${username} asks`;
   const own = commonName.slice(nodePrefix.length);
+  if (/^kubernetes(\.default(\.|$)|$)/.test(own)) return `${own} is a name of the API server`;
   const foreign = dnsNames.find((name) => name !== own);
   if (foreign !== undefined) return `${foreign} is not its name`;
   for (const { metadata, status } of known) {

@@ -8,7 +8,7 @@ const identity = { user: 'system:node:n1', groups: ['system:nodes'] };
 const secrets = '/api/v1/namespaces/default/secrets';
 
 async function withPods(): Promise<Harness> {
-  const h = await Harness.start();
+  const h = await Harness.start({ admission: { enable: ['NodeRestriction'], disable: ['ServiceAccount'] } });
   const secret = (name: string): Json => ({ apiVersion: 'v1', kind: 'Secret', metadata: { name } });
   for (const name of ['mine', 'pull', 'theirs', 'nobodys']) await h.must('POST', secrets, secret(name));
   await h.must('POST', configMaps, configMap('projected'));
@@ -64,6 +64,36 @@ describe('a node', () => {
       const answer = await h.call(method, path, undefined, { identity });
       expect(answer.status, `${method} ${path}`).toBe(status);
     }
+  });
+
+  it('reads the secret of a container that was added to debug a pod', async () => {
+    const h = await withPods();
+    const ephemeralContainers = [
+      { name: 'd', image: 'busybox', envFrom: [{ secretRef: { name: 'nobodys' } }] },
+    ];
+    await h.patch(`${pods}/here/ephemeralcontainers`, { spec: { ephemeralContainers } });
+    await settle();
+    expect((await h.call('GET', `${secrets}/nobodys`, undefined, { identity })).status).toBe(200);
+  });
+
+  it('gets only tokens that end with a pod of its own', async () => {
+    const h = await withPods();
+    const accounts = '/api/v1/namespaces/default/serviceaccounts';
+    await h.must('POST', accounts, { metadata: { name: 'robot' } });
+    const boundOn = async (nodeName: string): Promise<Json> => {
+      const { metadata } = await h.must(
+        'POST',
+        pods,
+        pod(nodeName, { spec: { nodeName, serviceAccountName: 'robot' } }),
+      );
+      return { boundObjectRef: { apiVersion: 'v1', kind: 'Pod', name: nodeName, uid: metadata.uid } };
+    };
+    const specs = [await boundOn('n1'), await boundOn('n2'), {}];
+    await settle();
+    const answers = await Promise.all(
+      specs.map((spec) => h.call('POST', `${accounts}/robot/token`, { spec }, { identity })),
+    );
+    expect(answers.map(({ status }) => status)).toEqual([201, 403, 403]);
   });
 
   it('is one by name and group', async () => {

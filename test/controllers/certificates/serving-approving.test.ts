@@ -23,6 +23,12 @@ it.each([
   [requested, 'system:node:n2', [], /it is for system:node:n1, and system:node:n2 asks/],
   [{ ...requested, dnsNames: ['n1', 'kubernetes'] }, 'system:node:n1', [], /kubernetes is not its name/],
   [requested, 'system:node:n1', [node('n2', '10.0.0.1')], /10.0.0.1 is the address of n2/],
+  [
+    { ...requested, commonName: 'system:node:kubernetes.default.svc', dnsNames: ['kubernetes.default.svc'] },
+    'system:node:kubernetes.default.svc',
+    [],
+    /a name of the API server/,
+  ],
 ])('lets a node serve as itself alone', (request, username, nodes, problem) => {
   const found = servingProblem(request, username, nodes);
   if (problem === undefined) expect(found).toBeUndefined();

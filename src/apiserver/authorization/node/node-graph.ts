@@ -1,4 +1,4 @@
-import { mapOf, textOf } from '../../../api/json.ts';
+import { listOf, mapOf, textOf } from '../../../api/json.ts';
 import type { JsonMap } from '../../../api/json.ts';
 import type { ApiObject, Pod } from '../../../api/types.ts';
 import { mirrorCache } from '../../watch/cache-mirror.ts';
@@ -81,11 +81,11 @@ class Edges {
   }
 }
 
-/** What a pod refers to does not change once it has a node, but for claims that are made for it. */
+/** What a pod refers to does not change once it has a node, but for claims that are made for it and containers that debug it. */
 function isBoundAlike(current: ApiObject | undefined, previous: ApiObject | undefined): boolean {
   const [after, before] = [current, previous].map((pod) => {
     const { spec, status } = mapOf(pod);
-    return `${textOf(mapOf(spec)['nodeName'])} ${JSON.stringify(mapOf(status)['resourceClaimStatuses'])}`;
+    return `${textOf(mapOf(spec)['nodeName'])} ${listOf(mapOf(spec)['ephemeralContainers']).length} ${JSON.stringify(mapOf(status)['resourceClaimStatuses'])}`;
   });
   return current?.metadata.uid === previous?.metadata.uid && after === before;
 }
