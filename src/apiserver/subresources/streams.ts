@@ -5,6 +5,7 @@ import type { HttpResponse } from '../../platform/http.ts';
 import type { ByteStream, StreamEvents } from '../../platform/streams.ts';
 import { Tunnel } from '../../streaming/tunnel.ts';
 import { WebSocket, webSocketHeaders } from '../../streaming/web-socket.ts';
+import { attributesOf } from '../authorization/authorization.ts';
 import type { ResourceCall } from '../requests/resource-call.ts';
 import { CommandRelay } from './command-relay.ts';
 import { containerOf, nodeOfPod } from './pod-target.ts';
@@ -24,6 +25,7 @@ const streamParameters = [
 
 /** `pods/exec` and `pods/attach`: the kubelet runs the program, or has it; streams go through here. @throws ApiError */
 export const command: SubresourceHandler = async (call, { name: root }) => {
+  await requireCreate(call);
   const { query } = call.info;
   const isAsked = (name: string): boolean => ['true', '1'].includes(query.get(name) ?? '');
   await call.admit('CONNECT', {
@@ -49,6 +51,7 @@ export const command: SubresourceHandler = async (call, { name: root }) => {
 
 /** `pods/portforward`. */
 export const portForward: SubresourceHandler = async (call) => {
+  await requireCreate(call);
   const ports = call.info.query.getAll('ports').map(Number);
   await call.admit('CONNECT', {
     kind: 'PodPortForwardOptions',
@@ -68,6 +71,12 @@ export const portForward: SubresourceHandler = async (call) => {
     upgrade: (stream) => inMessages(bytes, stream),
   };
 };
+
+/** A WebSocket begins with a GET, and who may only read everything must not get a shell by it (as Kubernetes since 1.35). */
+async function requireCreate({ parts, user, info }: ResourceCall): Promise<void> {
+  const refusal = await parts.authorization.refusalOf({ ...attributesOf(user, info), verb: 'create' });
+  if (refusal !== undefined) throw refusal;
+}
 
 /** A client that speaks SPDY is connected with the kubelet as it is. */
 async function tunnel(call: ResourceCall, pod: Pod, path: string): Promise<HttpResponse> {

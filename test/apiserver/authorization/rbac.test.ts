@@ -178,3 +178,22 @@ describeRecorded('roles that gather others', () => {
     }
   });
 });
+
+it.each(['exec', 'attach', 'portforward'])('gives pods/%s to nobody who may only read', async (way) => {
+  const h = await Harness.start();
+  const root = '/apis/rbac.authorization.k8s.io/v1';
+  const metadata = { name: 'reader' };
+  await h.must('POST', `${root}/clusterroles`, {
+    metadata,
+    rules: [{ apiGroups: ['*'], resources: ['*'], verbs: ['get'] }],
+  });
+  await h.must('POST', `${root}/clusterrolebindings`, {
+    metadata,
+    roleRef: { kind: 'ClusterRole', ...metadata },
+    subjects: [{ kind: 'User', ...metadata }],
+  });
+  await settle();
+  const identity = { user: 'reader', groups: [] };
+  const answer = await h.call('GET', `/api/v1/namespaces/default/pods/web/${way}`, undefined, { identity });
+  expect(answer.json['message']).toContain(`cannot create resource "pods/${way}"`);
+});
