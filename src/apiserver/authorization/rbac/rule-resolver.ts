@@ -71,7 +71,7 @@ export class RuleResolver {
 
   /** All that `user` has in `namespace`; '' = what he has everywhere. */
   grantsOf(user: User, namespace: string): Grants {
-    const key = `${namespace}\n${user.name}\n${user.groups.join('\n')}`;
+    const key = JSON.stringify([namespace, user.name, user.groups]);
     const known = this.#known.get(key);
     if (known !== undefined) return known;
     const grants = this.#resolve(user, namespace);
