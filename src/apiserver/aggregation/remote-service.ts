@@ -104,9 +104,11 @@ export class RemoteService {
     try {
       const headers = { ...(known !== undefined && { 'if-none-match': known }) };
       const response = await this.#ask(address.value, schemas, headers);
+      // Also of a refusal: a connection is not free before its answer was read.
+      const text = await answerText(response.body, schemasBytesMax);
       if (response.status === 304) return document;
       if (response.status !== 200) return undefined;
-      const next = jsonIn(await answerText(response.body, schemasBytesMax));
+      const next = jsonIn(text);
       if (next === undefined) return undefined;
       if (equalJson(next, document)) return document;
       const { etag } = response.headers;
