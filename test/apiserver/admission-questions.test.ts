@@ -160,3 +160,55 @@ describe('the rules of a policy', () => {
     ]);
   });
 });
+
+describe('a mutating webhook', () => {
+  const controllers = '/api/v1/namespaces/default/replicationcontrollers';
+
+  async function asking(operation: string, resource: string, version: string, response: Json) {
+    const reviews: Json[] = [];
+    const platform = testPlatform(1, async (_, { body }) => {
+      const review = JSON.parse(new TextDecoder().decode(body)) as Json;
+      reviews.push(review);
+      const whole =
+        version === 'v1'
+          ? { ...review, response: { uid: review['request'].uid, ...response } }
+          : { response };
+      return { status: 200, headers: {}, body: new TextEncoder().encode(JSON.stringify(whole)) };
+    });
+    const h = await Harness.start({ platform });
+    const template = { metadata: { labels: { a: 'b' } }, spec: { containers: [{ name: 'c', image: 'i' }] } };
+    await h.must('POST', controllers, { metadata: { name: 'web' }, spec: { template } });
+    const webhook = {
+      name: 'a.example.com',
+      clientConfig: { url: 'https://hooks.example.com/' },
+      rules: [{ ...ruleOf('', 'v1', resource), operations: [operation] }],
+      admissionReviewVersions: [version],
+      sideEffects: 'None',
+    };
+    await h.must('POST', `${group}/mutatingwebhookconfigurations`, {
+      metadata: { name: 'm' },
+      webhooks: [webhook],
+    });
+    await settle();
+    return { h, reviews };
+  }
+
+  it.each(['v1', 'v1beta1'])('may refuse a deletion, in %s', async (version) => {
+    const { h, reviews } = await asking('DELETE', 'replicationcontrollers', version, { allowed: false });
+    expect((await h.call('DELETE', `${controllers}/web`)).json['message']).toContain('denied the request');
+    expect(reviews[0]).toMatchObject({ apiVersion: `admission.k8s.io/${version}` });
+  });
+
+  it('sees a Scale where one is written, and may change it', async () => {
+    const patch = btoa(JSON.stringify([{ op: 'replace', path: '/spec/replicas', value: 3 }]));
+    const { h, reviews } = await asking('UPDATE', 'replicationcontrollers/scale', 'v1', {
+      allowed: true,
+      patchType: 'JSONPatch',
+      patch,
+    });
+    await h.patch(`${controllers}/web/scale`, { spec: { replicas: 9 } });
+    const scale = { kind: 'Scale' };
+    expect(reviews).toMatchObject([{ request: { kind: scale, object: scale, oldObject: scale } }]);
+    expect((await h.must('GET', `${controllers}/web`))['spec'].replicas).toBe(3);
+  });
+});

@@ -30,7 +30,18 @@ export interface UpdateOptions extends WriteOptions {
   readonly subresource?: string;
   /** `given`: who owns what after the write is in the new object already; `forgotten`: nobody owns anything after it. */
   readonly owners?: 'tracked' | 'given' | 'forgotten';
+  /** Default: admission sees the object itself. */
+  readonly view?: View;
 }
+
+/** An object as a subresource of another kind shows it: its Scale. */
+export interface View {
+  of(object: ApiObject): ApiObject;
+  /** `object` with what its view says now. */
+  into(object: ApiObject, shown: ApiObject): ApiObject;
+}
+
+const itself: View = { of: (object) => object, into: (_object, shown) => shown };
 
 /** What is sent to a subresource of an object, and is not that object. */
 export interface SentObject {
@@ -91,13 +102,13 @@ export class Preparation {
   /** What `current` becomes when `next` is written. */
   async update(next: ApiObject, current: ApiObject, options: UpdateOptions): Promise<ApiObject> {
     this.#checkResourceVersion(next, current);
-    const { subresource = '' } = options;
+    const { subresource = '', view = itself } = options;
     const { strategy } = this.#resource;
     const { namespace, name } = current.metadata;
     const request: Omit<AdmissionRequest, 'object'> = {
       ...this.#requestOf('UPDATE', options, namespace, name),
       subresource,
-      old: current,
+      old: view.of(current),
     };
     const defaulted = strategy.applyDefaults(
       { ...next, metadata: keepSystemMetadata(next.metadata, current.metadata) },
@@ -105,9 +116,9 @@ export class Preparation {
     );
     const given = await this.#withOwners(current, defaulted, options);
     if (options.isAdmitted === true) return this.#prepareUpdate(given, current, options);
-    const mutated = await this.#admission.mutate({ ...request, object: given });
+    const mutated = view.into(given, await this.#admission.mutate({ ...request, object: view.of(given) }));
     const object = this.#prepareUpdate(this.#admitted(mutated, given, options), current, options);
-    await this.#admission.validate({ ...request, object });
+    await this.#admission.validate({ ...request, object: view.of(object) });
     return object;
   }
 

@@ -9,6 +9,7 @@ import type { Scaling } from '../../api/resource.ts';
 import type { Tabular } from '../../api/table.ts';
 import type { ApiObject, Scale } from '../../api/types.ts';
 import { must } from '../../base/assert.ts';
+import type { View } from '../registry/preparation.ts';
 import type { SubresourceHandler } from './subresources.ts';
 
 /** How many there should be, apart from everything else (autoscaling/v1 Scale). */
@@ -54,10 +55,22 @@ export const scale: SubresourceHandler = async (call, kind) => {
         metadata: { ...scaled.metadata, uid, resourceVersion, managedFields },
       } as ApiObject;
     },
-    { ...call.writeOptions, subresource: 'scale', owners: 'given' },
+    { ...call.writeOptions, subresource: 'scale', owners: 'given', view: viewOf(scaling) },
   );
   return call.answerWith(scaleOf(object.object, scaling));
 };
+
+function viewOf(scaling: Scaling): View {
+  return {
+    of: (object) => scaleOf(object, scaling),
+    into: (object, shown) =>
+      withValueAt(
+        mapOf(object),
+        scaling.specReplicas,
+        numberAt(shown, ['spec', 'replicas']) ?? 0,
+      ) as unknown as ApiObject,
+  };
+}
 
 function scaleOf(object: ApiObject, scaling: Scaling): Scale {
   const { name, namespace, uid, resourceVersion, creationTimestamp } = object.metadata;

@@ -48,7 +48,8 @@ function placeOf({ group, version, resource }: Resource): JsonMap {
 
 /** What is sent to a subresource has a kind of its own. */
 function kindOf({ operation, object, subresource }: AdmissionRequest, resource: Resource): JsonMap {
-  const isSent = subresource !== '' && (operation === 'CREATE' || operation === 'CONNECT');
+  const isSent =
+    subresource === 'scale' || (subresource !== '' && (operation === 'CREATE' || operation === 'CONNECT'));
   const sent = isSent ? object : undefined;
   if (sent?.kind === undefined)
     return { group: resource.group, version: resource.version, kind: resource.kind };

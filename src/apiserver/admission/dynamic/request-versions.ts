@@ -12,13 +12,13 @@ export async function inVersion<R extends AdmissionRequest>(
   if (version === request.resource) return request;
   const { object, old, resource } = request;
   // What is sent to a subresource has a version of its own.
-  const isWhole = object?.apiVersion === apiVersionOf(resource);
+  const isWhole = (object ?? old)?.apiVersion === apiVersionOf(resource);
   return {
     ...request,
     resource: version,
     requested: resource,
     ...(object !== undefined && isWhole && { object: await registries.convert(object, resource, version) }),
-    ...(old !== undefined && { old: await registries.convert(old, resource, version) }),
+    ...(old !== undefined && isWhole && { old: await registries.convert(old, resource, version) }),
   };
 }
 

@@ -1,5 +1,5 @@
 import { internal } from '../../../api/errors.ts';
-import { listOf, mapOf, textOf } from '../../../api/json.ts';
+import { isMap, listOf, mapOf, textOf } from '../../../api/json.ts';
 import type { JsonMap } from '../../../api/json.ts';
 import { ApiError } from '../../../api/status.ts';
 import type { Status } from '../../../api/status.ts';
@@ -31,7 +31,7 @@ export async function callWebhook(
   request: AdmissionRequest,
   webhook: JsonMap,
 ): Promise<Result<JsonMap, string>> {
-  const { network, random } = context.platform;
+  const { clock, network, random } = context.platform;
   const config = mapOf(webhook['clientConfig']);
   const target = await targetOf(context, config);
   if (!target.ok) return err(`failed to call webhook: ${target.error}`);
@@ -39,9 +39,11 @@ export async function callWebhook(
   const { address, serverName } = target.value;
   const path = `${target.value.path}${target.value.path.includes('?') ? '&' : '?'}timeout=${seconds}s`;
   const uid = uuid(random);
+  const version =
+    listOf(webhook['admissionReviewVersions']).find((one) => one === 'v1' || one === 'v1beta1') ?? 'v1';
   const review = {
     kind: 'AdmissionReview',
-    apiVersion: 'admission.k8s.io/v1',
+    apiVersion: `admission.k8s.io/${version}`,
     request: {
       uid,
       ...reviewOf(request),
@@ -52,6 +54,9 @@ export async function callWebhook(
   const port = address.port === 443 && config['service'] === undefined ? '' : `:${address.port}`;
   const failure = (why: string): Result<JsonMap, string> =>
     err(`failed to call webhook: Post "https://${serverName}${port}${path}": ${why}`);
+  // For the whole answer: its head may come in time, and nothing after it.
+  const late = new AbortController();
+  const timer = clock.setTimer(seconds * 1000, () => late.abort());
   try {
     const response = await network.http.request(
       address,
@@ -68,6 +73,7 @@ export async function callWebhook(
       {
         tls: { ca: decodeUtf8(decodeBase64(textOf(config['caBundle'])) ?? new Uint8Array(0)), serverName },
         timeoutMillis: seconds * 1000,
+        signal: late.signal,
       },
     );
     const text = await answerText(response.body);
@@ -76,20 +82,27 @@ export async function callWebhook(
         `failed to call webhook: an error on the server (${JSON.stringify(text.trim())}) has prevented the request from succeeding`,
       );
     }
-    return answerIn(text, uid);
+    return answerIn(text, uid, version);
   } catch (error) {
     if (!(error instanceof NetworkError)) throw error;
-    return failure(error.code === 'ETIMEDOUT' ? 'context deadline exceeded' : error.message);
+    return failure(
+      error.code === 'ETIMEDOUT' || late.signal.aborted ? 'context deadline exceeded' : error.message,
+    );
+  } finally {
+    timer.cancel();
   }
 }
 
-function answerIn(text: string, uid: string): Result<JsonMap, string> {
+function answerIn(text: string, uid: string, version: string): Result<JsonMap, string> {
   let review: JsonMap;
   try {
     review = mapOf(JSON.parse(text));
   } catch {
     return err('received invalid webhook response: it is no JSON');
   }
+  // Those of the older version never had to say what they answer, and with what.
+  if (version === 'v1beta1' && isMap(review['response']))
+    return ok({ ...review['response'], patchType: 'JSONPatch' });
   const { kind, apiVersion } = review;
   if (kind !== 'AdmissionReview' || apiVersion !== 'admission.k8s.io/v1') {
     const got = `${textOf(apiVersion)}, Kind=${textOf(kind)}`;

@@ -19,7 +19,9 @@ const prefix = 'webhook.admission.k8s.io';
 /** Asks servers of others to change an object, one after the other. */
 export function mutatingAdmissionWebhook(context: AdmissionContext): AdmissionPlugin {
   return {
-    handles: (request) => request.operation !== 'DELETE' && !isExempt(request),
+    handles: (request) => !isExempt(request),
+    // Of a deletion there is nothing to change, but they may refuse it.
+    validate: (request) => (request.operation === 'DELETE' ? askAboutDeletion(context, request) : undefined),
     async mutate(request) {
       let { object } = request;
       const { round } = request;
@@ -55,6 +57,11 @@ export function mutatingAdmissionWebhook(context: AdmissionContext): AdmissionPl
       return object;
     },
   };
+}
+
+async function askAboutDeletion(context: AdmissionContext, request: AdmissionRequest): Promise<void> {
+  for (const [index, { webhook }] of (await webhooksOf(context, 'mutating')).entries())
+    await ask(context, request, webhook, `mutating.${prefix}/round_0_index_${index}`);
 }
 
 /** Asks servers of others whether a request may be, all at once. */
