@@ -109,8 +109,10 @@ describe('a daemon set', () => {
         creationTimestamp: '2000-01-01T00:00:00Z',
       },
     });
+    await lab.pass(1);
+    apply('1');
     await lab.pass(3);
-    expect(lab.pods().map(({ metadata }) => metadata.uid)).toContain(pod.metadata.uid);
+    expect(lab.server.writes.filter((write) => write.startsWith('DELETE'))).toEqual([]);
   });
 
   it('is updated node by node, or with the new beside the old', async () => {
