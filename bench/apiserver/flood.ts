@@ -12,14 +12,14 @@ const phaseMillis = 4000;
 /** What others wait for while one user asks as much as he can (`flood-load.ts`), beside what they wait for otherwise. */
 export async function* flood({ server, scale }: Context): AsyncGenerator<Figure, void> {
   const calm = new Http2Client(server.port, await server.user('calm'));
-  const latency = async (): Promise<{ p50: number; p99: number }> => {
+  const latency = async (): Promise<readonly number[]> => {
     const millis: number[] = [];
     for (const until = performance.now() + phaseMillis * scale; performance.now() < until;) {
       const before = performance.now();
       await calm.ask('GET', path);
       millis.push(performance.now() - before);
     }
-    return { p50: quantile(millis, 0.5), p99: quantile(millis, 0.99) };
+    return millis;
   };
   hearAtOnce();
   await latency();
@@ -31,9 +31,10 @@ export async function* flood({ server, scale }: Context): AsyncGenerator<Figure,
   const flooded = await latency();
   await load.terminate();
   calm.close();
-  const title = 'a read while another user floods it';
-  yield { title: `${title}: p50`, unit: '× as usual', value: flooded.p50 / usual.p50, target: 2 };
-  yield { title: `${title}: p99`, unit: '× as usual', value: flooded.p99 / usual.p99, target: 2 };
+  for (const percent of [50, 90, 99]) {
+    const value = quantile(flooded, percent / 100) / quantile(usual, percent / 100);
+    yield { title: `a read while another user floods it: p${percent}`, unit: '× as usual', value, target: 2 };
+  }
 }
 
 /**

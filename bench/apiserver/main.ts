@@ -81,15 +81,13 @@ async function figuresOf(
   return figures;
 }
 
-/** `ours` beside what that kube-apiserver spends here. Targets keep their ratio, but for the time to start, which is none. */
+/** `ours` beside what that kube-apiserver spends here. Targets keep their ratio, where they are one. */
 async function besideReal(
   workplace: Workplace,
   program: string,
   ours: readonly Figure[],
 ): Promise<readonly Figure[]> {
-  const compared = (options.only ?? Object.keys(cases)).filter(
-    (name) => name !== 'heartbeats' && name !== 'flood',
-  );
+  const compared = (options.only ?? Object.keys(cases)).filter((name) => name !== 'heartbeats');
   const theirs = await figuresOf(
     workplace,
     [
@@ -102,11 +100,14 @@ async function besideReal(
   );
   return ours.map((figure) => {
     const real = theirs.find(({ title }) => title === figure.title)?.value;
-    if (real === undefined || figure.real === undefined) return figure;
+    if (real === undefined) return figure;
     return {
       ...figure,
       real,
-      target: figure.title === 'ready' ? figure.target : (figure.target * real) / figure.real,
+      target:
+        figure.title === 'ready' || figure.real === undefined
+          ? figure.target
+          : (figure.target * real) / figure.real,
     };
   });
 }
