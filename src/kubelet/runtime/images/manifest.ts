@@ -1,4 +1,4 @@
-import { isMap, listOf, mapOf, textOf, type JsonMap } from '../../../api/json.ts';
+import { isMap, mapOf, textOf, type JsonMap } from '../../../api/json.ts';
 import { decodeUtf8 } from '../../../base/bytes.ts';
 import { RuntimeError } from '../runtime.ts';
 
@@ -75,12 +75,12 @@ export function parseConfig(bytes: Uint8Array): NonNullable<ImageConfig['config'
     parseDocument(bytes, 'the config of the image')['config'],
   );
   return {
-    Env: listOf(Env).map(textOf),
-    Entrypoint: listOf(Entrypoint).map(textOf),
-    Cmd: listOf(Cmd).map(textOf),
-    User: textOf(User),
-    WorkingDir: textOf(WorkingDir),
-    StopSignal: textOf(StopSignal) || 'SIGTERM',
+    ...(Array.isArray(Env) && { Env: Env.map(textOf) }),
+    ...(Array.isArray(Entrypoint) && { Entrypoint: Entrypoint.map(textOf) }),
+    ...(Array.isArray(Cmd) && { Cmd: Cmd.map(textOf) }),
+    ...(textOf(User) !== '' && { User: textOf(User) }),
+    ...(textOf(WorkingDir) !== '' && { WorkingDir: textOf(WorkingDir) }),
+    ...(textOf(StopSignal) !== '' && { StopSignal: textOf(StopSignal) }),
   };
 }
 
