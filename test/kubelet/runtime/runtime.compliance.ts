@@ -563,6 +563,15 @@ export function runtimeCompliance(
         );
       });
 
+      whereItCan(
+        'rights',
+        'keeps root from the settings and the secrets of the kernel',
+        async (subject, runtime) => {
+          const script = 'grep -c " /proc/sys proc ro" /proc/mounts; grep -c . /proc/timer_list; true';
+          expect(await outputOf(subject, runtime, script, {})).toBe('1\n0\n');
+        },
+      );
+
       whereItCannot('rights', 'is refused, or said to be withheld', async (subject, runtime) => {
         const security = { user: 1234 };
         const config = containerOf(subject, subject.command({ does: 'run' }), { security });

@@ -35,6 +35,18 @@ export const annotations = {
 /** Of each 100 ms, as ContainerResources counts. */
 const cpuPeriodMicros = 100_000;
 
+/** What would change the host, and what would tell of it. Over CRI a runtime guards only what it is told to: these are the real kubelet's. */
+const kernelPaths = {
+  readonlyPaths: ['bus', 'fs', 'irq', 'sys', 'sysrq-trigger'].map((name) => `/proc/${name}`),
+  maskedPaths: [
+    ...'acpi asound interrupts kcore keys latency_stats sched_debug scsi timer_list timer_stats'
+      .split(' ')
+      .map((name) => `/proc/${name}`),
+    '/sys/firmware',
+    '/sys/devices/virtual/powercap',
+  ],
+};
+
 export function entriesOf(record: Readonly<Record<string, string>>): { key: string; value: string }[] {
   return Object.entries(record).map(([key, value]) => ({ key, value }));
 }
@@ -126,6 +138,7 @@ export function containerMessage(
         namespaceOptions: namespacesOf(sandbox),
         ...userOf(security ?? {}, own.imageUser),
         privileged: security?.privileged,
+        ...(security?.privileged !== true && kernelPaths),
         readonlyRootfs: security?.readOnlyRoot,
         noNewPrivs: security?.noNewPrivileges,
         seccomp: seccompOf(security?.seccompProfile),

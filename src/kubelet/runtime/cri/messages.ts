@@ -135,6 +135,8 @@ const SecurityContext = message('LinuxContainerSecurityContext', {
   supplemental_groups: repeated(int64(8)),
   no_new_privs: bool(11),
   run_as_group: part(12, Int64Value),
+  masked_paths: repeated(string(13)),
+  readonly_paths: repeated(string(14)),
   seccomp: part(
     15,
     message('SecurityProfile', { profile_type: enumeration(1, profileType), localhost_ref: string(2) }),
