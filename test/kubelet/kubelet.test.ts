@@ -467,6 +467,18 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(status('victim')?.message).toContain('Threshold quantity: 300Mi, available: 200Mi');
       }));
 
+    it.runIf(make === simWorld)('ends no second pod while the first has its grace', () =>
+      inWorld(async ({ world, machine, apply, container, status, until }) => {
+        const names = ['a', 'b'];
+        for (const each of names) apply(each, { does: 'ignore-sigterm' });
+        await until('running', () => names.every((each) => container(each)?.state?.running));
+        machine.memoryAvailableBytes = 200 * 1024 * 1024;
+        await until('evicted', () => names.some((each) => status(each)?.phase === 'Failed'));
+        await world.platform.clock.sleep(900);
+        expect(names.map((each) => status(each)?.phase).toSorted()).toEqual(['Failed', 'Running']);
+      }),
+    );
+
     it('ends its pods in good order when the machine goes down, and tells', () =>
       inWorld(async ({ api, machine, apply, container, status, until, restart }) => {
         apply('web', { does: 'run' });

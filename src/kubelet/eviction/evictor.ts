@@ -49,6 +49,8 @@ export class Evictor {
   readonly #pressures = new Map<Pressure, number>();
   /** Since when each was below its soft threshold, monotonic. */
   readonly #softSince = new Map<EvictionSignal, number>();
+  /** Who was ended last to relieve the node, and when its grace is over, monotonic. */
+  #last: { readonly uid: string; readonly untilMillis: number } | undefined;
 
   constructor(platform: Platform, options: EvictorOptions) {
     this.#platform = platform;
@@ -133,7 +135,18 @@ export class Evictor {
       if (untilMillis <= nowMillis) this.#pressures.delete(pressure);
     if ([...this.#pressures.keys()].join() !== before) this.#options.changed();
     const [first] = shortages;
-    if (first !== undefined) await this.#relieve(first, scratch);
+    if (first === undefined) return;
+    if (first.graceMillisMax === hardGraceMillis || !this.#isLastEnding(nowMillis))
+      await this.#relieve(first, scratch);
+  }
+
+  #isLastEnding(nowMillis: number): boolean {
+    const last = this.#last;
+    return (
+      last !== undefined &&
+      nowMillis < last.untilMillis &&
+      this.#options.workers.get(last.uid)?.isOver === false
+    );
   }
 
   /** The hard ones first. */
@@ -200,6 +213,10 @@ export class Evictor {
     const used = pressure === 'pid' ? `${chosen.used} processes` : bytesText(chosen.used);
     const ownGraceMillis = (chosen.pod.spec.terminationGracePeriodSeconds ?? 30) * 1000;
     const graceMillis = Math.min(ownGraceMillis, graceMillisMax ?? Infinity);
+    this.#last = {
+      uid: chosen.pod.metadata.uid,
+      untilMillis: this.#platform.clock.monotonicMillis() + graceMillis,
+    };
     this.#evict(chosen.pod, `${why}The pod was using ${used}. `, graceMillis);
   }
 
