@@ -1,4 +1,6 @@
 import type { Backends } from '../mvcc/backend.ts';
+import { skipTo } from '../mvcc/compaction.ts';
+import { Store } from '../mvcc/store.ts';
 import type { Platform } from '../platform/platform.ts';
 import { checkCluster, clusterIdOf, foundersOf, memberIdOf, type ClusterConfig } from './cluster.ts';
 import { segmentBytesDefault } from './member-options.ts';
@@ -18,7 +20,13 @@ export async function restoreDataDirectory(
   platform: Platform,
   backends: Backends,
   file: Uint8Array,
-  options: { readonly directory: string; readonly name: string; readonly cluster: ClusterConfig },
+  options: {
+    readonly directory: string;
+    readonly name: string;
+    readonly cluster: ClusterConfig;
+    /** Where revisions go on, given where they were; all before is compacted. Default: where they were. */
+    readonly bump?: (revision: number) => number;
+  },
 ): Promise<{ readonly records: number }> {
   const { cluster, directory, name } = options;
   checkCluster(cluster, name);
@@ -30,6 +38,7 @@ export async function restoreDataDirectory(
   });
   try {
     const restored = restoreSnapshotFile(file, backend, (value) => !oldCluster.test(value));
+    if (options.bump !== undefined) skipTo(backend, options.bump(new Store(backend).revision));
     await backend.flush();
     return restored;
   } finally {

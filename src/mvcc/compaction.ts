@@ -13,6 +13,12 @@ const hashesMax = 10;
 /** A compaction of more than this is not hashed on the way: that reads all there is, where scrubbing reads what is new. */
 const hashedBytesMax = 256 * 1024 * 1024;
 
+/** A store that is opened on `backend` is at `revision`, which is above all that it holds, and has no past (etcdutl's --bump-revision --mark-compacted). */
+export function skipTo(backend: Backend, revision: number): void {
+  backend.setValue(scheduledName, encodeUtf8(String(revision)));
+  backend.commit();
+}
+
 /**
  * Forgetting the past. `schedule` is at once what everybody goes by; the records that nobody can see any more are removed by
  * `scrub`, a slice at a time, and a restart in the middle goes on where it has to.

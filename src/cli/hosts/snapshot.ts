@@ -82,6 +82,14 @@ Agents find the cluster again by themselves. The data that were there stay besid
     });
 }
 
+/**
+ * Agents and controllers have seen revisions that the snapshot has not, and would wait for the next. From beyond all of them they are told to
+ * list anew. A billion is etcd's advice; the time also lies beyond what an earlier restore of the same file began with.
+ */
+function bump(revision: number): number {
+  return Math.max(revision + 1e9, Date.now());
+}
+
 async function restore(
   directory: string,
   config: ServerConfig,
@@ -101,7 +109,7 @@ async function restore(
       createOsPlatform({ hostname: config.name }),
       new LmdbBackends(),
       content,
-      { directory: fresh, name: config.name, cluster: { token: next.clusterToken, members: own } },
+      { directory: fresh, name: config.name, cluster: { token: next.clusterToken, members: own }, bump },
     );
     if (existsSync(data)) renameSync(data, replaced);
     renameSync(fresh, data);

@@ -1,0 +1,66 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+
+import type { TestHost } from '../../src/cli/test-hosts/test-host.ts';
+import { hostsCanRun, TestHosts } from '../../src/cli/test-hosts/test-hosts.ts';
+import { pods } from '../../src/client/resources.ts';
+import { eventually } from '../e2e/live-cluster.ts';
+import { TestCluster, Writer } from './test-cluster.ts';
+
+describe.skipIf(!hostsCanRun('a restored cluster'))('an agent that has outlived a restore', () => {
+  let hosts: TestHosts;
+
+  beforeAll(async () => {
+    hosts = await TestHosts.create(2);
+  }, 60_000);
+
+  afterAll(() => hosts.close(), 30_000);
+
+  it('ends the pods that are no more, and runs new ones, each time', { timeout: 240_000 }, async () => {
+    const [server, agent] = hosts.all as readonly [TestHost, TestHost];
+    const cluster = new TestCluster(server);
+    await cluster.startServer(server);
+    await cluster.startAgent(agent);
+    const client = cluster.client(server);
+
+    async function runAlone(seconds: string): Promise<void> {
+      const containers = [{ name: 'main', image: 'host', command: ['sleep', seconds] }];
+      const spec = { nodeName: agent.name, terminationGracePeriodSeconds: 1, containers };
+      const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: seconds }, spec };
+      const options = { type: 'apply', fieldManager: 'test', namespace: 'default' } as const;
+      await eventually('a pod is taken', 30_000, () =>
+        client
+          .resource(pods)
+          .patch(seconds, pod, options)
+          .then(() => true),
+      );
+      await eventually(`only ${seconds} runs`, 60_000, async () => {
+        const { stdout } = await agent.run('pgrep', ['-af', '^sleep 100.$']);
+        return new RegExp(`^\\d+ sleep ${seconds}\n$`).test(stdout);
+      });
+    }
+
+    expect(await cluster.run(server, 'snapshot', 'save', '/var/lib/snapshot')).toMatchObject({ code: 0 });
+    const writer = new Writer(client, 'later');
+    await writer.progress(100);
+    await writer.stop();
+    await runAlone('1000');
+    for (const seconds of ['1001', '1002']) {
+      await cluster.processOf(server).stop();
+      expect(await cluster.run(server, 'snapshot', 'restore', '/var/lib/snapshot')).toMatchObject({
+        code: 0,
+      });
+      await cluster.startServer(server);
+      await runAlone(seconds);
+    }
+    await cluster.processOf(server).stop('SIGKILL');
+    await cluster.startServer(server);
+    expect(
+      (
+        await cluster
+          .clientAt([{ host: '127.0.0.1', port: await server.door(6443) }], 20_000)
+          .resource(pods)
+          .list()
+      ).items,
+    ).toHaveLength(1);
+  });
+});
