@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 import { ApiError } from '../../api/status.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import { NetworkError } from '../../platform/errors.ts';
+import { DiskError, NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import { tlsFiles } from '../../platform/os/tls.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -74,7 +74,14 @@ export async function keepAgent(
         logger.info('has a new certificate', { kind });
       }
     } catch (error) {
-      if (!(error instanceof ApiError || error instanceof NetworkError || error instanceof CliError))
+      if (
+        !(
+          error instanceof ApiError ||
+          error instanceof NetworkError ||
+          error instanceof DiskError ||
+          error instanceof CliError
+        )
+      )
         throw error;
       logger.warn('cannot look after its certificates now', { problem: error.message });
     }
