@@ -124,11 +124,10 @@ async function admit(options: JoinServiceOptions, request: JoinRequest | undefin
       `the cluster has a server ${nameOf(known)} at ${known.peerUrls.join(', ')}: choose another --name, or, if it is gone for good, \`drydock server remove ${nameOf(known)}\` first`,
     );
   }
-  if (known !== undefined && !(nameOf(known) === name && known.peerUrls.includes(peerUrl))) {
-    await administration.remove(known.id);
-  }
-  if (known === undefined || !known.peerUrls.includes(peerUrl))
+  if (known === undefined || nameOf(known) !== name || !known.peerUrls.includes(peerUrl)) {
+    if (known !== undefined) await administration.remove(known.id);
     await administration.add(peerUrl, serverUser(name));
+  }
   const { clusterToken, serviceCidr, clusterCidr, failover } = config;
   const answer: JoinAnswer = {
     cluster: {
