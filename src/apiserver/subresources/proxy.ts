@@ -7,6 +7,7 @@ import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
 import { Tunnel } from '../../streaming/tunnel.ts';
 import type { ResourceCall } from '../requests/resource-call.ts';
+import { requireCreate } from './streams.ts';
 import type { SubresourceHandler } from './subresources.ts';
 
 /** What is between client and this server, and not for the one behind it. */
@@ -30,13 +31,17 @@ export const proxy: SubresourceHandler = async (call, { kind }) => {
   const { request, info } = call;
   const start = info.path.indexOf('/proxy', info.path.indexOf(`/${info.resource}/`)) + '/proxy'.length;
   const query = info.query.toString();
+  const upgrade = /upgrade/i.test(request.headers['connection'] ?? '')
+    ? request.headers['upgrade']
+    : undefined;
+  // A kubelet's streams are shells.
+  if (upgrade !== undefined && info.resource === 'nodes') await requireCreate(call);
   await call.admit('CONNECT', { kind, apiVersion: 'v1', path: info.path.slice(start) });
   const target = await targetOf(call);
   const path = `${info.path.slice(start) || '/'}${query === '' ? '' : `?${query}`}`;
   const headers = Object.fromEntries(
     Object.entries(request.headers).filter(([name]) => !ownHeaders.has(name)),
   );
-  const { upgrade } = request.headers;
   const tunnel = upgrade === undefined ? undefined : new Tunnel();
   const forwarded = {
     ...headers,

@@ -73,7 +73,7 @@ export const portForward: SubresourceHandler = async (call) => {
 };
 
 /** A WebSocket begins with a GET, and who may only read everything must not get a shell by it (as Kubernetes since 1.35). */
-async function requireCreate({ parts, user, info }: ResourceCall): Promise<void> {
+export async function requireCreate({ parts, user, info }: ResourceCall): Promise<void> {
   const refusal = await parts.authorization.refusalOf({ ...attributesOf(user, info), verb: 'create' });
   if (refusal !== undefined) throw refusal;
 }

@@ -179,21 +179,28 @@ describeRecorded('roles that gather others', () => {
   });
 });
 
-it.each(['exec', 'attach', 'portforward'])('gives pods/%s to nobody who may only read', async (way) => {
-  const h = await Harness.start();
-  const root = '/apis/rbac.authorization.k8s.io/v1';
-  const metadata = { name: 'reader' };
-  await h.must('POST', `${root}/clusterroles`, {
-    metadata,
-    rules: [{ apiGroups: ['*'], resources: ['*'], verbs: ['get'] }],
-  });
-  await h.must('POST', `${root}/clusterrolebindings`, {
-    metadata,
-    roleRef: { kind: 'ClusterRole', ...metadata },
-    subjects: [{ kind: 'User', ...metadata }],
-  });
-  await settle();
-  const identity = { user: 'reader', groups: [] };
-  const answer = await h.call('GET', `/api/v1/namespaces/default/pods/web/${way}`, undefined, { identity });
-  expect(answer.json['message']).toContain(`cannot create resource "pods/${way}"`);
-});
+it.each(['pods/exec', 'pods/attach', 'pods/portforward', 'nodes/proxy'])(
+  'gives no stream of %s to who may only read',
+  async (way) => {
+    const h = await Harness.start();
+    const root = '/apis/rbac.authorization.k8s.io/v1';
+    const metadata = { name: 'reader' };
+    await h.must('POST', `${root}/clusterroles`, {
+      metadata,
+      rules: [{ apiGroups: ['*'], resources: ['*'], verbs: ['get'] }],
+    });
+    await h.must('POST', `${root}/clusterrolebindings`, {
+      metadata,
+      roleRef: { kind: 'ClusterRole', ...metadata },
+      subjects: [{ kind: 'User', ...metadata }],
+    });
+    await settle();
+    const identity = { user: 'reader', groups: [] };
+    const path = `/api/v1/${way.replace('/', '/web/').replace('pods', 'namespaces/default/pods')}`;
+    const answer = await h.call('GET', path, undefined, {
+      identity,
+      headers: { connection: 'Upgrade', upgrade: 'SPDY/3.1' },
+    });
+    expect(answer.json['message']).toContain(`cannot create resource "${way}"`);
+  },
+);
