@@ -39,6 +39,7 @@ describe('a write in the name of a leader', () => {
     const late = [
       await h.call('POST', maps, named('two'), as(a)),
       await h.call('PUT', `${maps}/one`, named('one', { k: 'late' }), as(a)),
+      await h.call('PUT', `${maps}/one`, named('one', { k: 'v' }), as(a)),
       await h.call('DELETE', `${maps}/one`, undefined, as(a)),
     ];
     for (const { status, json } of late) {

@@ -114,11 +114,6 @@ describe('no-zombie-writes', () => {
     // The answer to the old leader comes first.
     expect(judge(...story, wrote('a', 13), wrote('b', 12))).toBe(sentence);
   });
-
-  it('of two equal patches only one takes effect', () => {
-    expect(judge(...story, wrote('b', 12), wrote('a', 12))).toBeUndefined();
-    expect(judge(...story, wrote('b', 12), wrote('a', 12), wrote('a', 13))).toContain('at revision 13');
-  });
 });
 
 describe('caches-forward', () => {

@@ -217,7 +217,12 @@ export class Storage {
         continue;
       }
       const created = current === undefined;
-      if (wish.type === 'unchanged') return { type: 'unchanged', object: wish.object, created };
+      if (wish.type === 'unchanged') {
+        // A deposed leader would take what its successor has written for its own.
+        if (options.fence !== undefined)
+          await this.#writeInTurn(options.fence, { compare: [], success: [], failure: [] });
+        return { type: 'unchanged', object: wish.object, created };
+      }
       const { type, written, claims } = wish;
       const at = (revision: number): Settled => ({
         type: type === 'write' ? 'written' : 'deleted',
