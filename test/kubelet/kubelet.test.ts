@@ -182,7 +182,9 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         await until('started', () => container('crash')?.containerID);
         api.down = true;
         const before = container('crash')!.restartCount;
-        await world.platform.clock.sleep(1_500);
+        const { uid } = api.get<Pod>('pods', 'crash', 'default')!.metadata;
+        const third = `${world.directory}/volumes/${uid}/messages/main.${before + 3}`;
+        await until('a third restart begins', () => world.platform.disk.exists(third));
         expect(container('crash')!.restartCount).toBe(before);
         api.up();
         // Told within one back-off of the API: so they were made while it was down.
