@@ -219,9 +219,13 @@ export class ImageStore {
     let offset = 0;
     try {
       for await (const chunk of await source.blob(digest)) {
+        if (offset + chunk.length > size) {
+          throw new RuntimeError(
+            'ImagePull',
+            `image "${name}" is damaged: ${digest} is longer than the ${size} bytes that its manifest states`,
+          );
+        }
         hash.update(chunk);
-        // Its digest is wrong by now.
-        if (offset + chunk.length > size) break;
         await file.write(offset, chunk);
         offset += chunk.length;
       }
