@@ -11,15 +11,20 @@ export interface ClientUser {
   readonly isElected: boolean;
 }
 
-/** The lease of an election is how it is held, and events are nobody's state. */
-const notJudged: ReadonlySet<string> = new Set(['leases', 'events']);
-
-/** Tells of what feeds caches and of what controllers write; passes everything on as it is. */
-export function observeApiClient(client: ApiClient, bus: ObservationBus, user: ClientUser): ApiClient {
+/**
+ * Tells of what feeds caches and of what controllers write; passes everything on as it is. `lease` has the newest revision that its
+ * user has given a Lease, through this client or one that was made of it.
+ */
+export function observeApiClient(
+  client: ApiClient,
+  bus: ObservationBus,
+  user: ClientUser,
+  lease = { revision: 0 },
+): ApiClient {
   return {
     read: (path, accept) => client.read(path, accept),
-    withToken: (token) => observeApiClient(client.withToken?.(token) ?? client, bus, user),
-    inTurn: (turn) => observeApiClient(client.inTurn?.(turn) ?? client, bus, user),
+    withToken: (token) => observeApiClient(client.withToken?.(token) ?? client, bus, user, lease),
+    inTurn: (turn) => observeApiClient(client.inTurn?.(turn) ?? client, bus, user, lease),
     resource<T extends ApiObject>(ref: ResourceRef<T>): ResourceClient<T> {
       const resource = client.resource(ref);
       const cacheOf = (selection: Selection): string => {
@@ -30,16 +35,23 @@ export function observeApiClient(client: ApiClient, bus: ObservationBus, user: C
       };
       const wrote = <R extends ApiObject>(what: string, write: Promise<R>): Promise<R> => {
         const { component: election, isElected } = user;
-        if (!isElected || notJudged.has(ref.resource)) return write;
+        // Events are nobody's state.
+        if (!isElected || ref.resource === 'events') return write;
+        const leaseRevision = lease.revision;
         return write.then((object) => {
           const { name, resourceVersion } = object.metadata;
-          bus.emit({
-            type: 'controller-wrote',
-            election,
-            identity: user.host,
-            revision: Number(resourceVersion),
-            what: `${what} of ${ref.resource}/${name}`,
-          });
+          const revision = Number(resourceVersion);
+          if (ref.resource === 'leases') lease.revision = Math.max(lease.revision, revision);
+          else {
+            bus.emit({
+              type: 'controller-wrote',
+              election,
+              identity: user.host,
+              leaseRevision,
+              revision,
+              what: `${what} of ${ref.resource}/${name}`,
+            });
+          }
           return object;
         });
       };

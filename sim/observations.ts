@@ -212,6 +212,8 @@ export type ClusterFact =
       readonly type: 'controller-wrote';
       readonly election: string;
       readonly identity: string;
+      /** Of the candidate's last write of its Lease before it sent this one: that says in which turn it did. */
+      readonly leaseRevision: number;
       readonly revision: number;
       readonly what: string;
     }

@@ -2,6 +2,7 @@ import type { Lease } from '../../src/api/types.ts';
 import type { Checker, FactType, Observation, Violation } from '../observations.ts';
 
 interface Write {
+  readonly leaseRevision: number;
   readonly revision: number;
   readonly what: string;
 }
@@ -48,9 +49,11 @@ export class NoZombieWrites implements Checker {
 
   /** Answers come late and in any order, so both sides are looked at. */
   #wrote(election: string, identity: string, write: Write): string | undefined {
+    // A write that changes nothing is answered with the object's old revision, which may be of another's turn.
+    if (write.revision < write.leaseRevision) return undefined;
     const turns = this.#turnsOf(election);
     const place = turns.findLastIndex(
-      ({ holder, since }) => isOf(holder, identity) && since < write.revision,
+      ({ holder, since }) => isOf(holder, identity) && since <= write.leaseRevision,
     );
     const turn = turns[place];
     if (turn === undefined) return undefined;

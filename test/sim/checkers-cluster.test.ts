@@ -96,10 +96,11 @@ describe('no-zombie-writes', () => {
     };
     return changed(lease, at);
   };
-  const wrote = (identity: string, revision: number): Fact => ({
+  const wrote = (identity: 'a' | 'b', revision: number, leaseRevision = { a: 2, b: 10 }[identity]): Fact => ({
     type: 'controller-wrote',
     election: 'manager',
     identity,
+    leaseRevision,
     revision,
     what: `create of pods/p${revision}`,
   });
@@ -107,12 +108,22 @@ describe('no-zombie-writes', () => {
   const story = [held('a_1', 2), wrote('a', 3), held('b_1', 10)];
 
   it('behind the first write of a successor none of an earlier leader takes effect', () => {
-    expect(judge(...story, wrote('a', 11), wrote('b', 12), held('a_2', 20), wrote('a', 21))).toBeUndefined();
+    expect(
+      judge(...story, wrote('a', 11), wrote('b', 12), held('a_2', 20), wrote('a', 21, 20)),
+    ).toBeUndefined();
     const sentence =
       'the create of pods/p13 by a_1 took effect at revision 13, but b_1 leads manager since revision 10 and had written at revision 12: create of pods/p12';
     expect(judge(...story, wrote('b', 12), wrote('a', 13))).toBe(sentence);
     // The answer to the old leader comes first.
     expect(judge(...story, wrote('a', 13), wrote('b', 12))).toBe(sentence);
+  });
+
+  it('a write belongs to the turn in which it was sent, whatever revision it is answered with', () => {
+    const again = [...story, wrote('b', 12), held('a_2', 20)];
+    // It changed nothing, so the object is as b has left it.
+    expect(judge(...again, wrote('a', 12, 20))).toBeUndefined();
+    expect(judge(...again, wrote('a', 12, 2))).toContain('by a_1 took effect at revision 12');
+    expect(judge(...again, wrote('a', 21, 2))).toContain('by a_1 took effect at revision 21');
   });
 });
 
@@ -176,8 +187,8 @@ describe('the eyes in a client of the API', () => {
       got.push(object.metadata.resourceVersion);
     }
     expect(got).toEqual(['8', '9']);
-    await observed.resource(pods).create(pod('p', '1'));
     await observed.resource(leases).create({} as Lease);
+    await observed.inTurn!('turn').resource(pods).create(pod('p', '1'));
     const cache = 'server-1 manager pods (default)';
     expect(seen).toEqual([
       { type: 'cache-moved', cache, resourceVersion: 7, relisted: true },
@@ -187,6 +198,7 @@ describe('the eyes in a client of the API', () => {
         type: 'controller-wrote',
         election: 'manager',
         identity: 'server-1',
+        leaseRevision: 10,
         revision: 10,
         what: 'create of pods/p',
       },

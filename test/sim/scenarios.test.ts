@@ -45,7 +45,7 @@ const seedsOf: Readonly<Record<string, readonly number[]>> = {
   'slow-fsync-leader.yaml': [1],
   'split-brain-node.yaml': [1],
   'stale-statefulset.yaml': [1],
-  'volumes-crash.yaml': [1],
+  'volumes-crash.yaml': [1, 34],
   'watch-time-travel.yaml': [1],
   'zombie-leader.yaml': [7],
 };
