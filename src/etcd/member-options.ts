@@ -82,6 +82,15 @@ export function withDefaults(
 }
 
 /**
+ * A write through a follower takes two round trips of the leader's, and a sync. With more than a third of the request timeout
+ * for each, the leader is of no use to the others' clients.
+ */
+export function roundTicksMaxOf(options: ReturnType<typeof withDefaults>): number {
+  const { electionTicks, requestTimeoutMillis, tickMillis } = options;
+  return Math.max(electionTicks, Math.ceil(requestTimeoutMillis / 3 / tickMillis));
+}
+
+/**
  * How long the backend of a server's member gathers what was applied; the log has made it durable. With etcd's 100 ms each renewal of a
  * Lease would be a transaction of its own, with two more fsyncs.
  */

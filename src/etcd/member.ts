@@ -69,7 +69,7 @@ import { Introductions } from './introductions.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import { LinearizableReads } from './linearizable-reads.ts';
 import { MemberMeters } from './member-meters.ts';
-import { withDefaults, type MemberOptions } from './member-options.ts';
+import { roundTicksMaxOf, withDefaults, type MemberOptions } from './member-options.ts';
 import type { Done, EtcdServer, ProposeOptions } from './etcd-server.ts';
 import { MemberWatches } from './member-watches.ts';
 import type { ClusterMember, Downgrade } from './membership.ts';
@@ -204,6 +204,7 @@ export class Member implements EtcdServer {
       heartbeatTicks: 1,
       preVote: true,
       checkQuorum: true,
+      roundTicksMax: roundTicksMaxOf(this.#options),
       asyncStorageWrites: true,
       maxSizePerMessageBytes: 1024 * 1024,
       inflightMessagesMax: 512,

@@ -14,6 +14,8 @@ export interface Config {
   readonly preVote: boolean;
   /** A leader that hears from no majority for electionTicks steps down; followers stick to a live leader. */
   readonly checkQuorum: boolean;
+  /** A leader steps down when a majority keeps taking longer to answer its heartbeats (pace.ts). Default: never, as in etcd. */
+  readonly roundTicksMax?: number;
   /** Entries per MsgApp, and per Ready's committedEntries; one entry always fits. */
   readonly maxSizePerMessageBytes: number;
   /** MsgApps on their way to one follower. */
@@ -53,6 +55,10 @@ export function checkConfig(config: Config): void {
   assert(config.id !== noMember, 'a member needs an id');
   assert(config.heartbeatTicks >= 1, 'heartbeatTicks must be at least 1');
   assert(config.electionTicks > config.heartbeatTicks, 'electionTicks must be greater than heartbeatTicks');
+  assert(
+    (config.roundTicksMax ?? Infinity) >= config.electionTicks,
+    'roundTicksMax must be at least electionTicks',
+  );
   assert(config.inflightMessagesMax >= 1, 'inflightMessagesMax must be at least 1');
   assert(config.maxSizePerMessageBytes >= 0, 'maxSizePerMessageBytes must not be negative');
   const { inflightBytesMax = Infinity, maxSizePerMessageBytes } = config;

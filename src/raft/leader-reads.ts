@@ -55,9 +55,20 @@ export class LeaderReads {
     return true;
   }
 
+  /** Begins a round with the next heartbeats, whether or not a read waits. Returns its number. */
+  forceRound(): number {
+    this.#readOnly.forceRound();
+    this.confirm();
+    return this.#readOnly.round;
+  }
+
+  isConfirmed(round: number): boolean {
+    return round <= this.#readOnly.confirmed;
+  }
+
   /** Answers what a majority has confirmed by now. */
   confirm(): void {
-    if (this.#readOnly.pending === 0) return;
+    if (this.idle) return;
     const confirmed = Math.min(this.#tracker.majorityReadRound(), this.#readOnly.round);
     for (const { context, from, index } of this.#readOnly.confirm(confirmed)) {
       this.#answer(context, from, index);

@@ -1,6 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { LeaderReads } from './leader-reads.ts';
 import type { MsgAppResp, MsgHeartbeatResp, MsgProp } from './messages.ts';
+import { Pace } from './pace.ts';
 import { ProgressTracker } from './progress-tracker.ts';
 import type { Progress } from './progress.ts';
 import { Proposals, traceOwnAck } from './proposals.ts';
@@ -16,6 +17,7 @@ export class Leader {
   readonly #tracker: ProgressTracker;
   readonly #replication: Replication;
   readonly #reads: LeaderReads;
+  readonly #pace: Pace;
   readonly #proposals: Proposals;
   #heartbeatElapsed = 0;
   #transferee: MemberId = noMember;
@@ -28,6 +30,7 @@ export class Leader {
     this.#tracker = new ProgressTracker(state);
     this.#replication = new Replication(state, this.#tracker);
     this.#reads = new LeaderReads(state, this.#tracker);
+    this.#pace = new Pace(this.#reads, state.config.roundTicksMax ?? Infinity);
     const own = this.#tracker.of(state.id);
     own.match = state.log.stableIndex;
     own.becomeReplicate();
@@ -36,7 +39,7 @@ export class Leader {
 
   // ── Time ────────────────────────────────────────────────────────────────────────────────────────
 
-  /** False when it lost its majority and leads no more. */
+  /** False when it lost its majority, or is too far from it, and leads no more. */
   tick(): boolean {
     const { config } = this.#state;
     this.#heartbeatElapsed++;
@@ -46,6 +49,7 @@ export class Leader {
       // Thesis §3.10: a transfer that takes longer than an election timeout is given up.
       this.#transferee = noMember;
     }
+    if (!this.#pace.tick()) return false;
     this.#tracker.tickSnapshots();
     if (this.#heartbeatElapsed >= config.heartbeatTicks) {
       this.#heartbeatElapsed = 0;

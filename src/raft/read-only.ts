@@ -32,6 +32,10 @@ export class ReadOnly {
     return this.#round === this.#confirmed;
   }
 
+  get confirmed(): number {
+    return this.#confirmed;
+  }
+
   get pending(): number {
     return this.#reads.length;
   }
@@ -52,6 +56,11 @@ export class ReadOnly {
     if (last === undefined || last.round <= this.#round) return false;
     this.#round++;
     return true;
+  }
+
+  /** Begins the next round though no read may wait for it. */
+  forceRound(): void {
+    this.#round++;
   }
 
   /** Takes out, in order of arrival, the reads that `round` confirms. */

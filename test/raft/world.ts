@@ -88,6 +88,7 @@ export class World {
       electionTicks: 5,
       preVote: this.#chance(2),
       checkQuorum: this.#chance(2),
+      ...(founders.length === 5 && { roundTicksMax: 5 }),
       maxSizePerMessageBytes: maxSize,
       inflightMessagesMax: this.#chance(2) ? 2 : 64,
       ...(this.#chance(3) && { inflightBytesMax: maxSize + 40 }),
