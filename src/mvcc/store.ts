@@ -421,11 +421,14 @@ export class Store {
   }
 
   #compare(compare: Compare): boolean {
-    if (isSingleKey(compare)) return holdsFor(compare, this.#newest(compare.key));
+    if (isSingleKey(compare)) {
+      const history = this.#index.get(compare.key);
+      return holdsFor(compare, history?.exists === true ? history : undefined, this.#valueOf);
+    }
     const cursor = this.#index.existing(compare.key, endOf(compare));
-    if (!cursor.next()) return holdsFor(compare, undefined);
+    if (!cursor.next()) return holdsFor(compare, undefined, this.#valueOf);
     do {
-      if (!holdsFor(compare, this.#newestOf(cursor.value))) return false;
+      if (!holdsFor(compare, cursor.value, this.#valueOf)) return false;
     } while (cursor.next());
     return true;
   }
@@ -669,10 +672,7 @@ export class Store {
     this.#notifying = true;
   }
 
-  #newest(key: Key): KeyValue | undefined {
-    const history = this.#index.get(key);
-    return history?.exists === true ? this.#newestOf(history) : undefined;
-  }
+  readonly #valueOf = (history: KeyHistory): Uint8Array => this.#newestOf(history).value;
 
   #newestOf(history: KeyHistory): KeyValue {
     return this.#readAt(history, history.length - 1);
