@@ -72,14 +72,15 @@ export interface EventLoopOptions {
   readonly traps?: boolean;
 }
 
+/** Its fields are only declared: defined ones would be written twice, for each of a million events a second. */
 class LoopEvent implements Timer {
-  atMillis: number;
+  declare atMillis: number;
   /** Orders hosts at one instant by a seeded hash; equal for one host, whose events keep their sequence. */
-  tie: number;
-  sequence: number;
-  readonly owner: EventOwner | undefined;
-  readonly kind: string;
-  fire: (() => void) | undefined;
+  declare tie: number;
+  declare sequence: number;
+  declare readonly owner: EventOwner | undefined;
+  declare readonly kind: string;
+  declare fire: (() => void) | undefined;
 
   constructor(
     atMillis: number,
@@ -294,10 +295,11 @@ export class EventLoop {
     this.#scheduledByEvent = 0;
     this.#trace.event(event.atMillis, event.owner?.host.index ?? -1, event.kind);
     try {
-      assert(
-        !isLiveLock,
-        () => `${this.#eventsInMilli} events in one millisecond, the last ${event.kind}: a live-lock`,
-      );
+      if (isLiveLock)
+        assert(
+          false,
+          `${this.#eventsInMilli} events in one millisecond, the last ${event.kind}: a live-lock`,
+        );
       event.fire!();
     } catch (error) {
       this.fail(event.owner, error);

@@ -4,7 +4,8 @@ import { decodeUtf8 } from '../src/base/bytes.ts';
 import type { MemberObserver } from '../src/etcd/observer.ts';
 import { decodeProposal } from '../src/etcd/proposal-codec.ts';
 import type { Store } from '../src/mvcc/store.ts';
-import type { Event } from '../src/mvcc/types.ts';
+import type { StoreEvent } from '../src/mvcc/store-event.ts';
+import type { Event, Key, KeyValue } from '../src/mvcc/types.ts';
 import type { Entry, Index, MemberId } from '../src/raft/types.ts';
 import type { Fact, ObservationBus } from './observations.ts';
 
@@ -31,7 +32,7 @@ export function observeMembers(bus: ObservationBus): MemberObserver {
 
   const watchStore = (member: MemberId, store: Store, startRevision: number): void => {
     watched.add(store);
-    const request = { key: '\0', rangeEnd: '\0', prevKv: true, startRevision };
+    const request = { key: '\0', rangeEnd: '\0', startRevision };
     store.watch(request, { events: (events) => truth.changed(member, events), compacted: () => {} });
   };
 
@@ -78,6 +79,8 @@ class Truth {
   readonly #bus: ObservationBus;
   /** What the entry that is being applied has changed, if its member is the first there. */
   #changes: readonly Event[] = [];
+  /** The newest state of each key: what it was before its next change is not asked of the store. */
+  readonly #kvs = new Map<Key, KeyValue>();
   #newestRevision = 0;
   #newestIndex = 0 as Index;
 
@@ -85,11 +88,11 @@ class Truth {
     this.#bus = bus;
   }
 
-  changed(member: MemberId, events: readonly Event[]): void {
-    const newest = events.at(-1)!.kv.modRevision;
-    if (newest <= this.#newestRevision) return;
-    for (const [revision, changes] of byRevision(events)) {
+  changed(member: MemberId, events: readonly StoreEvent[]): void {
+    if (events.at(-1)!.modRevision <= this.#newestRevision) return;
+    for (const [revision, made] of byRevision(events)) {
       if (revision <= this.#newestRevision) continue;
+      const changes = made.map((event) => this.#withPrevKv(event));
       this.#newestRevision = revision;
       this.#changes = changes;
       this.#bus.emit({ type: 'revision-applied', member, revision, events: changes });
@@ -100,6 +103,13 @@ class Truth {
         }
       }
     }
+  }
+
+  #withPrevKv({ type, kv }: Event): Event {
+    const prevKv = this.#kvs.get(kv.key);
+    if (type === 'delete') this.#kvs.delete(kv.key);
+    else this.#kvs.set(kv.key, kv);
+    return prevKv === undefined ? { type, kv } : { type, kv, prevKv };
   }
 
   applied(member: MemberId, { index, type, data }: Entry, store: Store): void {

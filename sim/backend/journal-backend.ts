@@ -155,8 +155,8 @@ export class JournalBackend implements Backend {
     });
   }
 
-  async drained(): Promise<void> {
-    if (this.#pendingBytes > commitBytesMax) await this.#write();
+  drained(): Promise<void> {
+    return this.#pendingBytes > commitBytesMax ? this.#write() : Promise.resolve();
   }
 
   /** A copy of the table. */

@@ -1,5 +1,6 @@
 import { assert, unreachable } from '../../src/base/assert.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
+import { memoized } from '../../src/base/memo.ts';
 import { Slab } from '../../src/base/slab.ts';
 import type { Backend } from '../../src/mvcc/backend.ts';
 
@@ -18,6 +19,7 @@ const kinds = { put: 1, delete: 2, set: 3, unset: 4 } as const;
 const headerBytes = 17;
 const nothing = new Uint8Array(0);
 const slab = new Slab();
+const encodeName = memoized({ lengthMax: 64 }, encodeUtf8);
 const header = new Uint8Array(headerBytes);
 const headerView = new DataView(header.buffer);
 
@@ -29,26 +31,28 @@ const headerView = new DataView(header.buffer);
  * For a named value, `sub` is the length of its name, with which the contents begin.
  */
 export function encodeStep(operations: readonly StepOperation[]): Uint8Array {
-  const names = operations.map((one) => (one.type === 'value' ? encodeUtf8(one.name) : nothing));
   let length = 0;
-  for (const [i, one] of operations.entries())
-    length += headerBytes + names[i]!.length + contentsOf(one).length;
+  for (const one of operations) length += headerBytes + nameOf(one).length + contentsOf(one).length;
   const bytes = slab.take(length);
   let at = 0;
-  for (const [i, one] of operations.entries()) {
-    const name = names[i]!;
+  for (const one of operations) {
+    const name = nameOf(one);
     const contents = contentsOf(one);
     const isValue = one.type === 'value';
     headerView.setUint8(0, kindOf(one));
     headerView.setFloat64(1, isValue ? 0 : one.main, true);
     headerView.setUint32(9, isValue ? name.length : one.sub, true);
     headerView.setUint32(13, name.length + contents.length, true);
-    bytes.set(header, at);
-    bytes.set(name, at + headerBytes);
-    bytes.set(contents, at + headerBytes + name.length);
-    at += headerBytes + name.length + contents.length;
+    for (let i = 0; i < headerBytes; i++) bytes[at++] = header[i]!;
+    for (let i = 0; i < name.length; i++) bytes[at++] = name[i]!;
+    bytes.set(contents, at);
+    at += contents.length;
   }
   return bytes;
+}
+
+function nameOf(operation: StepOperation): Uint8Array {
+  return operation.type === 'value' ? encodeName(operation.name) : nothing;
 }
 
 function kindOf(operation: StepOperation): number {

@@ -20,14 +20,14 @@ function makeTables(): Int32Array {
 }
 
 /**
- * The checksum of `bytes`, as an unsigned 32-bit number. `previous` is the checksum of what came before:
+ * The checksum of `bytes[start, end)`, as an unsigned 32-bit number. `previous` is the checksum of what came before:
  * `crc32c(b, crc32c(a))` equals `crc32c` of `a` followed by `b`.
  */
-export function crc32c(bytes: Uint8Array, previous = 0): number {
+export function crc32c(bytes: Uint8Array, previous = 0, start = 0, end = bytes.length): number {
   const t = tables;
   let crc = ~previous;
-  let i = 0;
-  for (const end = bytes.length - 7; i < end; i += 8) {
+  let i = start;
+  for (; i + 8 <= end; i += 8) {
     crc ^= bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24);
     crc =
       t[1792 + (crc & 0xff)]! ^
@@ -39,6 +39,6 @@ export function crc32c(bytes: Uint8Array, previous = 0): number {
       t[256 + bytes[i + 6]!]! ^
       t[bytes[i + 7]!]!;
   }
-  for (; i < bytes.length; i++) crc = (crc >>> 8) ^ t[(crc ^ bytes[i]!) & 0xff]!;
+  for (; i < end; i++) crc = (crc >>> 8) ^ t[(crc ^ bytes[i]!) & 0xff]!;
   return ~crc >>> 0;
 }

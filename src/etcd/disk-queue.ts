@@ -52,6 +52,8 @@ export class DiskQueue {
       write = this.#last.then(() => install(snapshot, ready));
     } else if (this.#installing) {
       write = this.#last.then(() => log.append(entries, hardState, mustSync));
+    } else if (this.#waiting === 1) {
+      write = log.append(entries, hardState, mustSync);
     } else {
       const durable = log.append(entries, hardState, mustSync);
       // Its failure is looked at when it is its turn.

@@ -1,3 +1,4 @@
+import { inMicrotask } from '../base/microtask.ts';
 import { assert, must } from '../base/assert.ts';
 import { SharedList } from '../base/shared-list.ts';
 import type { Store } from '../mvcc/store.ts';
@@ -150,7 +151,7 @@ export class MemberWatch implements Watch {
     this.#undelivered.push(step);
     if (this.#delivering) return;
     this.#delivering = true;
-    queueMicrotask(() => {
+    inMicrotask(() => {
       this.#delivering = false;
       for (const next of this.#undelivered.splice(0)) {
         if (this.#closed) return;

@@ -17,6 +17,7 @@
 
 import { assert, must } from '../base/assert.ts';
 import { toHex } from '../base/bytes.ts';
+import { inMicrotask } from '../base/microtask.ts';
 import { ok } from '../base/result.ts';
 import type { Backend, BackendView } from '../mvcc/backend.ts';
 import type { AuthStore } from '../mvcc/auth/auth-store.ts';
@@ -761,8 +762,7 @@ export class Member implements EtcdServer {
   #queueDrive(): void {
     if (this.#driveQueued) return;
     this.#driveQueued = true;
-    // Node's queueMicrotask makes an AsyncResource for each call, and this runs for every message.
-    void Promise.resolve().then(this.#driveInTurn);
+    inMicrotask(this.#driveInTurn);
   }
 
   readonly #driveInTurn = (): void => {
@@ -826,7 +826,7 @@ export class Member implements EtcdServer {
 
   #handOver(): void {
     if (this.#stopped) return;
-    this.#proposals.handOver(this.#node.term, this.#proposeNext());
+    if (this.#proposals.areWaiting) this.#proposals.handOver(this.#node.term, this.#proposeNext());
     this.#reads.startRound();
   }
 

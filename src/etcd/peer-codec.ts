@@ -1,3 +1,4 @@
+import { appended } from '../base/lists.ts';
 import type { Message, MsgApp, MsgProp } from '../raft/messages.ts';
 import type { Entry, Index, Term } from '../raft/types.ts';
 
@@ -12,6 +13,7 @@ export type PackedMessage =
 
 export function packMessage(message: Message): PackedMessage {
   if (message.type === 'MsgApp') {
+    if (isEmpty(message)) return message;
     const entries: (number | Uint8Array)[] = [];
     for (const { term, type, data } of message.entries) entries.push(term, type === 'normal' ? 0 : 1, data);
     return appendWith(message, entries);
@@ -26,16 +28,17 @@ export function packMessage(message: Message): PackedMessage {
 
 export function unpackMessage(packed: PackedMessage): Message {
   if (packed.type === 'MsgApp') {
-    const entries: Entry[] = [];
+    if (isEmpty(packed)) return packed;
+    let entries: Entry[] | undefined;
     for (let i = 0; i < packed.entries.length; i += 3) {
-      entries.push({
-        index: (packed.index + 1 + entries.length) as Index,
+      entries = appended(entries, {
+        index: (packed.index + 1 + i / 3) as Index,
         term: packed.entries[i] as Term,
         type: packed.entries[i + 1] === 0 ? 'normal' : 'conf-change',
         data: packed.entries[i + 2] as Uint8Array,
       });
     }
-    return appendWith(packed, entries);
+    return appendWith(packed, entries!);
   }
   if (packed.type === 'MsgProp') {
     const entries: MsgProp['entries'][number][] = [];
@@ -48,6 +51,13 @@ export function unpackMessage(packed: PackedMessage): Message {
     return { ...packed, entries };
   }
   return packed;
+}
+
+/** One that only tells the commit index is the same in both forms. */
+function isEmpty<T extends { readonly entries: readonly unknown[] }>(
+  append: T,
+): append is T & { readonly entries: readonly never[] } {
+  return append.entries.length === 0;
 }
 
 /** Field by field: a spread of every append showed in the dock's profile. */

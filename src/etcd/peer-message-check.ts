@@ -9,6 +9,7 @@ import type { TransferMessage } from './snapshot-transfer.ts';
 type Check = (value: unknown) => boolean;
 type Shape = readonly (readonly [field: string, check: Check])[];
 type Checks = Readonly<Record<string, Check>>;
+type Unchecked<T> = { readonly [K in T extends unknown ? keyof T : never]?: unknown };
 type Fields<T> = T extends unknown ? { readonly [K in Exclude<keyof T, 'type'>]: Check } : never;
 
 const text: Check = (value) => typeof value === 'string';
@@ -28,31 +29,50 @@ const repeated =
     value.length % checks.length === 0 &&
     value.every((one, i) => checks[i % checks.length]!(one));
 
+const proposed = repeated(count, bytes);
+const appended = repeated(count, count, bytes);
 const envelope = { from: text, to: text, term: count };
 
-const raft: { readonly [T in Message['type']]: Fields<Extract<Message, { type: T }>> } = {
-  MsgProp: { ...envelope, entries: repeated(count, bytes) },
-  MsgApp: {
-    ...envelope,
-    index: count,
-    logTerm: count,
-    entries: repeated(count, count, bytes),
-    commit: count,
-  },
-  MsgAppResp: { ...envelope, index: count, reject: flag, rejectHint: count, logTerm: count },
-  MsgVote: { ...envelope, index: count, logTerm: count, transfer: flag },
-  MsgVoteResp: { ...envelope, reject: flag, commit: count, commitTerm: count },
-  MsgPreVote: { ...envelope, index: count, logTerm: count },
-  MsgPreVoteResp: { ...envelope, reject: flag, commit: count, commitTerm: count },
-  // It travels on a link of its own (snapshot-transfer.ts).
-  MsgSnap: { ...envelope, snapshot: () => false },
-  MsgHeartbeat: { ...envelope, commit: count, context: text },
-  MsgHeartbeatResp: { ...envelope, context: text },
-  MsgReadIndex: { ...envelope, context: text },
-  MsgReadIndexResp: { ...envelope, context: text, index: count },
-  MsgTransferLeader: { ...envelope, transferee: text },
-  MsgTimeoutNow: envelope,
-};
+/**
+ * Spelled out, where the others are tables: each message of a cluster comes by here, and a field that is read by a name out of a
+ * table costs several times as much.
+ */
+function isRaftMessage(message: Unchecked<Message>): boolean {
+  if (!text(message.from) || !text(message.to) || !count(message.term)) return false;
+  switch (message.type) {
+    case 'MsgProp':
+      return proposed(message.entries);
+    case 'MsgApp':
+      return (
+        count(message.index) && count(message.logTerm) && count(message.commit) && appended(message.entries)
+      );
+    case 'MsgAppResp':
+      return (
+        count(message.index) && count(message.logTerm) && flag(message.reject) && count(message.rejectHint)
+      );
+    case 'MsgVote':
+      return count(message.index) && count(message.logTerm) && flag(message.transfer);
+    case 'MsgPreVote':
+      return count(message.index) && count(message.logTerm);
+    case 'MsgVoteResp':
+    case 'MsgPreVoteResp':
+      return flag(message.reject) && count(message.commit) && count(message.commitTerm);
+    case 'MsgHeartbeat':
+      return count(message.commit) && text(message.context);
+    case 'MsgHeartbeatResp':
+    case 'MsgReadIndex':
+      return text(message.context);
+    case 'MsgReadIndexResp':
+      return text(message.context) && count(message.index);
+    case 'MsgTransferLeader':
+      return text(message.transferee);
+    case 'MsgTimeoutNow':
+      return true;
+    // MsgSnap, too: it travels on a link of its own (snapshot-transfer.ts).
+    default:
+      return false;
+  }
+}
 
 const conversation: {
   readonly [T in Exclude<PeerMessage['type'], 'raft'>]: Fields<Extract<PeerMessage, { type: T }>>;
@@ -96,7 +116,6 @@ const transfer: {
   end: { count, crc: count },
 };
 
-const raftShapes = shapesOf(raft);
 const transferShapes = shapesOf(transfer);
 const conversationShapes = shapesOf(conversation);
 
@@ -115,7 +134,7 @@ export function isObject(value: unknown): value is Readonly<Record<string, unkno
 export function isPeerMessage(value: unknown): value is Wire {
   if (!isObject(value)) return false;
   if (value['type'] !== 'raft') return fits(value, conversationShapes);
-  return isObject(value['packed']) && fits(value['packed'], raftShapes);
+  return isObject(value['packed']) && isRaftMessage(value['packed']);
 }
 
 export function isTransferMessage(value: unknown): value is TransferMessage {

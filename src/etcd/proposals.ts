@@ -45,6 +45,11 @@ export class Proposals {
     return this.#pending.size;
   }
 
+  /** Whether there is something to hand over. */
+  get areWaiting(): boolean {
+    return this.#waiting.length > 0;
+  }
+
   get full(): boolean {
     return this.#pending.size >= pendingMax;
   }
@@ -64,7 +69,6 @@ export class Proposals {
 
   /** Hands every waiting proposal to `propose` until it refuses one; accepted ones are out at `term`. */
   handOver(term: Term, propose: (bytes: Uint8Array) => 'accepted' | 'dropped'): void {
-    if (this.#waiting.length === 0) return;
     const waiting = this.#waiting;
     let handed = 0;
     while (handed < waiting.length) {

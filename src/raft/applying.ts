@@ -1,3 +1,4 @@
+import { none } from '../base/lists.ts';
 import type { Config } from './config.ts';
 import type { RaftLog } from './log.ts';
 import { entryBytes } from './storage.ts';
@@ -25,7 +26,7 @@ export class Applying {
 
   /** What is to be applied next, which counts as handed out. */
   take(): readonly Entry[] {
-    if (!this.hasNext) return [];
+    if (!this.hasNext) return none;
     const room = Math.max(0, this.#bytesMax - this.#bytes);
     const entries = this.#log.nextCommitted(room, this.#allowUnstable);
     const last = entries.at(-1);

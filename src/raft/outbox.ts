@@ -1,42 +1,39 @@
+import { appended, none } from '../base/lists.ts';
 import type { Message } from './messages.ts';
 import type { ReadState } from './ready.ts';
 
 export interface Output {
-  readonly messages: Message[];
-  readonly messagesBeforeSync: Message[];
-  readonly readStates: ReadState[];
+  readonly messages: readonly Message[];
+  readonly messagesBeforeSync: readonly Message[];
+  readonly readStates: readonly ReadState[];
 }
 
-/** What the next Ready hands out, split as it is there. */
+/** What the next Ready hands out, split as it is there. Most of a Ready's lists are empty, and are not made. */
 export class Outbox {
-  #messages: Message[] = [];
-  #messagesBeforeSync: Message[] = [];
-  #readStates: ReadState[] = [];
+  #messages: Message[] | undefined;
+  #messagesBeforeSync: Message[] | undefined;
+  #readStates: ReadState[] | undefined;
 
   get isEmpty(): boolean {
-    return (
-      this.#messages.length === 0 && this.#messagesBeforeSync.length === 0 && this.#readStates.length === 0
-    );
+    return (this.#messages ?? this.#messagesBeforeSync ?? this.#readStates) === undefined;
   }
 
   add(message: Message, beforeSync: boolean): void {
-    if (beforeSync) this.#messagesBeforeSync.push(message);
-    else this.#messages.push(message);
+    if (beforeSync) this.#messagesBeforeSync = appended(this.#messagesBeforeSync, message);
+    else this.#messages = appended(this.#messages, message);
   }
 
   addReadState(readState: ReadState): void {
-    this.#readStates.push(readState);
+    this.#readStates = appended(this.#readStates, readState);
   }
 
   take(): Output {
     const output = {
-      messages: this.#messages,
-      messagesBeforeSync: this.#messagesBeforeSync,
-      readStates: this.#readStates,
+      messages: this.#messages ?? none,
+      messagesBeforeSync: this.#messagesBeforeSync ?? none,
+      readStates: this.#readStates ?? none,
     };
-    this.#messages = [];
-    this.#messagesBeforeSync = [];
-    this.#readStates = [];
+    this.#messages = this.#messagesBeforeSync = this.#readStates = undefined;
     return output;
   }
 }

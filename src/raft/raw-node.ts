@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.ts';
+import { none } from '../base/lists.ts';
 import type { Config } from './config.ts';
 import type {
   LocalResponse,
@@ -157,7 +158,7 @@ export class RawNode {
       committedEntries,
       readStates: output.readStates,
       messagesBeforeSync: output.messagesBeforeSync,
-      messages: this.#async ? [] : output.messages,
+      messages: this.#async ? none : output.messages,
       mustSync,
     };
     // Assigned, not spread: spreads of what may be absent were half the cost of a commit.
@@ -176,13 +177,13 @@ export class RawNode {
 
   #append(
     { entries, hardState, snapshot, mustSync }: Ready,
-    messages: Message[],
+    messages: readonly Message[],
   ): MsgStorageAppend | undefined {
     if (entries.length === 0 && hardState === undefined && snapshot === undefined && messages.length === 0) {
       return undefined;
     }
     const { id, term, durableTerm, log } = this.#state;
-    const responses: MsgStorageAppend['responses'][number][] = messages;
+    let responses: MsgStorageAppend['responses'] = messages;
     if (entries.length > 0 || snapshot !== undefined || term !== durableTerm) {
       // All that is being written, not this part alone: an answer lost to a change of term is made up for.
       const index = log.hasUnstableEntries ? log.lastIndex : (0 as Index);
@@ -190,7 +191,7 @@ export class RawNode {
       const type = 'MsgStorageAppendResp';
       const answer: Draft<MsgStorageAppendResp> = { type, from: 'append', to: id, term, index, logTerm };
       if (snapshot !== undefined) answer.snapshot = snapshot;
-      responses.push(answer);
+      responses = messages.length === 0 ? [answer] : [...messages, answer];
     }
     const type = 'MsgStorageAppend';
     const append: Draft<MsgStorageAppend> = {

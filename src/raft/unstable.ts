@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.ts';
+import { none } from '../base/lists.ts';
 import type { Entry, Index, Snapshot, Term } from './types.ts';
 
 /**
@@ -26,7 +27,8 @@ export class Unstable {
 
   /** What is to be written and is not yet: a copy, for it is handed out. */
   nextEntries(): readonly Entry[] {
-    return this.#entries.slice(this.#offsetInProgress - this.#offset);
+    const from = this.#offsetInProgress - this.#offset;
+    return from === this.#entries.length ? none : this.#entries.slice(from);
   }
 
   nextSnapshot(): Snapshot | undefined {
@@ -67,9 +69,9 @@ export class Unstable {
     assert(keep <= this.#entries.length, () => `gap: unstable log ends before ${first.index}`);
     // A write under way of what is replaced here will be followed by the write of its replacement.
     if (first.index < this.#offsetInProgress) this.#offsetInProgress = first.index;
-    if (keep < 0) {
+    if (keep <= 0) {
       this.#offset = first.index;
-      this.#entries = [...entries];
+      this.#entries = entries.slice();
       return;
     }
     if (keep < this.#entries.length) this.#entries.length = keep;

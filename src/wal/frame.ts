@@ -7,7 +7,7 @@ export interface WalRecord {
   readonly type: number;
   /** Decides when the record may be released; a safe integer >= 0. */
   readonly index: number;
-  /** Not to be changed until `sync` has resolved. */
+  /** Not to be changed once it is appended. */
   readonly payload: Uint8Array;
 }
 
@@ -139,7 +139,7 @@ export function findFrame(bytes: Uint8Array, offset: number): number | undefined
 
 /** Of a whole frame, without its own field. */
 function checksum(frame: Uint8Array): number {
-  return crc32c(frame.subarray(8), crc32c(frame.subarray(0, 4)));
+  return crc32c(frame, crc32c(frame, 0, 0, 4), 8);
 }
 
 function padded(length: number): number {

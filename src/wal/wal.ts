@@ -21,8 +21,6 @@
  */
 
 import { assert, must } from '../base/assert.ts';
-import { concatBytes, emptyBytes } from '../base/bytes.ts';
-
 import type { Disk, DiskFile } from '../platform/disk.ts';
 import { noFaultPoints, type FaultPoints } from '../platform/fault-points.ts';
 import { makeDurableDirectory } from './durable-directory.ts';
@@ -105,7 +103,7 @@ export class Wal {
   #tail: Tail;
   readonly #headerType: number | undefined;
   /** The newest durable record of the header type. */
-  #header: WalRecord | undefined;
+  #header: WalAppend | undefined;
   #pending: WalAppend[] = [];
   #pendingBytes = 0;
   /** The sync being written, and the one that everybody who asks meanwhile shares. */
@@ -203,7 +201,9 @@ export class Wal {
     const older = segments.map((segment) => ({ number: segment.number, lastIndex: segment.lastIndex }));
     const records = [...segments, newest].flatMap((segment) => segment.records);
     const wal = new Wal(disk, directory, metadata, older, tail, options);
-    wal.#noteHeader(records);
+    const header = records.findLast(({ type }) => type === options.headerType);
+    // A copy, for the payload is a view of a whole segment.
+    wal.#header = header && { ...header, payload: header.payload.slice() };
     return {
       wal,
       metadata,
@@ -291,21 +291,13 @@ export class Wal {
     this.#faults.reach('wal.append.after-sync');
     tail.offset = frame.end;
     tail.crc = frame.crc;
-    for (const record of records) tail.lastIndex = Math.max(tail.lastIndex, record.index);
-    // Only now: a segment that began with state from a sync not yet written would speak of what is not there.
-    this.#noteHeader(records);
+    for (const record of records) {
+      tail.lastIndex = Math.max(tail.lastIndex, record.index);
+      // Only now: a segment that began with state from a sync not yet written would speak of what is not there.
+      if (record.type === this.#headerType) this.#header = record;
+    }
     if (tail.offset >= this.#segmentBytes / 2 && !this.#closed && !this.#faults.rare('wal.no-spare')) {
       this.#spare ??= prepareSpare(this.#disk, this.#directory, tail.number + 1, this.#segmentBytes);
-    }
-  }
-
-  #noteHeader(records: readonly WalAppend[]): void {
-    if (this.#headerType === undefined) return;
-    const newest = records.findLast((record) => record.type === this.#headerType);
-    // A copy, for the payload may be a view of a whole segment.
-    if (newest !== undefined) {
-      const { type, index, head, payload } = newest;
-      this.#header = { type, index, payload: concatBytes([head ?? emptyBytes, payload]) };
     }
   }
 
@@ -350,10 +342,10 @@ async function beginTail(
   number: number,
   previousCrc: number,
   metadata: Uint8Array,
-  header: WalRecord | undefined,
+  header: WalAppend | undefined,
   spare: SpareSegment | undefined,
 ): Promise<Tail> {
-  const records: WalRecord[] = [{ type: metadataType, index: number, payload: metadata }];
+  const records: WalAppend[] = [{ type: metadataType, index: number, payload: metadata }];
   if (header !== undefined) records.push(header);
   const { bytes, crc, end } = new FrameEncoder().encode(records, 0, previousCrc);
   const { file, allocated } = await beginSegment(disk, directory, faults, number, bytes, spare);
