@@ -69,6 +69,16 @@ describe('a watch', () => {
     expect(all.summary()).toEqual(['ADDED a', 'ADDED b']);
   });
 
+  it('of a namespace shows nothing of another whose name begins alike', async () => {
+    const { metadata } = await h.must('POST', '/api/v1/namespaces', { metadata: { name: 'default-2' } });
+    const live = await h.watch(`${configMaps}?watch=1`);
+    await h.must('POST', '/api/v1/namespaces/default-2/configmaps', configMap('theirs'));
+    await h.must('POST', configMaps, configMap('ours'));
+    const resumed = await h.watch(`${configMaps}?watch=1&resourceVersion=${metadata.resourceVersion}`);
+    await settle();
+    expect([live.summary(), resumed.summary()]).toEqual([['ADDED ours'], ['ADDED ours']]);
+  });
+
   it('from too far back ends with 410 Expired', async () => {
     const { metadata } = await h.must('POST', configMaps, configMap('a'));
     for (let i = 0; i < 2 * watchCacheEventsMax + 2; i++) {

@@ -59,8 +59,9 @@ export async function startWatch(
     return serializer.frame('ERROR', serializer.encode(status as unknown as JsonMap));
   };
   const prefix = registry.keyPrefixOf(options.namespace);
+  const keyStart = `${prefix}/`;
   const seen = (event: CacheEvent): SeenEvent | undefined =>
-    event.key.startsWith(prefix) ? event.seenThrough(matches) : undefined;
+    event.key.startsWith(keyStart) ? event.seenThrough(matches) : undefined;
 
   // No await from here to `subscribe`: the backlog and the live events must meet without gap or overlap.
   const startRevision = isResumed ? resourceVersion! : cache.revision;
@@ -74,7 +75,7 @@ export async function startWatch(
   } else {
     const endsWithBookmark = sendInitialEvents === true && options.allowWatchBookmarks;
     const end = endsWithBookmark ? [bookmarkAt(cache.revision, { [initialEventsEnd]: 'true' })] : [];
-    backlog = initialFrames(cache.snapshot(registry.keyPrefixOf(options.namespace)).objects, end);
+    backlog = initialFrames(cache.snapshot(prefix).objects, end);
   }
 
   const { clock, random } = platform;
