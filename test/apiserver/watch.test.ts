@@ -134,6 +134,22 @@ describe('a watch', () => {
     expect([slow.events.length, slow.ended]).toEqual([watcherQueueMax, true]);
   });
 
+  it('that falls behind ends between two revisions, so that its client resumes without a gap', async () => {
+    const { id } = await h.etcd.leaseGrant(60);
+    for (let i = 0; i <= watcherQueueMax; i++) {
+      const key = `/registry/configmaps/default/c${i}`;
+      h.etcd.store.put({ key, value: value(configMap(`c${i}`)), lease: id });
+    }
+    const watch = await h.watch(`${configMaps}?watch=1&resourceVersion=${h.etcd.store.revision}`);
+    const { metadata } = await h.must('POST', configMaps, configMap('last'));
+    await h.etcd.leaseRevoke(id);
+    await settle();
+    expect([watch.summary(), watch.ended]).toEqual([['ADDED last'], true]);
+    const resumed = await h.watch(`${configMaps}?watch=1&resourceVersion=${metadata.resourceVersion}`);
+    await settle();
+    expect(resumed.events).toHaveLength(watcherQueueMax + 1);
+  });
+
   it('ends at its timeout, with a bookmark shortly before if wanted', async () => {
     const watch = await h.watch(`${configMaps}?watch=1&allowWatchBookmarks=true&timeoutSeconds=100`);
     await h.must('POST', '/api/v1/namespaces/kube-system/configmaps', configMap('elsewhere'));

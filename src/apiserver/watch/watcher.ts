@@ -59,6 +59,8 @@ export class Watcher implements AsyncIterable<Uint8Array> {
   push(next: SeenEvent | Uint8Array): void {
     if (this.#ended) return;
     if (this.#queue.length >= watcherQueueMax) {
+      // The client resumes behind the last revision that it has heard of, and a lease ends many objects in one.
+      this.#queue = this.#queue.filter((queued) => !areOfOneRevision(queued, next));
       this.end();
       return;
     }
@@ -137,4 +139,8 @@ export class Watcher implements AsyncIterable<Uint8Array> {
     const frame = bookmark?.();
     if (frame !== undefined) this.push(frame);
   }
+}
+
+function areOfOneRevision(a: SeenEvent | Uint8Array, b: SeenEvent | Uint8Array): boolean {
+  return 'object' in a && 'object' in b && a.object.revision === b.object.revision;
 }
