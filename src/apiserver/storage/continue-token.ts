@@ -3,6 +3,7 @@ import type { Result } from '../../base/result.ts';
 import { err, ok } from '../../base/result.ts';
 import { decodeBase64, encodeBase64Url } from '../../base/base64.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
+import { byteStringOf, bytesOfByteString } from '../../base/protobuf.ts';
 
 /** Where the next page of a list starts: the real server's token, byte for byte. */
 export interface ContinueToken {
@@ -13,10 +14,9 @@ export interface ContinueToken {
 }
 
 /** Unpadded base64url of `{"v":"meta.k8s.io/v1","rv":N,"start":"/default/web\u0000"}`. */
-export function encodeContinueToken(token: ContinueToken): string {
-  return encodeBase64Url(
-    encodeUtf8(JSON.stringify({ v: 'meta.k8s.io/v1', rv: token.revision, start: token.start })),
-  );
+export function encodeContinueToken({ revision, start }: ContinueToken): string {
+  // A key has one unit for each byte, and so has this text.
+  return encodeBase64Url(bytesOfByteString(JSON.stringify({ v: 'meta.k8s.io/v1', rv: revision, start })));
 }
 
 export function decodeContinueToken(text: string): Result<ContinueToken, string> {
@@ -33,10 +33,9 @@ export function decodeContinueToken(text: string): Result<ContinueToken, string>
   if (typeof rv !== 'number' || !Number.isSafeInteger(rv) || rv === 0 || rv < -1) {
     return err('continue key is not valid: incorrect encoded start resourceVersion (version meta.k8s.io/v1)');
   }
-  // A start outside the list's own prefix would read other resources, and keys of objects are ASCII.
-  // oxlint-disable-next-line no-control-regex
-  if (typeof start !== 'string' || !/^\/[\x00-\x7f]*$/.test(start) || start.includes('/../')) {
+  // A start outside the list's own prefix would read other resources.
+  if (typeof start !== 'string' || !start.startsWith('/') || start.includes('/../')) {
     return err('continue key is not valid: incorrect encoded start key');
   }
-  return ok({ revision: rv, start });
+  return ok({ revision: rv, start: byteStringOf(encodeUtf8(start)) });
 }
