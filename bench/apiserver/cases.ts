@@ -1,4 +1,4 @@
-import { encodeUtf8 } from '../../src/base/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
 import type { LoadClient } from './client.ts';
 import { microsEach, type Case, type Context, type Figure } from './case.ts';
 import { flood } from './flood.ts';
@@ -11,6 +11,7 @@ export const cases: Readonly<Record<string, Case>> = {
   get,
   patch,
   list,
+  pages,
   watch,
   heartbeats,
   flood,
@@ -117,6 +118,24 @@ async function* list({ server, client, scale, pods: count }: Context): AsyncGene
     const micros = await microsEach(server, Math.ceil(lists * scale), ask, 200);
     yield { title, unit: 'ms CPU', value: micros / 1000, real: real / 1000, target: target / 1000 };
   }
+}
+
+/** As kubectl lists. The real figure is that of a first page, 10.6 times. */
+async function* pages({ server, client, scale, pods: count }: Context): AsyncGenerator<Figure, void> {
+  const ask = async (token = ''): ReturnType<LoadClient['ask']> => {
+    const answer = await client.ask('GET', `${pods}?limit=500&continue=${token}`);
+    const next = /"continue":"([^"]+)"/.exec(decodeUtf8(answer.body.subarray(0, 1024)))?.[1];
+    return next === undefined ? answer : ask(next);
+  };
+  await microsEach(server, Math.ceil(20 * scale), () => ask(), 200);
+  const micros = await microsEach(server, Math.ceil(100 * scale), () => ask(), 200);
+  yield {
+    title: `list ${count} pods in pages of 500`,
+    unit: 'ms CPU',
+    value: micros / 1000,
+    real: 339,
+    target: 17,
+  };
 }
 
 /** What an event costs for each of many watchers, beyond what the write itself does. */

@@ -2,10 +2,11 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import * as fc from 'fast-check';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 
 import { decodeContinueToken, encodeContinueToken } from '../../src/apiserver/storage/continue-token.ts';
 import { Harness, configMap, configMaps, pod, pods } from './harness.ts';
+import { settle } from './test-platform.ts';
 
 const names = (list: { items: { metadata: { name: string } }[] }): string[] =>
   list.items.map(({ metadata }) => metadata.name);
@@ -130,6 +131,68 @@ describe('a list', () => {
     const deleted = await h.must('DELETE', `${configMaps}?labelSelector=odd%3Dtrue`);
     expect(names(deleted as never)).toEqual(['a', 'c', 'e']);
     expect(names((await h.must('GET', configMaps)) as never)).toEqual(['b', 'd']);
+  });
+});
+
+describe('later pages', () => {
+  const name = fc.constantFrom(...'abcdefg');
+  const writes = fc.array(fc.tuple(name, fc.boolean()), { maxLength: 12 });
+
+  it('come from the cache, and are what the list was when it began', async () => {
+    await fc.assert(
+      fc.asyncProperty(
+        writes,
+        fc.array(writes),
+        fc.integer({ min: 1, max: 3 }),
+        async (first, later, limit) => {
+          const h = await Harness.start();
+          let count = 0;
+          const write = async (steps: readonly (readonly [string, boolean])[] = []): Promise<void> => {
+            for (const [one, stays] of steps) {
+              await h.call('DELETE', `${configMaps}/${one}`);
+              if (stays) await h.must('POST', configMaps, configMap(one, { count: String(count++) }));
+            }
+            await h.must('POST', '/api/v1/namespaces/kube-public/configmaps', configMap(`a${count++}`));
+            await settle();
+          };
+          await write(first);
+          const { items } = await h.must('GET', configMaps);
+          const range = vi.spyOn(h.etcd, 'range');
+          let token = '';
+          for (let at = 0; at === 0 || token !== ''; at += limit) {
+            const page = await h.must('GET', `${configMaps}?limit=${limit}&continue=${token}`);
+            expect(page['items']).toEqual(items.slice(at, at + limit));
+            expect(page['metadata'].remainingItemCount ?? 0).toBe(Math.max(0, items.length - at - limit));
+            token = page['metadata'].continue ?? '';
+            await write(later[at]);
+          }
+          expect(range.mock.calls.filter(([{ rangeEnd }]) => rangeEnd !== undefined)).toEqual([]);
+          await h.server.stop();
+        },
+      ),
+      { numRuns: 40 },
+    );
+  });
+
+  it('come from the store at a server that has started since', async () => {
+    const h = await Harness.start();
+    for (const one of 'abc') await h.must('POST', configMaps, configMap(one));
+    const { metadata } = await h.must('GET', `${configMaps}?limit=1`);
+    await h.must('DELETE', `${configMaps}/b`);
+    const other = await Harness.start({ etcd: h.etcd });
+    expect(names((await other.must('GET', `${configMaps}?continue=${metadata.continue}`)) as never)).toEqual([
+      'b',
+      'c',
+    ]);
+  });
+
+  it('go on behind a name that is not ASCII', async () => {
+    const h = await Harness.start();
+    const roles = '/apis/rbac.authorization.k8s.io/v1/namespaces/default/roles';
+    for (const one of ['é', '読む']) await h.must('POST', roles, { metadata: { name: one } });
+    const { metadata } = await h.must('GET', `${roles}?limit=1`);
+    expect(Buffer.from(metadata.continue, 'base64url').toString()).toContain('"/é\\u0000"');
+    expect(names((await h.must('GET', `${roles}?continue=${metadata.continue}`)) as never)).toEqual(['読む']);
   });
 });
 

@@ -6,7 +6,7 @@ import { decodeContinueToken, encodeContinueToken } from '../storage/continue-to
 import type { EncodedObject } from '../serialization/encoded-object.ts';
 import { isCompacted, isFutureRevision } from '../storage/etcd-failure.ts';
 import type { ListOptions } from '../requests/list-options.ts';
-import type { Storage } from '../storage/storage.ts';
+import type { Page, PageRequest, Storage } from '../storage/storage.ts';
 import type { WatchCache } from '../watch/watch-cache.ts';
 
 /** Objects read at once while selectors thin a page out. */
@@ -19,7 +19,7 @@ export interface ListResult {
   readonly remainingItemCount?: number;
 }
 
-/** Lists of one resource: from the cache where its state will do, page by page from the store where not. */
+/** Lists of one resource: from the cache where it has the state that is wanted, page by page from the store where not. */
 export class Lister {
   readonly #storage: Storage;
   readonly #cache: WatchCache;
@@ -74,7 +74,7 @@ export class Lister {
     return this.#listPage(options, { ...token.value, revision: Math.max(0, token.value.revision) });
   }
 
-  /** One page straight from the store, filled up while selectors leave it short. */
+  /** One page at a revision, filled up while selectors leave it short. */
   async #listPage(
     options: ListOptions,
     from: { readonly revision: number; readonly start: string | undefined },
@@ -104,9 +104,13 @@ export class Lister {
     }
   }
 
-  async #readPage(prefix: string, request: { limit: number; revision: number; start?: string }) {
+  async #readPage(prefix: string, request: PageRequest): Promise<Page> {
     try {
-      return await this.#storage.list(prefix, request);
+      const cached = request.revision > 0 ? this.#cache.page(prefix, request) : undefined;
+      if (cached === undefined) return await this.#storage.list(prefix, request);
+      // A token expires with the store's history, whichever server is asked.
+      await this.#storage.checkRevision(request.revision);
+      return cached;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       if (isFutureRevision(error)) {

@@ -66,6 +66,15 @@ export interface Change {
   readonly value: Uint8Array;
 }
 
+export interface PageRequest {
+  /** 0 = all. */
+  readonly limit: number;
+  /** 0 = the newest. */
+  readonly revision: number;
+  /** Default: the first key. */
+  readonly start?: Key;
+}
+
 export interface Page {
   readonly objects: readonly EncodedObject[];
   /** The revision that was read. */
@@ -142,14 +151,16 @@ export class Storage {
     return header.revision;
   }
 
+  /** Reads no objects; refused by etcd when `revision` is compacted or in the future. */
+  async checkRevision(revision: number): Promise<void> {
+    await this.#etcd.range({ key: `${this.#prefix}/`, revision });
+  }
+
   /**
    * Objects in key order below `prefix` (see prefixOf). `revision` 0 reads the newest state; another one is
    * refused by etcd when it is compacted or in the future.
    */
-  async list(
-    prefix: Key,
-    options: { readonly limit?: number; readonly revision?: number; readonly start?: Key } = {},
-  ): Promise<Page> {
+  async list(prefix: Key, options: Partial<PageRequest> = {}): Promise<Page> {
     const { key, rangeEnd } = this.#rangeOf(prefix);
     const { limit = 0, revision = 0, start = key } = options;
     assert(start >= key, 'a page starts inside its list');

@@ -4,6 +4,7 @@ import { compactBytes } from '../../base/bytes.ts';
 import { assert } from '../../base/assert.ts';
 import type { Deferred } from '../../base/deferred.ts';
 import { deferred } from '../../base/deferred.ts';
+import { compareStrings } from '../../base/order.ts';
 import { OrderedMap } from '../../base/ordered-map.ts';
 import type { Event, Key, Revision, Watch } from '../../etcd/client.ts';
 import { prefixEnd } from '../../etcd/client.ts';
@@ -14,7 +15,7 @@ import { CacheEvent } from './cache-event.ts';
 import { CacheListeners, type CacheListener } from './cache-listeners.ts';
 import type { EncodedObject } from '../serialization/encoded-object.ts';
 import { Rounds } from './rounds.ts';
-import type { ObjectStore, Storage } from '../storage/storage.ts';
+import type { ObjectStore, Page, PageRequest, Storage } from '../storage/storage.ts';
 
 /** Changes a resource's history holds; a watch that starts before the oldest must list again. */
 export const watchCacheEventsMax = 4_096;
@@ -97,13 +98,33 @@ export class WatchCache {
   /** The objects below `prefix`, the resource's or a namespace's: all, or the first so many. */
   snapshot(prefix: Key, limit = Infinity): CacheSnapshot {
     assert(this.#ready, 'a snapshot of a cache that was never filled');
-    const objects: EncodedObject[] = [];
-    const leaves = this.#objects.scanLeaves(`${prefix}/`, prefixEnd(`${prefix}/`));
-    while (objects.length < limit && leaves.next()) {
-      const { values, from, to } = leaves;
-      for (let at = from; at < to && objects.length < limit; at++) objects.push(values[at]!);
+    return { revision: this.#revision, objects: this.#scan(`${prefix}/`, prefixEnd(`${prefix}/`), limit) };
+  }
+
+  /**
+   * What `Storage.list` would answer, made of the present state with the later changes undone (KEP-4988); undefined when the history
+   * does not reach `revision`.
+   */
+  page(prefix: Key, { limit, revision, start = `${prefix}/` }: PageRequest): Page | undefined {
+    const changes = this.#ready && revision <= this.#revision ? this.changesSince(revision) : undefined;
+    if (changes === undefined) return undefined;
+    const end = prefixEnd(`${prefix}/`);
+    const before = new Map<Key, EncodedObject | undefined>();
+    for (const { key, previous } of changes) {
+      if (key >= start && key < end && !before.has(key)) before.set(key, previous);
     }
-    return { revision: this.#revision, objects };
+    const wanted = limit > 0 ? limit : Infinity;
+    let objects = this.#scan(start, end, wanted + before.size);
+    let count = this.#objects.count(start, end);
+    if (before.size > 0) {
+      const restored = [...before.values()].filter((object) => object !== undefined);
+      count += restored.length - [...before.keys()].filter((key) => this.get(key) !== undefined).length;
+      objects = [...objects.filter(({ key }) => !before.has(key)), ...restored]
+        .toSorted((a, b) => compareStrings(a.key, b.key))
+        .slice(0, wanted);
+    }
+    const remaining = count - objects.length;
+    return { objects, revision, lastKey: objects.at(-1)?.key, more: remaining > 0, remaining };
   }
 
   /** How many objects are below `prefix`. */
@@ -192,6 +213,16 @@ export class WatchCache {
 
   get #prefix(): Key {
     return this.#storage.prefixOf(undefined);
+  }
+
+  #scan(start: Key, end: Key, limit: number): readonly EncodedObject[] {
+    const objects: EncodedObject[] = [];
+    const leaves = this.#objects.scanLeaves(start, end);
+    while (objects.length < limit && leaves.next()) {
+      const { values, from, to } = leaves;
+      for (let at = from; at < to && objects.length < limit; at++) objects.push(values[at]!);
+    }
+    return objects;
   }
 
   /** Lists all at one revision and makes that the state. */
