@@ -27,6 +27,7 @@ import type { OpenIdIssuer } from './authentication/openid/openid-tokens.ts';
 import { BearerTokens } from './authentication/tokens/bearer-tokens.ts';
 import { bootstrapTokens } from './authentication/tokens/bootstrap-tokens.ts';
 import { plainTokens } from './authentication/tokens/plain-tokens.ts';
+import { withProtocolToken } from './authentication/tokens/protocol-token.ts';
 import { ServiceAccountTokens } from './authentication/tokens/service-account-tokens.ts';
 import type { ServiceAccountOptions } from './authentication/tokens/service-account-tokens.ts';
 import { WebhookTokens } from './authentication/tokens/webhook-tokens.ts';
@@ -392,7 +393,7 @@ export class ApiServer {
     return { ...response, headers };
   }
 
-  async #answer(request: HttpServerRequest, info: RequestInfo, id: string): Promise<HttpResponse> {
+  async #answer(given: HttpServerRequest, info: RequestInfo, id: string): Promise<HttpResponse> {
     let trail: AuditTrail | undefined;
     let admitted: Admitted | undefined;
     const marked = (response: HttpResponse): HttpResponse | Promise<HttpResponse> => {
@@ -401,6 +402,7 @@ export class ApiServer {
       return trail?.answered(whole) ?? whole;
     };
     try {
+      const request = withProtocolToken(given);
       if (request.body.length > bodyBytesMax) throw requestEntityTooLarge(bodyBytesMax);
       const asker = await this.#authentication.authenticate(request);
       const asked = attributesOf(asker, info);
@@ -422,7 +424,7 @@ export class ApiServer {
           : this.#answerOther(request, info, user));
       return marked(await answer);
     } catch (error) {
-      const serializer = negotiateOrJson(request, info.query);
+      const serializer = negotiateOrJson(given, info.query);
       if (error instanceof ApiError) return marked(errorResponse(error, serializer));
       if (!(error instanceof EtcdError)) throw error;
       const { method, path } = info;

@@ -27,22 +27,31 @@ const messageTooBig = 1009;
 
 type Headers = Readonly<Record<string, string>>;
 
-/** The headers of the 101 that opens a WebSocket, with the first protocol of ours that the client offers; undefined: it offers none. */
+/** The protocols that a client names, in its order. */
+export function offeredProtocols(request: Headers): readonly string[] {
+  return (request['sec-websocket-protocol'] ?? '').split(',').map((name) => name.trim());
+}
+
+/**
+ * The headers of the 101 that opens a WebSocket, with the first protocol of ours that the client offers; '' is for one that names none.
+ * undefined: it offers none of them, or wants no WebSocket.
+ */
 export function webSocketHeaders(
   request: Headers,
   protocols: readonly string[],
 ): { readonly protocol: string; readonly headers: Headers } | undefined {
-  const offered = new Set((request['sec-websocket-protocol'] ?? '').split(',').map((name) => name.trim()));
-  const protocol = protocols.find((one) => offered.has(one));
   const key = request['sec-websocket-key'];
-  if (protocol === undefined || key === undefined) return undefined;
+  if (key === undefined || request['upgrade']?.toLowerCase() !== 'websocket') return undefined;
+  const offered = offeredProtocols(request);
+  const protocol = protocols.find((one) => offered.includes(one));
+  if (protocol === undefined) return undefined;
   return {
     protocol,
     headers: {
       upgrade: 'websocket',
       connection: 'Upgrade',
       'sec-websocket-accept': encodeBase64(sha1(encodeUtf8(key + acceptSuffix))),
-      'sec-websocket-protocol': protocol,
+      ...(protocol !== '' && { 'sec-websocket-protocol': protocol }),
     },
   };
 }
@@ -55,7 +64,7 @@ export interface WebSocketEvents {
   closed(): void;
 }
 
-/** The server's side of a WebSocket (RFC 6455); sends binary messages. */
+/** The server's side of a WebSocket (RFC 6455). */
 export class WebSocket implements StreamEvents {
   readonly #stream: ByteStream;
   readonly #events: WebSocketEvents;
@@ -71,6 +80,11 @@ export class WebSocket implements StreamEvents {
   /** False asks the writer to wait for `drained`. */
   send(...parts: readonly Uint8Array[]): boolean {
     return this.#isClosing || this.#write(opcodes.binary, concatBytes(parts));
+  }
+
+  /** The same for UTF-8, as a text message. */
+  sendText(...parts: readonly Uint8Array[]): boolean {
+    return this.#isClosing || this.#write(opcodes.text, concatBytes(parts));
   }
 
   /** Says goodbye; what was sent before still arrives. */

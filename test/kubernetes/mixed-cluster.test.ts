@@ -73,6 +73,20 @@ describe.skipIf(!canRun).each(isThorough ? mixtures : mixtures.slice(0, 1))(
       await forward.stop();
     });
 
+    it('forwards a port for client-node', async () => {
+      const pod = await kubectl(
+        'get',
+        'pods',
+        '--selector=app=web',
+        '--output=jsonpath={.items[0].metadata.name}',
+      );
+      const script = `
+        const input = new stream.PassThrough();
+        await new k8s.PortForward(config).portForward('shop', '${pod}', [80], process.stdout, process.stdout, input);
+        input.write('GET / HTTP/1.0\\r\\n\\r\\n');`;
+      expect(await cluster.withClientNode(script)).toMatch(/200 OK[^]*ahoy/);
+    });
+
     it('gives a pod a token that says who it is', async () => {
       const token = await kubectl(
         'exec',

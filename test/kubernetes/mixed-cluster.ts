@@ -1,5 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -70,6 +71,18 @@ export class MixedCluster {
   /** What kubectl prints. @throws its complaint */
   kubectl(...args: readonly string[]): Promise<string> {
     return this.#run(must(findKubectl()), this.#asAdmin(args));
+  }
+
+  /** What a script prints that has client-node as `k8s`, and the administrator's `config`. @throws its complaint */
+  withClientNode(script: string): Promise<string> {
+    const library = JSON.stringify(createRequire(import.meta.url).resolve('@kubernetes/client-node'));
+    const begin = `import * as k8s from ${library}; const config = new k8s.KubeConfig(); config.loadFromFile(process.argv[1]);`;
+    return this.#run(process.execPath, [
+      '--input-type=module',
+      '-e',
+      begin + script,
+      this.#path('admin.conf'),
+    ]);
   }
 
   /** A kubectl that goes on. */

@@ -1,7 +1,6 @@
 import { badRequest, methodNotAllowed, unknownResource } from '../../api/errors.ts';
 import type { Resource, Verb } from '../../api/resource.ts';
 import { ApiError } from '../../api/status.ts';
-import { must } from '../../base/assert.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { User } from '../authentication/user.ts';
 import { parseListOptions, resourceVersionOf } from './list-options.ts';
@@ -15,6 +14,7 @@ import { presentationOf } from '../serialization/presentation.ts';
 import { scaleTable } from '../subresources/scale.ts';
 import { subresourceHandlers } from '../subresources/subresources.ts';
 import { startWatch } from '../watch/watch-handler.ts';
+import { watchResponse } from '../watch/watch-response.ts';
 
 /** Kinds whose DELETE answers with the object even when it is gone at once (ReturnDeletedObject). */
 const returnsDeleted: ReadonlySet<string> = new Set(['pods', 'services']);
@@ -103,8 +103,7 @@ export class ResourceHandler {
         const options = parseListOptions(info.query, resource, info, 'watch');
         const { platform, watchSecondsMin } = this.#parts;
         const body = await startWatch(platform, registry, options, call.presentation, watchSecondsMin);
-        const { streamType } = call.serializer;
-        return { status: 200, headers: { 'content-type': must(streamType) }, body };
+        return watchResponse(call.request, call.serializer, body);
       }
       case 'create': {
         const object = await registry.create(call.objectIn(resource), info.namespace, call.writeOptions);

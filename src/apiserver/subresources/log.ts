@@ -1,7 +1,12 @@
 import type { Pod } from '../../api/types.ts';
-import { emptyBytes } from '../../base/bytes.ts';
+import { encodeBase64 } from '../../base/base64.ts';
+import { emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
+import { bodyInWebSocket } from '../../streaming/body-socket.ts';
+import { webSocketHeaders } from '../../streaming/web-socket.ts';
 import { containerOf, nodeOfPod } from './pod-target.ts';
 import type { SubresourceHandler } from './subresources.ts';
+
+const base64Protocol = 'base64.binary.k8s.io';
 
 /** What is handed on to the kubelet. */
 const logParameters = [
@@ -29,6 +34,12 @@ export const log: SubresourceHandler = async (call) => {
   const text = parameters.toString();
   const path = `/containerLogs/${pod.metadata.namespace}/${call.name}/${container}${text === '' ? '' : `?${text}`}`;
   const request = { method: 'GET', path, headers: {}, body: emptyBytes };
-  const response = await kubelets.ask(node, request, 200);
-  return { status: 200, headers: { 'content-type': 'text/plain' }, body: response.body };
+  const { body } = await kubelets.ask(node, request, 200);
+  const socket = webSocketHeaders(call.request.headers, ['binary.k8s.io', base64Protocol, '']);
+  if (socket === undefined) return { status: 200, headers: { 'content-type': 'text/plain' }, body };
+  return bodyInWebSocket(socket.headers, body, (client, chunk) =>
+    socket.protocol === base64Protocol
+      ? client.sendText(encodeUtf8(encodeBase64(chunk)))
+      : client.send(chunk),
+  );
 };

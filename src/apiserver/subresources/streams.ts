@@ -7,11 +7,15 @@ import { Tunnel } from '../../streaming/tunnel.ts';
 import { WebSocket, webSocketHeaders } from '../../streaming/web-socket.ts';
 import { attributesOf } from '../authorization/authorization.ts';
 import type { ResourceCall } from '../requests/resource-call.ts';
-import { CommandRelay } from './command-relay.ts';
 import { containerOf, nodeOfPod } from './pod-target.ts';
+import { Relay } from './relay.ts';
+import { commandStreams, portStreams } from './relayed-streams.ts';
 import type { SubresourceHandler } from './subresources.ts';
 
-const commandProtocols = ['v5.channel.k8s.io', 'v4.channel.k8s.io'] as const;
+const v4Protocols = ['v4.channel.k8s.io', 'v4.base64.channel.k8s.io'] as const;
+const commandProtocols = ['v5.channel.k8s.io', ...v4Protocols, 'channel.k8s.io', 'base64.channel.k8s.io', ''];
+/** Two channels each, and a byte to tell them apart. */
+const portsMax = 127;
 /** SPDY as it is, in the messages of a WebSocket. */
 const tunnelProtocol = 'SPDY/3.1+portforward.k8s.io';
 
@@ -44,15 +48,22 @@ export const command: SubresourceHandler = async (call, { name: root }) => {
   const path = `/${root}/${pod.metadata.namespace}/${call.name}/${container}?${parameters.toString()}`;
   const socket = webSocketHeaders(call.request.headers, commandProtocols);
   if (socket === undefined) return tunnel(call, pod, path);
-  const relay = new CommandRelay(wanted.map(([name]) => name));
-  await upgradeKubelet(call, pod, path, socket.protocol, relay.kubelet);
+  const relay = new Relay(
+    socket.protocol,
+    commandStreams(
+      wanted.map(([name]) => name),
+      socket.protocol,
+    ),
+  );
+  // In SPDY v5 is v4.
+  await upgradeKubelet(call, pod, path, 'v4.channel.k8s.io', relay.kubelet);
   return { status: 101, headers: socket.headers, body: emptyBytes, upgrade: relay.client };
 };
 
-/** `pods/portforward`. */
+/** `pods/portforward`: kubectl names its ports in SPDY, other clients in the query. @throws ApiError */
 export const portForward: SubresourceHandler = async (call) => {
   await requireCreate(call);
-  const ports = call.info.query.getAll('ports').map(Number);
+  const ports = portsOf(call.info.query);
   await call.admit('CONNECT', {
     kind: 'PodPortForwardOptions',
     apiVersion: 'v1',
@@ -60,8 +71,14 @@ export const portForward: SubresourceHandler = async (call) => {
   });
   const pod = (await call.registry.get(call.info.namespace, call.name)) as Pod;
   const path = `/portForward/${pod.metadata.namespace}/${call.name}`;
-  const socket = webSocketHeaders(call.request.headers, [tunnelProtocol]);
+  const socket = webSocketHeaders(call.request.headers, [tunnelProtocol, ...v4Protocols, '']);
   if (socket === undefined) return tunnel(call, pod, path);
+  if (socket.protocol !== tunnelProtocol) {
+    if (ports.length === 0) throw badRequest('query parameter "port" is required');
+    const relay = new Relay(socket.protocol, portStreams(ports));
+    await upgradeKubelet(call, pod, path, 'portforward.k8s.io', relay.kubelet);
+    return { status: 101, headers: socket.headers, body: emptyBytes, upgrade: relay.client };
+  }
   const bytes = new Tunnel();
   await upgradeKubelet(call, pod, path, 'portforward.k8s.io', bytes.first);
   return {
@@ -71,6 +88,18 @@ export const portForward: SubresourceHandler = async (call) => {
     upgrade: (stream) => inMessages(bytes, stream),
   };
 };
+
+/** @throws ApiError BadRequest */
+function portsOf(query: URLSearchParams): readonly number[] {
+  const texts = query.getAll('ports').flatMap((list) => list.split(','));
+  if (texts.length > portsMax) throw badRequest(`at most ${portsMax} ports can be forwarded at once`);
+  return texts.map((text) => {
+    const port = Number(text);
+    if (!/^\d+$/.test(text) || port < 1 || port > 65_535)
+      throw badRequest(`unable to parse ${JSON.stringify(text)} as a port`);
+    return port;
+  });
+}
 
 /** A WebSocket begins with a GET, and who may only read everything must not get a shell by it (as Kubernetes since 1.35). */
 export async function requireCreate({ parts, user, info }: ResourceCall): Promise<void> {

@@ -1,0 +1,52 @@
+import { emptyBytes } from '../base/bytes.ts';
+import { NetworkError } from '../platform/errors.ts';
+import type { HttpResponse } from '../platform/http.ts';
+import { WebSocket } from './web-socket.ts';
+
+const internalError = 1011;
+
+/** Sends a chunk as messages; false asks to wait. */
+export type SendChunk = (socket: WebSocket, chunk: Uint8Array) => boolean;
+
+/** An answer that carries `body` in a WebSocket, as browsers ask for watches and logs. `headers`: of webSocketHeaders. */
+export function bodyInWebSocket(
+  headers: HttpResponse['headers'],
+  body: HttpResponse['body'],
+  send: SendChunk,
+): HttpResponse {
+  const chunks = body instanceof Uint8Array ? [body].values() : body[Symbol.asyncIterator]();
+  let wake = (): void => {};
+  let isClosed = false;
+
+  async function pump(socket: WebSocket): Promise<void> {
+    try {
+      for (let next = await chunks.next(); next.done !== true; next = await chunks.next()) {
+        if (isClosed) return;
+        if (!send(socket, next.value)) await new Promise<void>((resolve) => (wake = resolve));
+      }
+      socket.close();
+    } catch (error) {
+      if (!(error instanceof NetworkError)) throw error;
+      socket.close(internalError);
+    }
+  }
+
+  return {
+    status: 101,
+    headers,
+    body: emptyBytes,
+    upgrade: (stream) => {
+      const socket = new WebSocket(stream, () => ({
+        message: () => {},
+        drained: () => wake(),
+        closed: () => {
+          isClosed = true;
+          wake();
+          void chunks.return?.();
+        },
+      }));
+      void pump(socket);
+      return socket;
+    },
+  };
+}

@@ -1,0 +1,40 @@
+import { decodeBase64, encodeBase64 } from '../base/base64.ts';
+import { decodeUtf8, emptyBytes, encodeUtf8 } from '../base/bytes.ts';
+import type { ByteStream } from '../platform/streams.ts';
+import { WebSocket, type WebSocketEvents } from './web-socket.ts';
+
+const digitZero = 0x30;
+
+export interface ChannelEvents extends Omit<WebSocketEvents, 'message'> {
+  message(channel: number, bytes: Uint8Array): void;
+}
+
+/**
+ * Numbered streams in one WebSocket, as in Kubernetes' `channel.k8s.io` protocols: the first byte of a message says which it is of. In those
+ * that are called `base64` it is a digit, and the rest is text.
+ */
+export class ChannelSocket {
+  readonly socket: WebSocket;
+  readonly #isBase64: boolean;
+
+  constructor(stream: ByteStream, protocol: string, events: ChannelEvents) {
+    this.#isBase64 = protocol.includes('base64');
+    this.socket = new WebSocket(stream, () => ({
+      ...events,
+      message: (bytes) => {
+        const [channel] = bytes;
+        if (channel === undefined) return;
+        const rest = bytes.subarray(1);
+        if (this.#isBase64) events.message(channel - digitZero, decodeBase64(decodeUtf8(rest)) ?? emptyBytes);
+        else events.message(channel, rest);
+      },
+    }));
+  }
+
+  /** False asks the writer to wait for `drained`. */
+  send(channel: number, bytes: Uint8Array): boolean {
+    return this.#isBase64
+      ? this.socket.sendText(Uint8Array.of(digitZero + channel), encodeUtf8(encodeBase64(bytes)))
+      : this.socket.send(Uint8Array.of(channel), bytes);
+  }
+}
