@@ -80,6 +80,7 @@ describe('API services', () => {
     const seen: [Address, HttpRequest][] = [];
     const remote = async (address: Address, request: HttpRequest): Promise<HttpResponse> => {
       seen.push([address, request]);
+      if (request.headers['upgrade'] !== undefined) return { status: 101, headers: {}, body: request.body };
       const body = answers[request.path] ?? { kind: 'PodMetricsList' };
       const bytes = new TextEncoder().encode(JSON.stringify(body));
       return { status: 200, headers: { 'content-type': 'application/json' }, body: bytes };
@@ -120,6 +121,11 @@ describe('API services', () => {
       repeated: { 'x-remote-group': ['system:masters', 'system:authenticated'] },
     });
     expect(request.headers['authorization']).toBeUndefined();
+
+    const upgrade = { connection: 'Upgrade', upgrade: 'websocket' };
+    const upgraded = await harness.respond('GET', path, undefined, { headers: upgrade });
+    expect(upgraded).toMatchObject({ status: 101, upgrade: expect.any(Function) });
+    expect(seen.at(-1)![1].headers).toMatchObject({ ...upgrade, 'x-remote-user': 'admin' });
 
     await harness.get('/openapi/v3/apis/metrics.k8s.io/v1beta1?hash=OURS');
     expect(seen.at(-1)![1].path).toBe('/openapi/v3/apis/metrics.k8s.io/v1beta1');

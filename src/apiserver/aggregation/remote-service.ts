@@ -14,6 +14,7 @@ import { CachedObjects } from '../admission/cached-objects.ts';
 import { userOf } from '../authentication/user.ts';
 import type { User } from '../authentication/user.ts';
 import { answerText } from '../foreign-server.ts';
+import { handOn } from '../handing-on.ts';
 import type { Registries } from '../registry/registries.ts';
 import { textResponse } from '../requests/responses.ts';
 
@@ -126,22 +127,20 @@ export class RemoteService {
     if (!address.ok) return textResponse(503, 'service unavailable\n');
     const { method, path, body, left } = request;
     const identity = headersOf(user);
-    const headers = {
-      ...withoutIdentity(request.headers),
-      ...identity.headers,
-      host: this.#tls.serverName,
-    };
+    const { http } = this.#platform.network;
     const options = { tls: this.#tls, ...(left !== undefined && { signal: left() }) };
     try {
-      const response = await this.#platform.network.http.request(
-        address.value,
-        { method, path, headers, repeated: identity.repeated, body },
-        options,
-      );
+      const response = await handOn(request.headers, (kept, accept) => {
+        const headers = { ...kept, ...identity.headers, host: this.#tls.serverName };
+        const passed = { method, path, headers, repeated: identity.repeated, body };
+        return accept === undefined
+          ? http.request(address.value, passed, options)
+          : http.upgrade(address.value, passed, options, accept);
+      });
       // It would lead the client, who trusts this server, to wherever that one likes.
       if (response.status >= 300 && response.status < 400 && response.headers['location'] !== undefined)
         return textResponse(502, 'the backend attempted to redirect this request, which is not permitted');
-      return { ...response, headers: withoutHops(response.headers) };
+      return response;
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
       return textResponse(503, `error trying to reach service: ${error.message}`);
@@ -212,31 +211,6 @@ function headersOf({ name, uid, groups, extra }: User): Required<Pick<HttpReques
     headers: { 'x-remote-user': name, ...(uid !== '' && { 'x-remote-uid': uid }) },
     repeated: { 'x-remote-group': groups, ...Object.fromEntries(more) },
   };
-}
-
-/** Of one connection, not of the request. */
-const hops: ReadonlySet<string> = new Set([
-  'connection',
-  'content-length',
-  'keep-alive',
-  'proxy-connection',
-  'te',
-  'trailer',
-  'transfer-encoding',
-  'upgrade',
-]);
-
-function withoutHops(headers: Readonly<Record<string, string>>): Record<string, string> {
-  return Object.fromEntries(Object.entries(headers).filter(([name]) => !hops.has(name)));
-}
-
-/** Without what the user proved himself with, or says he was. */
-function withoutIdentity(headers: Readonly<Record<string, string>>): Record<string, string> {
-  return Object.fromEntries(
-    Object.entries(withoutHops(headers)).filter(
-      ([name]) => name !== 'authorization' && !/^(x-remote|impersonate)-/.test(name),
-    ),
-  );
 }
 
 /** The resources of an APIResourceList; none when it is not one. */

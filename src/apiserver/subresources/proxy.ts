@@ -2,24 +2,15 @@ import { badRequest, internal, serviceUnavailable } from '../../api/errors.ts';
 import { listOf, mapOf, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
 import type { Node, Pod } from '../../api/types.ts';
+import { emptyBytes } from '../../base/bytes.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
-import { Tunnel } from '../../streaming/tunnel.ts';
+import { handOn, upgradeOf, type Send } from '../handing-on.ts';
+import type { ResourceRequest } from '../requests/request-info.ts';
 import type { ResourceCall } from '../requests/resource-call.ts';
 import { requireCreate } from './streams.ts';
 import type { SubresourceHandler } from './subresources.ts';
-
-/** What is between client and this server, and not for the one behind it. */
-const ownHeaders: ReadonlySet<string> = new Set([
-  'authorization',
-  'connection',
-  'content-length',
-  'host',
-  'keep-alive',
-  'transfer-encoding',
-  'upgrade',
-]);
 
 interface Target {
   readonly address: Address;
@@ -29,70 +20,59 @@ interface Target {
 /** `nodes/proxy`, `pods/proxy` and `services/proxy`: HTTP, handed on to who is meant, and his answer back. */
 export const proxy: SubresourceHandler = async (call, { kind }) => {
   const { request, info } = call;
-  const start = info.path.indexOf('/proxy', info.path.indexOf(`/${info.resource}/`)) + '/proxy'.length;
-  const query = info.query.toString();
-  const upgrade = /upgrade/i.test(request.headers['connection'] ?? '')
-    ? request.headers['upgrade']
-    : undefined;
+  const rest = restOf(info);
+  const query = request.path.slice(info.path.length);
+  const isUpgrade = upgradeOf(request.headers) !== undefined;
   // A kubelet's streams are shells.
-  if (upgrade !== undefined && info.resource === 'nodes') await requireCreate(call);
-  await call.admit('CONNECT', { kind, apiVersion: 'v1', path: info.path.slice(start) });
+  if (isUpgrade && info.resource === 'nodes') await requireCreate(call);
+  await call.admit('CONNECT', { kind, apiVersion: 'v1', path: rest });
   const target = await targetOf(call);
-  const path = `${info.path.slice(start) || '/'}${query === '' ? '' : `?${query}`}`;
-  const headers = Object.fromEntries(
-    Object.entries(request.headers).filter(([name]) => !ownHeaders.has(name)),
-  );
-  const tunnel = upgrade === undefined ? undefined : new Tunnel();
-  const forwarded = {
-    ...headers,
-    ...(upgrade !== undefined && { connection: 'Upgrade', upgrade }),
-    'x-forwarded-for': request.remoteHost,
-    'x-forwarded-uri': info.path,
-  };
-  let response: HttpResponse;
+  const { method, body } = request;
+  // A page's relative links are right only below the slash.
+  if (rest === '' && !isUpgrade && (method === 'GET' || method === 'HEAD'))
+    return { status: 301, headers: { location: `${info.path}/${query}` }, body: emptyBytes };
+  const forwarded = { 'x-forwarded-for': request.remoteHost, 'x-forwarded-uri': info.path };
   try {
-    response = await handOn(
-      call,
-      target,
-      { method: request.method, path, headers: forwarded, body: request.body },
-      tunnel,
+    return await handOn(request.headers, (headers, accept) =>
+      send(
+        call,
+        target,
+        { method, path: `${rest || '/'}${query}`, headers: { ...headers, ...forwarded }, body },
+        accept,
+      ),
     );
   } catch (error) {
     if (!(error instanceof NetworkError)) throw error;
     throw serviceUnavailable(`error trying to reach service: ${error.message}`);
   }
-  if (response.status === 101) {
-    if (tunnel === undefined)
-      throw serviceUnavailable('error trying to reach service: it switches protocols unasked');
-    return { ...response, upgrade: tunnel.second };
-  }
-  const {
-    connection: _,
-    'transfer-encoding': _encoding,
-    'content-length': _length,
-    ...kept
-  } = response.headers;
-  return { ...response, headers: kept };
 };
 
-/** `tunnel` takes the connection if it goes on in another protocol. */
-function handOn(
+/** What follows `proxy` in the path, as it was sent. Segments are counted: the namespace or the name may be `proxy`, too. */
+function restOf({ path, namespace }: ResourceRequest): string {
+  const segments = namespace === undefined ? 4 : 6;
+  const rest = new RegExp(`^(?:/+[^/]+){${segments}}/+proxy(/.*)?$`).exec(path);
+  if (rest === null)
+    throw badRequest('slashes and the word proxy must not be escaped in the path that leads to a proxy');
+  return rest[1] ?? '';
+}
+
+/** `accept` takes the connection if it goes on in another protocol. */
+function send(
   { parts }: ResourceCall,
   target: Target | Node,
   request: HttpRequest,
-  tunnel: Tunnel | undefined,
+  accept: Parameters<Send>[1],
 ): Promise<HttpResponse> {
-  if ('metadata' in target)
-    return parts.kubelets.request(target, request, tunnel && { accept: tunnel.first });
+  if ('metadata' in target) return parts.kubelets.request(target, request, accept && { accept });
   const { address, tls } = target;
   const { http } = parts.platform.network;
   // As kube-apiserver's proxy transport: nobody has a certificate for a pod's address. No credentials go that way.
   const options = {
     tls: tls === 'foreign' ? { ca: '', serverName: address.host, isUnchecked: true } : tls,
   } as const;
-  return tunnel === undefined
+  return accept === undefined
     ? http.request(address, request, options)
-    : http.upgrade(address, request, options, tunnel.first);
+    : http.upgrade(address, request, options, accept);
 }
 
 /** Names may say how and where: `https:web:8443`, `web:http`. A node: its kubelet is meant. */
