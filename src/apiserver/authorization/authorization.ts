@@ -56,7 +56,9 @@ export class Authorization implements Authorizer {
 /** What a request line asks for. */
 export function attributesOf(user: User, info: RequestInfo): Attributes {
   if (!info.isResource) return { type: 'path', user, verb: info.method.toLowerCase(), path: info.path };
-  const { verb = '', group, version, resource, subresource = '', namespace = '', name = '', query } = info;
+  const { verb = '', group, version, resource, subresource = '', name = '', query } = info;
+  // A namespace is in itself: a binding there lets its tenants read it.
+  const { namespace = resource === 'namespaces' ? name : '' } = info;
   const attributes = {
     type: 'resource',
     user,

@@ -204,3 +204,22 @@ it.each(['pods/exec', 'pods/attach', 'pods/portforward', 'nodes/proxy'])(
     expect(answer.json['message']).toContain(`cannot create resource "${way}"`);
   },
 );
+
+/** A server where `vera` has these rules in the namespace `default`. */
+async function withRules(...rules: PolicyRule[]): Promise<Harness> {
+  const h = await Harness.start();
+  await h.must('POST', `${rbac}/namespaces/default/roles`, role('vera', rules));
+  await h.must('POST', `${rbac}/namespaces/default/rolebindings`, binding('vera', 'Role:vera', 'User:vera'));
+  await settle();
+  return h;
+}
+
+it('counts a namespace as being in itself', async () => {
+  const h = await withRules({ apiGroups: [''], resources: ['namespaces'], verbs: ['get', 'list'] });
+  const get = (rest: string) => h.call('GET', `/api/v1/namespaces${rest}`, undefined, as('vera'));
+  expect((await get('/default')).status).toBe(200);
+  expect((await get('/kube-system')).json['message']).toContain('in the namespace "kube-system"');
+  expect((await get('?fieldSelector=metadata.name%3Ddefault')).json['message']).toContain(
+    'at the cluster scope',
+  );
+});
