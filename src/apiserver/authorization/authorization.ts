@@ -73,7 +73,11 @@ export function attributesOf(user: User, info: RequestInfo): Attributes {
   const fieldSelector = fieldRequirementsOf(query.get('fieldSelector') ?? '');
   // A list of one name is a question about that name.
   const named = fieldSelector.find(({ field, negated }) => field === 'metadata.name' && !negated);
-  return { ...attributes, name: verb === 'deletecollection' ? '' : (named?.value ?? ''), fieldSelector };
+  return {
+    ...attributes,
+    name: verb === 'deletecollection' ? '' : name || (named?.value ?? ''),
+    fieldSelector,
+  };
 }
 
 /** The sentence of the real server (responsewriters.ForbiddenMessage). */

@@ -223,3 +223,17 @@ it('counts a namespace as being in itself', async () => {
     'at the cluster scope',
   );
 });
+
+it('judges a watch by the name in its path', async () => {
+  const h = await withRules({
+    apiGroups: [''],
+    resources: ['secrets'],
+    resourceNames: ['mine'],
+    verbs: ['watch'],
+  });
+  const status = async (rest: string) =>
+    (await h.respond('GET', `/api/v1/watch/namespaces/default/secrets/${rest}`, undefined, as('vera')))
+      .status;
+  expect(await status('mine')).toBe(200);
+  expect(await status('other?fieldSelector=metadata.name%3Dmine')).toBe(403);
+});
