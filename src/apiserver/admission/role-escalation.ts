@@ -50,7 +50,9 @@ export function roleEscalation({ authorization }: AdmissionContext): AdmissionPl
     const place = { user, resource: resource.resource, subresource: '', namespace, name };
     if (await isAllowed({ verb: 'escalate', ...place })) return;
     const object = request.object as unknown as JsonMap;
-    const why = objection(user, namespace, listOf(object['rules']) as readonly PolicyRule[]);
+    // Not validated yet. A rule without verbs gives nothing.
+    const rules = listOf(object['rules']).filter((rule) => listOf(mapOf(rule)['verbs']).length > 0);
+    const why = objection(user, namespace, rules as readonly PolicyRule[]);
     if (why !== undefined) throw forbidden(resource, name, why);
     // It may gather anything, so it takes everything.
     const gathers = [object, request.old as unknown as JsonMap | undefined].some((role) =>

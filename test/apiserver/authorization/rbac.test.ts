@@ -237,3 +237,18 @@ it('judges a watch by the name in its path', async () => {
   expect(await status('mine')).toBe(200);
   expect(await status('other?fieldSelector=metadata.name%3Dmine')).toBe(403);
 });
+
+const roles = `${rbac}/namespaces/default/roles`;
+const writeRoles = {
+  apiGroups: ['rbac.authorization.k8s.io'],
+  resources: ['roles'],
+  verbs: ['create', 'patch'],
+};
+const everything = { apiGroups: ['*'], resources: ['*'], verbs: ['*'] };
+
+it('tells who may not escalate that his rule has no verbs', async () => {
+  const h = await withRules(writeRoles);
+  const rules = [{ apiGroups: [''], resources: ['pods'] }, null];
+  const { json } = await h.call('POST', roles, { ...role('r', []), rules }, as('vera'));
+  expect(json['message']).toContain('rules[0].verbs: Required value');
+});
