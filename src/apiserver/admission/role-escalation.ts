@@ -5,7 +5,7 @@ import type { ApiObject, PolicyRule } from '../../api/types.ts';
 import { compareStrings } from '../../base/order.ts';
 import type { User } from '../authentication/user.ts';
 import type { ResourceAttributes } from '../authorization/authorizer.ts';
-import { compactRules, missingRules } from '../authorization/rbac/coverage.ts';
+import { compactRules, isTooWide, missingRules } from '../authorization/rbac/coverage.ts';
 import { quotedList, ruleText } from '../authorization/rbac/policy-rule.ts';
 import { rbacGroup } from '../authorization/rbac/rule-resolver.ts';
 import type { Binding } from '../authorization/rbac/rule-resolver.ts';
@@ -34,10 +34,10 @@ export function roleEscalation({ authorization }: AdmissionContext): AdmissionPl
   /** Why `user` may not give `rules` in `namespace`; undefined = he may. */
   const objection = (user: User, namespace: string, rules: readonly PolicyRule[]): string | undefined => {
     const { granted, errors } = authorization.rules.grantsOf(user, namespace);
-    const missing = missingRules(
-      granted.map(({ rule }) => rule),
-      rules,
-    );
+    const owned = granted.map(({ rule }) => rule);
+    if (isTooWide(owned, rules))
+      return 'the RBAC permissions to grant are too many to be compared with those held';
+    const missing = missingRules(owned, rules);
     if (missing.length === 0) return undefined;
     const shown = [...new Set(compactRules(missing).map(ruleText))].toSorted(compareStrings).join('\n');
     const who = `user ${JSON.stringify(user.name)} (groups=${quotedList(user.groups)})`;

@@ -252,3 +252,12 @@ it('tells who may not escalate that his rule has no verbs', async () => {
   const { json } = await h.call('POST', roles, { ...role('r', []), rules }, as('vera'));
   expect(json['message']).toContain('rules[0].verbs: Required value');
 });
+
+it('takes no rule apart into more pieces than it can hold', async () => {
+  const h = await withRules(writeRoles, { ...everything, apiGroups: ['own.example'] });
+  const many = Array.from({ length: 50 }, (_, i) => `x${i}`);
+  const wide = { apiGroups: ['own.example'], resources: many, resourceNames: many, verbs: many };
+  expect((await h.call('POST', roles, role('held', [wide]), as('vera'))).status).toBe(201);
+  const { json } = await h.call('POST', roles, role('r', [{ ...wide, apiGroups: ['other'] }]), as('vera'));
+  expect((json['message'] as string).slice(-100)).toContain('too many to be compared');
+});

@@ -16,7 +16,7 @@ export function ruleAllows(rule: PolicyRule, attributes: Attributes): boolean {
   );
 }
 
-/** Whether `owned` allows all that `wanted` does, which has one verb, and one resource or path. */
+/** Whether `owned` allows all that `wanted` does. */
 export function ruleCovers(owned: PolicyRule, wanted: PolicyRule): boolean {
   const { resourceNames = [], resources = [], nonResourceURLs = [] } = owned;
   return (
