@@ -88,8 +88,13 @@ export function roleEscalation({ authorization }: AdmissionContext): AdmissionPl
 /** Whether nothing changes but what the garbage collector changes on the way to a deletion. */
 function isOnlyLetGo(object: ApiObject, old: ApiObject): boolean {
   const kept = (one: ApiObject): JsonMap => {
-    const { finalizers: _finalizers, ownerReferences: _owners, ...metadata } = mapOf(one.metadata);
+    const {
+      finalizers: _finalizers,
+      ownerReferences: _owners,
+      managedFields: _fields,
+      ...metadata
+    } = mapOf(one.metadata);
     return { ...one, metadata };
   };
-  return !equalJson(object, old) && equalJson(kept(object), kept(old));
+  return equalJson(kept(object), kept(old));
 }

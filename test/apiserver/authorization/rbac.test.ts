@@ -261,3 +261,17 @@ it('takes no rule apart into more pieces than it can hold', async () => {
   const { json } = await h.call('POST', roles, role('r', [{ ...wide, apiGroups: ['other'] }]), as('vera'));
   expect((json['message'] as string).slice(-100)).toContain('too many to be compared');
 });
+
+it('lets who could not write a role take its owners and finalizers away', async () => {
+  const h = await withRules(writeRoles);
+  const ownerReferences = [{ apiVersion: 'v1', kind: 'ConfigMap', name: 'owner', uid: '1' }];
+  const metadata = { name: 'r', ownerReferences, finalizers: ['example.com/kept'] };
+  await h.must('POST', roles, { ...role('r', [everything]), metadata });
+  const options = { ...as('vera'), headers: { 'content-type': 'application/merge-patch+json' } };
+  const status = async (change: Json) =>
+    (await h.call('PATCH', `${roles}/r`, { metadata: change }, options)).status;
+  expect(await status({ ownerReferences: null })).toBe(200);
+  expect(await status({ finalizers: null })).toBe(200);
+  expect(await status({})).toBe(200);
+  expect(await status({ labels: { gathered: 'true' } })).toBe(403);
+});
