@@ -275,3 +275,9 @@ it('lets who could not write a role take its owners and finalizers away', async 
   expect(await status({})).toBe(200);
   expect(await status({ labels: { gathered: 'true' } })).toBe(403);
 });
+
+it('lets who may escalate one role escalate no other that begins like it', async () => {
+  const h = await withRules(writeRoles, { ...writeRoles, verbs: ['escalate'], resourceNames: ['e'] });
+  const wanted = { ...role('', [everything]), metadata: { generateName: 'e' } };
+  expect((await h.call('POST', roles, wanted, as('vera'))).status).toBe(403);
+});
