@@ -1,5 +1,8 @@
 import type { Clock } from '../platform/clock.ts';
 
+/** Clients choose parts of keys: under a longer one nothing is remembered. */
+export const keyCharsMax = 8_192;
+
 /** Answers of others that count for a while. Full, it forgets them all: then each is asked for again. */
 export class TimedCache<Value> {
   readonly #clock: Clock;
@@ -17,6 +20,7 @@ export class TimedCache<Value> {
   }
 
   set(key: string, value: Value, ttlMillis: number): void {
+    if (key.length > keyCharsMax) return;
     if (this.#entries.size >= this.#entriesMax) this.#entries.clear();
     this.#entries.set(key, { value, untilMillis: this.#clock.monotonicMillis() + ttlMillis });
   }

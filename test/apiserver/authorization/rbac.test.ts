@@ -6,6 +6,7 @@ import { gatheredRules } from '../../../src/controllers/identity/cluster-role-ag
 import { bootstrapPolicy } from '../../../src/apiserver/authorization/rbac/bootstrap/policy.ts';
 import { compactRules, missingRules } from '../../../src/apiserver/authorization/rbac/coverage.ts';
 import { ruleAllows } from '../../../src/apiserver/authorization/rbac/policy-rule.ts';
+import { RuleResolver } from '../../../src/apiserver/authorization/rbac/rule-resolver.ts';
 import { describeRecorded, recordedJson } from '../../api/recorded.ts';
 import { configMap, configMaps, Harness } from '../harness.ts';
 import type { Json } from '../harness.ts';
@@ -280,4 +281,12 @@ it('lets who may escalate one role escalate no other that begins like it', async
   const h = await withRules(writeRoles, { ...writeRoles, verbs: ['escalate'], resourceNames: ['e'] });
   const wanted = { ...role('', [everything]), metadata: { generateName: 'e' } };
   expect((await h.call('POST', roles, wanted, as('vera'))).status).toBe(403);
+});
+
+it('remembers what a user has, but not for a namespace as long as a review can name', () => {
+  const resolver = new RuleResolver();
+  const user = { name: 'u', uid: '', groups: [], extra: {} };
+  const isRemembered = (namespace: string) =>
+    resolver.grantsOf(user, namespace) === resolver.grantsOf(user, namespace);
+  expect(['default', 'x'.repeat(100_000)].map(isRemembered)).toEqual([true, false]);
 });

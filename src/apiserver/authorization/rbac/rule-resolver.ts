@@ -6,6 +6,7 @@ import { compareStrings } from '../../../base/order.ts';
 import type { User } from '../../authentication/user.ts';
 import { mirrorCache } from '../../watch/cache-mirror.ts';
 import type { Registries } from '../../registry/registries.ts';
+import { keyCharsMax } from '../../timed-cache.ts';
 
 export const rbacGroup = 'rbac.authorization.k8s.io';
 
@@ -75,6 +76,7 @@ export class RuleResolver {
     const known = this.#known.get(key);
     if (known !== undefined) return known;
     const grants = this.#resolve(user, namespace);
+    if (key.length > keyCharsMax) return grants;
     if (this.#known.size >= knownUsersMax) this.#known.clear();
     this.#known.set(key, grants);
     return grants;
