@@ -124,3 +124,12 @@ describe('keys', () => {
     expect(JSON.stringify(now.publicKeys)).not.toContain('"d"');
   });
 });
+
+it('lets in no token for another audience because it was reviewed for that one', async () => {
+  const { h } = await withAccount();
+  const audiences = [''];
+  const token = (await tokenFor(h, { audiences }))['status'].token as string;
+  const { status } = await h.must('POST', `${reviews}/tokenreviews`, { spec: { token, audiences } });
+  expect(status.authenticated).toBe(true);
+  expect(await whoIs(h, token)).toMatchObject({ code: 401 });
+});

@@ -64,5 +64,5 @@ export class BearerTokens implements Authenticator {
 
 /** What is remembered of a token must not be the token. */
 export function tokenKey(token: string, audiences: readonly string[] | undefined): string {
-  return `${toHex(sha256(encodeUtf8(token)))} ${audiences?.join(' ') ?? ''}`;
+  return `${toHex(sha256(encodeUtf8(token)))} ${JSON.stringify(audiences ?? null)}`;
 }
