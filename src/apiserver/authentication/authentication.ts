@@ -52,6 +52,8 @@ export class Authentication {
 
 /** Everybody who shows who he is belongs together. */
 export function withAuthenticated(user: User): User {
+  // A proxy passes on those, too, who showed it nothing.
+  if (user.name === anonymous.name || user.groups.includes('system:unauthenticated')) return user;
   const group = 'system:authenticated';
   return user.groups.includes(group) ? user : { ...user, groups: [...user.groups, group] };
 }

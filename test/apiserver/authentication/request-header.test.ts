@@ -73,3 +73,10 @@ it('tells the servers of extensions whom to believe, and keeps what other server
   await settle();
   expect((await third.get(path)).json['metadata']).toEqual(metadata);
 });
+
+it('counts nobody as authenticated whom a proxy calls anonymous', async () => {
+  const h = await Harness.start({ more: { tls, requestHeader } });
+  expect(await whoIs(h, gate, { 'x-remote-user': 'system:anonymous' })).toEqual({ status: 403 });
+  const unknown = { 'x-remote-user': 'kim', 'x-remote-group': 'system:unauthenticated' };
+  expect(await whoIs(h, gate, unknown)).toEqual({ status: 403 });
+});
