@@ -43,7 +43,7 @@ export class WebhookAuthorizer implements Authorizer {
       return { decision: 'no-opinion', reason: '' };
     }
     const { allowed, denied, reason } = status;
-    const decision = allowed === true ? 'allow' : denied === true ? 'deny' : 'no-opinion';
+    const decision = denied === true ? 'deny' : allowed === true ? 'allow' : 'no-opinion';
     const verdict = { decision, reason: textOf(reason) } as const;
     this.#known.set(key, verdict, decision === 'allow' ? authorizedTtlMillis : unauthorizedTtlMillis);
     return verdict;

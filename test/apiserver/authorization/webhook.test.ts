@@ -40,6 +40,9 @@ it('asks a webhook, remembers what it said, and has no opinion when it is silent
   status = { allowed: false, denied: true, reason: 'not today' };
   expect((await list()).json['message']).toContain('in the namespace "default": not today');
   await platform.clock.advance(2_000);
+  status = { allowed: true, denied: true };
+  expect((await list()).status).toBe(403);
+  await platform.clock.advance(2_000);
   status = undefined;
   expect((await list()).status).toBe(403);
 });
