@@ -43,3 +43,19 @@ it('finds the path behind a name that begins like its own, and hands on nothing 
     headers: { location: `${pods}/proxy-public/proxy/?a=1` },
   });
 });
+
+it('hands on HEAD and OPTIONS, which nothing else answers', async () => {
+  const seen: string[] = [];
+  const platform = testPlatform(1, async (_address, { method }) => {
+    seen.push(method);
+    return { status: 200, headers: {}, body: new Uint8Array(0) };
+  });
+  const h = await Harness.start({ platform });
+  await h.must('POST', pods, pod('web'));
+  await h.patch(`${pods}/web/status`, { status: { podIP: '10.1.0.9' } });
+  for (const method of ['HEAD', 'OPTIONS']) {
+    expect((await h.call(method, `${pods}/web/proxy/pot`)).status).toBe(200);
+    expect((await h.call(method, `${pods}/web`)).status).toBe(405);
+  }
+  expect(seen).toEqual(['HEAD', 'OPTIONS']);
+});

@@ -69,7 +69,8 @@ export function parseRequestInfo(method: string, pathAndQuery: string): RequestI
   assert(resource !== undefined, 'a resource path has a resource');
   // What comes behind a proxy is the affair of who is there.
   const subresource = sub.length === 0 ? undefined : sub[0] === 'proxy' ? 'proxy' : sub.join('/');
-  const verb = verbOf(method, name, query, watchPrefix);
+  const isHeadBehindProxy = method === 'HEAD' && subresource === 'proxy';
+  const verb = verbOf(isHeadBehindProxy ? 'GET' : method, name, query, watchPrefix);
   return {
     method,
     path,

@@ -45,7 +45,7 @@ export class ResourceHandler {
     const isCreation = info.verb === 'create' && info.subresource === undefined;
     const isChange = info.verb === 'update' || info.verb === 'patch';
     if (
-      info.verb === undefined ||
+      (info.verb === undefined && !asksOptionsBehindProxy(info)) ||
       (isCreation && info.name !== undefined) ||
       (isChange && info.name === undefined)
     ) {
@@ -140,7 +140,7 @@ export class ResourceHandler {
     const { resource, subresources } = registry.resource;
     const subresource = subresources.find((one) => one.name === name);
     if (subresource === undefined || info.name === undefined) throw unknownResource();
-    requireVerb(subresource.verbs, info.verb);
+    if (!asksOptionsBehindProxy(info)) requireVerb(subresource.verbs, info.verb);
     checkName(info.name);
     const handle = subresourceHandlers[`${resource}/${name}`] ?? subresourceHandlers[name];
     if (handle === undefined) throw unknownResource();
@@ -158,6 +158,11 @@ function shownAs(request: HttpServerRequest, info: ResourceRequest, { isCustom =
   }
   const shape = info.verb === 'list' || info.verb === 'watch' ? info.verb : 'object';
   return negotiate(request, info.query, { shape, isCustom });
+}
+
+/** It has no verb: only who may use all of them gets here. */
+function asksOptionsBehindProxy({ method, subresource }: ResourceRequest): boolean {
+  return method === 'OPTIONS' && subresource === 'proxy';
 }
 
 function requireVerb(verbs: readonly Verb[], verb: Verb | undefined): asserts verb is Verb {
