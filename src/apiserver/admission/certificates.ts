@@ -51,7 +51,9 @@ export function certificateSubjectRestriction(): AdmissionPlugin {
       const spec = specOf(request.object);
       if (spec['signerName'] !== clientSigner) return;
       const requested = readRequest(requestBytes(textOf(spec['request'])) ?? emptyBytes);
-      if (requested?.organizations.includes(almighty) !== true) return;
+      // Another signer may read what we cannot.
+      if (requested === undefined) throw refusal(request, 'failed to parse CSR: its subject cannot be read');
+      if (!requested.organizations.includes(almighty)) return;
       throw refusal(request, `use of ${clientSigner} signer with ${almighty} group is not allowed`);
     },
   };
