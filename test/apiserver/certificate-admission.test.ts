@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { certificateRequest } from '../controllers/certificates/requests.ts';
 import { Harness } from './harness.ts';
 import type { Json } from './harness.ts';
+import { settle } from './test-platform.ts';
 
 const requests = '/apis/certificates.k8s.io/v1/certificatesigningrequests';
 
@@ -21,4 +22,25 @@ it('takes no request to be a master, in whatever letters', async () => {
   expect(await status('system:masters')).toBe(403);
   expect(await status(bmpString)).toBe(403);
   expect(await status('crew')).toBe(201);
+});
+
+it('lets nobody write a condition who may not sign', async () => {
+  const h = await Harness.start();
+  const rbac = '/apis/rbac.authorization.k8s.io/v1';
+  const rules = [{ apiGroups: ['*'], resources: ['certificatesigningrequests/status'], verbs: ['patch'] }];
+  await h.must('POST', `${rbac}/clusterroles`, { metadata: { name: 'u' }, rules });
+  await h.must('POST', `${rbac}/clusterrolebindings`, {
+    metadata: { name: 'u' },
+    roleRef: { kind: 'ClusterRole', name: 'u' },
+    subjects: [{ kind: 'User', name: 'u' }],
+  });
+  await h.must('POST', requests, await requestFor('CN=eve', 'example.com/signer'));
+  await settle();
+  const options = {
+    identity: { user: 'u', groups: [] },
+    headers: { 'content-type': 'application/merge-patch+json' },
+  };
+  const status = { conditions: [{ type: 'Checked', status: 'True' }] };
+  const { json } = await h.call('PATCH', `${requests}/r/status`, { status }, options);
+  expect(json['message']).toContain('user not permitted to sign requests');
 });

@@ -25,15 +25,14 @@ export function certificateApproval(context: AdmissionContext): AdmissionPlugin 
   };
 }
 
-/** Who writes a certificate must have the right to `sign` for its signer. */
+/** Who writes a certificate or a condition must have the right to `sign` for its signer. */
 export function certificateSigning(context: AdmissionContext): AdmissionPlugin {
   return {
     handles: (request) => isUpdateOf(request, 'status'),
     async validate(request) {
       const writtenIn = (object: unknown): unknown => {
         const { certificate, conditions } = mapOf(mapOf(object)['status']);
-        const failed = listOf(conditions).filter((condition) => mapOf(condition)['type'] === 'Failed');
-        return [textOf(certificate), failed];
+        return [textOf(certificate), listOf(conditions)];
       };
       if (equalJson(writtenIn(request.object), writtenIn(request.old))) return;
       const signer = signerOf(request.old);
