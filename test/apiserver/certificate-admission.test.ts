@@ -44,3 +44,19 @@ it('lets nobody write a condition who may not sign', async () => {
   const { json } = await h.call('PATCH', `${requests}/r/status`, { status }, options);
   expect(json['message']).toContain('user not permitted to sign requests');
 });
+
+it('lets a node ask the signers of kubelets in its own name only', async () => {
+  const h = await Harness.start();
+  const identity = { user: 'system:node:n1', groups: ['system:nodes'] };
+  const ask = async (name: string, signer: string) => {
+    const request = await requestFor(`O=system:nodes, CN=${name}`, `kubernetes.io/${signer}`);
+    return h.call('POST', `${requests}?dryRun=All`, request, { identity });
+  };
+  for (const signer of ['kubelet-serving', 'kube-apiserver-client-kubelet']) {
+    expect((await ask('system:node:n1', signer)).status).toBe(201);
+    expect((await ask('system:node:n2', signer)).json['message']).toContain(
+      'can only create a node CSR with CN=system:node:n1',
+    );
+  }
+  expect((await ask('system:kube-proxy', 'kube-apiserver-client')).status).toBe(201);
+});

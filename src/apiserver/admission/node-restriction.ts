@@ -1,6 +1,8 @@
+import { readRequest, requestBytes } from '../../api/certificates/request.ts';
 import { equalJson, listOf, mapOf, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
 import { secretReferences } from '../../api/pods/secret-references.ts';
+import { emptyBytes } from '../../base/bytes.ts';
 import type { User } from '../authentication/user.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
 import { refusal } from './requests.ts';
@@ -9,6 +11,10 @@ const pods = { group: '', version: 'v1', resource: 'pods' } as const;
 const userPrefix = 'system:node:';
 const mirrorAnnotation = 'kubernetes.io/config.mirror';
 const leaseNamespace = 'kube-node-lease';
+const kubeletSigners: ReadonlySet<unknown> = new Set([
+  'kubernetes.io/kubelet-serving',
+  'kubernetes.io/kube-apiserver-client-kubelet',
+]);
 
 /** What kubelets say of their machines. */
 const kubeletLabels: ReadonlySet<string> = new Set([
@@ -62,6 +68,7 @@ const rules: Readonly<Record<string, Rule | undefined>> = {
   pods: podProblem,
   nodes: nodeProblem,
   serviceaccounts: tokenProblem,
+  'certificatesigningrequests.certificates.k8s.io': certificateProblem,
   'resourceslices.resource.k8s.io': ({ operation, object, old }, node) =>
     specOf(object ?? old)['nodeName'] === node
       ? undefined
@@ -85,6 +92,14 @@ function tokenProblem({ subresource, object, old: pod }: AdmissionRequest, node:
   if (textOf(uid) === '') return 'node requested token with a pod binding without a uid';
   const isOwn = pod?.metadata.uid === uid && specOf(pod)['nodeName'] === node;
   return isOwn ? undefined : 'node requested token bound to a pod scheduled on a different node';
+}
+
+function certificateProblem({ operation, object }: AdmissionRequest, node: string): string | undefined {
+  const { signerName, request } = specOf(object);
+  if (operation !== 'CREATE' || !kubeletSigners.has(signerName)) return undefined;
+  const own = userPrefix + node;
+  const requested = readRequest(requestBytes(textOf(request)) ?? emptyBytes);
+  return requested?.commonName === own ? undefined : `can only create a node CSR with CN=${own}`;
 }
 
 function podProblem(request: AdmissionRequest, node: string): string | undefined {
