@@ -5,6 +5,7 @@ import { secretReferences } from '../../api/pods/secret-references.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import type { User } from '../authentication/user.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
+import { tokenProblem } from './node-tokens.ts';
 import { refusal } from './requests.ts';
 
 const pods = { group: '', version: 'v1', resource: 'pods' } as const;
@@ -32,7 +33,7 @@ const kubeletLabels: ReadonlySet<string> = new Set([
 ]);
 
 /** Lets kubelets write only what is theirs: their node, its lease, and the pods on it. So one that is taken over harms no other. */
-export function nodeRestriction({ objects }: AdmissionContext): AdmissionPlugin {
+export function nodeRestriction(context: AdmissionContext): AdmissionPlugin {
   return {
     handles: ({ user }) => isNode(user),
     async validate(request) {
@@ -40,18 +41,16 @@ export function nodeRestriction({ objects }: AdmissionContext): AdmissionPlugin 
       if (node === '')
         throw refusal(request, `could not determine node from user ${JSON.stringify(request.user.name)}`);
       const { group, resource } = request.resource;
-      const pod = podMeantBy(request);
-      const old = pod === '' ? request.old : await objects.find(pods, request.namespace, pod);
-      const problem = rules[group === '' ? resource : `${resource}.${group}`]?.({ ...request, old }, node);
+      const isEviction = resource === 'pods' && request.subresource === 'eviction';
+      // The rule gets the pod as `old`.
+      const old = isEviction
+        ? await context.objects.find(pods, request.namespace, request.name)
+        : request.old;
+      const rule = rules[group === '' ? resource : `${resource}.${group}`];
+      const problem = await rule?.({ ...request, old }, node, context);
       if (problem !== undefined) throw refusal(request, problem);
     },
   };
-}
-
-/** The name of the pod that an eviction or a token is for: the rules get it as `old`. */
-function podMeantBy({ resource, subresource, name, object }: AdmissionRequest): string {
-  if (resource.resource === 'pods' && subresource === 'eviction') return name;
-  return subresource === 'token' ? textOf(mapOf(specOf(object)['boundObjectRef'])['name']) : '';
 }
 
 function specOf(object: unknown): JsonMap {
@@ -62,7 +61,13 @@ function isNode({ name, groups }: User): boolean {
   return name.startsWith(userPrefix) && groups.includes('system:nodes');
 }
 
-type Rule = (request: AdmissionRequest, node: string) => string | undefined;
+/** Why the node may not; undefined = it may. */
+type Problem = string | undefined;
+type Rule = (
+  request: AdmissionRequest,
+  node: string,
+  context: AdmissionContext,
+) => Problem | Promise<Problem>;
 
 const rules: Readonly<Record<string, Rule | undefined>> = {
   pods: podProblem,
@@ -83,16 +88,6 @@ const rules: Readonly<Record<string, Rule | undefined>> = {
   'csinodes.storage.k8s.io': ({ name }, node) =>
     name === node ? undefined : 'can only access CSINode with the same name as the requesting node',
 };
-
-/** A token that ends with no pod of this node would outlast the node's right to it. */
-function tokenProblem({ subresource, object, old: pod }: AdmissionRequest, node: string): string | undefined {
-  if (subresource !== 'token') return undefined;
-  const { apiVersion, kind, uid } = mapOf(specOf(object)['boundObjectRef']);
-  if (apiVersion !== 'v1' || kind !== 'Pod') return 'node requested token not bound to a pod';
-  if (textOf(uid) === '') return 'node requested token with a pod binding without a uid';
-  const isOwn = pod?.metadata.uid === uid && specOf(pod)['nodeName'] === node;
-  return isOwn ? undefined : 'node requested token bound to a pod scheduled on a different node';
-}
 
 function certificateProblem({ operation, object }: AdmissionRequest, node: string): string | undefined {
   const { signerName, request } = specOf(object);

@@ -6,6 +6,10 @@ import { settle } from '../test-platform.ts';
 
 const identity = { user: 'system:node:n1', groups: ['system:nodes'] };
 const secrets = '/api/v1/namespaces/default/secrets';
+const tokenVolume = (audience: string): Json => ({
+  name: 'token',
+  projected: { sources: [{ serviceAccountToken: { audience, path: 'token' } }] },
+});
 
 async function withPods(): Promise<Harness> {
   const h = await Harness.start({ admission: { enable: ['NodeRestriction'], disable: ['ServiceAccount'] } });
@@ -84,7 +88,7 @@ describe('a node', () => {
       const { metadata } = await h.must(
         'POST',
         pods,
-        pod(nodeName, { spec: { nodeName, serviceAccountName: 'robot' } }),
+        pod(nodeName, { spec: { nodeName, serviceAccountName: 'robot', volumes: [tokenVolume('')] } }),
       );
       return { boundObjectRef: { apiVersion: 'v1', kind: 'Pod', name: nodeName, uid: metadata.uid } };
     };
@@ -101,4 +105,54 @@ describe('a node', () => {
     const alone = { user: 'system:node:n1', groups: [] };
     expect((await h.call('GET', `${secrets}/mine`, undefined, { identity: alone })).status).toBe(403);
   });
+});
+
+it('gives a node tokens for the audiences of its pod, and for those that it is granted', async () => {
+  const h = await withPods();
+  const accounts = '/api/v1/namespaces/default/serviceaccounts';
+  await h.must('POST', accounts, { metadata: { name: 'robot' } });
+  for (const name of ['inline', 'claimed', 'unused']) {
+    const spec = { tokenRequests: [{ audience: name }] };
+    await h.must('POST', '/apis/storage.k8s.io/v1/csidrivers', { metadata: { name }, spec });
+  }
+  const [accessModes, size] = [['ReadWriteOnce'], { storage: '1Gi' }];
+  await h.must('POST', '/api/v1/persistentvolumes', {
+    metadata: { name: 'disk' },
+    spec: { accessModes, capacity: size, csi: { driver: 'claimed', volumeHandle: 'h' } },
+  });
+  await h.must('POST', '/api/v1/namespaces/default/persistentvolumeclaims', {
+    metadata: { name: 'claim' },
+    spec: { accessModes, resources: { requests: size }, volumeName: 'disk' },
+  });
+  const rbac = '/apis/rbac.authorization.k8s.io/v1/namespaces/default';
+  const verbs = ['request-serviceaccounts-token-audience'];
+  const rules = [{ verbs, apiGroups: [''], resources: ['registry'], resourceNames: ['robot'] }];
+  await h.must('POST', `${rbac}/roles`, { metadata: { name: 'pull' }, rules });
+  await h.must('POST', `${rbac}/rolebindings`, {
+    metadata: { name: 'pull' },
+    roleRef: { kind: 'Role', name: 'pull' },
+    subjects: [{ kind: 'Group', name: 'system:nodes' }],
+  });
+  const volumes = [
+    tokenVolume('vault'),
+    { name: 'a', csi: { driver: 'inline' } },
+    { name: 'b', persistentVolumeClaim: { claimName: 'claim' } },
+    { name: 'c', persistentVolumeClaim: { claimName: 'missing' } },
+  ];
+  const { metadata } = await h.must(
+    'POST',
+    pods,
+    pod('p', { spec: { nodeName: 'n1', serviceAccountName: 'robot', volumes } }),
+  );
+  await settle();
+  const boundObjectRef = { apiVersion: 'v1', kind: 'Pod', name: 'p', uid: metadata.uid };
+  const ask = (...audiences: string[]) =>
+    h.call('POST', `${accounts}/robot/token`, { spec: { audiences, boundObjectRef } }, { identity });
+  for (const audience of ['vault', 'inline', 'claimed', 'registry'])
+    expect((await ask(audience)).status, audience).toBe(201);
+  expect((await ask('unused')).json['message']).toBe(
+    'serviceaccounts "robot" is forbidden: audience "unused" not found in pod spec volume, system:node:n1 is not authorized to request tokens for this audience',
+  );
+  expect((await ask()).status).toBe(403);
+  expect((await ask('vault', 'unused')).json['message']).toContain('node may only request 0 or 1 audiences');
 });

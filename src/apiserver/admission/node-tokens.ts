@@ -1,0 +1,75 @@
+import { notFound } from '../../api/errors.ts';
+import { listOf, mapOf, textOf } from '../../api/json.ts';
+import type { JsonMap } from '../../api/json.ts';
+import type { ApiObject } from '../../api/types.ts';
+import type { AdmissionContext, AdmissionRequest } from './admission.ts';
+import type { CachedObjects, KindPlace } from './cached-objects.ts';
+
+const core = (resource: string): KindPlace => ({ group: '', version: 'v1', resource });
+const drivers: KindPlace = { group: 'storage.k8s.io', version: 'v1', resource: 'csidrivers' };
+
+const specOf = (object: unknown): JsonMap => mapOf(mapOf(object)['spec']);
+
+/**
+ * Why a node may not have the token that it asks for. One that ends with no pod of this node would outlast the node's right to it.
+ * Rejects with ApiError.
+ */
+export async function tokenProblem(
+  request: AdmissionRequest,
+  node: string,
+  context: AdmissionContext,
+): Promise<string | undefined> {
+  if (request.subresource !== 'token') return undefined;
+  const ref = mapOf(specOf(request.object)['boundObjectRef']);
+  const [name, uid] = [textOf(ref['name']), textOf(ref['uid'])];
+  if (ref['apiVersion'] !== 'v1' || ref['kind'] !== 'Pod' || name === '')
+    return 'node requested token not bound to a pod';
+  if (uid === '') return 'node requested token with a pod binding without a uid';
+  const pod = await context.objects.find(core('pods'), request.namespace, name);
+  if (pod === undefined) throw notFound({ group: '', resource: 'pod' }, name);
+  if (pod.metadata.uid !== uid)
+    return `the UID in the bound object reference (${uid}) does not match the UID in record. The object might have been deleted and then recreated`;
+  if (specOf(pod)['nodeName'] !== node)
+    return 'node requested token bound to a pod scheduled on a different node';
+  return audienceProblem(request, pod, context);
+}
+
+/** With any audience a node could be the account to everybody who trusts this cluster. */
+async function audienceProblem(
+  { object, user, namespace = '', name }: AdmissionRequest,
+  pod: ApiObject,
+  { objects, authorization }: AdmissionContext,
+): Promise<string | undefined> {
+  const [audience = '', ...more] = listOf(specOf(object)['audiences']).map(textOf);
+  if (more.length > 0) return 'node may only request 0 or 1 audiences';
+  for (const volume of listOf(specOf(pod)['volumes']).map(mapOf)) {
+    const tokens = await tokensOf(volume, pod, objects);
+    if (tokens.some((token) => textOf(mapOf(token)['audience']) === audience)) return undefined;
+  }
+  const verb = 'request-serviceaccounts-token-audience';
+  const place = { ...core(audience), subresource: '', namespace, name };
+  const { decision } = await authorization.authorize({ type: 'resource', user, verb, ...place });
+  if (decision === 'allow') return undefined;
+  return `audience ${JSON.stringify(audience)} not found in pod spec volume, ${user.name} is not authorized to request tokens for this audience`;
+}
+
+/** Those that are projected into a volume, or that its driver wants. */
+async function tokensOf(
+  volume: JsonMap,
+  pod: ApiObject,
+  objects: CachedObjects,
+): Promise<readonly unknown[]> {
+  const { projected, csi, ephemeral, persistentVolumeClaim } = volume;
+  if (projected !== undefined)
+    return listOf(mapOf(projected)['sources']).flatMap(
+      (source) => mapOf(source)['serviceAccountToken'] ?? [],
+    );
+  const specBy = async (kind: KindPlace, name: unknown, namespace?: string): Promise<JsonMap> =>
+    textOf(name) === '' ? {} : specOf(await objects.find(kind, namespace, textOf(name)));
+  const { namespace, name } = pod.metadata;
+  const claim =
+    ephemeral === undefined ? mapOf(persistentVolumeClaim)['claimName'] : `${name}-${textOf(volume['name'])}`;
+  const { volumeName } = await specBy(core('persistentvolumeclaims'), claim, namespace);
+  const source = csi ?? (await specBy(core('persistentvolumes'), volumeName))['csi'];
+  return listOf((await specBy(drivers, mapOf(source)['driver']))['tokenRequests']);
+}
