@@ -1,16 +1,16 @@
 import { readRequest, requestBytes } from '../../api/certificates/request.ts';
 import { equalJson, listOf, mapOf, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
-import { secretReferences } from '../../api/pods/secret-references.ts';
+import type { Pod } from '../../api/types.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import type { User } from '../authentication/user.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
+import { mirrorProblem } from './mirror-pods.ts';
 import { tokenProblem } from './node-tokens.ts';
 import { refusal } from './requests.ts';
 
 const pods = { group: '', version: 'v1', resource: 'pods' } as const;
 const userPrefix = 'system:node:';
-const mirrorAnnotation = 'kubernetes.io/config.mirror';
 const leaseNamespace = 'kube-node-lease';
 const kubeletSigners: ReadonlySet<unknown> = new Set([
   'kubernetes.io/kubelet-serving',
@@ -97,13 +97,17 @@ function certificateProblem({ operation, object }: AdmissionRequest, node: strin
   return requested?.commonName === own ? undefined : `can only create a node CSR with CN=${own}`;
 }
 
-function podProblem(request: AdmissionRequest, node: string): string | undefined {
+function podProblem(
+  request: AdmissionRequest,
+  node: string,
+  { objects }: AdmissionContext,
+): Problem | Promise<Problem> {
   const { operation, subresource, object, old } = request;
   const nodeOf = (pod: unknown): unknown => specOf(pod)['nodeName'];
   const only = `node "${node}" can only`;
   switch (subresource) {
     case '':
-      if (operation === 'CREATE') return mirrorProblem(object as unknown as JsonMap, node);
+      if (operation === 'CREATE') return mirrorProblem(object as Pod, node, objects);
       if (operation === 'DELETE')
         return nodeOf(old) === node ? undefined : `${only} delete pods with spec.nodeName set to itself`;
       return `unexpected operation "${operation}", ${only} create and delete mirror pods`;
@@ -117,29 +121,6 @@ function podProblem(request: AdmissionRequest, node: string): string | undefined
     default:
       return `unexpected pod subresource "${subresource}", only 'status' and 'eviction' are allowed`;
   }
-}
-
-/** A kubelet shows what it runs by itself, and nothing that could give it more than it has. */
-function mirrorProblem(pod: JsonMap, node: string): string | undefined {
-  const { annotations, ownerReferences } = mapOf(pod['metadata']);
-  const spec = mapOf(pod['spec']);
-  const name = `node "${node}"`;
-  if (mapOf(annotations)[mirrorAnnotation] === undefined)
-    return `pod does not have "${mirrorAnnotation}" annotation, ${name} can only create mirror pods`;
-  if (spec['nodeName'] !== node) return `${name} can only create pods with spec.nodeName set to itself`;
-  const owners = listOf(ownerReferences).map(mapOf);
-  if (owners.length > 1) return `${name} can only create pods with a single owner reference set to itself`;
-  if (owners[0]?.['kind'] !== 'Node' || owners[0]['name'] !== node)
-    return `${name} can only create pods with an owner reference set to itself`;
-  if (textOf(spec['serviceAccountName']) !== '')
-    return `${name} can not create pods that reference a service account`;
-  if (secretReferences(spec).length > 0) return `${name} can not create pods that reference secrets`;
-  const volumes = listOf(spec['volumes']).map(mapOf);
-  if (volumes.some((volume) => volume['configMap'] !== undefined))
-    return `${name} can not create pods that reference configmaps`;
-  if (volumes.some((volume) => volume['persistentVolumeClaim'] !== undefined))
-    return `${name} can not create pods that reference persistentvolumeclaims`;
-  return undefined;
 }
 
 /** Labels and taints steer pods: a node may not call them to itself. */

@@ -156,3 +156,42 @@ it('gives a node tokens for the audiences of its pod, and for those that it is g
   expect((await ask()).status).toBe(403);
   expect((await ask('vault', 'unused')).json['message']).toContain('node may only request 0 or 1 audiences');
 });
+
+it('takes from a node only mirror pods that it controls and that refer to nothing', async () => {
+  const h = await withPods();
+  const { metadata } = await h.must('POST', '/api/v1/nodes', { metadata: { name: 'n1' } });
+  const owner = { apiVersion: 'v1', kind: 'Node', name: 'n1', uid: metadata.uid, controller: true };
+  const refusalOf = async (spec: Json, ownerChange: Json = {}): Promise<unknown> => {
+    const mirror = pod('m', {
+      annotations: { 'kubernetes.io/config.mirror': 'x' },
+      ownerReferences: [{ ...owner, ...ownerChange }],
+      spec: { nodeName: 'n1', ...spec },
+    });
+    return (await h.call('POST', `${pods}?dryRun=All`, mirror, { identity })).json['message'] ?? '';
+  };
+  const volume = (source: Json): Json => ({ volumes: [{ name: 'v', ...source }] });
+  const claim = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+  const references: readonly (readonly [Json, string])[] = [
+    [{ serviceAccountName: 'x' }, 'serviceaccounts'],
+    [{ resourceClaims: [{ name: 'r', resourceClaimTemplateName: 'x' }] }, 'resourceclaims'],
+    [{ containers: [{ name: 'c', image: 'i', envFrom: [{ configMapRef: { name: 'x' } }] }] }, 'configmaps'],
+    [volume({ projected: { sources: [{ configMap: { name: 'x' } }] } }), 'configmaps'],
+    [volume({ cephfs: { monitors: ['m'], secretRef: { name: 'x' } } }), 'secrets'],
+    [volume({ csi: { driver: 'x' } }), 'csidrivers (via CSI volumes)'],
+    [volume({ glusterfs: { endpoints: 'x', path: 'p' } }), 'endpoints (via glusterFS volumes)'],
+    [volume({ persistentVolumeClaim: { claimName: 'x' } }), 'persistentvolumeclaims'],
+    [
+      volume({ ephemeral: { volumeClaimTemplate: { spec: claim } } }),
+      'persistentvolumeclaims (via ephemeral volumes)',
+    ],
+  ];
+  for (const [spec, what] of references)
+    expect
+      .soft(await refusalOf(spec))
+      .toBe(`pods "m" is forbidden: node "n1" can not create pods that reference ${what}`);
+  expect(await refusalOf(volume({ projected: { sources: [{ downwardAPI: {} }] } }))).toBe('');
+  expect(await refusalOf({}, { uid: '9' })).toContain('node n1 UID mismatch');
+  expect(await refusalOf({}, { apiVersion: 'other/v1' })).toContain('an owner reference set to itself');
+  expect(await refusalOf({}, { controller: false })).toContain('a controller owner reference');
+  expect(await refusalOf({}, { blockOwnerDeletion: true })).toContain('must not set blockOwnerDeletion');
+});

@@ -1,5 +1,6 @@
 import { listOf, mapOf, textOf } from '../../../api/json.ts';
 import type { JsonMap } from '../../../api/json.ts';
+import { mirrorAnnotation } from '../../../api/pods/annotations.ts';
 import type { Pod } from '../../../api/types.ts';
 
 interface Reference {
@@ -9,9 +10,13 @@ interface Reference {
 
 /** What a pod refers to in its namespace, so that its node must read it. */
 export function referencesOf(pod: Pod): readonly Reference[] {
-  const { spec, status, metadata } = pod as unknown as Readonly<Record<string, JsonMap>>;
   // Who makes mirror pods is the node: nothing may follow from them.
-  if (Object.hasOwn(mapOf(metadata?.['annotations']), 'kubernetes.io/config.mirror')) return [];
+  return pod.metadata.annotations?.[mirrorAnnotation] === undefined ? namedObjects(pod) : [];
+}
+
+/** The objects of its namespace that a pod names. */
+export function namedObjects(pod: Pod): readonly Reference[] {
+  const { spec, status } = pod as unknown as Readonly<Record<string, JsonMap>>;
   const found = new Map<string, Reference>();
   const add = (resource: string, given: unknown): void => {
     const name = textOf(given);

@@ -1,0 +1,58 @@
+import { notFound } from '../../api/errors.ts';
+import { listOf, mapOf, textOf } from '../../api/json.ts';
+import type { JsonMap } from '../../api/json.ts';
+import { mirrorAnnotation } from '../../api/pods/annotations.ts';
+import type { Pod } from '../../api/types.ts';
+import { namedObjects } from '../authorization/node/pod-references.ts';
+import type { CachedObjects } from './cached-objects.ts';
+
+const nodes = { group: '', version: 'v1', resource: 'nodes' } as const;
+
+/** Sorts of volumes, and of what is projected into them, that need an object; and how refusals name it. */
+const needs: ReadonlyMap<string, string> = new Map([
+  ['csi', 'csidrivers (via CSI volumes)'],
+  ['glusterfs', 'endpoints (via glusterFS volumes)'],
+  ['persistentVolumeClaim', 'persistentvolumeclaims'],
+  ['ephemeral', 'persistentvolumeclaims (via ephemeral volumes)'],
+  ['serviceAccountToken', 'serviceaccounts (via projected volumes)'],
+  ['clusterTrustBundle', 'clustertrustbundles'],
+  ['podCertificate', 'podcertificates'],
+]);
+
+/** A kubelet shows what it runs by itself, and nothing that could give it more than it has. Rejects with ApiError. */
+export async function mirrorProblem(
+  pod: Pod,
+  node: string,
+  objects: CachedObjects,
+): Promise<string | undefined> {
+  const name = `node "${node}"`;
+  if (pod.metadata.annotations?.[mirrorAnnotation] === undefined)
+    return `pod does not have "${mirrorAnnotation}" annotation, ${name} can only create mirror pods`;
+  if (pod.spec.nodeName !== node) return `${name} can only create pods with spec.nodeName set to itself`;
+  const [owner, ...others] = pod.metadata.ownerReferences ?? [];
+  if (others.length > 0) return `${name} can only create pods with a single owner reference set to itself`;
+  if (owner?.apiVersion !== 'v1' || owner.kind !== 'Node' || owner.name !== node)
+    return `${name} can only create pods with an owner reference set to itself`;
+  if (owner.controller !== true)
+    return `${name} can only create pods with a controller owner reference set to itself`;
+  if (owner.blockOwnerDeletion === true)
+    return `${name} must not set blockOwnerDeletion on an owner reference`;
+  const uid = (await objects.find(nodes, undefined, node))?.metadata.uid;
+  if (uid === undefined) throw notFound({ group: '', resource: 'node' }, node);
+  if (uid !== owner.uid) return `node ${node} UID mismatch: expected ${owner.uid} got ${uid}`;
+  const needed = firstNeedOf(pod);
+  return needed && `${name} can not create pods that reference ${needed}`;
+}
+
+function firstNeedOf(pod: Pod): string | undefined {
+  const { serviceAccountName, resourceClaims, volumes } = mapOf(pod.spec);
+  if (textOf(serviceAccountName) !== '') return 'serviceaccounts';
+  const named = new Set(namedObjects(pod).map(({ resource }) => resource));
+  if (named.has('secrets')) return 'secrets';
+  if (named.has('configmaps')) return 'configmaps';
+  if (listOf(resourceClaims).length > 0) return 'resourceclaims';
+  const sources = listOf(volumes)
+    .map(mapOf)
+    .flatMap((volume): JsonMap[] => [volume, ...listOf(mapOf(volume['projected'])['sources']).map(mapOf)]);
+  return sources.flatMap((source) => Object.keys(source).flatMap((sort) => needs.get(sort) ?? []))[0];
+}
