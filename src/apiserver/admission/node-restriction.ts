@@ -57,6 +57,10 @@ function specOf(object: unknown): JsonMap {
   return mapOf(mapOf(object)['spec']);
 }
 
+function statusOf(object: unknown): JsonMap {
+  return mapOf(mapOf(object)['status']);
+}
+
 function isNode({ name, groups }: User): boolean {
   return name.startsWith(userPrefix) && groups.includes('system:nodes');
 }
@@ -113,14 +117,23 @@ function podProblem(
       return `unexpected operation "${operation}", ${only} create and delete mirror pods`;
     case 'status':
       if (nodeOf(old) !== node) return `${only} update pod status for pods with spec.nodeName set to itself`;
-      return equalJson(object?.metadata.labels ?? {}, old?.metadata.labels ?? {})
-        ? undefined
-        : `node "${node}" cannot update labels through pod status`;
+      return podStatusProblem(request, node);
     case 'eviction':
       return nodeOf(old) === node ? undefined : `${only} evict pods with spec.nodeName set to itself`;
     default:
       return `unexpected pod subresource "${subresource}", only 'status' and 'eviction' are allowed`;
   }
+}
+
+/** Labels draw traffic, and the claims that a status names the node may read. */
+function podStatusProblem({ object, old }: AdmissionRequest, node: string): Problem {
+  const cannot = `node "${node}" cannot update`;
+  if (!equalJson(object?.metadata.labels ?? {}, old?.metadata.labels ?? {}))
+    return `${cannot} labels through pod status`;
+  const changes = (field: string): boolean => !equalJson(statusOf(object)[field], statusOf(old)[field]);
+  // Kubernetes' spelling.
+  if (changes('resourceClaimStatuses')) return `${cannot} resource claim statues`;
+  return changes('extendedResourceClaimStatus') ? `${cannot} extended resource claim status` : undefined;
 }
 
 /** Labels and taints steer pods: a node may not call them to itself. */

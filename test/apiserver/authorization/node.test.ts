@@ -195,3 +195,30 @@ it('takes from a node only mirror pods that it controls and that refer to nothin
   expect(await refusalOf({}, { controller: false })).toContain('a controller owner reference');
   expect(await refusalOf({}, { blockOwnerDeletion: true })).toContain('must not set blockOwnerDeletion');
 });
+
+const patching = { identity, headers: { 'content-type': 'application/merge-patch+json' } };
+
+/** A pod of `n1` with a claim from a template and an extended resource, and what its status may say of their claims. */
+async function withClaimingPod(): Promise<{ h: Harness; statuses: readonly [Json, Json] }> {
+  const h = await withPods();
+  const containers = [{ name: 'c', image: 'i', resources: { limits: { 'example.com/gpu': '1' } } }];
+  const resourceClaims = [{ name: 'r', resourceClaimTemplateName: 't' }];
+  await h.must('POST', pods, pod('p', { spec: { nodeName: 'n1', containers, resourceClaims } }));
+  const requestMappings = [{ containerName: 'c', resourceName: 'example.com/gpu', requestName: 'r' }];
+  const statuses = [
+    { resourceClaimStatuses: [{ name: 'r', resourceClaimName: 'made' }] },
+    { extendedResourceClaimStatus: { resourceClaimName: 'extended', requestMappings } },
+  ] as const;
+  return { h, statuses };
+}
+
+it('lets no node say which resource claims its pod has', async () => {
+  const { h, statuses } = await withClaimingPod();
+  const write = async (status: Json) =>
+    (await h.call('PATCH', `${pods}/p/status`, { status }, patching)).status;
+  for (const status of statuses) {
+    expect(await write(status)).toBe(403);
+    await h.patch(`${pods}/p/status`, { status });
+  }
+  expect(await write({ phase: 'Running' })).toBe(200);
+});
