@@ -222,3 +222,11 @@ it('lets no node say which resource claims its pod has', async () => {
   }
   expect(await write({ phase: 'Running' })).toBe(200);
 });
+
+it('lets a node read the claim that was made for the extended resources of its pod', async () => {
+  const { h, statuses } = await withClaimingPod();
+  await h.patch(`${pods}/p/status`, { status: statuses[1] });
+  await settle();
+  const claim = '/apis/resource.k8s.io/v1/namespaces/default/resourceclaims/extended';
+  expect((await h.call('GET', claim, undefined, { identity })).status).toBe(404);
+});

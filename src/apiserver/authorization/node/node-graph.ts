@@ -85,7 +85,8 @@ class Edges {
 function isBoundAlike(current: ApiObject | undefined, previous: ApiObject | undefined): boolean {
   const [after, before] = [current, previous].map((pod) => {
     const { spec, status } = mapOf(pod);
-    return `${textOf(mapOf(spec)['nodeName'])} ${listOf(mapOf(spec)['ephemeralContainers']).length} ${JSON.stringify(mapOf(status)['resourceClaimStatuses'])}`;
+    const { resourceClaimStatuses, extendedResourceClaimStatus } = mapOf(status);
+    return `${textOf(mapOf(spec)['nodeName'])} ${listOf(mapOf(spec)['ephemeralContainers']).length} ${JSON.stringify([resourceClaimStatuses, extendedResourceClaimStatus])}`;
   });
   return current?.metadata.uid === previous?.metadata.uid && after === before;
 }
