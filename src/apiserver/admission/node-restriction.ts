@@ -82,8 +82,7 @@ const rules: Readonly<Record<string, Rule | undefined>> = {
     specOf(object ?? old)['nodeName'] === node
       ? undefined
       : `can only ${operation.toLowerCase()} ResourceSlice with the same NodeName as the requesting node`,
-  persistentvolumeclaims: ({ subresource }) =>
-    subresource === 'status' ? undefined : 'may only update PVC status',
+  persistentvolumeclaims: claimProblem,
   'leases.coordination.k8s.io'({ namespace, name }, node) {
     if (namespace !== leaseNamespace)
       return `can only access leases in the "${leaseNamespace}" system namespace`;
@@ -92,6 +91,25 @@ const rules: Readonly<Record<string, Rule | undefined>> = {
   'csinodes.storage.k8s.io': ({ name }, node) =>
     name === node ? undefined : 'can only access CSINode with the same name as the requesting node',
 };
+
+/** What a kubelet writes when it makes a volume larger. */
+const growthFields: ReadonlySet<string> = new Set([
+  'capacity',
+  'conditions',
+  'allocatedResources',
+  'allocatedResourceStatuses',
+]);
+
+function claimProblem({ subresource, object, old }: AdmissionRequest, node: string): Problem {
+  if (subresource !== 'status') return 'may only update PVC status';
+  const rest = (claim: unknown): JsonMap => {
+    const { managedFields: _fields, ...metadata } = mapOf(mapOf(claim)['metadata']);
+    const status = Object.entries(statusOf(claim)).filter(([field]) => !growthFields.has(field));
+    return { metadata, status: Object.fromEntries(status) };
+  };
+  if (equalJson(rest(object), rest(old))) return undefined;
+  return `node "${node}" is not allowed to update fields other than status.quantity and status.conditions`;
+}
 
 function certificateProblem({ operation, object }: AdmissionRequest, node: string): string | undefined {
   const { signerName, request } = specOf(object);

@@ -230,3 +230,21 @@ it('lets a node read the claim that was made for the extended resources of its p
   const claim = '/apis/resource.k8s.io/v1/namespaces/default/resourceclaims/extended';
   expect((await h.call('GET', claim, undefined, { identity })).status).toBe(404);
 });
+
+it('lets a node say of a claim how its volume grows, and nothing else', async () => {
+  const h = await withPods();
+  const claims = '/api/v1/namespaces/default/persistentvolumeclaims';
+  const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+  await h.must('POST', claims, { metadata: { name: 'claim' }, spec });
+  const write = async (patch: Json) =>
+    (await h.call('PATCH', `${claims}/claim/status`, patch, patching)).status;
+  const status = {
+    capacity: { storage: '2Gi' },
+    conditions: [{ type: 'Resizing', status: 'True' }],
+    allocatedResources: { storage: '2Gi' },
+    allocatedResourceStatuses: { storage: 'NodeResizePending' },
+  };
+  expect(await write({ status })).toBe(200);
+  expect(await write({ status: { phase: 'Lost' } })).toBe(403);
+  expect(await write({ metadata: { finalizers: null } })).toBe(403);
+});
