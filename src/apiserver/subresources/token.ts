@@ -28,6 +28,11 @@ export const token: SubresourceHandler = async (call) => {
     throw invalid(kind, name, [{ type: 'Invalid', field: 'metadata.name', value: metadata['name'], detail }]);
   }
   const account = await call.registry.get(namespace, name);
+  const uid = textOf(metadata['uid']);
+  if (uid !== '' && uid !== account.metadata.uid) {
+    const why = `the UID in the token request (${uid}) does not match the UID of the service account (${account.metadata.uid})`;
+    throw conflict({ group: kind.group, resource: kind.kind }, name, why);
+  }
   const nowMillis = platform.clock.wallMillis();
   const { audiences: asked, expirationSeconds: seconds, boundObjectRef } = mapOf(given['spec']);
   const audiences = listOf(asked).length === 0 ? tokens.audiences : listOf(asked).map(textOf);

@@ -133,3 +133,10 @@ it('lets in no token for another audience because it was reviewed for that one',
   expect(status.authenticated).toBe(true);
   expect(await whoIs(h, token)).toMatchObject({ code: 401 });
 });
+
+it('gives no token for a namesake of the account that is meant', async () => {
+  const { h, account } = await withAccount();
+  const status = async (uid: unknown) =>
+    (await h.call('POST', `${accounts}/bot/token`, { metadata: { uid }, spec: {} })).status;
+  expect([await status(account['metadata'].uid), await status('9')]).toEqual([201, 409]);
+});
