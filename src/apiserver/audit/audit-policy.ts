@@ -99,7 +99,7 @@ function fits(rule: Rule, attributes: Attributes): boolean {
   const { group, resource, subresource, name, namespace } = attributes;
   if (nonResourceURLs.length > 0 || !isOneOf(namespaces, namespace)) return false;
   const full = subresource === '' ? resource : `${resource}/${subresource}`;
-  const patterns = new Set([full, '*', ...(subresource === '' ? [] : [`${resource}/*`, `*/${subresource}`])]);
+  const patterns = new Set([full, '*', `${resource}/*`, ...(subresource === '' ? [] : [`*/${subresource}`])]);
   return (
     resources.length === 0 ||
     resources.some(

@@ -106,3 +106,12 @@ describe('the audit log', () => {
     expect(() => policyOf([{ level: 'All' }])).toThrow('rules[0].level');
   });
 });
+
+it('takes a rule for all below a resource for one about the resource too', async () => {
+  const resources = [{ group: '', resources: ['configmaps/*'] }];
+  const { h, events } = await serverWith(
+    policyOf([{ level: 'None', resources }, { level: 'RequestResponse' }]),
+  );
+  await h.must('POST', configMaps, configMap('c'));
+  expect(events).toEqual([]);
+});
