@@ -32,6 +32,7 @@ import { ServiceAccountTokens } from './authentication/tokens/service-account-to
 import type { ServiceAccountOptions } from './authentication/tokens/service-account-tokens.ts';
 import { WebhookTokens } from './authentication/tokens/webhook-tokens.ts';
 import type { TokenWebhook } from './authentication/tokens/webhook-tokens.ts';
+import { userOf } from './authentication/user.ts';
 import type { User } from './authentication/user.ts';
 import { attributesOf, Authorization, forbiddenError } from './authorization/authorization.ts';
 import type { AuthorizationMode } from './authorization/modes.ts';
@@ -396,6 +397,7 @@ export class ApiServer {
   async #answer(given: HttpServerRequest, info: RequestInfo, id: string): Promise<HttpResponse> {
     let trail: AuditTrail | undefined;
     let admitted: Admitted | undefined;
+    let isKnown = false;
     const marked = (response: HttpResponse): HttpResponse | Promise<HttpResponse> => {
       const headers = { ...response.headers, ...admitted?.headers };
       const whole = admitted === undefined ? response : { ...response, headers };
@@ -405,6 +407,7 @@ export class ApiServer {
       const request = withProtocolToken(given);
       if (request.body.length > bodyBytesMax) throw requestEntityTooLarge(bodyBytesMax);
       const asker = await this.#authentication.authenticate(request);
+      isKnown = true;
       const asked = attributesOf(asker, info);
       trail = this.#audit?.begin(request, asked, id);
       if (trail?.received !== undefined && !(await trail.received))
@@ -425,6 +428,7 @@ export class ApiServer {
       return marked(await answer);
     } catch (error) {
       const serializer = negotiateOrJson(given, info.query);
+      if (!isKnown) trail = this.#audit?.begin(given, attributesOf(userOf('', []), info), id, true);
       if (error instanceof ApiError) return marked(errorResponse(error, serializer));
       if (!(error instanceof EtcdError)) throw error;
       const { method, path } = info;

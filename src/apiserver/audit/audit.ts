@@ -75,8 +75,13 @@ export class Audit {
     else write(event);
   }
 
-  /** undefined: the policy wants nothing of it. `attributes.user` is who asks, before he asks as somebody else. */
-  begin(request: HttpServerRequest, attributes: Attributes, id: string): AuditTrail | undefined {
+  /** undefined: the policy wants nothing of it. `attributes.user` is who asks, before he asks as somebody else. `isTurnedAway`: his credentials were refused, and that is all there is to tell. */
+  begin(
+    request: HttpServerRequest,
+    attributes: Attributes,
+    id: string,
+    isTurnedAway = false,
+  ): AuditTrail | undefined {
     const decision = this.#options.policy.decide(attributes);
     if (decision === undefined) return undefined;
     const received = formatMicroTime(this.#clock.wallMillis());
@@ -108,7 +113,7 @@ export class Audit {
       this.#write(line);
       return this.#webhook?.write(line);
     };
-    const isReceived = tell('RequestReceived');
+    const isReceived = isTurnedAway ? undefined : tell('RequestReceived');
     const isObject = attributes.type === 'resource';
     if (level !== 'Metadata' && isObject && sent !== undefined) {
       event = { ...event, requestObject: shown(sent, decision) };
@@ -145,7 +150,8 @@ export class Audit {
           level === 'RequestResponse' && answer !== undefined
             ? { responseObject: shown(answer, decision) }
             : {};
-        return after(tell('ResponseComplete', { responseStatus, ...responseObject }), response);
+        const stage = isTurnedAway ? 'ResponseStarted' : 'ResponseComplete';
+        return after(tell(stage, { responseStatus, ...responseObject }), response);
       },
     };
   }
@@ -166,7 +172,7 @@ function statusOf({ status, message, reason, details }: JsonMap): JsonMap {
 
 function userInfo({ name, uid, groups, extra }: User): JsonMap {
   return {
-    username: name,
+    ...(name !== '' && { username: name }),
     ...(uid !== '' && { uid }),
     ...(groups.length > 0 && { groups }),
     ...(Object.keys(extra).length > 0 && { extra }),

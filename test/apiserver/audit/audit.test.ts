@@ -115,3 +115,12 @@ it('takes a rule for all below a resource for one about the resource too', async
   await h.must('POST', configMaps, configMap('c'));
   expect(events).toEqual([]);
 });
+
+it('tells of a request whose token is wrong', async () => {
+  const { h, events } = await serverWith(policyOf([{ level: 'Metadata' }]));
+  await h.call('GET', configMaps, undefined, { identity: null, headers: { authorization: 'Bearer guess' } });
+  expect(events).toMatchObject([
+    { stage: 'ResponseStarted', verb: 'list', responseStatus: { code: 401, reason: 'Unauthorized' } },
+  ]);
+  expect(events[0]!['user']).toEqual({});
+});
