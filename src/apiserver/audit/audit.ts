@@ -86,8 +86,6 @@ export class Audit {
     if (decision === undefined) return undefined;
     const received = formatMicroTime(this.#clock.wallMillis());
     const { level } = decision;
-    const sent =
-      level === 'Metadata' && attributes.verb !== 'create' ? undefined : objectIn(request.body, request);
     let event: JsonMap = {
       kind: 'Event',
       apiVersion: 'audit.k8s.io/v1',
@@ -98,7 +96,7 @@ export class Audit {
       user: userInfo(attributes.user),
       sourceIPs: [request.remoteHost],
       userAgent: request.headers['user-agent'] ?? '',
-      ...(attributes.type === 'resource' && { objectRef: objectRef(attributes, sent) }),
+      ...(attributes.type === 'resource' && { objectRef: objectRef(attributes, undefined) }),
     };
     const tell = (stage: AuditStage, more: JsonMap = {}): Promise<boolean> | undefined => {
       if (decision.omitStages.includes(stage)) return undefined;
@@ -115,9 +113,6 @@ export class Audit {
     };
     const isReceived = isTurnedAway ? undefined : tell('RequestReceived');
     const isObject = attributes.type === 'resource';
-    if (level !== 'Metadata' && isObject && sent !== undefined) {
-      event = { ...event, requestObject: shown(sent, decision) };
-    }
     return {
       received: isReceived,
       impersonated: (user) => void (event = { ...event, impersonatedUser: userInfo(user) }),
@@ -126,7 +121,12 @@ export class Audit {
           'authorization.k8s.io/decision': verdict === 'allow' ? 'allow' : 'forbid',
           'authorization.k8s.io/reason': reason,
         };
-        event = { ...event, annotations };
+        // Who may not, may not fill the log either.
+        event = {
+          ...event,
+          ...(verdict === 'allow' && aboutBody(request, attributes, decision)),
+          annotations,
+        };
       },
       // What was said first stays: a write that meets another writer is admitted again.
       annotated(key, value) {
@@ -155,6 +155,18 @@ export class Audit {
       },
     };
   }
+}
+
+/** What a request's body adds to its events. */
+function aboutBody(request: HttpServerRequest, attributes: Attributes, decision: AuditDecision): JsonMap {
+  const wantsBody = decision.level !== 'Metadata';
+  if (attributes.type !== 'resource' || (!wantsBody && attributes.verb !== 'create')) return {};
+  const sent = objectIn(request.body, request);
+  if (sent === undefined) return {};
+  return {
+    objectRef: objectRef(attributes, sent),
+    ...(wantsBody && { requestObject: shown(sent, decision) }),
+  };
 }
 
 function after<T>(told: Promise<unknown> | undefined, value: T): T | Promise<T> {

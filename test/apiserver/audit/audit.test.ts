@@ -124,3 +124,10 @@ it('tells of a request whose token is wrong', async () => {
   ]);
   expect(events[0]!['user']).toEqual({});
 });
+
+it('has no body of a request that was forbidden', async () => {
+  const { h, events } = await serverWith(policyOf([{ level: 'Request' }]));
+  await h.call('POST', configMaps, configMap('c', { a: 'flood' }), { identity: null });
+  expect(events).toHaveLength(2);
+  expect(JSON.stringify(events)).not.toContain('flood');
+});
