@@ -1,4 +1,4 @@
-import { mapOf, textOf } from '../../api/json.ts';
+import { isMap, mapOf, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
 import { isTooDeep } from '../../api/nesting.ts';
 import { decodeProtobufObject } from '../../api/protobuf.ts';
@@ -143,7 +143,7 @@ export class Audit {
         const wantsBody = status >= 400 || level === 'RequestResponse';
         const answer = wantsBody && isObject ? objectIn(body, response) : undefined;
         const responseStatus =
-          answer?.['kind'] === 'Status'
+          isMap(answer) && answer['kind'] === 'Status'
             ? { metadata: {}, ...statusOf(answer), code: status }
             : { metadata: {}, code: status };
         const responseObject =
@@ -164,7 +164,7 @@ function aboutBody(request: HttpServerRequest, attributes: Attributes, decision:
   const sent = objectIn(request.body, request);
   if (sent === undefined) return {};
   return {
-    objectRef: objectRef(attributes, sent),
+    objectRef: objectRef(attributes, mapOf(sent)),
     ...(wantsBody && { requestObject: shown(sent, decision) }),
   };
 }
@@ -210,24 +210,24 @@ function objectRef(
   return Object.fromEntries(Object.entries(parts).filter(([, value]) => value !== ''));
 }
 
-/** The object in a body; undefined when there is none that can be read. */
+/** The object in a body, or the list that a JSON patch is; undefined when there is none that can be read. */
 function objectIn(
   body: Uint8Array,
   { headers }: { readonly headers: Readonly<Record<string, string>> },
-): JsonMap | undefined {
+): unknown {
   if (body.length === 0) return undefined;
   try {
     const isProtobuf = mediaTypeOf(headers['content-type']) === 'application/vnd.kubernetes.protobuf';
     const object: unknown = isProtobuf ? decodeProtobufObject(body) : JSON.parse(decodeUtf8(body));
-    return isTooDeep(object) ? undefined : mapOf(object);
+    return isTooDeep(object) ? undefined : object;
   } catch {
     // A body that nobody can read is refused elsewhere.
     return undefined;
   }
 }
 
-function shown(object: JsonMap, { omitManagedFields }: AuditDecision): JsonMap {
-  if (!omitManagedFields) return object;
+function shown(object: unknown, { omitManagedFields }: AuditDecision): unknown {
+  if (!omitManagedFields || !isMap(object)) return object;
   const { managedFields: _fields, ...metadata } = mapOf(object['metadata']);
   return { ...object, metadata };
 }

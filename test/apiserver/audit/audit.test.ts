@@ -131,3 +131,11 @@ it('has no body of a request that was forbidden', async () => {
   expect(events).toHaveLength(2);
   expect(JSON.stringify(events)).not.toContain('flood');
 });
+
+it('has the operations of a JSON patch', async () => {
+  const { h, events } = await serverWith(policyOf([{ level: 'Request' }], { omitManagedFields: true }));
+  await h.must('POST', configMaps, configMap('c', { a: 'b' }));
+  const patch = [{ op: 'replace', path: '/data/a', value: 'c' }];
+  await h.patch(`${configMaps}/c`, patch, 'json-patch');
+  expect(events.at(-1)!['requestObject']).toEqual(patch);
+});
