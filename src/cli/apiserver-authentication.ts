@@ -72,7 +72,7 @@ function issuerOf(flags: ApiServerFlags): OpenIdIssuer {
   if (unknown !== undefined) throw usage(`--oidc-signing-algs: ${unknown} is no algorithm of public keys`);
   const claim = textOf('oidc-username-claim');
   // Names of one issuer must not be those of another; addresses belong to their owners everywhere.
-  const prefix = flags['oidc-username-prefix']?.toString() ?? (claim === 'email' ? '-' : `${url}#`);
+  const prefix = textOf('oidc-username-prefix') || (claim === 'email' ? '-' : `${url}#`);
   const groups = textOf('oidc-groups-claim');
   return {
     url,

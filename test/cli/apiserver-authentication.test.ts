@@ -18,6 +18,7 @@ describe('the flags --oidc-…', () => {
   it.each([
     [{}, { claim: 'sub', prefix: 'https://issuer#' }],
     [{ 'oidc-username-claim': 'email' }, { claim: 'email', prefix: '' }],
+    [{ 'oidc-username-prefix': '' }, { claim: 'sub', prefix: 'https://issuer#' }],
     [{ 'oidc-username-prefix': '-' }, { claim: 'sub', prefix: '' }],
     [{ 'oidc-username-prefix': 'x:' }, { claim: 'sub', prefix: 'x:' }],
   ] as const)('make a name of a claim: %j', (more, username) => {
