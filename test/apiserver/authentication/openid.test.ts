@@ -158,3 +158,12 @@ describe('an AuthenticationConfiguration', () => {
     );
   });
 });
+
+it('takes no configuration with a misspelt rule', async () => {
+  await expect(withConfiguration({ claimMappings: bySubject, claimValidationRule: [] })).rejects.toThrow(
+    'strict decoding error: unknown field "jwt[0].claimValidationRule"',
+  );
+  await expect(
+    withConfiguration({ claimMappings: bySubject }, { enabled: true, condition: [] }),
+  ).rejects.toThrow('unknown field "anonymous.condition"');
+});

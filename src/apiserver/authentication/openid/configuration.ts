@@ -7,6 +7,7 @@ import { parseUrl } from '../../../api/url.ts';
 import { compileClaimExpression } from './claim-expressions.ts';
 import type { ClaimExpression, ClaimRule } from './claim-expressions.ts';
 import type { ClaimMapping } from './claim-mappings.ts';
+import { unknownFields } from './known-fields.ts';
 import type { OpenIdIssuer } from './openid-tokens.ts';
 
 /** How users are told by tokens of others, and whether one may come without any. */
@@ -36,6 +37,8 @@ export function readAuthenticationConfiguration(
   ) {
     throw new Error(`it is no AuthenticationConfiguration of ${group}/v1`);
   }
+  const unknown = unknownFields(file).map((path) => `unknown field "${path}"`);
+  if (unknown.length > 0) throw new Error(`strict decoding error: ${unknown.join(', ')}`);
   const errors = new FieldErrors();
   const issuers: OpenIdIssuer[] = [];
   eachAt(jwt, 'jwt', (one, at) => {
