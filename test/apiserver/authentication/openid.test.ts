@@ -167,3 +167,12 @@ it('takes no configuration with a misspelt rule', async () => {
     withConfiguration({ claimMappings: bySubject }, { enabled: true, condition: [] }),
   ).rejects.toThrow('unknown field "anonymous.condition"');
 });
+
+it('lets nobody in whom an expression gives no name', async () => {
+  const username = { expression: 'claims.sub == "bob" ? claims.sub : ""' };
+  const { issuer, h } = await withConfiguration({ claimMappings: { username } });
+  expect(await review(h, await issuer.token())).toEqual({
+    user: {},
+    error: 'oidc: empty username via CEL expression is not allowed',
+  });
+});

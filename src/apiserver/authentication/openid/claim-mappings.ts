@@ -46,6 +46,8 @@ export function userOfClaims(claims: JsonMap, mappings: ClaimMappings): User {
 function textIn(claims: JsonMap, mapping: ClaimMapping, what: 'username' | 'uid'): string {
   if ('program' in mapping) {
     const value = valueOfClaims(mapping, claims, what);
+    if (value === '' && what === 'username')
+      throw new InvalidToken('oidc: empty username via CEL expression is not allowed');
     if (typeof value === 'string') return value;
     throw new InvalidToken(
       `oidc: error evaluating ${what} claim expression: ${what} claim expression must return a string`,
