@@ -31,7 +31,10 @@ export function readOthersTokens(
   flags: ApiServerFlags,
   ownIssuers: readonly string[],
 ): Pick<ApiServerOptions, 'openId' | 'tokenWebhook'> & Required<Pick<ApiServerOptions, 'anonymousAuth'>> {
-  const { issuers, anonymousAuth = flags['anonymous-auth'] !== false } = configurationOf(flags, ownIssuers);
+  const byFlag = flags['anonymous-auth'] !== false;
+  const { issuers, anonymousAuth = byFlag } = configurationOf(flags, ownIssuers);
+  if (!byFlag && anonymousAuth !== false)
+    throw usage('--anonymous-auth=false, but --authentication-config admits the anonymous');
   const webhook = flags['authentication-token-webhook-config-file']?.toString();
   return {
     anonymousAuth,

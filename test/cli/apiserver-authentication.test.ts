@@ -1,4 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { readOthersTokens } from '../../src/cli/apiserver-authentication.ts';
 import { flagGroups, type FlagName } from '../../src/cli/apiserver-flag-table.ts';
@@ -44,4 +48,18 @@ describe('the flags --oidc-…', () => {
 
 it('takes no issuer for granted', () => {
   expect(read({})).toEqual({ anonymousAuth: true });
+});
+
+it('lets no file admit the anonymous whom the flag refuses', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'drydock-test-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const path = join(directory, 'authentication.yaml');
+  writeFileSync(
+    path,
+    '{ apiVersion: apiserver.config.k8s.io/v1, kind: AuthenticationConfiguration, anonymous: { enabled: true } }',
+  );
+  expect(read({ 'authentication-config': path }).anonymousAuth).toBe(true);
+  expect(() => read({ 'authentication-config': path, 'anonymous-auth': 'false' })).toThrow(
+    '--anonymous-auth',
+  );
 });
