@@ -1,3 +1,4 @@
+import { ipOf } from '../../api/ip.ts';
 import { isMap, mapOf, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
 import { isTooDeep } from '../../api/nesting.ts';
@@ -94,7 +95,7 @@ export class Audit {
       requestURI: request.path,
       verb: attributes.verb,
       user: userInfo(attributes.user),
-      sourceIPs: [request.remoteHost],
+      sourceIPs: sourcesOf(request),
       userAgent: request.headers['user-agent'] ?? '',
       ...(attributes.type === 'resource' && { objectRef: objectRef(attributes, undefined) }),
     };
@@ -167,6 +168,14 @@ function aboutBody(request: HttpServerRequest, attributes: Attributes, decision:
     objectRef: objectRef(attributes, mapOf(sent)),
     ...(wantsBody && { requestObject: shown(sent, decision) }),
   };
+}
+
+/** From the client to the peer. All but the last are anybody's words. */
+function sourcesOf({ headers, remoteHost }: HttpServerRequest): readonly string[] {
+  const said = [...(headers['x-forwarded-for'] ?? '').split(','), headers['x-real-ip'] ?? ''].map((one) =>
+    one.trim(),
+  );
+  return [...new Set(said.filter((one) => one !== remoteHost && ipOf(one) !== undefined)), remoteHost];
 }
 
 function after<T>(told: Promise<unknown> | undefined, value: T): T | Promise<T> {

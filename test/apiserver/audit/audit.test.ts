@@ -139,3 +139,9 @@ it('has the operations of a JSON patch', async () => {
   await h.patch(`${configMaps}/c`, patch, 'json-patch');
   expect(events.at(-1)!['requestObject']).toEqual(patch);
 });
+
+it('has the addresses that a request came through', async () => {
+  const { h, events } = await serverWith(policyOf([{ level: 'Metadata' }]));
+  await h.get(configMaps, { 'x-forwarded-for': '1.2.3.4, nowhere, 5.6.7.8', 'x-real-ip': '9.9.9.9' });
+  expect(events[0]!['sourceIPs']).toEqual(['1.2.3.4', '5.6.7.8', '9.9.9.9', '127.0.0.1']);
+});
