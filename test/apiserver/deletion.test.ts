@@ -157,3 +157,12 @@ describe('a DELETE', () => {
     );
   });
 });
+
+it.each([3e11, 1e13])('a pod that is given %d seconds ends at a time that can be read', async (seconds) => {
+  const h = await Harness.start();
+  await h.must('POST', pods, pod('p', { spec: { nodeName: 'n1', terminationGracePeriodSeconds: seconds } }));
+  const { metadata } = await h.must('DELETE', `${pods}/p`);
+  expect(metadata.deletionTimestamp).toMatch(/^\d{4}-.{14}Z$/);
+  await h.must('DELETE', `${pods}/p?gracePeriodSeconds=0`);
+  expect((await h.get(`${pods}/p`)).status).toBe(404);
+});

@@ -9,6 +9,9 @@ import type { Decision } from '../storage/storage.ts';
 /** Namespaces that the cluster cannot be without (NamespaceLifecycle). */
 const immortalNamespaces: ReadonlySet<string> = new Set(['default', 'kube-system', 'kube-public']);
 
+/** The longest that Go can count, 292 years. Much more would end at a time that nobody can write or read. */
+const graceSecondsMax = 9_223_372_036;
+
 /** The finalizer of each propagation policy; none for the one that leaves all to the garbage collector. */
 const cascades = { Orphan: 'orphan', Foreground: 'foregroundDeletion', Background: '' } as const;
 
@@ -30,7 +33,8 @@ export function decideDeletion(
     throw forbidden(resource, name, 'this namespace may not be deleted');
   }
   const cascading = withCascade(resource, current, options.propagationPolicy);
-  const graceSeconds = resource.strategy.gracefulDeletion?.(current, options.gracePeriodSeconds) ?? 0;
+  const wantedSeconds = resource.strategy.gracefulDeletion?.(current, options.gracePeriodSeconds) ?? 0;
+  const graceSeconds = Math.min(wantedSeconds, graceSecondsMax);
   const marked = isMarked(current)
     ? shortened(cascading, options, graceSeconds, nowMillis)
     : mark(cascading, resource, graceSeconds, nowMillis);
