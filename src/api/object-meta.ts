@@ -107,6 +107,13 @@ export function validateObjectMetaUpdate(
   return [...errors, ...validateObjectMeta(object, { ...rules, nameProblems: pathSegmentProblems })];
 }
 
+/** `object` as a subresource writes it that has no say in the metadata: of that only who owns the fields changes. */
+export function withMetadataOf(object: JsonMap, old: JsonMap): JsonMap {
+  const { managedFields } = mapOf(object['metadata']);
+  const { managedFields: _, ...metadata } = mapOf(old['metadata']);
+  return { ...object, metadata: managedFields === undefined ? metadata : { ...metadata, managedFields } };
+}
+
 /** Of the metadata of a claim's template only labels and annotations are taken over. */
 export function checkTemplateMeta(metadata: JsonMap, path: string, errors: FieldErrors): void {
   const { annotations, labels, ...others } = metadata;

@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 
 import type { HttpRequest } from '../../src/platform/http.ts';
 import type { Address } from '../../src/platform/network.ts';
+import { specimens } from '../api/specimens/specimens.ts';
 import type { Json } from './harness.ts';
 import { Harness, pod, pods, readText } from './harness.ts';
 import { testPlatform } from './test-platform.ts';
@@ -181,4 +182,31 @@ describe('pods/log', () => {
     const wrong = await h.get(`${pods}/p/log?container=nope`);
     expect(wrong.json['message']).toBe('container nope is not valid for pod p');
   });
+});
+
+it.each([
+  'pods/resize',
+  'pods/ephemeralcontainers',
+  'apiservices/status',
+  'flowschemas/status',
+  'prioritylevelconfigurations/status',
+  'resourceclaims/status',
+  'servicecidrs/status',
+  'validatingadmissionpolicies/status',
+  'volumeattachments/status',
+])('%s has no say in the metadata', async (what) => {
+  const [plural, subresource] = what.split('/');
+  const { collection, name, object } = specimens.find(({ resource }) => resource.resource === plural)!;
+  const h = await Harness.start();
+  await h.must('POST', collection, plural === 'pods' ? pod(name) : object);
+  const ownerReferences = [{ apiVersion: 'v1', kind: 'Node', name: 'stray', uid: '1' }];
+  const metadata = {
+    labels: { a: 'stray' },
+    annotations: { a: 'stray' },
+    finalizers: ['a/stray'],
+    ownerReferences,
+  };
+  const { status, json } = await h.patch(`${collection}/${name}/${subresource}`, { metadata });
+  expect(status).toBe(200);
+  expect(JSON.stringify({ ...json['metadata'], managedFields: [] })).not.toContain('stray');
 });

@@ -3,6 +3,7 @@ import { FieldErrors } from '../field-errors.ts';
 import { listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dns1035LabelProblems, dnsSubdomainProblems, pathSegmentProblems } from '../names.ts';
+import { withMetadataOf } from '../object-meta.ts';
 import type { Resource } from '../resource.ts';
 import { formatTime } from '../time.ts';
 import { define, textAt } from './define.ts';
@@ -10,6 +11,7 @@ import { define, textAt } from './define.ts';
 /** Who serves a version of a group: this server, or a service that it passes the requests on to. */
 export const apiServices: Resource = define('apiregistration.k8s.io/v1', 'apiservices', {
   subresources: ['status'],
+  prepareForStatusUpdate: withMetadataOf,
   nameProblems: pathSegmentProblems,
   plainFinalizers: true,
   allowUnconditionalUpdate: false,

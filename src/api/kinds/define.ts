@@ -67,7 +67,7 @@ export interface KindDefinition {
 
 /** A subresource that shows the whole object, and writes a part of it. */
 export interface KindPart {
-  /** The old object with that part of the new one, and the new metadata. */
+  /** The old object with that part of the new one, and as much of the new metadata as goes with it. */
   take(object: JsonMap, old: JsonMap, context: WriteContext): JsonMap;
   /** What is wrong with the change; the rules for all objects of the kind are checked besides. */
   problems(object: JsonMap, old: JsonMap): readonly FieldError[];

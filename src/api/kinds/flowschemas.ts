@@ -4,6 +4,7 @@ import { FieldErrors } from '../field-errors.ts';
 import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsLabelProblems, dnsSubdomainProblems } from '../names.ts';
+import { withMetadataOf } from '../object-meta.ts';
 import { eachAt } from '../pods/each.ts';
 import type { Resource } from '../resource.ts';
 import { internalForm } from '../schema/internal-form.ts';
@@ -44,6 +45,7 @@ const fixedSpecs = dictionary<JsonMap>({
 /** Which requests have which priority level, and who shares a queue. */
 export const flowSchemas: Resource = define(group, 'flowschemas', {
   subresources: ['status'],
+  prepareForStatusUpdate: withMetadataOf,
   cells(object, nowMillis) {
     const spec = mapOf(object['spec']);
     const conditions = listOf(mapOf(object['status'])['conditions']).map(mapOf);

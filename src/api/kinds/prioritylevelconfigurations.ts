@@ -3,6 +3,7 @@ import { FieldErrors } from '../field-errors.ts';
 import { equalJson, isMap, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems } from '../names.ts';
+import { withMetadataOf } from '../object-meta.ts';
 import type { Resource } from '../resource.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { ageOf, nameOf, none } from './cells.ts';
@@ -26,6 +27,7 @@ const fixedSpecs = dictionary<JsonMap>({
 /** How many requests may be served at a time, and what becomes of the others. */
 export const priorityLevelConfigurations: Resource = define(group, 'prioritylevelconfigurations', {
   subresources: ['status'],
+  prepareForStatusUpdate: withMetadataOf,
   cells(object, nowMillis) {
     const { type, limited } = mapOf(object['spec']);
     const { nominalConcurrencyShares, limitResponse } = mapOf(limited);

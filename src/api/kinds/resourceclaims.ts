@@ -4,7 +4,7 @@ import { FieldErrors } from '../field-errors.ts';
 import { isMap, listOf, mapOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems } from '../names.ts';
-import { checkTemplateMeta } from '../object-meta.ts';
+import { checkTemplateMeta, withMetadataOf } from '../object-meta.ts';
 import type { Resource } from '../resource.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { ageOf, nameOf } from './cells.ts';
@@ -15,6 +15,7 @@ const group = 'resource.k8s.io/v1';
 /** That somebody needs devices, and those that he got. */
 export const resourceClaims: Resource = define(group, 'resourceclaims', {
   subresources: ['status'],
+  prepareForStatusUpdate: withMetadataOf,
   cells: (object, nowMillis) => [nameOf(object), stateText(object), ageOf(object, nowMillis)],
   nameProblems: dnsSubdomainProblems,
   newStatus: () => ({}),

@@ -3,6 +3,7 @@ import { cidrProblems, isIpV6 } from '../ip.ts';
 import { listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems } from '../names.ts';
+import { withMetadataOf } from '../object-meta.ts';
 import type { Resource } from '../resource.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
@@ -12,6 +13,7 @@ const field = 'spec.cidrs';
 /** Where the addresses of Services are taken from: a block of each family. */
 export const serviceCidrs: Resource = define('networking.k8s.io/v1', 'servicecidrs', {
   subresources: ['status'],
+  prepareForStatusUpdate: withMetadataOf,
   cells: (object, nowMillis) => [nameOf(object), cidrsOf(object).join(','), ageOf(object, nowMillis)],
   nameProblems: dnsSubdomainProblems,
   newStatus: () => ({}),

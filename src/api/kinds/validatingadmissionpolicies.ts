@@ -6,6 +6,7 @@ import { FieldErrors } from '../field-errors.ts';
 import { isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems, qualifiedNameProblems } from '../names.ts';
+import { withMetadataOf } from '../object-meta.ts';
 import { eachAt } from '../pods/each.ts';
 import type { Resource } from '../resource.ts';
 import { ageOf, nameOf } from './cells.ts';
@@ -21,6 +22,7 @@ export const validatingPolicies: Resource = define(
   'validatingadmissionpolicies',
   {
     subresources: ['status'],
+    prepareForStatusUpdate: withMetadataOf,
     cells: (object, nowMillis) => [
       nameOf(object),
       listOf(mapOf(object['spec'])['validations']).length,

@@ -2,7 +2,7 @@ import { FieldErrors } from '../field-errors.ts';
 import { equalJson, isMap, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems } from '../names.ts';
-import { utf8Length } from '../object-meta.ts';
+import { utf8Length, withMetadataOf } from '../object-meta.ts';
 import { checkDriverName } from '../pods/volume-sources.ts';
 import type { Resource } from '../resource.ts';
 import { internalForm } from '../schema/internal-form.ts';
@@ -16,6 +16,7 @@ const messageMaxBytes = 1024;
 /** That a volume be attached to a node, and whether it is. */
 export const volumeAttachments: Resource = define('storage.k8s.io/v1', 'volumeattachments', {
   subresources: ['status'],
+  prepareForStatusUpdate: withMetadataOf,
   cells(object, nowMillis) {
     const spec = mapOf(object['spec']);
     return [

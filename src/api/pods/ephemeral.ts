@@ -1,6 +1,7 @@
 import { FieldErrors } from '../field-errors.ts';
 import { equalJson, listOf, mapOf, textOf } from '../json.ts';
 import type { KindPart } from '../kinds/define.ts';
+import { withMetadataOf } from '../object-meta.ts';
 
 /** `pods/ephemeralcontainers`: what is started in a running pod to look at it. Such containers come, and stay as they are. */
 export const ephemeralContainers: KindPart = {
@@ -9,7 +10,7 @@ export const ephemeralContainers: KindPart = {
     const given = listOf(mapOf(pod['spec'])['ephemeralContainers']);
     return {
       ...old,
-      metadata: pod['metadata'],
+      metadata: withMetadataOf(pod, old)['metadata'],
       spec: given.length === 0 ? spec : { ...spec, ephemeralContainers: given },
     };
   },

@@ -2,6 +2,7 @@ import { FieldErrors } from '../field-errors.ts';
 import { equalJson, isMap, listOf, mapOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import type { KindPart } from '../kinds/define.ts';
+import { withMetadataOf } from '../object-meta.ts';
 import { qosClassOf } from './qos-class.ts';
 
 const containerLists = ['containers', 'initContainers'] as const;
@@ -13,7 +14,8 @@ export const resize: KindPart = {
     const lists = containerLists
       .filter((list) => before[list] !== undefined)
       .map((list) => [list, listOf(before[list]).map((container) => resized(mapOf(container), spec[list]))]);
-    return { ...old, metadata: pod['metadata'], spec: { ...before, ...Object.fromEntries(lists) } };
+    const { metadata } = withMetadataOf(pod, old);
+    return { ...old, metadata, spec: { ...before, ...Object.fromEntries(lists) } };
   },
   problems(pod, old) {
     const errors = new FieldErrors();
