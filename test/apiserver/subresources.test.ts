@@ -210,3 +210,12 @@ it.each([
   expect(status).toBe(200);
   expect(JSON.stringify({ ...json['metadata'], managedFields: [] })).not.toContain('stray');
 });
+
+it('a pod that waits at a gate is not bound', async () => {
+  const h = await Harness.start();
+  await h.must('POST', pods, pod('p', { spec: { schedulingGates: [{ name: 'quota' }] } }));
+  expect((await h.call('POST', `${pods}/p/binding`, binding('n1'))).json).toMatchObject({
+    code: 409,
+    message: 'Operation cannot be fulfilled on pods/binding "p": pod p has non-empty .spec.schedulingGates',
+  });
+});

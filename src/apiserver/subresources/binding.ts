@@ -41,6 +41,8 @@ export const binding: SubresourceHandler = async (call, { group, version, kind }
         const why = `pod ${name} is already assigned to node "${pod.spec.nodeName}"`;
         throw conflict(refused, name, why);
       }
+      if ((pod.spec.schedulingGates ?? []).length > 0)
+        throw conflict(refused, name, `pod ${name} has non-empty .spec.schedulingGates`);
       return bound(pod, target.name, metadata, nowMillis);
     },
     { ...call.writeOptions, scope: 'raw', subresource: 'binding', owners: 'given', isAdmitted: true },
