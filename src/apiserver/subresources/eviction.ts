@@ -60,7 +60,7 @@ async function evict(call: ResourceCall, deletion: DeleteOptions): Promise<HttpR
   const budgets = parts.registries.find('policy', 'v1', 'poddisruptionbudgets');
   const registryOfBudgets = budgets && parts.registries.of(budgets);
   const matching = registryOfBudgets === undefined ? [] : await budgetsOf(registryOfBudgets, pod);
-  if (matching.length > 1) return valueResponse(201, tooManyBudgets, call.serializer);
+  if (matching.length > 1) return valueResponse(tooManyBudgets.code, tooManyBudgets, call.serializer);
   const [budget] = matching;
   if (budget === undefined || registryOfBudgets === undefined) return remove(false);
   if (isMissedByNobody(pod, budget)) return remove(true);

@@ -1,0 +1,32 @@
+import { beforeEach, expect, it } from 'vitest';
+
+import { Harness, pod, pods } from './harness.ts';
+import type { Answer, Json } from './harness.ts';
+
+const budgets = '/apis/policy/v1/namespaces/default/poddisruptionbudgets';
+
+let h: Harness;
+beforeEach(async () => {
+  h = await Harness.start();
+  await h.must('POST', pods, pod('p', { spec: { nodeName: 'n1' } }));
+  await h.patch(`${pods}/p/status`, {
+    status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] },
+  });
+});
+
+async function makeBudget(name: string, disruptionsAllowed: number): Promise<void> {
+  await h.must('POST', budgets, { metadata: { name }, spec: { minAvailable: 1, selector: {} } });
+  await h.patch(`${budgets}/${name}/status`, { status: { observedGeneration: 1, disruptionsAllowed } });
+}
+
+function evict(deleteOptions: Json = {}): Promise<Answer> {
+  const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name: 'p' }, deleteOptions };
+  return h.call('POST', `${pods}/p/eviction`, eviction);
+}
+
+it('the eviction of a pod with two budgets fails', async () => {
+  await makeBudget('a', 1);
+  await makeBudget('b', 1);
+  const { status, json } = await evict();
+  expect([status, json['message']]).toEqual([500, expect.stringContaining('more than one')]);
+});
