@@ -30,3 +30,11 @@ it('the eviction of a pod with two budgets fails', async () => {
   const { status, json } = await evict();
   expect([status, json['message']]).toEqual([500, expect.stringContaining('more than one')]);
 });
+
+it('an eviction that means another pod leaves the budget alone', async () => {
+  await makeBudget('a', 3);
+  const allowed = async (): Promise<unknown> =>
+    (await h.get(`${budgets}/a`)).json['status'].disruptionsAllowed;
+  expect([(await evict({ preconditions: { uid: 'another' } })).status, await allowed()]).toEqual([409, 3]);
+  expect([(await evict()).status, await allowed()]).toEqual([201, 2]);
+});

@@ -45,6 +45,8 @@ async function evict(call: ResourceCall, deletion: DeleteOptions): Promise<HttpR
   const { info, name, registry, parts } = call;
   const options = { ...call.writeOptions, dryRun: deletion.dryRun, isAdmitted: true } as const;
   const pod = (await registry.get(info.namespace, name)) as Pod;
+  // Before the budget is touched: each attempt would take from it.
+  checkPreconditions(registry.resource, pod, deletion);
   const remove = async (isJudged: boolean): Promise<undefined> => {
     let { resourceVersion = isJudged ? pod.metadata.resourceVersion : undefined } = deletion;
     if (!deletion.dryRun) {
