@@ -345,3 +345,26 @@ describe('managers who know different versions of a kind', () => {
     expect(ownersOf(less)).toHaveLength(1);
   });
 });
+
+it.each([
+  ['configmaps', configMap('a', {}, { labels: {}, creationTimestamp: null })],
+  ['secrets', { ...configMap('a'), kind: 'Secret', stringData: { a: 'b' } }],
+  ['services', { ...configMap('a'), kind: 'Service', spec: { clusterIP: '', ports: [{ port: 80 }] } }],
+  [
+    'podtemplates',
+    {
+      ...configMap('a'),
+      kind: 'PodTemplate',
+      template: template([{ name: 'c', image: 'i', args: [], resources: { limits: { cpu: '1000m' } } }]),
+    },
+  ],
+])(
+  'to apply the same to %s again writes nothing, though it is stored in other words',
+  async (plural, body) => {
+    const path = `/api/v1/namespaces/default/${plural}/a`;
+    const first = await apply(path, body);
+    expect(first.status).toBe(201);
+    await h.platform.clock.advance(2_000);
+    expect((await apply(path, body)).json).toEqual(first.json);
+  },
+);

@@ -213,3 +213,10 @@ describe('custom resources', () => {
     expect(conditions[1]).toMatchObject({ type: 'Established', status: 'False' });
   });
 });
+
+it('a custom resource whose keys come in another order is not written again', async () => {
+  const harness = await withWidgets();
+  const made = await harness.must('POST', widgets, widget('a', { size: 1, color: 'red', replicas: 1 }));
+  const spec = { replicas: 1, color: 'red', size: 1 };
+  expect(await harness.must('PUT', `${widgets}/a`, { ...made, spec })).toEqual(made);
+});

@@ -112,6 +112,15 @@ function compareTimes(a: ManagedFieldsEntry, b: ManagedFieldsEntry): number {
   return compareStrings(a.time ?? '', b.time ?? '');
 }
 
+/** `object` with the entries of `live`, if its own differ from them in nothing but times, and do in those. */
+export function withTimesOf(object: JsonMap, live: JsonMap): JsonMap {
+  const [now, before] = [entriesOf(object), entriesOf(live)];
+  if (now.length !== before.length || equalJson(now, before)) return object;
+  const known = new Map(before.map((entry) => [identityOf(entry), { ...entry, time: '' }]));
+  const isSame = now.every((entry) => equalJson({ ...entry, time: '' }, known.get(identityOf(entry))));
+  return isSame ? withEntries(object, before) : object;
+}
+
 /** `object` with these entries and no others. */
 export function withEntries(object: JsonMap, entries: readonly ManagedFieldsEntry[]): JsonMap {
   if (entries.length === 0 && mapOf(object['metadata'])['managedFields'] === undefined) return object;

@@ -10,6 +10,9 @@ import {
   unclassified,
   definitionTerminating,
 } from '../../api/errors.ts';
+import { equalJson } from '../../api/json.ts';
+import type { JsonMap } from '../../api/json.ts';
+import { withTimesOf } from '../../api/managed/entries.ts';
 import { generateName } from '../../api/names.ts';
 import type { Resource } from '../../api/resource.ts';
 import { isApiError } from '../../api/status.ts';
@@ -171,7 +174,8 @@ export class Registry {
         const object = await this.#preparation.create(await next(undefined), name, namespace, how);
         return { type: 'write', ...(await this.#allocate(object, undefined, companions)) };
       }
-      const object = await this.#preparation.update(await next(current), current, how);
+      const prepared = await this.#preparation.update(await next(current), current, how);
+      const object = this.#isUnchanged(prepared, current, owners) ? current : prepared;
       if (isDoomed(object)) {
         return { type: 'delete', object, claims: this.#hooks.release?.(current) ?? {} };
       }
@@ -265,6 +269,14 @@ export class Registry {
     if (!(await this.cache.waitUntilFresh(current))) {
       throw timeoutTooLargeResourceVersion(current, this.cache.revision);
     }
+  }
+
+  /** What the store cannot see by comparing bytes: all that is new is the time of an apply, or the order of a custom resource's keys. */
+  #isUnchanged(object: ApiObject, current: ApiObject, owners: Owners): boolean {
+    const [now, live] = [object as unknown as JsonMap, current as unknown as JsonMap];
+    const timeless = owners === 'given' ? withTimesOf(now, live) : now;
+    if (this.resource.isCustom === true) return equalJson(timeless, live);
+    return timeless !== now && this.#storage.isSame(timeless as unknown as ApiObject, current);
   }
 
   async #modify(

@@ -1,7 +1,7 @@
 import { ApiError } from '../../api/status.ts';
 import type { ApiObject } from '../../api/types.ts';
 import { assert } from '../../base/assert.ts';
-import { encodeUtf8 } from '../../base/bytes.ts';
+import { encodeUtf8, equalBytes } from '../../base/bytes.ts';
 import { byteStringOf } from '../../base/protobuf.ts';
 import type { Compare, EtcdClient, Key, KeyValue, LeaseId } from '../../etcd/client.ts';
 import type { RequestOp, ResponseOp, TxnRequest, TxnResponse } from '../../etcd/client.ts';
@@ -131,6 +131,11 @@ export class Storage {
   changeTo(object: ApiObject, revision: number): Change {
     const { namespace, name } = object.metadata;
     return { key: this.keyOf(namespace, name), revision, value: this.#codec.encode(object) };
+  }
+
+  /** Whether both would be stored as the same value. */
+  isSame(a: ApiObject, b: ApiObject): boolean {
+    return equalBytes(this.#codec.encode(a), this.#codec.encode(b));
   }
 
   /** What a key holds. */
