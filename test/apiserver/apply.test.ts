@@ -368,3 +368,20 @@ it.each([
     expect((await apply(path, body)).json).toEqual(first.json);
   },
 );
+
+it('items with the same key outlast an apply of others, and are owned together', async () => {
+  const withEnv = (...env: readonly Json[]): Json =>
+    deployment({
+      selector: { matchLabels: { app: 'web' } },
+      template: template([{ name: 'c', image: 'i', env }]),
+    });
+  const envOf = ({ json }: Answer): unknown => json['spec'].template.spec.containers[0].env;
+  const [first, other, second, added] = ['x', 'y', 'x', 'z'].map((name, i) => ({ name, value: `${i}` }));
+  await h.must('POST', deployments, withEnv(first!, other!, second!));
+  expect(envOf(await apply(`${deployments}/web`, withEnv(added!)))).toEqual([first, other, second, added]);
+  expect((await apply(`${deployments}/web`, withEnv(first!))).json['message']).toMatch(
+    /1 conflict.*\.env\[name="x"\]$/,
+  );
+  const forced = await apply(`${deployments}/web`, withEnv(first!), 'fieldManager=me&force=true');
+  expect(envOf(forced)).toEqual([first, other]);
+});

@@ -2,7 +2,7 @@ import { equalJson, isMap, mapOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import type { FieldType, Struct } from '../schema/schema.ts';
 import { FieldSet } from './field-set.ts';
-import { at, isEmptyValue, itemsByStep, shapeOf, structShape } from './shape.ts';
+import { Namesakes, at, isEmptyValue, itemsByStep, shapeOf, structShape } from './shape.ts';
 import type { Shape } from './shape.ts';
 
 /** What is different between two objects, as sets of fields. */
@@ -34,6 +34,16 @@ function compareStep(
   step: string,
   found: Found,
 ): void {
+  if (
+    before !== undefined &&
+    after !== undefined &&
+    before instanceof Namesakes !== after instanceof Namesakes
+  ) {
+    // One item is not a part of several: it goes and they come, or the other way round.
+    compareStep(type, before, undefined, step, found);
+    compareStep(type, undefined, after, step, found);
+    return;
+  }
   const shape = shapeOf(type, after ?? before);
   // What is empty on both sides is a leaf: null, {} and absent are different.
   const isLeaf = shape.kind === 'leaf' || (isEmptyValue(before) && isEmptyValue(after));

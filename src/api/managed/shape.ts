@@ -19,7 +19,7 @@ const known = new WeakMap<FieldType | Struct, Shape>();
 /** Of a value of `type`; undefined = the schema says nothing. */
 export function shapeOf(type: FieldType | undefined, value: unknown): Shape {
   if (type === undefined) return isMap(value) ? anyMap : leaf;
-  if (type.kind === 'scalar') return leaf;
+  if (type.kind === 'scalar' || value instanceof Namesakes) return leaf;
   if (type.kind === 'variant') return isMap(value) ? structShape(type.object.struct) : leaf;
   let shape = known.get(type);
   if (shape === undefined) known.set(type, (shape = shapeOfType(type)));
@@ -78,7 +78,16 @@ function stepper({ listType, listMapKeys, element }: ListType): (item: unknown) 
   };
 }
 
-/** The items of a list by their steps, in order. Of items with the same step the first counts. */
+/** Items of a list that have the same step, as updates may leave them. They are owned together, as one value. */
+export class Namesakes {
+  readonly items: unknown[];
+
+  constructor(items: unknown[]) {
+    this.items = items;
+  }
+}
+
+/** The items of a list by their steps, in order; Namesakes where several have one. */
 export function itemsByStep(
   shape: Extract<Shape, { kind: 'list' }>,
   value: unknown,
@@ -87,7 +96,10 @@ export function itemsByStep(
   if (!Array.isArray(value)) return result;
   for (const item of value as readonly unknown[]) {
     const step = shape.step(item);
-    if (step !== undefined && !result.has(step)) result.set(step, item);
+    if (step === undefined) continue;
+    const first = result.get(step);
+    if (first instanceof Namesakes) first.items.push(item);
+    else result.set(step, first === undefined ? item : new Namesakes([first, item]));
   }
   return result;
 }

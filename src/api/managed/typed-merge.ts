@@ -1,8 +1,8 @@
-import { isMap, mapOf, setOwn } from '../json.ts';
+import { isMap, listOf, mapOf, setOwn } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import type { FieldType, Struct } from '../schema/schema.ts';
 import type { FieldSet } from './field-set.ts';
-import { at, isEmptyValue, itemsByStep, shapeOf, structShape } from './shape.ts';
+import { Namesakes, at, isEmptyValue, itemsByStep, shapeOf, structShape } from './shape.ts';
 import type { Shape } from './shape.ts';
 
 /** `live` with everything that `applied` says: maps and lists of kind set or map are merged, the rest is replaced. */
@@ -26,17 +26,18 @@ function mergeShaped(shape: Shape, live: unknown, applied: unknown): unknown {
     }
     return result;
   }
-  return mergeItems(shape, itemsByStep(shape, live), itemsByStep(shape, applied));
+  return mergeItems(shape, listOf(live), itemsByStep(shape, applied));
 }
 
 /** The applied order holds; items that only the live list has stay where they were among the others. */
 function mergeItems(
   shape: Extract<Shape, { kind: 'list' }>,
-  live: ReadonlyMap<string, unknown>,
+  live: readonly unknown[],
   applied: ReadonlyMap<string, unknown>,
 ): unknown[] {
   const result: unknown[] = [];
-  const liveSteps = [...live.keys()];
+  const liveSteps = live.map((item) => shape.step(item) ?? '');
+  const liveItems = itemsByStep(shape, live);
   let next = 0;
   const done = new Set<string>();
   const takeLiveOnly = (): void => {
@@ -46,14 +47,16 @@ function mergeItems(
         // It comes in its turn; what was already taken is passed over.
         if (!done.has(step)) return;
       } else {
-        result.push(live.get(step));
+        result.push(live[next]);
       }
     }
   };
   for (const [step, item] of applied) {
     takeLiveOnly();
     done.add(step);
-    result.push(mergeValues(shape.element, live.get(step), item));
+    const old = liveItems.get(step);
+    if (item instanceof Namesakes) for (const one of item.items) result.push(one);
+    else result.push(old instanceof Namesakes ? item : mergeValues(shape.element, old, item));
   }
   takeLiveOnly();
   return result;
