@@ -220,3 +220,17 @@ it('a custom resource whose keys come in another order is not written again', as
   const spec = { replicas: 1, color: 'red', size: 1 };
   expect(await harness.must('PUT', `${widgets}/a`, { ...made, spec })).toEqual(made);
 });
+
+it('a status is owned with the object where no subresource writes it, whatever the schema says', async () => {
+  const anything = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
+  const ownedIn = async (openAPIV3Schema: Json, subresources: Json): Promise<readonly string[]> => {
+    const version = { name: 'v1', served: true, storage: true, schema: { openAPIV3Schema }, subresources };
+    const harness = await withWidgets([], { versions: [version] });
+    const headers = { 'content-type': 'application/apply-patch+yaml' };
+    const body = widget('a', { size: 1 }, { status: { phase: 'Up' } });
+    const { metadata } = await harness.must('PATCH', `${widgets}/a?fieldManager=me`, body, { headers });
+    return Object.keys(metadata.managedFields[0].fieldsV1);
+  };
+  expect(await ownedIn(schema, {})).toEqual(['f:spec', 'f:status']);
+  expect(await ownedIn(anything, { status: {} })).toEqual(['f:spec']);
+});

@@ -6,10 +6,12 @@ import { FieldSet } from './field-set.ts';
  * status in the object itself, everything else in the status (rest.ResetFieldsStrategy).
  */
 export function resetFieldsOf(
-  { group, resource, schema }: Pick<Resource, 'group' | 'resource' | 'schema'>,
+  { group, resource, schema, isCustom, subresources }: Resource,
   subresource: string,
 ): FieldSet {
-  if (!schema.byName.has('status')) return none;
+  const isApart =
+    isCustom === true ? subresources.some(({ name }) => name === 'status') : schema.byName.has('status');
+  if (!isApart) return none;
   const name = group === '' ? resource : `${resource}.${group}`;
   if (subresource === '') return inObject[name] ?? status;
   return subresource === 'status' ? (inStatus[name] ?? spec) : none;
