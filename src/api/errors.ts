@@ -167,10 +167,9 @@ export function unknownResource(): ApiError {
   return failure(404, 'NotFound', 'the server could not find the requested resource', {});
 }
 
-/** 405: what defines the resource is on its way out, and its last objects with it. */
-export function definitionTerminating({ group, resource }: ResourceName, verb: string): ApiError {
-  const message = `${verb} not allowed while custom resource definition is terminating`;
-  return failure(405, 'MethodNotAllowed', message, { ...(group !== '' && { group }), kind: resource });
+/** 403: the kind's last objects are on their way out. */
+export function definitionTerminating(resource: ResourceName, name: string): ApiError {
+  return forbidden(resource, name, 'create not allowed while custom resource definition is terminating');
 }
 
 /** 405: the resource exists but does not do that. */

@@ -181,12 +181,19 @@ describe('custom resources', () => {
     await harness.must('POST', widgets, held);
     await harness.call('DELETE', `${definitions}/widgets.example.com`);
     await settle();
-    expect((await harness.call('POST', widgets, widget('b', { size: 1 }))).json).toMatchObject({
-      reason: 'MethodNotAllowed',
-      message: 'create not allowed while custom resource definition is terminating',
+    const refusal = {
+      reason: 'Forbidden',
+      message:
+        'widgets.example.com "b" is forbidden: create not allowed while custom resource definition is terminating',
       details: { group: 'example.com', kind: 'widgets' },
-      code: 405,
-    });
+      code: 403,
+    };
+    const late = widget('b', { size: 1 });
+    const headers = { 'content-type': 'application/apply-patch+yaml' };
+    expect(
+      (await harness.call('PATCH', `${widgets}/b?fieldManager=me`, late, { headers })).json,
+    ).toMatchObject(refusal);
+    expect((await harness.call('POST', widgets, late)).json).toMatchObject(refusal);
     expect((await harness.get(`${widgets}/a`)).status).toBe(200);
   });
 

@@ -133,7 +133,7 @@ export class Registry {
     namespace: string | undefined,
     options: WriteOptions,
   ): Promise<EncodedObject> {
-    if (this.isEnding) throw definitionTerminating(this.resource, 'create');
+    if (this.isEnding) throw definitionTerminating(this.resource, body.metadata.name ?? '');
     const { generateName: base } = body.metadata;
     const generated = (body.metadata.name ?? '') === '' && base !== undefined && base !== '';
     const attempts = generated ? generateNameAttemptsMax : 1;
@@ -171,6 +171,7 @@ export class Registry {
       const how = { ...options, owners, companions };
       if (current === undefined) {
         if (!mayCreate) throw notFound(this.resource, name);
+        if (this.isEnding) throw definitionTerminating(this.resource, name);
         const object = await this.#preparation.create(await next(undefined), name, namespace, how);
         return { type: 'write', ...(await this.#allocate(object, undefined, companions)) };
       }
