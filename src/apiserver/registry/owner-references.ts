@@ -1,4 +1,3 @@
-import { equalJson } from '../../api/json.ts';
 import type { ApiObject, NewObject, OwnerReference } from '../../api/types.ts';
 
 /**
@@ -14,9 +13,12 @@ export function withoutRepeatedOwners<T extends ApiObject | NewObject<ApiObject>
   if (ownerReferences.length < 2) return object;
   const owners: OwnerReference[] = [];
   const repeated: string[] = [];
+  const seen = new Set<string>();
   for (const owner of ownerReferences) {
-    if (owners.some((one) => equalJson(one, owner))) repeated.push(owner.uid);
+    const text = JSON.stringify(owner, Object.keys(owner).toSorted());
+    if (seen.has(text)) repeated.push(owner.uid);
     else owners.push(owner);
+    seen.add(text);
   }
   if (repeated.length === 0) return object;
   warn(

@@ -1,0 +1,28 @@
+import { beforeEach, expect, it } from 'vitest';
+
+import { Harness, configMap, configMaps } from './harness.ts';
+import type { Answer } from './harness.ts';
+
+/** One thread serves everybody. What is linear takes a fraction of this, what is quadratic a multiple. */
+const cpuMillisMax = 3_000;
+
+let h: Harness;
+beforeEach(async () => {
+  h = await Harness.start();
+  await h.must('POST', configMaps, configMap('a'));
+});
+
+function many<T>(length: number, make: (name: string) => T): T[] {
+  return Array.from({ length }, (_, index) => make(`n${index}`));
+}
+
+async function expectSoon(status: number, ask: () => Promise<Answer>): Promise<void> {
+  const before = process.cpuUsage();
+  expect((await ask()).status).toBe(status);
+  expect(process.cpuUsage(before).user / 1000).toBeLessThan(cpuMillisMax);
+}
+
+it('many owners do not hold the server', async () => {
+  const ownerReferences = many(6_000, (uid) => ({ apiVersion: 'v1', kind: 'Node', name: 'n', uid }));
+  await expectSoon(201, () => h.call('POST', configMaps, configMap('b', {}, { ownerReferences })));
+});
