@@ -238,3 +238,19 @@ describe('strategic merge patch', () => {
     expect(strategic({})).toEqual(pod);
   });
 });
+
+it('a JSON patch changes neither what it is given nor the source of a copy', () => {
+  const original = { a: { list: [1] } };
+  const operations = [
+    { op: 'add', path: '/a/list/-', value: { n: 2 } },
+    { op: 'copy', from: '/a', path: '/b' },
+    { op: 'replace', path: '/a/list/1/n', value: 3 },
+    { op: 'remove', path: '/b/list/0' },
+  ];
+  const before = structuredClone([original, operations]);
+  expect(applyOperations(original, operations)?.value).toEqual({
+    a: { list: [1, { n: 3 }] },
+    b: { list: [{ n: 2 }] },
+  });
+  expect([original, operations]).toEqual(before);
+});

@@ -26,3 +26,16 @@ it('many owners do not hold the server', async () => {
   const ownerReferences = many(6_000, (uid) => ({ apiVersion: 'v1', kind: 'Node', name: 'n', uid }));
   await expectSoon(201, () => h.call('POST', configMaps, configMap('b', {}, { ownerReferences })));
 });
+
+it.each([
+  { op: 'add', path: '/x/y', value: 1 },
+  { op: 'move', path: '/x', from: '/x' },
+])('a JSON patch that does $op often in a large map does not hold the server', async (operation) => {
+  const value = Object.fromEntries(many(6_000, (name) => [name, {}]));
+  const patch = [
+    { op: 'add', path: '/x', value },
+    ...many(3_000, () => operation),
+    { op: 'remove', path: '/x' },
+  ];
+  await expectSoon(200, () => h.patch(`${configMaps}/a`, patch, 'json-patch'));
+});
