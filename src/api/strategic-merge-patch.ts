@@ -1,6 +1,6 @@
 import { err, ok } from '../base/result.ts';
 import type { Result } from '../base/result.ts';
-import { equalJson, isMap } from './json.ts';
+import { isMap, mapOf } from './json.ts';
 import type { JsonMap } from './json.ts';
 import type { FieldType, Struct } from './schema/schema.ts';
 
@@ -79,18 +79,18 @@ function mergeMap(original: JsonMap, patch: JsonMap, struct: Struct | undefined)
   }
   const retained = retainedKeys(patch);
   const result = new Map<string, unknown>(
-    Object.entries(original).filter(([key]) => retained?.includes(key) ?? true),
+    Object.entries(original).filter(([key]) => retained?.has(key) ?? true),
   );
   for (const [key, value] of Object.entries(patch)) {
     if (key === patchDirective || key === retainKeysDirective || key.startsWith(orderPrefix)) continue;
     if (key.startsWith(deletePrefix)) {
       const name = key.slice(deletePrefix.length);
-      const gone = listIn(value, key);
+      const gone = placesIn(listIn(value, key), undefined);
       const before = result.get(name);
       if (Array.isArray(before)) {
         result.set(
           name,
-          before.filter((item: unknown) => !gone.some((one) => equalJson(one, item))),
+          before.filter((item: unknown) => !gone.has(identityOf(item, undefined))),
         );
       }
     }
@@ -124,16 +124,15 @@ function mergeMap(original: JsonMap, patch: JsonMap, struct: Struct | undefined)
 }
 
 /** The keys that a map keeps; undefined = all. What the patch itself sets must be among them. */
-function retainedKeys(patch: JsonMap): readonly unknown[] | undefined {
+function retainedKeys(patch: JsonMap): ReadonlySet<unknown> | undefined {
   const retained = patch[retainKeysDirective];
   if (retained === undefined) return undefined;
+  const keys = Array.isArray(retained) ? new Set<unknown>(retained) : undefined;
   const isWhole =
-    Array.isArray(retained) &&
-    Object.entries(patch).every(
-      ([key, value]) => key.startsWith('$') || value === null || retained.includes(key),
-    );
+    keys !== undefined &&
+    Object.entries(patch).every(([key, value]) => key.startsWith('$') || value === null || keys.has(key));
   if (!isWhole) fail('invalid patch format of retainKeys', true);
-  return retained as readonly unknown[];
+  return keys;
 }
 
 function mergeList(
@@ -147,28 +146,21 @@ function mergeList(
   }
   if (!shape.merges) return patch.map(withoutDirectives);
   const { mergeKey } = shape;
-  const result = [...original];
-  const kept: unknown[] = [];
+  const isKeyed = (item: unknown): item is JsonMap => mergeKey !== undefined && isMap(item);
+  const keyless = patch.find((item) => isKeyed(item) && item[mergeKey ?? ''] === undefined);
+  if (keyless !== undefined) fail(`map: ${goText(keyless)} does not contain declared merge key: ${mergeKey}`);
+  const isDeletion = (item: unknown): boolean => isKeyed(item) && item[patchDirective] === 'delete';
+  const gone = placesIn(patch.filter(isDeletion), mergeKey);
+  // Older lists may hold the same key twice; all of them go.
+  const result = original.filter((item) => !gone.has(identityOf(item, mergeKey)));
+  const places = placesIn(result, mergeKey);
+  const kept = patch.filter((item) => !isDeletion(item));
   const struct = shape.element?.kind === 'struct' ? shape.element.struct : undefined;
-  for (const item of patch) {
-    if (mergeKey === undefined || !isMap(item)) {
-      if (!result.some((one) => equalJson(one, item))) result.push(item);
-      kept.push(item);
-      continue;
-    }
-    if (item[mergeKey] === undefined) {
-      fail(`map: ${goText(item)} does not contain declared merge key: ${mergeKey}`);
-    }
-    const index = result.findIndex((one) => sameElement(one, item, mergeKey));
-    if (item[patchDirective] === 'delete') {
-      // Older lists may hold the same key twice; all of them go.
-      for (let at = index; at >= 0; at = result.findIndex((one) => sameElement(one, item, mergeKey)))
-        result.splice(at, 1);
-      continue;
-    }
-    kept.push(item);
-    if (index < 0) result.push(mergeMap({}, item, struct));
-    else result[index] = mergeMap(result[index] as JsonMap, item, struct);
+  for (const item of kept) {
+    const identity = identityOf(item, mergeKey);
+    const index = places.get(identity) ?? result.length;
+    places.set(identity, index);
+    result[index] = isKeyed(item) ? mergeMap(mapOf(result[index]), item, struct) : item;
   }
   if (order === undefined) return ordered(result, kept, original, mergeKey);
   const wanted = listIn(order, orderPrefix);
@@ -182,9 +174,11 @@ function checkOrder(
   order: readonly unknown[],
   mergeKey: string | undefined,
 ): void {
+  const wanted = order.map((item) => identityOf(item, mergeKey));
   let at = 0;
   for (const item of patch) {
-    while (at < order.length && !sameElement(order[at], item, mergeKey)) at++;
+    const identity = identityOf(item, mergeKey);
+    while (at < order.length && wanted[at] !== identity) at++;
     if (at === order.length) {
       fail(
         `The order in patch list:\n${goText(patch)}\n doesn't match $setElementOrder list:\n${goText(order)}\n`,
@@ -203,29 +197,34 @@ function ordered(
   live: readonly unknown[],
   mergeKey: string | undefined,
 ): unknown[] {
-  const placeIn = (list: readonly unknown[], item: unknown): number =>
-    list.findIndex((one) => sameElement(one, item, mergeKey));
-  const named = items
-    .filter((item) => placeIn(order, item) >= 0)
-    .toSorted((a, b) => placeIn(order, a) - placeIn(order, b));
-  const others = items.filter((item) => placeIn(order, item) < 0);
+  const [inOrder, inLive] = [placesIn(order, mergeKey), placesIn(live, mergeKey)];
+  const placed = items.map((item) => {
+    const identity = identityOf(item, mergeKey);
+    return { item, wanted: inOrder.get(identity) ?? -1, had: inLive.get(identity) ?? -1 };
+  });
+  const named = placed.filter(({ wanted }) => wanted >= 0).toSorted((a, b) => a.wanted - b.wanted);
+  const others = placed.filter(({ wanted }) => wanted < 0);
   const result: unknown[] = [];
   let next = 0;
-  for (const item of named) {
-    const place = placeIn(live, item);
-    while (next < others.length) {
-      const other = placeIn(live, others[next]);
-      if (place < 0 || other < 0 || other > place) break;
-      result.push(others[next++]);
+  for (const { item, had } of named) {
+    for (; next < others.length; next++) {
+      const other = others[next]!;
+      if (had < 0 || other.had < 0 || other.had > had) break;
+      result.push(other.item);
     }
     result.push(item);
   }
-  return [...result, ...others.slice(next)];
+  return [...result, ...others.slice(next).map(({ item }) => item)];
 }
 
-function sameElement(a: unknown, b: unknown, mergeKey: string | undefined): boolean {
-  if (mergeKey === undefined || !isMap(a) || !isMap(b)) return equalJson(a, b);
-  return equalJson(a[mergeKey], b[mergeKey]);
+/** What tells the items of a list apart. */
+function identityOf(item: unknown, mergeKey: string | undefined): string {
+  return mergeKey !== undefined && isMap(item) ? `k${JSON.stringify(item[mergeKey])}` : JSON.stringify(item);
+}
+
+/** Where each identity first stands. */
+function placesIn(list: readonly unknown[], mergeKey: string | undefined): Map<string, number> {
+  return new Map(list.map((item, index) => [identityOf(item, mergeKey), index] as const).toReversed());
 }
 
 /** New parts of a patch may carry directives that have nothing to act on. */

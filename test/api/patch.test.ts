@@ -254,3 +254,16 @@ it('a JSON patch changes neither what it is given nor the source of a copy', () 
   });
   expect([original, operations]).toEqual(before);
 });
+
+it('a strategic merge patch deletes items before it adds any', () => {
+  const env = [
+    { name: 'x', value: 'new' },
+    { name: 'x', $patch: 'delete' },
+  ];
+  const merged = strategicMerge(
+    { env: [{ name: 'x', valueFrom: {} }] },
+    { env },
+    structNamed('v1.Container'),
+  );
+  expect(merged).toEqual({ ok: true, value: { env: [{ name: 'x', value: 'new' }] } });
+});

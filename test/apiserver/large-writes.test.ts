@@ -39,3 +39,14 @@ it.each([
   ];
   await expectSoon(200, () => h.patch(`${configMaps}/a`, patch, 'json-patch'));
 });
+
+it('a long list in a strategic merge patch does not hold the server', async () => {
+  const finalizers = many(15_000, (name) => `a/${name}`);
+  const metadata = { finalizers, '$setElementOrder/finalizers': finalizers };
+  await expectSoon(200, () => h.patch(`${configMaps}/a`, { metadata }, 'strategic-merge-patch'));
+});
+
+it('a wide merge patch that is refused does not hold the server', async () => {
+  const data = Object.fromEntries(many(20_000, (name) => [name, {}]));
+  await expectSoon(422, () => h.patch(`${configMaps}/a`, { data }));
+});

@@ -208,8 +208,12 @@ function mapsIn(patch: JsonMap, path: readonly string[] = []): (readonly string[
 function showJson(value: unknown, opened: readonly (readonly string[])[]): string {
   const sort = (part: unknown, paths: readonly (readonly string[])[]): unknown => {
     if (paths.length === 0 || typeof part !== 'object' || part === null) return part;
-    const below = (key: string): (readonly string[])[] =>
-      paths.filter(([first]) => first === key).map(([, ...rest]) => rest);
+    const byFirst = new Map<string | undefined, (readonly string[])[]>();
+    for (const [first, ...rest] of paths) {
+      if (!byFirst.has(first)) byFirst.set(first, []);
+      byFirst.get(first)?.push(rest);
+    }
+    const below = (key: string): (readonly string[])[] => byFirst.get(key) ?? [];
     if (Array.isArray(part)) return part.map((item: unknown, index) => sort(item, below(String(index))));
     const map = part as JsonMap;
     return Object.fromEntries(
