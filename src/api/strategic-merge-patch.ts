@@ -102,6 +102,7 @@ function mergeMap(original: JsonMap, patch: JsonMap, struct: Struct | undefined)
     if (value === null) {
       result.delete(key);
     } else if (isMap(value)) {
+      if (before === undefined && value[patchDirective] === 'delete') continue;
       const from = isMap(before) && !shape.replaces ? before : {};
       result.set(key, mergeMap(from, value, shape.struct));
     } else if (Array.isArray(value)) {

@@ -267,3 +267,8 @@ it('a strategic merge patch deletes items before it adds any', () => {
   );
   expect(merged).toEqual({ ok: true, value: { env: [{ name: 'x', value: 'new' }] } });
 });
+
+it('a strategic merge patch does not make what it deletes', () => {
+  const merged = strategicMerge({}, { livenessProbe: { $patch: 'delete' } }, structNamed('v1.Container'));
+  expect(merged).toEqual({ ok: true, value: {} });
+});
