@@ -166,3 +166,17 @@ it.each([3e11, 1e13])('a pod that is given %d seconds ends at a time that can be
   await h.must('DELETE', `${pods}/p?gracePeriodSeconds=0`);
   expect((await h.get(`${pods}/p`)).status).toBe(404);
 });
+
+it('a collection is deleted as far as its limit says', async () => {
+  const h = await Harness.start();
+  for (const name of 'abc') await h.must('POST', configMaps, configMap(name));
+  const { metadata } = await h.must('DELETE', `${configMaps}?limit=1`);
+  await h.must('DELETE', `${configMaps}?limit=1&continue=${metadata.continue}`);
+  expect((await h.get(configMaps)).json['items']).toMatchObject([{ metadata: { name: 'c' } }]);
+});
+
+it.each(['uid', 'resourceVersion'])('an empty %s as a precondition holds for no object', async (field) => {
+  const h = await Harness.start();
+  await h.must('POST', configMaps, configMap('a'));
+  expect((await h.call('DELETE', `${configMaps}/a`, { preconditions: { [field]: '' } })).status).toBe(409);
+});

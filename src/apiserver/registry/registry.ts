@@ -224,7 +224,7 @@ export class Registry {
     return { object, removed: type === 'deleted' };
   }
 
-  /** Deletes what the list options select, page by page; objects that vanish meanwhile are no error. */
+  /** Deletes what the list options select, page by page, or one page if they have a limit; objects that vanish meanwhile are no error. */
   async deleteCollection(
     selection: ListOptions,
     deletion: DeleteOptions,
@@ -232,9 +232,10 @@ export class Registry {
   ): Promise<ListResult> {
     const deleted: EncodedObject[] = [];
     let page: ListResult;
-    let continueToken: string | undefined;
+    let { continueToken } = selection;
+    const limit = selection.limit > 0 ? selection.limit : deleteCollectionPage;
     do {
-      page = await this.list({ ...selection, limit: deleteCollectionPage, continueToken });
+      page = await this.list({ ...selection, limit, continueToken });
       for (const { object } of page.objects) {
         const { namespace, name } = object.metadata;
         try {
@@ -245,8 +246,8 @@ export class Registry {
         }
       }
       continueToken = page.continueToken;
-    } while (continueToken !== undefined);
-    return { revision: page.revision, objects: deleted };
+    } while (continueToken !== undefined && selection.limit <= 0);
+    return { ...page, objects: deleted };
   }
 
   /** What the keys of all objects, or of one namespace's, begin with. */

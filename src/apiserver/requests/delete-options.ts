@@ -1,6 +1,6 @@
 import { badRequest, invalid } from '../../api/errors.ts';
 import type { FieldError } from '../../api/field-error.ts';
-import { listOf, mapOf, textOf } from '../../api/json.ts';
+import { listOf, mapOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
 import { dryRunProblems, isTrue } from './write-options.ts';
 
@@ -36,11 +36,11 @@ export function deleteOptionsOf(options: JsonMap): DeleteOptions {
   }
   errors.push(...dryRunProblems(dryRun));
   if (errors.length > 0) throw invalid({ group: 'meta.k8s.io', kind: 'DeleteOptions' }, '', errors);
-  const preconditions = mapOf(options['preconditions']);
+  const { uid, resourceVersion } = mapOf(options['preconditions']);
   return {
     gracePeriodSeconds: typeof grace !== 'number' ? undefined : grace < 0 ? shortestGraceSeconds : grace,
-    uid: textOf(preconditions['uid']) || undefined,
-    resourceVersion: textOf(preconditions['resourceVersion']) || undefined,
+    uid: typeof uid === 'string' ? uid : undefined,
+    resourceVersion: typeof resourceVersion === 'string' ? resourceVersion : undefined,
     propagationPolicy: typeof orphans === 'boolean' ? (orphans ? 'Orphan' : 'Background') : known,
     dryRun: dryRun.length > 0,
   };
