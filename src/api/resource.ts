@@ -144,9 +144,9 @@ export interface Strategy {
   gracefulDeletion?(object: ApiObject, requestedSeconds: number | undefined): number;
   /**
    * What becomes of the objects that it owns when a DELETE does not say (DefaultGarbageCollectionPolicy).
-   * Absent = they go after it.
+   * Absent = they go after it; `none`: the garbage collector does not look at the kind, whatever a DELETE says.
    */
-  readonly dependents?: 'orphan';
+  readonly dependents?: 'orphan' | 'none';
   /** Told to those whose DELETE does not say it, where what becomes of them would surprise. */
   readonly dependentsWarning?: string;
   /** What becomes of an object when it is first asked to go: finalizers of its kind, a status that says so. */

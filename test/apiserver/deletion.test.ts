@@ -180,3 +180,15 @@ it.each(['uid', 'resourceVersion'])('an empty %s as a precondition holds for no 
   await h.must('POST', configMaps, configMap('a'));
   expect((await h.call('DELETE', `${configMaps}/a`, { preconditions: { [field]: '' } })).status).toBe(409);
 });
+
+it.each(['api/v1', 'apis/events.k8s.io/v1'])(
+  'an event of %s waits for no garbage collector',
+  async (version) => {
+    const h = await Harness.start();
+    const event = { metadata: { name: 'e' }, involvedObject: { namespace: 'default' } };
+    await h.must('POST', '/api/v1/namespaces/default/events', event);
+    const path = `/${version}/namespaces/default/events/e`;
+    await h.must('DELETE', path, { propagationPolicy: 'Foreground' });
+    expect((await h.get(path)).status).toBe(404);
+  },
+);

@@ -17,6 +17,7 @@ const messageMaxLength = 1024;
 
 /** What happened to whom. The server lets them expire. */
 export const events: Resource = define('v1', 'events', {
+  dependents: 'none',
   fields: {
     source: (event) => textAt(event, 'source.component') || textOf(event['reportingComponent']),
   },

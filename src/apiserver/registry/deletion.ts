@@ -63,6 +63,7 @@ function withCascade(
   policy: DeleteOptions['propagationPolicy'],
 ): ApiObject {
   const { dependents } = resource.strategy;
+  if (dependents === 'none') return current;
   const { finalizers: before = [], ...metadata } = current.metadata;
   const had = before.find(isCascadeFinalizer);
   const asked = policy === undefined ? (had ?? (dependents === 'orphan' ? 'orphan' : '')) : cascades[policy];
