@@ -192,3 +192,14 @@ it.each(['api/v1', 'apis/events.k8s.io/v1'])(
     expect((await h.get(path)).status).toBe(404);
   },
 );
+
+it.each([
+  ['serviceaccounts', {}],
+  ['services', { spec: { ports: [{ port: 80 }] } }],
+])('one of %s is shown as it was when it is gone', async (plural, rest) => {
+  const h = await Harness.start();
+  const path = `/api/v1/namespaces/default/${plural}`;
+  const made = await h.must('POST', path, { metadata: { name: 'a' }, ...rest });
+  const metadata = { ...made['metadata'], resourceVersion: expect.any(String) };
+  expect(await h.must('DELETE', `${path}/a`)).toEqual({ ...made, metadata });
+});

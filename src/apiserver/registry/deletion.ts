@@ -38,7 +38,9 @@ export function decideDeletion(
   const marked = isMarked(current)
     ? shortened(cascading, options, graceSeconds, nowMillis)
     : mark(cascading, resource, graceSeconds, nowMillis);
-  if (isDoomed(marked)) return { type: 'delete', object: marked };
+  // What knows no grace goes as it was.
+  if (isDoomed(marked))
+    return { type: 'delete', object: resource.strategy.gracefulDeletion ? marked : current };
   return marked === current ? { type: 'keep' } : { type: 'write', object: marked };
 }
 

@@ -17,7 +17,24 @@ import { startWatch } from '../watch/watch-handler.ts';
 import { watchResponse } from '../watch/watch-response.ts';
 
 /** Kinds whose DELETE answers with the object even when it is gone at once (ReturnDeletedObject). */
-const returnsDeleted: ReadonlySet<string> = new Set(['pods', 'services']);
+const returnsDeleted: ReadonlySet<string> = new Set([
+  'csidrivers',
+  'csinodes',
+  'deviceclasses',
+  'persistentvolumeclaims',
+  'persistentvolumes',
+  'pods',
+  'podtemplates',
+  'resourceclaims',
+  'resourceclaimtemplates',
+  'resourcequotas',
+  'resourceslices',
+  'serviceaccounts',
+  'services',
+  'storageclasses',
+  'volumeattachments',
+  'volumeattributesclasses',
+]);
 
 /** Verbs on resources and their subresources: HTTP in front of the registries. */
 export class ResourceHandler {
@@ -121,7 +138,7 @@ export class ResourceHandler {
           deletion,
           call.deletionWrites(deletion),
         );
-        return !removed || returnsDeleted.has(resource.resource)
+        return !removed || (resource.isCustom !== true && returnsDeleted.has(resource.resource))
           ? call.answer(object)
           : call.goneAnswer(object);
       }
