@@ -203,3 +203,11 @@ it.each([
   const metadata = { ...made['metadata'], resourceVersion: expect.any(String) };
   expect(await h.must('DELETE', `${path}/a`)).toEqual({ ...made, metadata });
 });
+
+it('what was deleted does not come back when its last reader writes', async () => {
+  const h = await Harness.start();
+  const path = '/api/v1/namespaces/default/services/a';
+  const made = await h.must('PUT', path, { metadata: { name: 'a' }, spec: { ports: [{ port: 80 }] } });
+  await h.must('DELETE', path);
+  expect((await h.call('PUT', path, made)).status).toBe(409);
+});

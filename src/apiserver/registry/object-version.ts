@@ -10,9 +10,14 @@ export function objectVersionOf({ resourceVersion }: Partial<ObjectMeta>): strin
   throw unclassified(`strconv.ParseUint: parsing ${JSON.stringify(resourceVersion)}: invalid syntax`);
 }
 
-/** Refuses to write what `next` names by its uid when another object has its name by now. @throws ApiError Conflict */
-export function refuseOtherUid(resource: Resource, next: Partial<ObjectMeta>, current: ApiObject): void {
-  const { name, namespace = '', uid } = current.metadata;
+/** Refuses to write what `next` names by its uid when that is gone, or another object has its name by now. @throws ApiError Conflict */
+export function refuseOtherUid(
+  resource: Resource,
+  next: Partial<ObjectMeta>,
+  current: ApiObject | undefined,
+): void {
+  const { name = '', namespace = '' } = current?.metadata ?? next;
+  const uid = current?.metadata.uid ?? '';
   if (next.uid === undefined || next.uid === '' || next.uid === uid) return;
   const key = storageKey(resource, namespace, name);
   throw conflict(

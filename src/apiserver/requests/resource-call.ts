@@ -150,7 +150,7 @@ export class ResourceCall {
     if (this.info.verb !== 'patch') {
       const body = this.objectIn(kind, this.name);
       return (current) => {
-        if (current !== undefined) refuseOtherUid(this.registry.resource, body.metadata, current);
+        refuseOtherUid(this.registry.resource, body.metadata, current);
         return body as ApiObject;
       };
     }
