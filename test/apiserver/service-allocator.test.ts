@@ -161,3 +161,25 @@ describe('node ports', () => {
     expect(spec.healthCheckNodePort).toBeGreaterThanOrEqual(30_000);
   });
 });
+
+it('the port for health checks is in the range, and serves nothing else', async () => {
+  const h = await Harness.start();
+  const local = (healthCheckNodePort: number): Json => ({
+    type: 'LoadBalancer',
+    externalTrafficPolicy: 'Local',
+    healthCheckNodePort,
+  });
+  const low = await h.call(
+    'POST',
+    services,
+    service('low', { ...local(80), allocateLoadBalancerNodePorts: false }),
+  );
+  expect(low.json['message']).toContain('HealthCheck NodePort 80: provided port is not in the valid range');
+  const at = (nodePort: number): Json => ({ ports: [{ port: 80, nodePort }] });
+  await h.must('POST', services, service('a', { type: 'NodePort', ...at(30_001) }));
+  const change = async (spec: Json): Promise<unknown> =>
+    (await h.patch(`${services}/a`, { spec })).json['message'];
+  expect(await change(local(30_001))).toContain('already allocated');
+  expect(await change(local(30_002))).toBeUndefined();
+  expect(await change(at(30_002))).toContain('already allocated');
+});

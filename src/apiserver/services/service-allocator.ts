@@ -58,7 +58,7 @@ export class ServiceAllocator implements RegistryHooks {
     const had = new Set(old === undefined ? [] : ownedKeys(old));
     const spec: Record<string, unknown> = { ...specOf(object) };
     await this.#fillAddresses(object, spec, had);
-    await this.#fillPorts(object, spec, had, old === undefined);
+    await this.#fillPorts(object, spec, had, old);
     const service = { ...object, spec } as ApiObject;
     const owned = ownedKeys(service);
     return {
@@ -121,7 +121,7 @@ export class ServiceAllocator implements RegistryHooks {
     service: ApiObject,
     spec: Record<string, unknown>,
     had: ReadonlySet<Key>,
-    isNew: boolean,
+    old: ApiObject | undefined,
   ): Promise<void> {
     if (spec['type'] !== 'NodePort' && spec['type'] !== 'LoadBalancer') return;
     const isBalanced = spec['type'] === 'LoadBalancer';
@@ -129,13 +129,12 @@ export class ServiceAllocator implements RegistryHooks {
     const needsHealthPort = isBalanced && spec['externalTrafficPolicy'] === 'Local';
     const needsPorts = !isBalanced || spec['allocateLoadBalancerNodePorts'] !== false;
     const healthPort = Number(spec['healthCheckNodePort'] ?? 0);
-    const isSettled = (port: number): boolean => (port === 0 ? !needsPorts : had.has(portsPrefix + port));
-    if (
-      ports.every(({ nodePort }) => isSettled(Number(nodePort ?? 0))) &&
-      (!needsHealthPort || healthPort !== 0)
-    ) {
-      return;
-    }
+    const oldHealthPort = old && specOf(old)['healthCheckNodePort'];
+    const hasHealthPort = !needsHealthPort || healthPort === oldHealthPort;
+    // What serves health checks is not there for traffic.
+    const isOwn = (port: number): boolean => had.has(portsPrefix + port) && port !== oldHealthPort;
+    const isSettled = (port: number): boolean => (port === 0 ? !needsPorts : isOwn(port));
+    if (hasHealthPort && ports.every(({ nodePort }) => isSettled(Number(nodePort ?? 0)))) return;
     const taken = new Set(await this.#taken(portsPrefix));
     const take = (port: number): number => {
       taken.add(portsPrefix + port);
@@ -154,7 +153,7 @@ export class ServiceAllocator implements RegistryHooks {
     for (const [index, { port, nodePort }] of ports.entries()) {
       const asked = Number(nodePort ?? 0);
       if (asked === 0 || shared.get(port) === asked) continue;
-      const problem = had.has(portsPrefix + asked) ? undefined : problemOf(asked);
+      const problem = isOwn(asked) ? undefined : problemOf(asked);
       if (problem !== undefined) {
         const field = `spec.ports[${index}].nodePort`;
         throw this.#invalid(service, { type: 'Invalid', field, value: asked, detail: problem });
@@ -164,14 +163,14 @@ export class ServiceAllocator implements RegistryHooks {
     }
     spec['ports'] = ports.map((port) => {
       if (Number(port['nodePort'] ?? 0) !== 0 || !needsPorts) return port;
-      const nodePort = (isNew ? shared.get(port['port']) : undefined) ?? takeFree('nodePort');
+      const nodePort = (old === undefined ? shared.get(port['port']) : undefined) ?? takeFree('nodePort');
       shared.set(port['port'], nodePort);
       return { ...port, nodePort };
     });
-    if (!needsHealthPort) return;
+    if (hasHealthPort) return;
     if (healthPort === 0) {
       spec['healthCheckNodePort'] = takeFree('HealthCheck NodePort');
-    } else if (!had.has(portsPrefix + healthPort)) {
+    } else {
       const problem = problemOf(healthPort);
       if (problem !== undefined)
         throw internal(`failed to allocate requested HealthCheck NodePort ${healthPort}: ${problem}`);
