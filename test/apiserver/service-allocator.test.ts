@@ -183,3 +183,11 @@ it('the port for health checks is in the range, and serves nothing else', async 
   expect(await change(local(30_002))).toBeUndefined();
   expect(await change(at(30_002))).toContain('already allocated');
 });
+
+it('a balancer that wants no node ports can give them back', async () => {
+  const h = await Harness.start();
+  const ports = [{ port: 80, nodePort: 30_001 }];
+  await h.must('POST', services, service('a', { type: 'LoadBalancer', ports }));
+  await h.patch(`${services}/a`, { spec: { allocateLoadBalancerNodePorts: false, ports: [{ port: 80 }] } });
+  expect((await h.call('POST', services, service('b', { type: 'NodePort', ports }))).status).toBe(201);
+});

@@ -143,8 +143,8 @@ function prepareServiceForUpdate(service: JsonMap, old: JsonMap): JsonMap {
     dropUnchanged('ipFamilies', 'ipFamilyPolicy', 'internalTrafficPolicy');
   }
   if (usesNodePorts(before)) {
-    if (usesNodePorts(spec)) keepNodePorts(spec, before);
-    else dropNodePorts(spec, before);
+    if (!usesNodePorts(spec)) dropNodePorts(spec, before);
+    else if (getsNodePorts(spec) && getsNodePorts(before)) keepNodePorts(spec, before);
   }
   if (needsHealthCheck(before)) {
     if (needsHealthCheck(spec)) spec['healthCheckNodePort'] ??= before['healthCheckNodePort'];
@@ -172,6 +172,11 @@ function keepAddresses(spec: Record<string, unknown>, before: JsonMap): void {
 
 function portsOf(spec: JsonMap): readonly JsonMap[] {
   return listOf(spec['ports']).map(mapOf);
+}
+
+/** Of a service that may have node ports: whether it gets them without asking. */
+function getsNodePorts(spec: JsonMap): boolean {
+  return spec['type'] === 'NodePort' || spec['allocateLoadBalancerNodePorts'] !== false;
 }
 
 /** Ports are recognized by their names. */
