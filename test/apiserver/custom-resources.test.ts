@@ -241,3 +241,15 @@ it('a status is owned with the object where no subresource writes it, whatever t
   expect(await ownedIn(schema, {})).toEqual(['f:spec', 'f:status']);
   expect(await ownedIn(anything, { status: {} })).toEqual(['f:spec']);
 });
+
+it('a custom resource is scaled by who has not read it', async () => {
+  const harness = await withWidgets();
+  await harness.must('POST', widgets, widget('a', { size: 1 }));
+  const scale = {
+    apiVersion: 'autoscaling/v1',
+    kind: 'Scale',
+    metadata: { name: 'a' },
+    spec: { replicas: 3 },
+  };
+  expect((await harness.call('PUT', `${widgets}/a/scale`, scale)).json['spec']).toEqual({ replicas: 3 });
+});

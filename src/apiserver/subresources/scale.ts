@@ -40,7 +40,7 @@ export const scale: SubresourceHandler = async (call, kind) => {
       }
       const {
         uid = '',
-        resourceVersion = '',
+        resourceVersion = scaled.metadata.resourceVersion,
         managedFields: scalers = [],
       } = wanted.metadata as Partial<ApiObject['metadata']>;
       const managedFields = ownersAfterScale(
