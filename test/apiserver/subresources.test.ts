@@ -219,3 +219,15 @@ it('a pod that waits at a gate is not bound', async () => {
     message: 'Operation cannot be fulfilled on pods/binding "p": pod p has non-empty .spec.schedulingGates',
   });
 });
+
+it('namespaces/finalize checks what it is given, and takes the metadata too', async () => {
+  const h = await Harness.start();
+  const path = '/api/v1/namespaces/a';
+  await h.must('POST', '/api/v1/namespaces', { metadata: { name: 'a', finalizers: ['example.com/held'] } });
+  await h.must('DELETE', path);
+  const finalize = async (finalizers: readonly string[]): Promise<number> =>
+    (await h.call('PUT', `${path}/finalize`, { metadata: { name: 'a' }, spec: { finalizers } })).status;
+  expect([await finalize(['no name']), await finalize([]), (await h.get(path)).status]).toEqual([
+    422, 200, 404,
+  ]);
+});

@@ -1,5 +1,7 @@
+import type { FieldError } from '../field-error.ts';
 import { FieldErrors } from '../field-errors.ts';
 import { listOf, mapOf, textOf } from '../json.ts';
+import type { JsonMap } from '../json.ts';
 import { dnsLabelProblems, qualifiedNameProblems } from '../names.ts';
 import { standardFinalizers } from '../object-meta.ts';
 import type { Resource } from '../resource.ts';
@@ -34,15 +36,12 @@ export const namespaces: Resource = define('v1', 'namespaces', {
     return withParts(object, { spec: { ...spec, finalizers: [...finalizers, 'kubernetes'] } });
   },
   newStatus: () => ({ phase: 'Active' }),
-  validateCreate(object) {
-    const errors = new FieldErrors();
-    for (const name of listOf(mapOf(object['spec'])['finalizers']).map(textOf)) {
-      errors.problems('spec.finalizers', name, qualifiedNameProblems(name));
-      if (name.includes('/') || standardFinalizers.has(name)) continue;
-      const detail = 'name is neither a standard finalizer name nor is it fully qualified';
-      errors.invalid('spec.finalizers', detail, name);
-    }
-    return errors.list;
+  validateCreate: (object) => finalizerProblems(object, () => 'spec.finalizers'),
+  parts: {
+    finalize: {
+      take: (object, old) => withParts(object, { status: old['status'] }),
+      problems: (object) => finalizerProblems(object, (index) => `spec.finalizers[${index}]`),
+    },
   },
   validateStatusUpdate(object) {
     const errors = new FieldErrors();
@@ -59,3 +58,14 @@ export const namespaces: Resource = define('v1', 'namespaces', {
   // spec.finalizers changes through the finalize subresource only.
   prepareForUpdate: (object, old) => withParts(object, { spec: old['spec'] }),
 });
+
+function finalizerProblems(namespace: JsonMap, pathOf: (index: number) => string): readonly FieldError[] {
+  const errors = new FieldErrors();
+  for (const [index, name] of listOf(mapOf(namespace['spec'])['finalizers']).map(textOf).entries()) {
+    errors.problems(pathOf(index), name, qualifiedNameProblems(name));
+    if (name.includes('/') || standardFinalizers.has(name)) continue;
+    const detail = 'name is neither a standard finalizer name nor is it fully qualified';
+    errors.invalid(pathOf(index), detail, name);
+  }
+  return errors.list;
+}

@@ -3,7 +3,6 @@ import type { HttpResponse } from '../../platform/http.ts';
 import type { ResourceCall } from '../requests/resource-call.ts';
 import { binding } from './binding.ts';
 import { eviction } from './eviction.ts';
-import { finalize } from './finalize.ts';
 import { log } from './log.ts';
 import { part } from './part.ts';
 import { proxy } from './proxy.ts';
@@ -23,7 +22,7 @@ export type SubresourceHandler = (call: ResourceCall, subresource: Subresource) 
 /** By `RESOURCE/NAME`, or by NAME where all kinds have the same. */
 export const subresourceHandlers: Readonly<Record<string, SubresourceHandler | undefined>> = {
   'certificatesigningrequests/approval': part,
-  'namespaces/finalize': finalize,
+  'namespaces/finalize': part,
   'pods/attach': command,
   'pods/binding': binding,
   'pods/ephemeralcontainers': part,
