@@ -160,6 +160,8 @@ export class OsHttp implements Http {
     signal?.addEventListener('abort', abort, { once: true });
     outgoing.once('response', (incoming) => {
       clearTimeout(timer);
+      // Nobody reads a body that cannot be there, and the connection is not free before its end.
+      if (request.method === 'HEAD') incoming.resume();
       head.resolve({
         status: must(incoming.statusCode),
         headers: flatHeaders(incoming.headers),
