@@ -26,17 +26,9 @@ const burst = 50;
 const burstMillisMax = 30_000;
 const pods = '/api/v1/namespaces/default/pods';
 
-/** The figures of the cases by these names; of all without. */
-export async function* measure(
-  server: Server,
-  client: LoadClient,
-  scale: number,
-  only: readonly string[] = Object.keys(cases),
-): AsyncGenerator<Figure, void> {
-  const context = { server, client, scale, pods: Math.ceil(podCount * scale) };
-  for (const [name, run] of Object.entries(cases)) {
-    if (name === 'create' || only.includes(name)) yield* run(context);
-  }
+/** What the cases work with on one server. `scale`: a share of the work. */
+export function contextOf(server: Server, client: LoadClient, scale: number): Context {
+  return { server, client, scale, pods: Math.ceil(podCount * scale) };
 }
 
 /** A pod as a Deployment's controller makes it: 2.3 kB once it is stored, as those were of which the real figures are. */

@@ -7,8 +7,8 @@ import { Command, Option } from 'commander';
 import { stdoutColors as colors } from '../../src/cli/colors.ts';
 import { Workplace } from '../etcd/processes.ts';
 import { machine } from '../machine.ts';
-import type { Figure } from './case.ts';
-import { cases, measure } from './cases.ts';
+import type { Case, Context, Figure } from './case.ts';
+import { cases, contextOf } from './cases.ts';
 import { Http1Client, Http2Client } from './client.ts';
 import { Server } from './server.ts';
 
@@ -27,6 +27,11 @@ interface Options {
 
 const results = join(process.cwd(), 'bench/results');
 const drydock = join(import.meta.dirname, '../../program/cli/drydock.js');
+const realFlags = [
+  '--advertise-address=127.0.0.1',
+  '--endpoint-reconciler-type=none',
+  '--http2-max-streams-per-connection=1000',
+];
 
 const options = new Command('bench:apiserver')
   .description('measure the API server: CPU time per operation, memory, time to start')
@@ -59,70 +64,52 @@ function renderTable(figures: readonly Figure[]): string {
   return table.toString();
 }
 
-async function figuresOf(
-  workplace: Workplace,
-  command: readonly [string, ...string[]],
-  only: readonly string[] | undefined,
-): Promise<readonly Figure[]> {
+async function start(workplace: Workplace, command: readonly [string, ...string[]]): Promise<Context> {
   const server = await Server.start(workplace, drydock, command);
-  const client =
-    options.http1 === true
-      ? new Http1Client(server.port, server.credentials)
-      : new Http2Client(server.port, server.credentials);
+  const client = new (options.http1 === true ? Http1Client : Http2Client)(server.port, server.credentials);
+  return contextOf(server, client, options.quick === true ? 0.1 : 1);
+}
+
+async function figuresOf(run: Case, context: Context): Promise<readonly Figure[]> {
   const figures: Figure[] = [];
-  for await (const figure of measure(server, client, options.quick === true ? 0.1 : 1, only)) {
-    figures.push(figure);
-    if (process.stderr.isTTY) process.stderr.write(`\r\x1b[K${figure.title}`);
-  }
-  if (process.stderr.isTTY) process.stderr.write('\r\x1b[K');
-  client.close();
-  // A profile is written at the end.
-  await server.stop(workplace);
+  for await (const figure of run(context)) figures.push(figure);
   return figures;
 }
 
-/** `ours` beside what that kube-apiserver spends here. Targets keep their ratio, where they are one. */
-async function besideReal(
-  workplace: Workplace,
-  program: string,
-  ours: readonly Figure[],
-): Promise<readonly Figure[]> {
-  const compared = (options.only ?? Object.keys(cases)).filter((name) => name !== 'heartbeats');
-  const theirs = await figuresOf(
-    workplace,
-    [
-      program,
-      '--advertise-address=127.0.0.1',
-      '--endpoint-reconciler-type=none',
-      '--http2-max-streams-per-connection=1000',
-    ],
-    compared,
-  );
-  return ours.map((figure) => {
-    const real = theirs.find(({ title }) => title === figure.title)?.value;
-    if (real === undefined) return figure;
-    return {
-      ...figure,
-      real,
-      target:
-        figure.title === 'ready' || figure.real === undefined
-          ? figure.target
-          : (figure.target * real) / figure.real,
-    };
-  });
+/** Beside what a real server has spent here. Targets keep their ratio, where they are one. */
+function beside(figure: Figure, theirs: readonly Figure[]): Figure {
+  const real = theirs.find(({ title }) => title === figure.title)?.value;
+  if (real === undefined) return figure;
+  const isRatio = figure.title !== 'ready' && figure.real !== undefined;
+  return { ...figure, real, target: isRatio ? (figure.target * real) / figure.real : figure.target };
+}
+
+function progress(text: string): void {
+  if (process.stderr.isTTY) process.stderr.write(`\r\x1b[K${text}`);
 }
 
 async function main(): Promise<void> {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
   const workplace = new Workplace(results);
-  const { cpuProf } = options;
+  const { cpuProf, only = Object.keys(cases) } = options;
   const nodeFlags = cpuProf === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${cpuProf}`];
-  const ours = await figuresOf(
-    workplace,
-    [process.execPath, ...nodeFlags, drydock, 'apiserver'],
-    options.only,
-  );
-  const figures = options.real === undefined ? ours : await besideReal(workplace, options.real, ours);
+  const ours = await start(workplace, [process.execPath, ...nodeFlags, drydock, 'apiserver']);
+  const real = options.real === undefined ? undefined : await start(workplace, [options.real, ...realFlags]);
+  const figures: Figure[] = [];
+  // Case by case in turn: a machine's speed changes within minutes.
+  for (const [name, run] of Object.entries(cases)) {
+    if (name !== 'create' && !only.includes(name)) continue;
+    progress(name);
+    const own = await figuresOf(run, ours);
+    const theirs = real === undefined || name === 'heartbeats' ? [] : await figuresOf(run, real);
+    figures.push(...own.map((figure) => beside(figure, theirs)));
+  }
+  progress('');
+  for (const { client, server } of real === undefined ? [ours] : [ours, real]) {
+    client.close();
+    // A profile is written at the end.
+    await server.stop(workplace);
+  }
   const document = {
     machine: machine(),
     at: new Date().toISOString(),
