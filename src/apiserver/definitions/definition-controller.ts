@@ -146,9 +146,18 @@ export class DefinitionController {
     const versions = listOf(mapOf(definition['spec'])['versions']).map(mapOf);
     const resources = versions
       .filter((version) => version['served'] === true)
-      .map((version) => resourceOf(definition, textOf(version['name'])));
+      .map((version) => resourceOf(definition, textOf(version['name'])))
+      .filter((resource) => !this.#isTaken(resource));
     for (const resource of resources) this.#registries.add(resource);
     this.#served.set(name, { definition, resources });
+  }
+
+  /** Kubernetes accepts a definition of what is built in, and goes on serving its own. */
+  #isTaken({ group, version, resource, storagePrefix }: Resource): boolean {
+    return (
+      this.#registries.find(group, version, resource) !== undefined ||
+      this.#registries.resources.some((one) => one.storagePrefix === storagePrefix)
+    );
   }
 
   #withdraw({ resources }: Served): void {

@@ -1,0 +1,60 @@
+import { describe, expect, it } from 'vitest';
+
+import { Harness } from './harness.ts';
+import type { Json } from './harness.ts';
+import { settle } from './test-platform.ts';
+
+const definitions = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
+const things = '/apis/example.com/v1/things';
+const anything = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
+
+function definition(
+  properties: Json = { spec: anything },
+  version: Json = {},
+  name = 'things.example.com',
+): Json {
+  const [plural, ...group] = name.split('.');
+  const schema = { openAPIV3Schema: { type: 'object', properties } };
+  return {
+    metadata: { name, annotations: { 'api-approved.kubernetes.io': 'unapproved' } },
+    spec: {
+      group: group.join('.'),
+      scope: 'Cluster',
+      names: { plural, kind: 'Thing' },
+      versions: [{ name: 'v1', served: true, storage: true, schema, ...version }],
+    },
+  };
+}
+
+function thing(spec: unknown, metadata: Json = {}): Json {
+  return { apiVersion: 'example.com/v1', kind: 'Thing', metadata: { name: 'a', ...metadata }, spec };
+}
+
+async function defining(...options: Parameters<typeof definition>): Promise<Harness> {
+  const h = await Harness.start();
+  await h.must('POST', definitions, definition(...options));
+  await settle();
+  return h;
+}
+
+describe('a definition of what is built in', () => {
+  it('leaves the built-in kind in its place', async () => {
+    const name = 'ingresses.networking.k8s.io';
+    const h = await defining(undefined, {}, name);
+    expect((await h.must('GET', `${definitions}/${name}`))['status'].acceptedNames.kind).toBe('Thing');
+    expect((await h.must('GET', '/apis/networking.k8s.io/v1/ingresses'))['kind']).toBe('IngressList');
+  });
+
+  it('takes none of its objects along', async () => {
+    const name = 'customresourcedefinitions.apiextensions.k8s.io';
+    const h = await defining(undefined, { name: 'v2' }, name);
+    await h.must('POST', definitions, definition());
+    await settle();
+    await h.must('POST', things, thing({}));
+    await h.must('DELETE', `${definitions}/${name}`);
+    await h.platform.clock.advance(2_000);
+    expect((await h.must('GET', definitions))['items']).toMatchObject([
+      { metadata: { name: 'things.example.com' } },
+    ]);
+  });
+});
