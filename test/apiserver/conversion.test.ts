@@ -111,3 +111,16 @@ describe('versions that a webhook converts', () => {
     });
   });
 });
+
+describe('a definition whose webhook is gone', () => {
+  it('can be deleted', async () => {
+    const harness = await start(({ uid }) => ({ uid, result: { status: 'Failure' } }));
+    const path = `${definitions}/hosts.example.com`;
+    await harness.patch(path, { spec: { versions: definition.spec.versions.toReversed() } });
+    await settle();
+    await harness.must('POST', old!, { kind: 'Host', metadata: { name: 'a' }, hostPort: 'a:1' });
+    await harness.must('DELETE', path);
+    await harness.platform.clock.advance(5_000);
+    expect((await harness.get(path)).status).toBe(404);
+  });
+});

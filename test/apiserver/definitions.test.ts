@@ -58,3 +58,18 @@ describe('a definition of what is built in', () => {
     ]);
   });
 });
+
+describe('a definition that is deleted', () => {
+  const path = `${definitions}/things.example.com`;
+
+  it('takes its objects along though no version is served', async () => {
+    const h = await defining();
+    await h.must('POST', things, thing({}));
+    await h.patch(path, definition(undefined, { served: false }));
+    await h.must('DELETE', path);
+    await h.platform.clock.advance(2_000);
+    await h.must('POST', definitions, definition());
+    await settle();
+    expect((await h.must('GET', things))['items']).toEqual([]);
+  });
+});

@@ -143,8 +143,7 @@ export class DefinitionController {
       equalJson(namesOf(before.definition), namesOf(definition));
     if (isSame) return;
     if (before !== undefined) this.#withdraw(before);
-    const versions = listOf(mapOf(definition['spec'])['versions']).map(mapOf);
-    const resources = versions
+    const resources = versionsOf(definition)
       .filter((version) => version['served'] === true)
       .map((version) => resourceOf(definition, textOf(version['name'])))
       .filter((resource) => !this.#isTaken(resource));
@@ -213,9 +212,14 @@ export class DefinitionController {
 
   /** Deletes what is there; true while something with a finalizer is left. */
   async #hasObjects(name: string): Promise<boolean> {
-    const [resource] = this.#served.get(name)?.resources ?? [];
-    if (resource === undefined) return false;
-    const registry = this.#registries.of(resource);
+    const served = this.#served.get(name);
+    if (served === undefined) return false;
+    const { definition, resources } = served;
+    // It need not be served, and needs no webhook for what is stored in it.
+    const stored = versionsOf(definition).find((version) => version['storage'] === true);
+    const resource = resourceOf(definition, textOf(stored?.['name']));
+    if (resources.length === 0 && this.#isTaken(resource)) return false;
+    const registry = this.#registries.unserved(resource);
     // As in Kubernetes nobody is asked: an operator's webhook is often gone before its definitions.
     const { objects } = await registry.deleteCollection(everything, withoutConditions, {
       ...ownWrites,
@@ -236,6 +240,10 @@ export class DefinitionController {
   #now(): string {
     return formatTime(this.#platform.clock.wallMillis());
   }
+}
+
+function versionsOf(definition: JsonMap): readonly JsonMap[] {
+  return listOf(mapOf(definition['spec'])['versions']).map(mapOf);
 }
 
 function groupOf(definition: JsonMap): unknown {

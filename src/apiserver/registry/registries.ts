@@ -128,6 +128,13 @@ export class Registries {
     if (this.#isRunning) void registry.cache.run();
   }
 
+  /** The verbs on a resource that no client reaches: each goes to the store. */
+  unserved(resource: Resource): Registry {
+    const registry = this.#registryOf(resource);
+    registry.cache.stop();
+    return registry;
+  }
+
   /** Ends its watches and serves it no more. */
   remove(resource: Resource): void {
     this.of(resource).cache.stop();
