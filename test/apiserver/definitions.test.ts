@@ -72,4 +72,17 @@ describe('a definition that is deleted', () => {
     await settle();
     expect((await h.must('GET', things))['items']).toEqual([]);
   });
+
+  it('leaves the objects of its successor alone', async () => {
+    const h = await defining();
+    await h.must('POST', things, thing({}, { finalizers: ['example.com/stuck'] }));
+    await h.must('DELETE', path);
+    await h.platform.clock.advance(100);
+    await h.patch(path, { metadata: { finalizers: null } });
+    await h.must('POST', definitions, definition());
+    await settle();
+    await h.must('POST', things, thing({}, { name: 'b' }));
+    await h.platform.clock.advance(2_000);
+    expect((await h.get(`${things}/b`)).status).toBe(200);
+  });
 });

@@ -139,6 +139,7 @@ export class DefinitionController {
     const before = this.#served.get(name);
     const isSame =
       before !== undefined &&
+      uidOf(before.definition) === uidOf(definition) &&
       equalJson(before.definition['spec'], definition['spec']) &&
       equalJson(namesOf(before.definition), namesOf(definition));
     if (isSame) return;
@@ -186,8 +187,11 @@ export class DefinitionController {
   }
 
   async #deleteObjects(definition: ApiObject, signal: AbortSignal): Promise<void> {
-    const { name } = definition.metadata;
-    while (!signal.aborted) {
+    const { name, uid } = definition.metadata;
+    // Somebody may take the finalizer away, and define the name anew.
+    const isThere = (): boolean =>
+      this.#definitions.cachedObjects().some(({ metadata }) => metadata.uid === uid);
+    while (!signal.aborted && isThere()) {
       try {
         if (await this.#hasObjects(name)) {
           await this.#platform.clock.sleep(cleanupPollMillis, signal);
@@ -244,6 +248,10 @@ export class DefinitionController {
 
 function versionsOf(definition: JsonMap): readonly JsonMap[] {
   return listOf(mapOf(definition['spec'])['versions']).map(mapOf);
+}
+
+function uidOf(definition: JsonMap): unknown {
+  return mapOf(definition['metadata'])['uid'];
 }
 
 function groupOf(definition: JsonMap): unknown {
