@@ -43,11 +43,17 @@ function answerTo({ uid, desiredAPIVersion, objects }: Json): Json {
   return { uid, result: { status: 'Success' }, convertedObjects };
 }
 
+/** As a socket hands it over. */
+async function* inPieces(bytes: Uint8Array): AsyncIterable<Uint8Array> {
+  const pieceBytes = 65_536;
+  for (let at = 0; at < bytes.length; at += pieceBytes) yield bytes.subarray(at, at + pieceBytes);
+}
+
 async function start(respond: (request: Json) => Json): Promise<Harness> {
   const webhook = async (_: unknown, { body }: { readonly body: Uint8Array }): Promise<HttpResponse> => {
     const review = JSON.parse(new TextDecoder().decode(body)) as Json;
     const answer = { ...review, request: undefined, response: respond(review['request'] as Json) };
-    return { status: 200, headers: {}, body: new TextEncoder().encode(JSON.stringify(answer)) };
+    return { status: 200, headers: {}, body: inPieces(new TextEncoder().encode(JSON.stringify(answer))) };
   };
   const harness = await Harness.start({ platform: testPlatform(1, webhook) });
   await harness.must('POST', definitions, definition);
@@ -81,6 +87,21 @@ describe('versions that a webhook converts', () => {
       'a.example.com:80',
       'b.example.com:443',
     ]);
+  });
+
+  it('are listed however much is stored', async () => {
+    const harness = await start(answerTo);
+    const hostPort = `${'x'.repeat(900_000)}:1`;
+    for (const name of 'abcde')
+      await harness.must('POST', old!, { kind: 'Host', metadata: { name }, hostPort });
+    const { resourceVersion } = (await harness.must('GET', `${old}/e`))['metadata'];
+    const list = await harness.must(
+      'GET',
+      `${present}?resourceVersionMatch=Exact&resourceVersion=${resourceVersion}`,
+    );
+    expect(list['items'].map(({ metadata, port }: Json) => metadata.name + port).join()).toBe(
+      'a1,b1,c1,d1,e1',
+    );
   });
 
   it('have owners who know other versions', async () => {

@@ -7,6 +7,9 @@ import type { EtcdClient, Event, KeyValue, RequestOp, Watch, WatchEvents } from 
 import type { ObjectStore } from '../storage/storage.ts';
 import type { Convert } from './conversion-webhook.ts';
 
+/** What a webhook is asked about at once, unless one object is more: its answer is bounded, and may be longer. */
+const portionBytesMax = 1024 * 1024;
+
 /**
  * The store as one version of a custom kind sees it whose versions a webhook converts: all objects are read in that version,
  * and written in the one in which they are stored. Rejects with the webhook's ApiError, too.
@@ -104,7 +107,10 @@ export class ConvertingStore implements ObjectStore {
     apiVersion: string,
   ): Promise<readonly T[]> {
     const own = kvs.filter(({ key }) => key.startsWith(this.#prefix)).map(({ value }) => value);
-    const next = (await this.#inVersion(own, apiVersion)).values();
+    const converted: Uint8Array[] = [];
+    for (const portion of portionsOf(own))
+      for (const value of await this.#inVersion(portion, apiVersion)) converted.push(value);
+    const next = converted.values();
     return kvs.map((kv) => (kv.key.startsWith(this.#prefix) ? { ...kv, value: next.next().value! } : kv));
   }
 
@@ -117,4 +123,16 @@ export class ConvertingStore implements ObjectStore {
       object.apiVersion === apiVersion ? values[index]! : encodeUtf8(JSON.stringify(converted.next().value)),
     );
   }
+}
+
+function* portionsOf(values: readonly Uint8Array[]): Iterable<readonly Uint8Array[]> {
+  let [start, bytes] = [0, 0];
+  for (const [index, { length }] of values.entries()) {
+    if (index > start && bytes + length > portionBytesMax) {
+      yield values.slice(start, index);
+      [start, bytes] = [index, 0];
+    }
+    bytes += length;
+  }
+  yield values.slice(start);
 }
