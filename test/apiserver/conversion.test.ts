@@ -104,6 +104,22 @@ describe('versions that a webhook converts', () => {
     );
   });
 
+  it.each([old!, present!])(
+    'move to a new storage version when they are written back to %s',
+    async (path) => {
+      const harness = await start(answerTo);
+      await harness.must('POST', old!, { kind: 'Host', metadata: { name: 'a' }, hostPort: 'a:1' });
+      const versions = definition.spec.versions.map((one) => ({ ...one, storage: one['name'] === 'v2' }));
+      await harness.patch(`${definitions}/hosts.example.com`, { spec: { versions } });
+      await settle();
+      await harness.must('PUT', `${path}/a`, await harness.must('GET', `${path}/a`));
+      const { kvs } = await harness.etcd.range({ key: '/registry/example.com/hosts/default/a' });
+      expect(JSON.parse(new TextDecoder().decode(kvs[0]!.value))).toMatchObject({
+        apiVersion: 'example.com/v2',
+      });
+    },
+  );
+
   it('have owners who know other versions', async () => {
     const harness = await start(answerTo);
     const apply = async (path: string, version: string, spec: Json, manager: string): Promise<Json> => {

@@ -2,13 +2,18 @@ import { apiVersionOf } from '../../api/resource.ts';
 import type { Resource } from '../../api/resource.ts';
 import { ApiError } from '../../api/status.ts';
 import type { ApiObject } from '../../api/types.ts';
-import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
+import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import type { EtcdClient, Event, KeyValue, RequestOp, Watch, WatchEvents } from '../../etcd/client.ts';
 import type { ObjectStore } from '../storage/storage.ts';
 import type { Convert } from './conversion-webhook.ts';
 
 /** What a webhook is asked about at once, unless one object is more: its answer is bounded, and may be longer. */
 const portionBytesMax = 1024 * 1024;
+
+/** Ends what is stored in an earlier storage version: no write has the same bytes, so writing it back migrates it. */
+const outdatedMark = encodeUtf8(' ');
+
+type Way = 'read' | 'written';
 
 /**
  * The store as one version of a custom kind sees it whose versions a webhook converts: all objects are read in that version,
@@ -93,35 +98,41 @@ export class ConvertingStore implements ObjectStore {
 
   async #written(op: RequestOp): Promise<RequestOp> {
     if (op.type !== 'put') return op;
-    const [written] = await this.#converted([op.request], this.#stored);
+    const [written] = await this.#converted([op.request], 'written');
     return { ...op, request: written! };
   }
 
   #read(kvs: readonly KeyValue[]): Promise<readonly KeyValue[]> {
-    return this.#converted(kvs, this.#seen);
+    return this.#converted(kvs, 'read');
   }
 
   /** What belongs to other kinds stays as it is. */
   async #converted<T extends Pick<KeyValue, 'key' | 'value'>>(
     kvs: readonly T[],
-    apiVersion: string,
+    way: Way,
   ): Promise<readonly T[]> {
     const own = kvs.filter(({ key }) => key.startsWith(this.#prefix)).map(({ value }) => value);
     const converted: Uint8Array[] = [];
     for (const portion of portionsOf(own))
-      for (const value of await this.#inVersion(portion, apiVersion)) converted.push(value);
+      for (const value of await this.#inVersion(portion, way)) converted.push(value);
     const next = converted.values();
     return kvs.map((kv) => (kv.key.startsWith(this.#prefix) ? { ...kv, value: next.next().value! } : kv));
   }
 
-  async #inVersion(values: readonly Uint8Array[], apiVersion: string): Promise<readonly Uint8Array[]> {
+  async #inVersion(values: readonly Uint8Array[], way: Way): Promise<readonly Uint8Array[]> {
+    const isRead = way === 'read';
+    const apiVersion = isRead ? this.#seen : this.#stored;
     const objects = values.map((value) => JSON.parse(decodeUtf8(value)) as ApiObject);
     const others = objects.filter((object) => object.apiVersion !== apiVersion);
-    if (others.length === 0) return values;
-    const converted = (await this.#convert(others, apiVersion)).values();
-    return objects.map((object, index) =>
-      object.apiVersion === apiVersion ? values[index]! : encodeUtf8(JSON.stringify(converted.next().value)),
-    );
+    const converted = (others.length === 0 ? [] : await this.#convert(others, apiVersion)).values();
+    return objects.map((object, index) => {
+      const value =
+        object.apiVersion === apiVersion
+          ? values[index]!
+          : encodeUtf8(JSON.stringify(converted.next().value));
+      const isOutdated = isRead && object.apiVersion !== this.#stored;
+      return isOutdated ? concatBytes([value, outdatedMark]) : value;
+    });
   }
 }
 
