@@ -86,3 +86,32 @@ describe('a definition that is deleted', () => {
     expect((await h.get(`${things}/b`)).status).toBe(200);
   });
 });
+
+describe('what is made to keep the server busy', () => {
+  const patienceMillis = 3_000;
+  const noDuration = `${'11s'.repeat(30)}!`;
+  const ruled = (rule: string): Json => ({ type: 'string', 'x-kubernetes-validations': [{ rule }] });
+
+  async function statusOf(h: Harness, ...request: Parameters<Harness['call']>): Promise<number> {
+    // Not by the clock: other tests run beside this one.
+    const start = process.cpuUsage();
+    const { status } = await h.call(...request);
+    expect(process.cpuUsage(start).user / 1000).toBeLessThan(patienceMillis);
+    return status;
+  }
+
+  it.each([
+    ['a format', { type: 'string', format: 'duration' }, noDuration],
+    ['duration()', ruled("duration(self) > duration('1s')"), noDuration],
+    ['double()', ruled('double(self) > 1.0'), `${'1'.repeat(100_000)}!`],
+  ])('is refused at once by %s', async (_, spec, value) => {
+    expect(await statusOf(await defining({ spec }), 'POST', things, thing(value))).toBe(422);
+  });
+
+  it('is refused at once as a schedule', async () => {
+    const template = { spec: { restartPolicy: 'Never', containers: [{ name: 'c', image: 'i' }] } };
+    const spec = { schedule: `@every ${noDuration}`, jobTemplate: { spec: { template } } };
+    const path = '/apis/batch/v1/namespaces/default/cronjobs';
+    expect(await statusOf(await Harness.start(), 'POST', path, { metadata: { name: 'a' }, spec })).toBe(422);
+  });
+});

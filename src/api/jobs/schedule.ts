@@ -55,7 +55,7 @@ function bodyProblem(schedule: string): string | undefined {
   return undefined;
 }
 
-const duration = /^[+-]?(?:(?:\d+\.?\d*|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+$/;
+const duration = /^[+-]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+$/;
 
 function descriptorProblem(schedule: string): string | undefined {
   if (descriptors.has(schedule)) return undefined;
@@ -67,7 +67,7 @@ function descriptorProblem(schedule: string): string | undefined {
 
 function durationProblem(text: string): string {
   const quoted = JSON.stringify(text);
-  const [, unit] = /^[+-]?(?:\d+\.?\d*|\.\d+)([^\d.]*)/.exec(text) ?? [];
+  const [, unit] = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)([^\d.]*)/.exec(text) ?? [];
   if (unit === undefined) return `invalid duration ${quoted}`;
   return unit === ''
     ? `missing unit in duration ${quoted}`
