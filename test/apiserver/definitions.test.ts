@@ -108,6 +108,28 @@ describe('what is made to keep the server busy', () => {
     expect(await statusOf(await defining({ spec }), 'POST', things, thing(value))).toBe(422);
   });
 
+  it.each(['map', 'set'])('is a long %s that is soon compared with its former self', async (type) => {
+    const keyed = { type: 'object', required: ['k'], properties: { k: { type: 'integer' } } };
+    const list = {
+      type: 'array',
+      'x-kubernetes-list-type': type,
+      ...(type === 'map'
+        ? { 'x-kubernetes-list-map-keys': ['k'], items: keyed }
+        : { items: { type: 'integer' } }),
+      'x-kubernetes-validations': [{ rule: 'self == oldSelf' }],
+    };
+    // Atomic: who owns each item is not asked here.
+    const h = await defining({
+      spec: { type: 'object', 'x-kubernetes-map-type': 'atomic', properties: { list } },
+    });
+    const items = Array.from({ length: 20_000 }, (_, k) => (type === 'map' ? { k } : k));
+    const made = await h.must('POST', things, thing({ list: items }));
+    const put = (next: unknown): Promise<number> =>
+      statusOf(h, 'PUT', `${things}/a`, { ...made, spec: { list: next } });
+    expect(await put(items.with(0, type === 'map' ? { k: -1 } : -1))).toBe(422);
+    expect(await put(items.toReversed())).toBe(200);
+  });
+
   it('is refused at once as a schedule', async () => {
     const template = { spec: { restartPolicy: 'Never', containers: [{ name: 'c', image: 'i' }] } };
     const spec = { schedule: `@every ${noDuration}`, jobTemplate: { spec: { template } } };

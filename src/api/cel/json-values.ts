@@ -1,5 +1,5 @@
 import { decodeBase64 } from '../../base/base64.ts';
-import { isMap, setOwn } from '../json.ts';
+import { isMap, setOwn, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { unescapeName } from './declarations.ts';
 import type { Declaration } from './environment.ts';
@@ -68,21 +68,33 @@ class JsonList extends List {
 
   override equals(other: List): boolean {
     if (!this.#isUnordered) return super.equals(other);
-    return (
-      this.length === other.length &&
-      [...this].every((item) => [...other].some((one) => equalValues(item, one)))
-    );
+    if (this.length !== other.length) return false;
+    const others = new Map<string, Value[]>();
+    for (const one of other) this.#alike(others, one).push(one);
+    return [...this].every((item) => this.#alike(others, item).some((one) => equalValues(item, one)));
   }
 
   override concat(other: List): List {
     if (!this.#isUnordered) return super.concat(other);
     const items = [...this];
+    const places = new Map<string, number[]>();
+    for (const [place, one] of items.entries()) this.#alike(places, one).push(place);
     for (const item of other) {
-      const place = items.findIndex((one) => this.#isSame(one, item));
-      if (place < 0) items.push(item);
-      else items[place] = item;
+      const alike = this.#alike(places, item);
+      const place = alike.find((at) => this.#isSame(items[at]!, item));
+      if (place === undefined) alike.push(items.length);
+      items[place ?? items.length] = item;
     }
     return new PlainList(items);
+  }
+
+  /** What `index` has for elements that may be the same as `item`: costs are reckoned as if none were searched for. */
+  #alike<T>(index: Map<string, T[]>, item: Value): T[] {
+    const keys = this.#declaration?.listMapKeys ?? [];
+    const parts = item instanceof Mapping ? keys.map((key) => item.get(key) ?? null) : [item];
+    const text = JSON.stringify(parts.map((part) => (isNumber(part) ? jsonOfValue(part) : textOf(part))));
+    if (!index.has(text)) index.set(text, []);
+    return index.get(text)!;
   }
 
   get #isUnordered(): boolean {

@@ -1,4 +1,4 @@
-import { equalJson, isMap, listOf, textOf } from '../json.ts';
+import { isMap, listOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 
 /**
@@ -8,7 +8,13 @@ import type { JsonMap } from '../json.ts';
 export function oldItems(schema: JsonMap, old: unknown): (item: unknown) => unknown {
   if (schema['x-kubernetes-list-type'] !== 'map' || !Array.isArray(old)) return () => undefined;
   const keys = listOf(schema['x-kubernetes-list-map-keys']).map(textOf);
-  const items = old.filter(isMap);
-  return (item) =>
-    isMap(item) ? items.find((one) => keys.every((key) => equalJson(one[key], item[key]))) : undefined;
+  const keyOf = (item: JsonMap): string => JSON.stringify(keys.map((key) => item[key]));
+  // Of items with the same keys the first counts.
+  const items = new Map(
+    old
+      .filter(isMap)
+      .toReversed()
+      .map((item) => [keyOf(item), item]),
+  );
+  return (item) => (isMap(item) ? items.get(keyOf(item)) : undefined);
 }
