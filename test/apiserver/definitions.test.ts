@@ -137,3 +137,26 @@ describe('what is made to keep the server busy', () => {
     expect(await statusOf(await Harness.start(), 'POST', path, { metadata: { name: 'a' }, spec })).toBe(422);
   });
 });
+
+describe('a custom object', () => {
+  it('has a status that repeats no keys, and counts no less than nothing', async () => {
+    const conditions = {
+      type: 'array',
+      'x-kubernetes-list-type': 'map',
+      'x-kubernetes-list-map-keys': ['type'],
+      items: { type: 'object', required: ['type'], properties: { type: { type: 'string' } } },
+    };
+    const status = { type: 'object', properties: { conditions, replicas: { type: 'integer' } } };
+    const scale = { specReplicasPath: '.spec.replicas', statusReplicasPath: '.status.replicas' };
+    const h = await defining({ spec: anything, status }, { subresources: { status: {}, scale } });
+    await h.must('POST', things, thing({}));
+    const refusalOf = async (next: Json): Promise<string> =>
+      (await h.patch(`${things}/a/status`, { status: next })).json['message'];
+    expect(await refusalOf({ conditions: [{ type: 'a' }, { type: 'a' }] })).toBe(
+      'Thing.example.com "a" is invalid: status.conditions[1]: Duplicate value: {"type":"a"}',
+    );
+    expect(await refusalOf({ replicas: -1 })).toBe(
+      'Thing.example.com "a" is invalid: .status.replicas: Invalid value: -1: should be a non-negative integer',
+    );
+  });
+});

@@ -95,7 +95,7 @@ export class CustomStrategy implements Strategy {
       ...validateObjectMetaUpdate(value, before, this.#metaRules),
       ...validateValue(schema, value, '', before),
       ...this.#scaleErrors(value),
-      ...(validateStructure(schema, before).length === 0 ? validateStructure(schema, value) : []),
+      ...this.#newStructureErrors(value, before),
     ]);
   }
 
@@ -108,7 +108,15 @@ export class CustomStrategy implements Strategy {
       ...(isMap(schema) && status !== undefined
         ? validateValue(schema, status, 'status', before['status'])
         : []),
+      ...this.#scaleErrors({ status }),
+      ...this.#newStructureErrors(value, before),
     ]);
+  }
+
+  /** An object that broke the structure before is not held to it. */
+  #newStructureErrors(value: JsonMap, old: JsonMap): readonly FieldError[] {
+    const errors = validateStructure(this.#kind.schema, value);
+    return errors.length === 0 || validateStructure(this.#kind.schema, old).length > 0 ? [] : errors;
   }
 
   #withRules(value: JsonMap, old: JsonMap | undefined, errors: readonly FieldError[]): readonly FieldError[] {
