@@ -139,6 +139,15 @@ describe('what is made to keep the server busy', () => {
 });
 
 describe('a custom object', () => {
+  it.each(['', '/status'])('is the same in whatever order its keys are sent to it%s', async (below) => {
+    const h = await defining({ spec: anything, status: anything }, { subresources: { status: {} } });
+    await h.must('POST', things, thing({ a: 1, b: 2 }));
+    const { json: before } = await h.patch(`${things}/a/status`, { status: { a: 1, b: 2 } });
+    const reordered = { ...before, spec: { b: 2, a: 1 }, status: { b: 2, a: 1 } };
+    const after = await h.must('PUT', `${things}/a${below}`, reordered);
+    expect(after['metadata'].resourceVersion).toBe(before['metadata'].resourceVersion);
+  });
+
   it('has a status that repeats no keys, and counts no less than nothing', async () => {
     const conditions = {
       type: 'array',
