@@ -139,6 +139,11 @@ describe('what is made to keep the server busy', () => {
 });
 
 describe('a custom object', () => {
+  it('keeps unknown fields in the items of a list that preserves them', async () => {
+    const h = await defining({ spec: { ...anything, type: 'array', items: { type: 'object' } } });
+    expect((await h.must('POST', things, thing([{ a: 1 }])))['spec']).toEqual([{ a: 1 }]);
+  });
+
   it.each(['', '/status'])('is the same in whatever order its keys are sent to it%s', async (below) => {
     const h = await defining({ spec: anything, status: anything }, { subresources: { status: {} } });
     await h.must('POST', things, thing({ a: 1, b: 2 }));

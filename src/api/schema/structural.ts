@@ -62,7 +62,7 @@ function typeOf(schema: JsonMap, path: string): FieldType {
     case 'array':
       return {
         kind: 'list',
-        element: typeOf(mapOf(schema['items']), `${path}[]`),
+        element: typeOf(itemsOf(schema), `${path}[]`),
         ...(textOf(schema['x-kubernetes-list-type']) === ''
           ? {}
           : { listType: textOf(schema['x-kubernetes-list-type']) }),
@@ -83,6 +83,12 @@ function typeOf(schema: JsonMap, path: string): FieldType {
     default:
       return { kind: 'scalar', scalar: scalarOf(schema) };
   }
+}
+
+/** What a list says of unknown fields it says of its items. */
+function itemsOf(list: JsonMap): JsonMap {
+  const keeps = 'x-kubernetes-preserve-unknown-fields';
+  return list[keeps] === true ? { ...mapOf(list['items']), [keeps]: true } : mapOf(list['items']);
 }
 
 function scalarOf(schema: JsonMap): Scalar {
