@@ -139,6 +139,16 @@ describe('what is made to keep the server busy', () => {
 });
 
 describe('a custom object', () => {
+  it('shows rules fields that are named by reserved words, and none that are null', async () => {
+    const properties = { namespace: { type: 'string' }, none: { type: 'string', nullable: true } };
+    const rule = "self.namespace == 'a' && self.__namespace__ == 'a' && !has(self.none)";
+    const h = await defining({
+      spec: { type: 'object', properties, 'x-kubernetes-validations': [{ rule }] },
+    });
+    expect((await h.call('POST', things, thing({ namespace: 'b' }))).status).toBe(422);
+    expect((await h.call('POST', things, thing({ namespace: 'a', none: null }))).status).toBe(201);
+  });
+
   it('keeps unknown fields in the items of a list that preserves them', async () => {
     const h = await defining({ spec: { ...anything, type: 'array', items: { type: 'object' } } });
     expect((await h.must('POST', things, thing([{ a: 1 }])))['spec']).toEqual([{ a: 1 }]);

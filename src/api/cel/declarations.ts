@@ -99,6 +99,8 @@ function objectOf(schema: JsonMap, isResource: boolean, name: string): Sized | u
     if (field === undefined) continue;
     const escaped = escapeName(property);
     if (escaped !== undefined) fields.set(escaped, field.declaration);
+    // After a dot a reserved word is a name like any other.
+    if (reserved.has(property)) fields.set(property, field.declaration);
     // What has a default need not be sent.
     if (required.includes(property) && inner['default'] === undefined) {
       bytesMin += property.length + field.bytesMin + 4;

@@ -1,7 +1,7 @@
 import { decodeBase64 } from '../../base/base64.ts';
 import { isMap, setOwn, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
-import { unescapeName } from './declarations.ts';
+import { escapeName, unescapeName } from './declarations.ts';
 import type { Declaration } from './environment.ts';
 import { EvaluationError } from './failure.ts';
 import { parseDuration, parseTimestamp } from './library/time.ts';
@@ -144,14 +144,19 @@ class JsonObject extends Mapping {
   }
   *keys(): Iterable<string> {
     for (const name of this.#declaration.fields!.keys()) {
-      if (Object.hasOwn(this.#json, unescapeName(name))) yield name;
+      const property = unescapeName(name);
+      // A reserved word has two names.
+      if (this.#has(property) && escapeName(property) === name) yield name;
     }
   }
   get(key: Value): Value | undefined {
     const declaration = typeof key === 'string' ? this.#declaration.fields!.get(key) : undefined;
     if (declaration === undefined) return undefined;
     const property = unescapeName(key as string);
-    return Object.hasOwn(this.#json, property) ? valueOfJson(this.#json[property], declaration) : undefined;
+    return this.#has(property) ? valueOfJson(this.#json[property], declaration) : undefined;
+  }
+  #has(property: string): boolean {
+    return Object.hasOwn(this.#json, property) && this.#json[property] !== null;
   }
   override get typeName(): string {
     const { type } = this.#declaration;
