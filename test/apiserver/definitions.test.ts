@@ -139,6 +139,13 @@ describe('what is made to keep the server busy', () => {
 });
 
 describe('a custom object', () => {
+  it('is refused in words that know whether there was an old value', async () => {
+    const messageExpression = "oldSelf.hasValue() ? 'changed' : 'new'";
+    const rules = [{ rule: 'oldSelf.hasValue()', optionalOldSelf: true, messageExpression }];
+    const h = await defining({ spec: { type: 'string', 'x-kubernetes-validations': rules } });
+    expect((await h.call('POST', things, thing('a'))).json['message']).toMatch(/: new$/);
+  });
+
   it('shows rules fields that are named by reserved words, and none that are null', async () => {
     const properties = { namespace: { type: 'string' }, none: { type: 'string', nullable: true } };
     const rule = "self.namespace == 'a' && self.__namespace__ == 'a' && !has(self.none)";

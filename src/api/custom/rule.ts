@@ -1,6 +1,6 @@
 import { compile, environmentOf } from '../cel/cel.ts';
 import type { Program } from '../cel/cel.ts';
-import type { Declaration } from '../cel/environment.ts';
+import type { Declaration, Environment } from '../cel/environment.ts';
 import { optionalOf } from '../cel/types.ts';
 import { textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
@@ -26,12 +26,13 @@ export interface Rule {
 export function compileRule(source: JsonMap, declaration: Declaration, schema: JsonMap): Rule {
   const hasOptionalOldSelf = source['optionalOldSelf'] === true;
   const oldSelf = hasOptionalOldSelf ? { type: optionalOf(declaration.type) } : declaration;
-  const program = compile(textOf(source['rule']), environmentOf({ self: declaration, oldSelf }));
+  const environment = environmentOf({ self: declaration, oldSelf });
+  const program = compile(textOf(source['rule']), environment);
   const path = parseFieldPath(textOf(source['fieldPath']).trim(), schema);
   return {
     source,
     ...checked(program, 'bool', 'cel expression must evaluate to a bool', ''),
-    ...messageOf(textOf(source['messageExpression']), declaration),
+    ...messageOf(textOf(source['messageExpression']), environment),
     isTransition: program.ok && program.value.variables.has('oldSelf'),
     hasOptionalOldSelf,
     fieldPath: path.ok ? path.value.text : '',
@@ -40,10 +41,10 @@ export function compileRule(source: JsonMap, declaration: Declaration, schema: J
 
 function messageOf(
   expression: string,
-  declaration: Declaration,
+  environment: Environment,
 ): Pick<Rule, 'messageProgram' | 'messageProblem'> {
   if (expression === '') return {};
-  const program = compile(expression, environmentOf({ self: declaration, oldSelf: declaration }));
+  const program = compile(expression, environment);
   const wrong = 'messageExpression must evaluate to a string';
   const { program: messageProgram, problem } = checked(program, 'string', wrong, 'messageExpression ');
   return messageProgram === undefined ? { messageProblem: problem! } : { messageProgram };

@@ -150,7 +150,7 @@ class RulesRun {
       this.#budget -= cost;
       if (!result.ok) this.#fail(rule, field, result.error, type);
       else if (result.value !== true) {
-        const message = this.#messageOf(rule, (name) => (name === 'self' ? self : oldSelf));
+        const message = this.#messageOf(rule, variable);
         const place = [path, rule.fieldPath].filter((part) => part !== '').join('.') || '<nil>';
         const list = !isTransition && isUnchanged() ? this.warnings : this.errors;
         list.addAll([errorOf(rule, place, message, type)]);
