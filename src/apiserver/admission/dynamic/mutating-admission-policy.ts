@@ -7,6 +7,7 @@ import { applyOperations } from '../../../api/json-patch.ts';
 import { listOf, mapOf, textOf } from '../../../api/json.ts';
 import type { JsonMap } from '../../../api/json.ts';
 import { mergeObjects } from '../../../api/managed/typed-merge.ts';
+import { ApiError } from '../../../api/status.ts';
 import type { ApiObject } from '../../../api/types.ts';
 import { err, ok } from '../../../base/result.ts';
 import type { Result } from '../../../base/result.ts';
@@ -15,6 +16,7 @@ import { defaulted, refusal } from '../requests.ts';
 import type { Expressions } from './expressions.ts';
 import { environmentWith } from './expressions.ts';
 import { isExempt } from './matching.ts';
+import { mutatedObject } from './mutated-object.ts';
 import { boundPolicies, failsOpen } from './policies.ts';
 import { asRequested, inVersion } from './request-versions.ts';
 
@@ -80,12 +82,20 @@ function mutated(
   if (!value.ok) return value;
   const json = jsonOf(value.value);
   if (!json.ok) return json;
-  if (!isPatch) {
-    return ok(mergeObjects(object, mapOf(json.value), request.resource.schema) as unknown as ApiObject);
-  }
+  if (!isPatch) return readBack(request, mergeObjects(object, mapOf(json.value), request.resource.schema));
   const outcome = applyOperations(object, listOf(json.value));
   if (outcome === undefined) return err(`JSON Patch: cannot apply ${JSON.stringify(json.value)}`);
-  return ok(outcome.value as ApiObject);
+  return readBack(request, outcome.value);
+}
+
+/** What is no object is a failure of the policy, which it may want ignored. */
+function readBack(request: ObjectRequest, value: unknown): Result<ApiObject, string> {
+  try {
+    return ok(mutatedObject(request, value));
+  } catch (error) {
+    if (error instanceof ApiError) return err(error.message);
+    throw error;
+  }
 }
 
 function jsonOf(value: Parameters<typeof jsonOfValue>[0]): Result<unknown, string> {

@@ -6,9 +6,9 @@ import type { ApiObject } from '../../../api/types.ts';
 import { decodeBase64 } from '../../../base/base64.ts';
 import { decodeUtf8 } from '../../../base/bytes.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest, ObjectRequest } from '../admission.ts';
-import { defaulted } from '../requests.ts';
 import { Expressions } from './expressions.ts';
 import { isExempt, matchedVersion } from './matching.ts';
+import { mutatedObject } from './mutated-object.ts';
 import { asRequested, inVersion } from './request-versions.ts';
 import { Verdicts } from './verdicts.ts';
 import { callWebhook, warningsIn, webhookDenial, webhookFailure } from './webhook-call.ts';
@@ -163,5 +163,5 @@ function patched(request: ObjectRequest, webhook: JsonMap, response: JsonMap): A
   }
   const result = applyOperations(request.object, listOf(operations));
   if (result === undefined) throw internal(`the patch of admission webhook "${name}" does not apply`);
-  return defaulted(request, result.value as ApiObject);
+  return mutatedObject(request, result.value);
 }

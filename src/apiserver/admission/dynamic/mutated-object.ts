@@ -1,0 +1,54 @@
+import { badRequest, internal } from '../../../api/errors.ts';
+import { isMap, mapOf } from '../../../api/json.ts';
+import type { JsonMap } from '../../../api/json.ts';
+import { schemaTypeOfObject } from '../../../api/protobuf.ts';
+import { canonicalizeAs } from '../../../api/schema/custom-object.ts';
+import type { ApiObject } from '../../../api/types.ts';
+import { schemaTypeOf } from '../../requests/body.ts';
+import type { ObjectRequest } from '../admission.ts';
+import { defaulted } from '../requests.ts';
+
+/** What the server gives an object, and nobody who changes it can take or replace. */
+const serversOwn = [
+  'creationTimestamp',
+  'generation',
+  'resourceVersion',
+  'deletionTimestamp',
+  'deletionGracePeriodSeconds',
+];
+
+/** What a webhook or a policy made of the request's object, trusted no more than a body. @throws ApiError */
+export function mutatedObject(request: ObjectRequest, value: unknown): ApiObject {
+  const { object, resource, operation } = request;
+  // Nobody reads the options of a connection afterwards.
+  if (operation === 'CONNECT') return object;
+  const { apiVersion, kind } = object;
+  if (
+    !isMap(value) ||
+    (value['kind'] ?? kind) !== kind ||
+    (value['apiVersion'] ?? apiVersion) !== apiVersion
+  ) {
+    throw internal(`the mutated object is no ${kind} of ${apiVersion}`);
+  }
+  const isWhole = kind === resource.kind && request.subresource !== 'scale';
+  const type = isWhole ? schemaTypeOf(resource) : schemaTypeOfObject(object);
+  const read = canonicalizeAs({ ...value, apiVersion, kind }, type);
+  if (!read.ok) throw internal(read.error);
+  const metadata = keptMetadata(request, mapOf(read.value.value['metadata']));
+  return defaulted(request, { ...read.value.value, metadata } as unknown as ApiObject);
+}
+
+function keptMetadata({ object, operation, namespace }: ObjectRequest, mutated: JsonMap): JsonMap {
+  if (namespace !== undefined && (mutated['namespace'] ?? namespace) !== namespace) {
+    throw badRequest('the namespace of the provided object does not match the namespace sent on the request');
+  }
+  const before = mapOf(object.metadata);
+  const metadata: Record<string, unknown> = { ...mutated };
+  // An update with another uid is refused by the rules of its kind.
+  const uid = operation === 'CREATE' || mutated['uid'] === undefined ? ['uid'] : [];
+  for (const field of ['namespace', ...uid, ...serversOwn]) {
+    if (before[field] === undefined) delete metadata[field];
+    else metadata[field] = before[field];
+  }
+  return metadata;
+}

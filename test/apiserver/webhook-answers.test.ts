@@ -1,0 +1,66 @@
+import { describe, expect, it } from 'vitest';
+
+import { configMap, configMaps, Harness } from './harness.ts';
+import type { Json } from './harness.ts';
+import { settle, testPlatform } from './test-platform.ts';
+
+const group = '/apis/admissionregistration.k8s.io/v1';
+
+/** A server with the ConfigMap `old`, whose webhooks of both kinds are about ConfigMaps and namespaces. */
+async function start(response: Json): Promise<{ h: Harness; mutating: Json[]; validating: Json[] }> {
+  const asked = { mutating: [] as Json[], validating: [] as Json[] };
+  const platform = testPlatform(1, async (_, { path, body }) => {
+    const { request, ...review } = JSON.parse(new TextDecoder().decode(body)) as Json;
+    const mutates = path.startsWith('/mutating');
+    asked[mutates ? 'mutating' : 'validating'].push(request);
+    const answer = { ...review, response: { uid: request.uid, allowed: true, ...(mutates && response) } };
+    return { status: 200, headers: {}, body: new TextEncoder().encode(JSON.stringify(answer)) };
+  });
+  const h = await Harness.start({ platform });
+  await h.must('POST', configMaps, configMap('old'));
+  for (const kind of Object.keys(asked)) {
+    const webhook = {
+      name: 'a.example.com',
+      clientConfig: { url: `https://hooks.example.com/${kind}` },
+      rules: [
+        { apiGroups: [''], apiVersions: ['v1'], operations: ['*'], resources: ['configmaps', 'namespaces'] },
+      ],
+      admissionReviewVersions: ['v1'],
+      sideEffects: 'None',
+    };
+    await h.must('POST', `${group}/${kind}webhookconfigurations`, {
+      metadata: { name: 'w' },
+      webhooks: [webhook],
+    });
+  }
+  await settle();
+  return { h, ...asked };
+}
+
+function setting(path: string, value: unknown): Json {
+  const patch = Buffer.from(JSON.stringify([{ op: 'replace', path, value }])).toString('base64');
+  return { patchType: 'JSONPatch', patch };
+}
+
+describe('the patch of a webhook', () => {
+  it.each([
+    ['/data', 5, 500],
+    ['/metadata/labels', { a: 7 }, 500],
+    ['/kind', 'Secret', 500],
+    ['', [], 500],
+    ['/metadata', null, 422],
+    ['/metadata/namespace', 'kube-system', 400],
+  ])('cannot set "%s" to %j', async (path, value, status) => {
+    const { h } = await start(setting(path, value));
+    expect((await h.call('POST', configMaps, configMap('a'))).status).toBe(status);
+    expect((await h.patch(`${configMaps}/old`, { data: { a: 'b' } })).status).toBe(status);
+  });
+
+  it('cannot take from an object what the server gave it', async () => {
+    const given = { namespace: 'default', uid: expect.any(String), creationTimestamp: expect.any(String) };
+    const { h } = await start(setting('/metadata', { name: 'old' }));
+    expect((await h.patch(`${configMaps}/old`, { data: { a: 'b' } })).json['metadata']).toMatchObject(given);
+    await h.must('DELETE', `${configMaps}/old`);
+    expect((await h.must('POST', configMaps, configMap('old')))['metadata']).toMatchObject(given);
+  });
+});
