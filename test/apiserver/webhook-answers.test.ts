@@ -64,3 +64,17 @@ describe('the patch of a webhook', () => {
     expect((await h.must('POST', configMaps, configMap('old')))['metadata']).toMatchObject(given);
   });
 });
+
+describe('the answer of a webhook', () => {
+  it.each([
+    { allowed: false, status: { code: 'x' } },
+    { allowed: false, status: { code: 99_999 } },
+    { allowed: false, status: { details: { retryAfterSeconds: '1\n' } } },
+    { patchType: 'JSONPatch', patch: '!!' },
+    { patchType: 'JSONPatch', patch: Buffer.from('{}').toString('base64') },
+  ])('is none when it is %j', async (response) => {
+    const { h } = await start(response);
+    const { status, json } = await h.call('POST', configMaps, configMap('a'));
+    expect([status, json['message']]).toEqual([500, expect.stringContaining('failed calling webhook')]);
+  });
+});

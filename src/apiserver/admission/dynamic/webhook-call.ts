@@ -1,6 +1,7 @@
 import { internal } from '../../../api/errors.ts';
 import { isMap, listOf, mapOf, textOf } from '../../../api/json.ts';
 import type { JsonMap } from '../../../api/json.ts';
+import { canonicalize } from '../../../api/schema/canonical.ts';
 import { ApiError } from '../../../api/status.ts';
 import type { Status } from '../../../api/status.ts';
 import type { ApiObject } from '../../../api/types.ts';
@@ -17,6 +18,7 @@ import { reviewedObject, reviewOf } from './request-review.ts';
 
 const services = { group: '', version: 'v1', resource: 'services' } as const;
 const timeoutSecondsDefault = 10;
+const statusCodeMax = 999;
 
 /** Where a webhook is, and how its certificate is judged. */
 interface Target {
@@ -102,7 +104,7 @@ function answerIn(text: string, uid: string, version: string): Result<JsonMap, s
   }
   // Those of the older version never had to say what they answer, and with what.
   if (version === 'v1beta1' && isMap(review['response']))
-    return ok({ ...review['response'], patchType: 'JSONPatch' });
+    return readable({ ...review['response'], patchType: 'JSONPatch' });
   const { kind, apiVersion } = review;
   if (kind !== 'AdmissionReview' || apiVersion !== 'admission.k8s.io/v1') {
     const got = `${textOf(apiVersion)}, Kind=${textOf(kind)}`;
@@ -115,7 +117,29 @@ function answerIn(text: string, uid: string, version: string): Result<JsonMap, s
     const got = JSON.stringify(textOf(response['uid']));
     return err(`received invalid webhook response: expected response.uid=${JSON.stringify(uid)}, got ${got}`);
   }
-  return ok(response);
+  return readable(response);
+}
+
+/** The response with a status that can be passed on to a client, and the `operations` of its patch. */
+function readable(response: JsonMap): Result<JsonMap, string> {
+  const status = canonicalize(response['status'] ?? {}, 'meta/v1.Status');
+  if (!status.ok) return err(`failed to call webhook: ${status.error}`);
+  const code = Number(status.value.value['code'] ?? 0);
+  if (code > statusCodeMax) return err(`received invalid webhook response: ${code} is no status code`);
+  const operations = operationsIn(response['patch'] ?? '');
+  if (!Array.isArray(operations)) return err('received undecodable patch in webhook response');
+  return ok({ ...response, status: status.value.value, operations });
+}
+
+function operationsIn(patch: unknown): unknown {
+  const bytes = typeof patch === 'string' ? decodeBase64(patch) : undefined;
+  if (bytes === undefined) return undefined;
+  try {
+    // Go writes a list that nobody made as null.
+    return bytes.length === 0 ? [] : (JSON.parse(decodeUtf8(bytes)) ?? []);
+  } catch {
+    return undefined;
+  }
 }
 
 /** Where a `clientConfig` leads. */

@@ -3,8 +3,6 @@ import { equalJson, listOf, mapOf, textOf } from '../../../api/json.ts';
 import type { JsonMap } from '../../../api/json.ts';
 import { applyOperations } from '../../../api/json-patch.ts';
 import type { ApiObject } from '../../../api/types.ts';
-import { decodeBase64 } from '../../../base/base64.ts';
-import { decodeUtf8 } from '../../../base/bytes.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest, ObjectRequest } from '../admission.ts';
 import { Expressions } from './expressions.ts';
 import { isExempt, matchedVersion } from './matching.ts';
@@ -150,18 +148,12 @@ async function ask<R extends AdmissionRequest>(
 
 /** The object with the patch of a response. @throws ApiError InternalError for a patch that does not fit */
 function patched(request: ObjectRequest, webhook: JsonMap, response: JsonMap): ApiObject {
-  const { patch, patchType } = response;
-  const bytes = typeof patch === 'string' ? decodeBase64(patch) : undefined;
-  if (bytes === undefined || bytes.length === 0) return request.object;
+  const { patchType } = response;
+  const operations = listOf(response['operations']);
+  if (operations.length === 0) return request.object;
   const name = textOf(webhook['name']);
   if (patchType !== 'JSONPatch') throw webhookFailure(name, `unsupported patch type ${textOf(patchType)}`);
-  let operations: unknown;
-  try {
-    operations = JSON.parse(decodeUtf8(bytes));
-  } catch {
-    throw internal(`the patch of admission webhook "${name}" is no JSON`);
-  }
-  const result = applyOperations(request.object, listOf(operations));
+  const result = applyOperations(request.object, operations);
   if (result === undefined) throw internal(`the patch of admission webhook "${name}" does not apply`);
   return mutatedObject(request, result.value);
 }
