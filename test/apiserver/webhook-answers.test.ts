@@ -78,3 +78,23 @@ describe('the answer of a webhook', () => {
     expect([status, json['message']]).toEqual([500, expect.stringContaining('failed calling webhook')]);
   });
 });
+
+describe('a webhook is shown', () => {
+  it('nothing that the server gives a new object while it may change it', async () => {
+    const { h, mutating, validating } = await start(setting('/metadata', { generateName: 'a-' }));
+    const { metadata } = await h.must('POST', configMaps, { metadata: { generateName: 'a-' } });
+    expect(Object.keys(mutating[0]!['object'].metadata)).toEqual([
+      'generateName',
+      'namespace',
+      'managedFields',
+    ]);
+    const { name, uid, creationTimestamp } = metadata;
+    expect(validating[0]!['object'].metadata).toMatchObject({ name, uid, creationTimestamp });
+  });
+
+  it('the name that another gave the object', async () => {
+    const { h, validating } = await start(setting('/metadata/name', 'b'));
+    await h.must('POST', configMaps, configMap('a'));
+    expect(validating).toMatchObject([{ name: 'a', object: { metadata: { name: 'b' } } }]);
+  });
+});

@@ -7,6 +7,7 @@ import type { ApiObject } from '../../../api/types.ts';
 import { schemaTypeOf } from '../../requests/body.ts';
 import type { ObjectRequest } from '../admission.ts';
 import { defaulted } from '../requests.ts';
+import { isNamed } from './request-review.ts';
 
 /** What the server gives an object, and nobody who changes it can take or replace. */
 const serversOwn = [
@@ -38,12 +39,14 @@ export function mutatedObject(request: ObjectRequest, value: unknown): ApiObject
   return defaulted(request, { ...read.value.value, metadata } as unknown as ApiObject);
 }
 
-function keptMetadata({ object, operation, namespace }: ObjectRequest, mutated: JsonMap): JsonMap {
+function keptMetadata(request: ObjectRequest, mutated: JsonMap): JsonMap {
+  const { object, operation, namespace } = request;
   if (namespace !== undefined && (mutated['namespace'] ?? namespace) !== namespace) {
     throw badRequest('the namespace of the provided object does not match the namespace sent on the request');
   }
   const before = mapOf(object.metadata);
   const metadata: Record<string, unknown> = { ...mutated };
+  if (!isNamed(request)) metadata['name'] ??= before['name'];
   // An update with another uid is refused by the rules of its kind.
   const uid = operation === 'CREATE' || mutated['uid'] === undefined ? ['uid'] : [];
   for (const field of ['namespace', ...uid, ...serversOwn]) {

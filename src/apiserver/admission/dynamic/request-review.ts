@@ -1,6 +1,6 @@
 import type { JsonMap } from '../../../api/json.ts';
 import type { Resource } from '../../../api/resource.ts';
-import type { AdmissionRequest } from '../admission.ts';
+import type { AdmissionRequest, ObjectRequest } from '../admission.ts';
 
 /** The request as webhooks and expressions see it (admission/v1 AdmissionRequest), without uid and objects. */
 export function reviewOf(request: AdmissionRequest): JsonMap {
@@ -57,16 +57,22 @@ function kindOf({ operation, object, subresource }: AdmissionRequest, resource: 
   return { group, version, kind: sent.kind };
 }
 
-/** The object as it was sent: a name that the server will make up is not there yet. */
+/** The object as it was sent, for those who may change it: Kubernetes gives a new one its name, uid and time after them. */
 export function reviewedObject(request: AdmissionRequest): JsonMap | null {
   const { object } = request;
   if (object === undefined) return null;
-  if (isNamed(request)) return object as unknown as JsonMap;
-  const { name: _, ...metadata } = object.metadata;
-  return { ...object, metadata };
+  if (!isBeingMade(request)) return object as unknown as JsonMap;
+  const { name, uid: _uid, creationTimestamp: _time, ...metadata } = object.metadata;
+  return { ...object, metadata: isNamed(request) ? { name, ...metadata } : metadata };
 }
 
-function isNamed({ operation, name, object }: AdmissionRequest): boolean {
-  // The options of a connection have no names.
-  return operation === 'CONNECT' || object === undefined || object.metadata.name === name;
+/** False while the object has a name that the server made up, and may still be changed. */
+export function isNamed(request: AdmissionRequest): boolean {
+  if (!isBeingMade(request)) return true;
+  const { name, generateName } = request.object.metadata;
+  return name === request.name || generateName !== request.name;
+}
+
+function isBeingMade(request: AdmissionRequest): request is ObjectRequest {
+  return 'round' in request && request.operation === 'CREATE' && request.subresource === '';
 }
