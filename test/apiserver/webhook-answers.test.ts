@@ -80,6 +80,18 @@ describe('the answer of a webhook', () => {
 });
 
 describe('a webhook is shown', () => {
+  it('the options of a deletion', async () => {
+    const { h, validating } = await start({});
+    const { uid } = (await h.must('GET', `${configMaps}/old`))['metadata'];
+    const options = { gracePeriodSeconds: 0, propagationPolicy: 'Background', preconditions: { uid } };
+    await h.must('DELETE', `${configMaps}/old`, options);
+    expect(validating[0]!['options']).toEqual({
+      kind: 'DeleteOptions',
+      apiVersion: 'meta.k8s.io/v1',
+      ...options,
+    });
+  });
+
   it('nothing that the server gives a new object while it may change it', async () => {
     const { h, mutating, validating } = await start(setting('/metadata', { generateName: 'a-' }));
     const { metadata } = await h.must('POST', configMaps, { metadata: { generateName: 'a-' } });

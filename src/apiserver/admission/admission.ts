@@ -4,6 +4,7 @@ import type { Platform } from '../../platform/platform.ts';
 import type { Authorization } from '../authorization/authorization.ts';
 import type { Companions } from '../registry/companions.ts';
 import type { Registries } from '../registry/registries.ts';
+import type { DeleteOptions } from '../requests/delete-options.ts';
 import type { WriteOptions } from '../requests/write-options.ts';
 import type { CachedObjects } from './cached-objects.ts';
 import { deviceAdminAccess } from './device-admin-access.ts';
@@ -48,6 +49,8 @@ export interface AdmissionRequest extends WriteOptions {
   readonly object: ApiObject | undefined;
   /** What is; undefined for CREATE. */
   readonly old: ApiObject | undefined;
+  /** Of a DELETE. */
+  readonly deletion?: DeleteOptions;
   /** Takes what is to be written with the object. Absent where no object is written. */
   readonly companions?: Companions | undefined;
 }

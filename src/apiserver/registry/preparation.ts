@@ -16,6 +16,7 @@ import type { Companions } from './companions.ts';
 import { objectVersionOf } from './object-version.ts';
 import { uuid } from './uuid.ts';
 import { withoutRepeatedOwners } from './owner-references.ts';
+import type { DeleteOptions } from '../requests/delete-options.ts';
 import type { WriteOptions } from '../requests/write-options.ts';
 import { writerOf } from './writer.ts';
 
@@ -138,11 +139,11 @@ export class Preparation {
   }
 
   /** Whether the object may be deleted. */
-  async admitDeletion(current: ApiObject, options: WriteOptions): Promise<void> {
+  async admitDeletion(current: ApiObject, deletion: DeleteOptions, options: WriteOptions): Promise<void> {
     if (options.isAdmitted === true) return;
     const { namespace, name } = current.metadata;
     const request = this.#requestOf('DELETE', options, namespace, name);
-    await this.#admission.validate({ ...request, object: undefined, old: current });
+    await this.#admission.validate({ ...request, object: undefined, old: current, deletion });
   }
 
   #contextOf({ user }: WriteOptions): WriteContext {

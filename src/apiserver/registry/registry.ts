@@ -214,7 +214,7 @@ export class Registry {
   ): Promise<{ readonly object: EncodedObject; readonly removed: boolean }> {
     const decide = async (current: ApiObject | undefined): Promise<Decision> => {
       if (current === undefined) throw notFound(this.resource, name);
-      await this.#preparation.admitDeletion(current, options);
+      await this.#preparation.admitDeletion(current, deletion, options);
       const nowMillis = this.#platform.clock.wallMillis();
       const decision = decideDeletion(this.resource, current, deletion, nowMillis);
       if (decision.type !== 'delete') return decision;

@@ -1,5 +1,6 @@
 import type { JsonMap } from '../../../api/json.ts';
 import type { Resource } from '../../../api/resource.ts';
+import type { DeleteOptions } from '../../requests/delete-options.ts';
 import type { AdmissionRequest, ObjectRequest } from '../admission.ts';
 
 /** The request as webhooks and expressions see it (admission/v1 AdmissionRequest), without uid and objects. */
@@ -37,8 +38,20 @@ export function reviewOf(request: AdmissionRequest): JsonMap {
             kind: optionsKind[operation],
             apiVersion: 'meta.k8s.io/v1',
             ...(dryRun && { dryRun: ['All'] }),
-            ...(operation !== 'DELETE' && { fieldManager }),
+            ...(request.deletion === undefined ? { fieldManager } : optionsOf(request.deletion)),
           },
+  };
+}
+
+function optionsOf({ gracePeriodSeconds, propagationPolicy, uid, resourceVersion }: DeleteOptions): JsonMap {
+  const preconditions = {
+    ...(uid !== undefined && { uid }),
+    ...(resourceVersion !== undefined && { resourceVersion }),
+  };
+  return {
+    ...(gracePeriodSeconds !== undefined && { gracePeriodSeconds }),
+    ...(Object.keys(preconditions).length > 0 && { preconditions }),
+    ...(propagationPolicy !== undefined && { propagationPolicy }),
   };
 }
 
