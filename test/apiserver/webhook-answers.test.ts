@@ -80,6 +80,12 @@ describe('the answer of a webhook', () => {
 });
 
 describe('a webhook is shown', () => {
+  it('a namespace as if it were in itself', async () => {
+    const { h, validating } = await start({});
+    await h.must('POST', '/api/v1/namespaces', { metadata: { name: 'n' } });
+    expect(validating).toMatchObject([{ name: 'n', namespace: 'n' }]);
+  });
+
   it('the options of a deletion', async () => {
     const { h, validating } = await start({});
     const { uid } = (await h.must('GET', `${configMaps}/old`))['metadata'];

@@ -5,7 +5,9 @@ import type { AdmissionRequest, ObjectRequest } from '../admission.ts';
 
 /** The request as webhooks and expressions see it (admission/v1 AdmissionRequest), without uid and objects. */
 export function reviewOf(request: AdmissionRequest): JsonMap {
-  const { operation, resource, requested = resource, subresource, namespace, name } = request;
+  const { operation, resource, requested = resource, subresource, name } = request;
+  const isNamespace = resource.group === '' && resource.resource === 'namespaces';
+  const namespace = isNamespace && isNamed(request) ? name : request.namespace;
   const { dryRun, user, fieldManager } = request;
   const optionsKind = {
     CREATE: 'CreateOptions',
