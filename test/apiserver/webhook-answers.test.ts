@@ -116,3 +116,16 @@ describe('a webhook is shown', () => {
     expect(validating).toMatchObject([{ name: 'a', object: { metadata: { name: 'b' } } }]);
   });
 });
+
+describe('a webhook is asked once', () => {
+  it.each([
+    ['a change that it refuses', false, 'PUT', 400],
+    ['a deletion that it refuses', false, 'DELETE', 400],
+    ['a change that is none', true, 'PUT', 200],
+  ])('about %s', async (_, allowed, method, status) => {
+    const { h, mutating } = await start({ allowed });
+    const body = method === 'PUT' ? configMap('old') : undefined;
+    expect((await h.call(method, `${configMaps}/old`, body)).status).toBe(status);
+    expect(mutating).toHaveLength(1);
+  });
+});

@@ -213,7 +213,7 @@ export class Storage {
    * which answers with what would be written.
    *
    * `known` is a state that may be old, from a cache. It saves a read: a write compares its revision, and whatever else is
-   * decided on it, a refusal too, is decided again on the present state.
+   * decided on it, a refusal too, is decided again if the present state is another.
    *
    * A write whose outcome is unknown is never tried again: its EtcdError reaches the caller.
    */
@@ -226,12 +226,16 @@ export class Storage {
     let mayBeOld = known !== undefined && !dryRun;
     let current = mayBeOld ? known : (await this.get(key)).object;
     for (let attempt = 0; attempt < updateAttemptsMax; attempt++) {
-      const wish = await this.#wishOf(decide, current, mayBeOld);
-      if (wish === undefined) {
-        current = (await this.get(key)).object;
+      const wish = await this.#wishOf(decide, current);
+      if (mayBeOld && (wish instanceof ApiError || wish.type === 'unchanged')) {
         mayBeOld = false;
-        continue;
+        const present = (await this.get(key)).object;
+        if (present?.revision !== current?.revision) {
+          current = present;
+          continue;
+        }
       }
+      if (wish instanceof ApiError) throw wish;
       const created = current === undefined;
       if (wish.type === 'unchanged') {
         // A deposed leader would take what its successor has written for its own.
@@ -263,27 +267,26 @@ export class Storage {
     return { type: 'contended' };
   }
 
-  /** undefined: what was decided is no write, and may be so only in an old state. */
+  /** A refusal is returned: it may hold only in an old state. */
   async #wishOf(
     decide: (current: ApiObject | undefined) => Decision | Promise<Decision>,
     current: EncodedObject | undefined,
-    mayBeOld: boolean,
-  ): Promise<Wish | undefined> {
+  ): Promise<Wish | ApiError> {
     let decision: Decision;
     try {
       decision = await decide(current?.object);
     } catch (error) {
-      if (mayBeOld && error instanceof ApiError) return undefined;
+      if (error instanceof ApiError) return error;
       throw error;
     }
     if (decision.type === 'keep') {
       assert(current !== undefined, 'only what exists can be kept');
-      return mayBeOld ? undefined : { type: 'unchanged', object: current };
+      return { type: 'unchanged', object: current };
     }
     assert(current !== undefined || decision.type === 'write', 'only what exists can be deleted');
     const written = this.#codec.write(decision.object);
     if (decision.type === 'write' && current?.isStoredAs(written.value) === true) {
-      return mayBeOld ? undefined : { type: 'unchanged', object: current };
+      return { type: 'unchanged', object: current };
     }
     return { type: decision.type, written, claims: decision.claims ?? {} };
   }
