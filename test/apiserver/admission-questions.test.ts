@@ -212,3 +212,16 @@ describe('a mutating webhook', () => {
     expect((await h.must('GET', `${controllers}/web`))['spec'].replicas).toBe(3);
   });
 });
+
+describe('a policy about admission itself', () => {
+  it('holds for webhook configurations, and not for policies', async () => {
+    const h = await Harness.start();
+    const resourceRules = [{ ...ruleOf('admissionregistration.k8s.io', 'v1', '*'), operations: ['*'] }];
+    await bind(h, { matchConstraints: { resourceRules }, validations: [{ expression: 'false' }] });
+    const refused = await h.call('POST', `${group}/validatingwebhookconfigurations`, {
+      metadata: { name: 'w' },
+    });
+    expect(refused.json['message']).toContain('failed expression: false');
+    await h.must('DELETE', `${group}/validatingadmissionpolicybindings/b`);
+  });
+});

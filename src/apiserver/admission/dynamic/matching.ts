@@ -13,6 +13,11 @@ export function isExempt({ resource }: AdmissionRequest): boolean {
   return resource.group === 'admissionregistration.k8s.io';
 }
 
+/** Policies cannot be down, so they may guard webhooks. */
+export function isExemptFromPolicies(request: AdmissionRequest): boolean {
+  return isExempt(request) && !request.resource.resource.endsWith('webhookconfigurations');
+}
+
 /**
  * The version of its kind in which a request is among those that `constraints` are about: a webhook, or the MatchResources of a policy.
  * undefined: it is not.

@@ -15,7 +15,7 @@ import type { AdmissionContext, AdmissionPlugin, ObjectRequest } from '../admiss
 import { defaulted, refusal } from '../requests.ts';
 import type { Expressions } from './expressions.ts';
 import { environmentWith } from './expressions.ts';
-import { isExempt } from './matching.ts';
+import { isExemptFromPolicies } from './matching.ts';
 import { mutatedObject } from './mutated-object.ts';
 import { boundPolicies, failsOpen } from './policies.ts';
 import { asRequested, inVersion } from './request-versions.ts';
@@ -41,7 +41,7 @@ const environment: Environment = environmentWith({ findStruct });
 /** Changes objects as the cluster's own policies say: by parts that are merged into them, or by JSON patches. */
 export function mutatingAdmissionPolicy(context: AdmissionContext): AdmissionPlugin {
   return {
-    handles: (request) => request.operation !== 'DELETE' && !isExempt(request),
+    handles: (request) => request.operation !== 'DELETE' && !isExemptFromPolicies(request),
     async mutate(request) {
       let { object } = request;
       for await (const bound of boundPolicies(context, request, 'mutating')) {

@@ -5,7 +5,7 @@ import type { StatusReason } from '../../../api/status.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from '../admission.ts';
 import { refusal } from '../requests.ts';
 import type { Expressions } from './expressions.ts';
-import { isExempt } from './matching.ts';
+import { isExemptFromPolicies } from './matching.ts';
 import { actionsOf, boundPolicies, failsOpen } from './policies.ts';
 import type { BoundPolicy } from './policies.ts';
 
@@ -27,7 +27,7 @@ interface Violation {
 /** Asks the expressions that the cluster's own policies consist of. */
 export function validatingAdmissionPolicy(context: AdmissionContext): AdmissionPlugin {
   return {
-    handles: (request) => !isExempt(request),
+    handles: (request) => !isExemptFromPolicies(request),
     async validate(request) {
       let first: ApiError | undefined;
       const noted: JsonMap[] = [];
