@@ -225,3 +225,33 @@ describe('a policy about admission itself', () => {
     await h.must('DELETE', `${group}/validatingadmissionpolicybindings/b`);
   });
 });
+
+describe('mutating policies', () => {
+  /** Each named by its place. */
+  async function dataAfter(...specs: readonly Json[]): Promise<Json> {
+    const h = await Harness.start();
+    const matchConstraints = { resourceRules: [ruleOf('', 'v1', 'configmaps')] };
+    for (const [index, { patch: expression, ...more }] of specs.entries()) {
+      const metadata = { name: `p${index}` };
+      const mutations = [{ patchType: 'JSONPatch', jsonPatch: { expression } }];
+      const spec = { matchConstraints, mutations, reinvocationPolicy: 'Never', ...more };
+      await h.must('POST', `${group}/mutatingadmissionpolicies`, { metadata, spec });
+      await h.must('POST', `${group}/mutatingadmissionpolicybindings`, {
+        metadata,
+        spec: { policyName: metadata.name },
+      });
+    }
+    await settle();
+    return (await h.must('POST', configMaps, configMap('a', { trace: '' })))['data'];
+  }
+  const adding = (letter: string): Json => ({
+    patch: `[JSONPatch{op: 'add', path: '/data/trace', value: object.data.trace + '${letter}'}]`,
+  });
+
+  it('see what those before them made, and later changes if they want to', async () => {
+    const matchConditions = [{ name: 'after', expression: "object.data.trace.contains('b')" }];
+    const again = { reinvocationPolicy: 'IfNeeded' };
+    const specs = [{ ...adding('a'), ...again }, adding('b'), { ...adding('c'), matchConditions }];
+    expect(await dataAfter(...specs)).toEqual({ trace: 'abca' });
+  });
+});

@@ -61,14 +61,14 @@ export interface ObjectRequest extends AdmissionRequest {
 }
 
 /**
- * What webhooks know of each other while an object is mutated. When one changes it, all plugins are asked a second time, and
- * of the webhooks those that want it.
+ * What webhooks and policies know of each other while an object is mutated. When one changes it, all plugins are asked a second time, and
+ * of the webhooks and policies those that want it.
  */
 export interface MutationRound {
   readonly isRepeated: boolean;
   /** Set by who wants the second round. */
   isWanted: boolean;
-  /** Webhooks that want to see what others change after them. */
+  /** Those that want to see what others change after them. */
   readonly asked: Set<string>;
   /** Those of them that have not seen all changes. */
   readonly due: Set<string>;

@@ -4,7 +4,7 @@ import { EvaluationError } from '../../../api/cel/failure.ts';
 import { dyn } from '../../../api/cel/types.ts';
 import type { ObjectType, Type } from '../../../api/cel/types.ts';
 import { applyOperations } from '../../../api/json-patch.ts';
-import { listOf, mapOf, textOf } from '../../../api/json.ts';
+import { equalJson, listOf, mapOf, textOf } from '../../../api/json.ts';
 import type { JsonMap } from '../../../api/json.ts';
 import { mergeObjects } from '../../../api/managed/typed-merge.ts';
 import { ApiError } from '../../../api/status.ts';
@@ -18,6 +18,7 @@ import { environmentWith } from './expressions.ts';
 import { isExemptFromPolicies } from './matching.ts';
 import { mutatedObject } from './mutated-object.ts';
 import { boundPolicies, failsOpen } from './policies.ts';
+import type { BoundPolicy } from './policies.ts';
 import { asRequested, inVersion } from './request-versions.ts';
 
 /** Types whose fields are not declared have any. */
@@ -44,30 +45,52 @@ export function mutatingAdmissionPolicy(context: AdmissionContext): AdmissionPlu
     handles: (request) => request.operation !== 'DELETE' && !isExemptFromPolicies(request),
     async mutate(request) {
       let { object } = request;
+      const { round } = request;
+      // What other plugins changed since the last round concerns all that want to know of changes.
+      if (round.isRepeated && !equalJson(round.seen, object)) for (const id of round.asked) round.due.add(id);
       for await (const bound of boundPolicies(context, request, 'mutating')) {
-        const { expressions, spec, policy, binding } = bound;
-        const isMet = expressions.ok
-          ? await expressions.value.settled(() => expressions.value.meets(spec['matchConditions']))
-          : expressions;
-        let result: Result<ApiObject, string> = isMet.ok ? ok(object) : isMet;
-        if (isMet.ok && isMet.value && expressions.ok) {
-          const version = bound.request.resource;
-          for (const mutation of listOf(spec['mutations'])) {
-            // Each sees what the ones before it made.
-            const current = await inVersion(context, { ...request, object }, version);
-            const own = expressions.value.over(current);
-            result = await own.settled(() => mutated(current, own, mapOf(mutation)));
-            if (!result.ok) break;
-            object = defaulted(request, await asRequested(context, result.value, current));
-          }
+        const { id, spec } = bound;
+        if (round.isRepeated && !round.due.has(id)) continue;
+        const changed = await applied(context, { ...request, object }, bound);
+        if (changed === undefined) continue;
+        if (!equalJson(changed, object)) {
+          object = changed;
+          round.isWanted = true;
+          for (const other of round.asked) round.due.add(other);
         }
-        if (result.ok || failsOpen(bound)) continue;
-        const names = `policy '${policy.metadata.name}' with binding '${binding.metadata.name}'`;
-        throw refusal(request, `${names} denied request: ${result.error}`);
+        if (spec['reinvocationPolicy'] === 'IfNeeded') round.asked.add(id);
       }
       return object;
     },
   };
+}
+
+/** The object after a policy's mutations; undefined when its conditions do not hold. Rejects with ApiError. */
+async function applied(
+  context: AdmissionContext,
+  request: ObjectRequest,
+  bound: BoundPolicy,
+): Promise<ApiObject | undefined> {
+  const { expressions, spec, policy, binding } = bound;
+  let { object } = request;
+  const failed = (why: string): ApiObject => {
+    if (failsOpen(bound)) return object;
+    const names = `policy '${policy.metadata.name}' with binding '${binding.metadata.name}'`;
+    throw refusal(request, `${names} denied request: ${why}`);
+  };
+  if (!expressions.ok) return failed(expressions.error);
+  for (const [index, mutation] of listOf(spec['mutations']).entries()) {
+    // Each sees what the ones before it made.
+    const current = await inVersion(context, { ...request, object }, bound.request.resource);
+    const own = expressions.value.over(current);
+    const isMet = index > 0 ? ok(true) : await own.settled(() => own.meets(spec['matchConditions']));
+    if (!isMet.ok) return failed(isMet.error);
+    if (!isMet.value) return undefined;
+    const result = await own.settled(() => mutated(current, own, mapOf(mutation)));
+    if (!result.ok) return failed(result.error);
+    object = defaulted(request, await asRequested(context, result.value, current));
+  }
+  return object;
 }
 
 function mutated(

@@ -13,6 +13,8 @@ import { Verdicts } from './verdicts.ts';
 
 /** A policy that is bound to a request: it is asked once for each object of parameters. */
 export interface BoundPolicy {
+  /** Tells it from all others, and from webhooks, while a request is admitted. */
+  readonly id: string;
   /** In the version of its kind that the policy knows. */
   readonly request: AdmissionRequest;
   readonly policy: ApiObject;
@@ -53,14 +55,19 @@ export async function* boundPolicies(
         mapOf(spec['paramKind']),
         mapOf(bindingSpec['paramRef']),
       );
-      const bound = { request: seen, policy, binding, spec, bindingSpec };
+      const id = `policy/${policy.metadata.name}/${binding.metadata.name}`;
+      const bound = { id, request: seen, policy, binding, spec, bindingSpec };
       if (!all.ok) {
         yield { ...bound, expressions: err(`failed to configure binding: ${all.error}`) };
         continue;
       }
       for (const params of all.value) {
         const others = { params, namespace, verdicts, variables: spec['variables'] };
-        yield { ...bound, expressions: ok(new Expressions(policy, seen, others)) };
+        yield {
+          ...bound,
+          id: `${id}/${params?.metadata.uid ?? ''}`,
+          expressions: ok(new Expressions(policy, seen, others)),
+        };
       }
     }
   }
