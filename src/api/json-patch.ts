@@ -1,3 +1,5 @@
+import { err, ok } from '../base/result.ts';
+import type { Result } from '../base/result.ts';
 import { equalJson, isMap, setOwn } from './json.ts';
 import type { JsonMap } from './json.ts';
 import { isTooDeep, nestingMax } from './nesting.ts';
@@ -18,9 +20,15 @@ const copiedCharactersMax = 3 * 1024 * 1024;
 
 /** The document after all operations (`{ op, path, value, from }`); undefined when one of them does not apply. */
 export function applyOperations(original: unknown, operations: readonly unknown[]): Outcome {
+  const result = tryOperations(original, operations);
+  return result.ok ? { value: result.value } : undefined;
+}
+
+/** The same; the error is the operation that does not apply. */
+export function tryOperations(original: unknown, operations: readonly unknown[]): Result<unknown, unknown> {
   const draft = new Draft(original);
-  const applies = operations.every((operation) => isMap(operation) && draft.apply(operation));
-  return applies ? { value: draft.document } : undefined;
+  for (const operation of operations) if (!isMap(operation) || !draft.apply(operation)) return err(operation);
+  return ok(draft.document);
 }
 
 /** A document while it is patched. Each container is copied when it is first changed, and changed in place from then on. */

@@ -248,6 +248,17 @@ describe('mutating policies', () => {
     patch: `[JSONPatch{op: 'add', path: '/data/trace', value: object.data.trace + '${letter}'}]`,
   });
 
+  it('change nothing by a patch whose test fails', async () => {
+    const patch =
+      "[JSONPatch{op: 'add', path: '/data/a', value: 'b'}, JSONPatch{op: 'test', path: '/data/a', value: 'c'}]";
+    expect(await dataAfter({ patch })).toEqual({ trace: '' });
+  });
+
+  it('can escape keys', async () => {
+    const patch = "[JSONPatch{op: 'add', path: '/data/trace', value: jsonpatch.escapeKey('a/~b')}]";
+    expect(await dataAfter({ patch })).toEqual({ trace: 'a~1~0b' });
+  });
+
   it('see what those before them made, and later changes if they want to', async () => {
     const matchConditions = [{ name: 'after', expression: "object.data.trace.contains('b')" }];
     const again = { reinvocationPolicy: 'IfNeeded' };

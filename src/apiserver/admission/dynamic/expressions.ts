@@ -23,8 +23,8 @@ const environment: Environment = environmentOf({
 });
 
 /** The same, for expressions that also make objects. */
-export function environmentWith(additions: Pick<Environment, 'findStruct'>): Environment {
-  return { ...environment, ...additions };
+export function environmentWith(additions: Pick<Environment, 'findStruct' | 'functions'>): Environment {
+  return environmentOf(environment.variables, additions);
 }
 
 /** An expression is compiled once for as long as the object that holds it stays as it is. */

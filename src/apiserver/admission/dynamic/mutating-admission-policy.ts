@@ -1,9 +1,11 @@
+import { traversal } from '../../../api/cel/cost.ts';
 import type { Environment } from '../../../api/cel/environment.ts';
 import { jsonOfValue } from '../../../api/cel/json-values.ts';
 import { EvaluationError } from '../../../api/cel/failure.ts';
-import { dyn } from '../../../api/cel/types.ts';
+import { global } from '../../../api/cel/functions.ts';
+import { dyn, string } from '../../../api/cel/types.ts';
 import type { ObjectType, Type } from '../../../api/cel/types.ts';
-import { applyOperations } from '../../../api/json-patch.ts';
+import { tryOperations } from '../../../api/json-patch.ts';
 import { equalJson, listOf, mapOf, textOf } from '../../../api/json.ts';
 import type { JsonMap } from '../../../api/json.ts';
 import { mergeObjects } from '../../../api/managed/typed-merge.ts';
@@ -37,7 +39,14 @@ function findStruct(name: string): ObjectType | undefined {
   return { kind: 'object', name, fields: new AnyFields() };
 }
 
-const environment: Environment = environmentWith({ findStruct });
+const environment: Environment = environmentWith({
+  findStruct,
+  functions: {
+    'jsonpatch.escapeKey': [
+      global([string], string, (key) => key.replaceAll('~', '~0').replaceAll('/', '~1'), traversal(0)),
+    ],
+  },
+});
 
 /** Changes objects as the cluster's own policies say: by parts that are merged into them, or by JSON patches. */
 export function mutatingAdmissionPolicy(context: AdmissionContext): AdmissionPlugin {
@@ -106,9 +115,11 @@ function mutated(
   const json = jsonOf(value.value);
   if (!json.ok) return json;
   if (!isPatch) return readBack(request, mergeObjects(object, mapOf(json.value), request.resource.schema));
-  const outcome = applyOperations(object, listOf(json.value));
-  if (outcome === undefined) return err(`JSON Patch: cannot apply ${JSON.stringify(json.value)}`);
-  return readBack(request, outcome.value);
+  const outcome = tryOperations(object, listOf(json.value));
+  if (outcome.ok) return readBack(request, outcome.value);
+  // A test is how a patch says when it is wanted.
+  if (mapOf(outcome.error)['op'] === 'test') return ok(request.object);
+  return err(`JSON Patch: cannot apply ${JSON.stringify(json.value)}`);
 }
 
 /** What is no object is a failure of the policy, which it may want ignored. */
