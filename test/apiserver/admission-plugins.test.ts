@@ -195,6 +195,21 @@ describe('PodSecurity', () => {
     );
   });
 
+  it.each([
+    ['restricted', { securityContext: { procMount: 'Unmasked' } }, 'procMount (container "c" must not'],
+    [
+      'baseline',
+      { livenessProbe: { tcpSocket: { host: '127.0.0.1', port: 1 } } },
+      'uses probe or lifecycle host "127.0.0.1"',
+    ],
+  ])('refuses as %s %j', async (level, container, violation) => {
+    const h = await Harness.start();
+    await h.must('POST', '/api/v1/namespaces', namespace({ [`${label}/enforce`]: level }));
+    const spec = { hostUsers: false, containers: [{ name: 'c', image: 'i', ...container }] };
+    const answer = await h.call('POST', '/api/v1/namespaces/n/pods', pod('p', { spec }));
+    expect(answer.json['message']).toContain(violation);
+  });
+
   it('tells of pods that are there when a namespace becomes stricter', async () => {
     const h = await Harness.start();
     await h.must('POST', '/api/v1/namespaces', namespace({}));

@@ -120,9 +120,9 @@ export const baselineChecks: readonly SecurityCheck[] = [
   },
   {
     since: 0,
-    judge(pod, minor) {
-      // A pod with users of its own may see all of /proc.
-      if (minor >= 35 && pod.spec['hostUsers'] === false) return undefined;
+    judge(pod, minor, isRestricted) {
+      // A pod with users of its own may see all of /proc, unless it is restricted.
+      if (minor >= 35 && !isRestricted && pod.spec['hostUsers'] === false) return undefined;
       const mountOf = (container: JsonMap): string => textOf(securityOf(container, 'procMount')) || 'Default';
       const bad = containersOf(pod).filter((container) => mountOf(container) !== 'Default');
       if (bad.length === 0) return undefined;
@@ -208,7 +208,7 @@ function hostsOfHandlers(pod: JudgedPod): Violation | undefined {
     const probes = ['livenessProbe', 'readinessProbe', 'startupProbe'].map((name) => container[name]);
     return [...probes, postStart, preStop]
       .flatMap((handler) => ['httpGet', 'tcpSocket'].map((way) => textOf(mapOf(mapOf(handler)[way])['host'])))
-      .filter((host) => !['', '127.0.0.1', '::1'].includes(host));
+      .filter((host) => host !== '');
   };
   const bad = containersOf(pod).filter((container) => hostsOf(container).length > 0);
   if (bad.length === 0) return undefined;

@@ -31,7 +31,7 @@ export function violationsOf({ level, version }: Standard, pod: JudgedPod): read
   const isRestricted = level === 'restricted';
   return [...baselineChecks, ...(isRestricted ? restrictedChecks : [])]
     .filter(({ since, isBaselineOnly }) => since <= minor && !(isRestricted && isBaselineOnly === true))
-    .flatMap((check) => check.judge(pod, minor) ?? []);
+    .flatMap((check) => check.judge(pod, minor, isRestricted) ?? []);
 }
 
 /** `privileged (container "c" must not …), hostPort (…)`. */

@@ -19,7 +19,7 @@ export interface SecurityCheck {
   /** Not asked in `restricted`: a stricter check is there. */
   readonly isBaselineOnly?: boolean;
   /** undefined: all is well. `minor`: the version whose policy is applied. */
-  judge(pod: JudgedPod, minor: number): Violation | undefined;
+  judge(pod: JudgedPod, minor: number, isRestricted: boolean): Violation | undefined;
 }
 
 /** Init containers first, as they start. */
