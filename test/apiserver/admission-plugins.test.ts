@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { embeddedAdmission } from '../../src/apiserver/admission/admission.ts';
+import { AuditPolicy } from '../../src/apiserver/audit/audit-policy.ts';
 import { configMap, Harness, pod, pods } from './harness.ts';
 import type { Json } from './harness.ts';
 
@@ -208,6 +209,21 @@ describe('PodSecurity', () => {
     const spec = { hostUsers: false, containers: [{ name: 'c', image: 'i', ...container }] };
     const answer = await h.call('POST', '/api/v1/namespaces/n/pods', pod('p', { spec }));
     expect(answer.json['message']).toContain(violation);
+  });
+
+  it('tells the audit log what breaks the standard that is audited', async () => {
+    const lines: string[] = [];
+    const policy = new AuditPolicy({
+      apiVersion: 'audit.k8s.io/v1',
+      kind: 'Policy',
+      rules: [{ level: 'Metadata' }],
+    });
+    const h = await Harness.start({ audit: { policy, write: (line) => void lines.push(line) } });
+    await h.must('POST', '/api/v1/namespaces', namespace({ [`${label}/audit`]: 'baseline' }));
+    await h.must('POST', '/api/v1/namespaces/n/pods', pod('p', { spec: { hostPID: true } }));
+    expect(JSON.parse(lines.at(-1)!).annotations[`${label}/audit-violations`]).toBe(
+      'would violate PodSecurity "baseline:latest": host namespaces (hostPID=true)',
+    );
   });
 
   it('tells of pods that are there when a namespace becomes stricter', async () => {

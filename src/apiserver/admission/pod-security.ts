@@ -70,14 +70,17 @@ export function podSecurity({ objects, podSecurity: options }: AdmissionContext)
       if (exemptions.namespaces.includes(request.namespace ?? '')) return;
       if (exemptions.usernames.includes(request.user.name)) return;
       const namespace = await objects.find(namespaces, undefined, request.namespace ?? '');
-      const { enforce, warn } = policyOf(labelsOf(namespace), defaults);
+      const { enforce, audit, warn } = policyOf(labelsOf(namespace), defaults);
       const place = templatePlace(request.resource);
       const isPod = place === undefined;
-      if (warn.level === 'privileged' && (!isPod || enforce.level === 'privileged')) return;
+      const isWatched = warn.level !== 'privileged' || audit.level !== 'privileged';
+      if (!isWatched && (!isPod || enforce.level === 'privileged')) return;
       if (isPod && request.old !== undefined && !isSignificant(object, request.old as unknown as JsonMap))
         return;
       const pod = judgedPod(isPod ? object : (place.reduce(mapAt, object) as JsonMap));
       if (isExemptPod(pod)) return;
+      const noted = doubtsOf(audit, pod);
+      if (noted !== undefined) request.annotate('pod-security.kubernetes.io/audit-violations', noted);
       if (isPod) {
         const broken = violationsOf(enforce, pod);
         if (broken.length > 0)
@@ -86,9 +89,8 @@ export function podSecurity({ objects, podSecurity: options }: AdmissionContext)
             `violates PodSecurity "${standardText(enforce)}": ${violationsText(broken)}`,
           );
       }
-      const doubtful = violationsOf(warn, pod);
-      if (doubtful.length > 0)
-        request.warn(`would violate PodSecurity "${standardText(warn)}": ${violationsText(doubtful)}`);
+      const warning = doubtsOf(warn, pod);
+      if (warning !== undefined) request.warn(warning);
     },
   };
 
@@ -140,6 +142,13 @@ export function podSecurity({ objects, podSecurity: options }: AdmissionContext)
     });
     return [...warnings, ...each.toSorted()];
   }
+}
+
+/** What a pod breaks of a standard that is not enforced. */
+function doubtsOf(standard: Standard, pod: JudgedPod): string | undefined {
+  const broken = violationsOf(standard, pod);
+  if (broken.length === 0) return undefined;
+  return `would violate PodSecurity "${standardText(standard)}": ${violationsText(broken)}`;
 }
 
 function isNamespaces({ group, resource }: AdmissionRequest['resource']): boolean {
