@@ -23,6 +23,26 @@ describe('ServiceAccount', () => {
     expect((await call('POST', pods, generated)).json['message']).toMatch(/^pods "web-" is forbidden/);
   });
 
+  it.each(['true', 'True'])(
+    'keeps pods and their ephemeral containers to listed secrets, if that is %s',
+    async (value) => {
+      const h = await Harness.start({ admission: {} });
+      const annotations = { 'kubernetes.io/enforce-mountable-secrets': value };
+      await h.must('POST', accounts, {
+        metadata: { name: 'default', annotations },
+        secrets: [{ name: 'own' }],
+      });
+      await h.must('POST', pods, pod('p'));
+      const debugging = (name: string): Json => ({
+        spec: { ephemeralContainers: [{ name: 'd', image: 'i', envFrom: [{ secretRef: { name } }] }] },
+      });
+      expect((await h.patch(`${pods}/p/ephemeralcontainers`, debugging('other'))).json['message']).toContain(
+        'ephemeral container d with envFrom referencing secret.secretName="other" is not allowed',
+      );
+      expect((await h.patch(`${pods}/p/ephemeralcontainers`, debugging('own'))).status).toBe(200);
+    },
+  );
+
   it('mounts a token where clients look for it, and hands on the secrets for pulling', async () => {
     const { must } = await start();
     await must('POST', accounts, account('bot', { imagePullSecrets: [{ name: 'registry' }] }));

@@ -10,6 +10,8 @@ const serviceAccounts = { group: '', version: 'v1', resource: 'serviceaccounts' 
 const defaultAccount = 'default';
 const mirrorAnnotation = 'kubernetes.io/config.mirror';
 const enforceAnnotation = 'kubernetes.io/enforce-mountable-secrets';
+/** As Go reads a boolean. */
+const truths: ReadonlySet<unknown> = new Set(['1', 't', 'T', 'true', 'True', 'TRUE']);
 const volumePrefix = 'kube-api-access-';
 const tokenDirectory = '/var/run/secrets/kubernetes.io/serviceaccount';
 /** A little over an hour: by that kubelets know a token that older clients may hold on to. */
@@ -29,11 +31,11 @@ interface ServiceAccount extends ApiObject {
 export function serviceAccount(context: AdmissionContext): AdmissionPlugin {
   const { random } = context.platform;
   return {
-    handles: makesPod,
+    handles: (request) => makesPod(request) || addsContainers(request),
     async mutate(request) {
       const pod = request.object as Pod;
       // What a kubelet mirrors must stay as it is.
-      if (isMirror(pod)) return pod;
+      if (isMirror(pod) || addsContainers(request)) return pod;
       const { serviceAccountName = defaultAccount } = specOf(pod);
       const account = await lookUp(context, request, serviceAccountName);
       const spec: JsonMap = { ...pod.spec, serviceAccountName, serviceAccount: serviceAccountName };
@@ -56,9 +58,15 @@ export function serviceAccount(context: AdmissionContext): AdmissionPlugin {
         throw refusal(request, `no service account specified for pod ${namespace}/${name}`);
       }
       const account = await lookUp(context, request, serviceAccountName);
-      if (account.metadata.annotations?.[enforceAnnotation] === 'true') checkSecrets(request, pod, account);
+      if (!truths.has(account.metadata.annotations?.[enforceAnnotation])) return;
+      const { ephemeralContainers } = mapOf(pod.spec);
+      checkSecrets(request, addsContainers(request) ? { ephemeralContainers } : mapOf(pod.spec), account);
     },
   };
+}
+
+function addsContainers({ subresource }: AdmissionRequest): boolean {
+  return subresource === 'ephemeralcontainers';
 }
 
 interface AccountFields {
@@ -143,10 +151,10 @@ function checkMirror(request: AdmissionRequest, pod: Pod): void {
 }
 
 /** Only secrets that the account lists may be used by its pods. */
-function checkSecrets(request: AdmissionRequest, pod: Pod, account: ServiceAccount): void {
+function checkSecrets(request: AdmissionRequest, spec: JsonMap, account: ServiceAccount): void {
   const names = new Set((account.secrets ?? []).map(({ name }) => name));
   const pullNames = new Set((account.imagePullSecrets ?? []).map(({ name }) => name));
-  for (const { secretName, where, isForPulling } of secretReferences(pod.spec as unknown as JsonMap)) {
+  for (const { secretName, where, isForPulling } of secretReferences(spec)) {
     if ((isForPulling ? pullNames : names).has(secretName)) continue;
     const what = isForPulling ? 'imagePullSecret' : 'secret';
     const why = `${where}="${secretName}" is not allowed because service account ${account.metadata.name} does not reference that ${what}`;
