@@ -124,13 +124,13 @@ describe('Priority', () => {
 describe('ResourceQuota', () => {
   const quotas = '/api/v1/namespaces/default/resourcequotas';
   const configMaps = '/api/v1/namespaces/default/configmaps';
-  async function withQuota(hard: Json): Promise<Harness> {
+  async function withQuota(hard: Json, scopes: Json = {}): Promise<Harness> {
     const h = await Harness.start();
     await h.must('POST', quotas, {
       apiVersion: 'v1',
       kind: 'ResourceQuota',
       metadata: { name: 'q' },
-      spec: { hard },
+      spec: { hard, ...scopes },
     });
     const used = Object.fromEntries(Object.keys(hard).map((name) => [name, '0']));
     await h.patch(`${quotas}/q/status`, { status: { hard, used } });
@@ -166,6 +166,18 @@ describe('ResourceQuota', () => {
     expect((await h.call('POST', pods, pod('p', of('600m')))).status).toBe(201);
     expect((await h.call('POST', pods, pod('q', of('600m')))).json['message']).toBe(
       'pods "q" is forbidden: exceeded quota: q, requested: requests.cpu=600m, used: requests.cpu=600m, limited: requests.cpu=1',
+    );
+  });
+
+  it('charges a pod that comes into its scope', async () => {
+    const h = await withQuota({ pods: '1' }, { scopes: ['Terminating'] });
+    for (const name of ['p', 'q']) await h.must('POST', pods, pod(name));
+    const ending = (name: string, activeDeadlineSeconds: number) =>
+      h.patch(`${pods}/${name}`, { spec: { activeDeadlineSeconds } });
+    expect((await ending('p', 9)).status).toBe(200);
+    expect((await ending('p', 5)).status).toBe(200);
+    expect((await ending('q', 9)).json['message']).toBe(
+      'pods "q" is forbidden: exceeded quota: q, requested: pods=1, used: pods=1, limited: pods=1',
     );
   });
 

@@ -17,6 +17,8 @@ export interface CountedResource {
 interface Write {
   readonly operation: string;
   readonly subresource: string;
+  readonly object: unknown;
+  readonly old: unknown;
 }
 
 /** What one object counts for in quotas, by the names under which quotas limit it. */
@@ -78,7 +80,9 @@ const neededByContainers: ReadonlySet<string> = new Set([
 ]);
 
 const podEvaluator: Evaluator = {
-  handles: (write) => isCreation(write) || (write.operation === 'UPDATE' && write.subresource === 'resize'),
+  handles: (write) =>
+    isCreation(write) ||
+    (write.operation === 'UPDATE' && (write.subresource === 'resize' || changesScope(write))),
   counts: (name) =>
     /^(count\/)?pods$/.test(name) ||
     /^(requests\.|limits\.)?(cpu|memory|ephemeral-storage|hugepages-.+)$/.test(name) ||
@@ -116,6 +120,13 @@ const podEvaluator: Evaluator = {
     return missing.length === 0 ? undefined : `must specify ${missing.join('; ')}`;
   },
 };
+
+/** Of all that scopes ask about a pod, only whether it has a deadline can change. */
+function changesScope({ object, old }: Write): boolean {
+  const hasDeadline = (pod: unknown): boolean =>
+    mapOf(mapOf(pod)['spec'])['activeDeadlineSeconds'] !== undefined;
+  return hasDeadline(object) !== hasDeadline(old);
+}
 
 /** Quotas know requests by two names where that is older than limits. */
 function computeUsage(requests: Totals, limits: Totals): Map<string, Quantity> {

@@ -29,10 +29,10 @@ export function resourceQuota({ objects, registries }: AdmissionContext): Admiss
   // Else all who write in a namespace at once would charge the same state of its quotas, and all but one in vain.
   const turns = new Turns();
   return {
-    handles: ({ object, namespace, resource, operation, subresource }) =>
-      object !== undefined &&
-      namespace !== undefined &&
-      evaluatorOf(resource).handles({ operation, subresource }),
+    handles: (request) =>
+      request.object !== undefined &&
+      request.namespace !== undefined &&
+      evaluatorOf(request.resource).handles(request),
     async validate(request) {
       const { namespace = '', companions, dryRun } = request;
       const isPod = request.resource.group === '' && request.resource.resource === 'pods';
@@ -40,14 +40,14 @@ export function resourceQuota({ objects, registries }: AdmissionContext): Admiss
       const isConcerned = (quota: ApiObject): boolean => isInScopes(specOf(quota), object, isPod);
       const known = (await objects.list(quotas, namespace)).filter(isConcerned);
       if (known.length === 0) return;
-      const added = addedUsage(request);
       companions?.whenOver(await turns.take(namespace));
       const registry = registries.core('resourcequotas');
       for (const { metadata } of known) {
         const quota = await objects.present(quotas, namespace, metadata.name);
         // It was deleted a moment ago, and limits nothing any more.
         if (quota === undefined) continue;
-        const charged = withUsage(request, quota, added);
+        const wasCounted = isInScopes(specOf(quota), mapOf(request.old), isPod);
+        const charged = withUsage(request, quota, addedUsage(request, wasCounted));
         if (charged === quota || dryRun) continue;
         const options = { ...ownWrites, scope: 'status', subresource: 'status' } as const;
         companions?.changes.push(await registry.changeTo(charged, quota, options));
@@ -61,9 +61,10 @@ function specOf(quota: ApiObject): JsonMap {
 }
 
 /** What is used more once the request is through, without what stays the same. */
-function addedUsage({ resource, object, old }: AdmissionRequest): Totals {
+function addedUsage({ resource, object, old }: AdmissionRequest, wasCounted: boolean): Totals {
   const { usageOf } = evaluatorOf(resource);
-  const before = old === undefined ? new Map<string, Quantity>() : usageOf(old as unknown as JsonMap);
+  const before =
+    old === undefined || !wasCounted ? new Map<string, Quantity>() : usageOf(old as unknown as JsonMap);
   const added = new Map<string, Quantity>();
   for (const [name, amount] of usageOf(object as unknown as JsonMap)) {
     const more = subtractQuantities(amount, before.get(name) ?? zero);
