@@ -181,6 +181,21 @@ describe('ResourceQuota', () => {
     );
   });
 
+  it('counts the claims of a VolumeAttributesClass', async () => {
+    const matchExpressions = [{ scopeName: 'VolumeAttributesClass', operator: 'In', values: ['gold'] }];
+    const h = await withQuota({ persistentvolumeclaims: '0' }, { scopeSelector: { matchExpressions } });
+    const claiming = async (name: string): Promise<number> => {
+      const spec = {
+        accessModes: ['ReadWriteOnce'],
+        volumeAttributesClassName: name,
+        resources: { requests: { storage: '1' } },
+      };
+      const claims = '/api/v1/namespaces/default/persistentvolumeclaims';
+      return (await h.call('POST', claims, { metadata: { name }, spec })).status;
+    };
+    expect([await claiming('gold'), await claiming('tin')]).toEqual([403, 201]);
+  });
+
   it('lets nothing in that nobody has counted yet', async () => {
     const h = await Harness.start();
     await h.must('POST', quotas, {

@@ -184,14 +184,34 @@ const claimEvaluator: Evaluator = {
   },
 };
 
-/** Whether a quota with scopes is about that object: scopes choose among pods only. */
-export function isInScopes(spec: JsonMap, object: JsonMap, isPod: boolean): boolean {
+/** Whether a quota with scopes is about that object: scopes choose among pods and claims only. */
+export function isInScopes(spec: JsonMap, object: JsonMap, { group, resource }: CountedResource): boolean {
   const selector = mapOf(spec['scopeSelector']);
   const requirements = [
     ...listOf(spec['scopes']).map((scopeName) => ({ scopeName, operator: 'Exists' })),
     ...listOf(selector['matchExpressions']).map(mapOf),
   ];
-  return requirements.every((requirement) => isPod && matchesScope(requirement, object));
+  const matches =
+    resource === 'pods'
+      ? matchesScope
+      : resource === 'persistentvolumeclaims'
+        ? matchesClaimScope
+        : undefined;
+  return requirements.every((requirement) => group === '' && matches?.(requirement, object) === true);
+}
+
+/** A claim whose volume is being changed counts for the class that it had, and for the one that it gets. */
+function matchesClaimScope(requirement: JsonMap, claim: JsonMap): boolean {
+  if (requirement['scopeName'] !== 'VolumeAttributesClass') return false;
+  const { currentVolumeAttributesClassName, modifyVolumeStatus } = mapOf(claim['status']);
+  const names = [
+    mapOf(claim['spec'])['volumeAttributesClassName'],
+    currentVolumeAttributesClassName,
+    mapOf(modifyVolumeStatus)['targetVolumeAttributesClassName'],
+  ]
+    .map(textOf)
+    .filter((name) => name !== '');
+  return (names.length === 0 ? [''] : names).some((name) => matchesClass(requirement, name));
 }
 
 function matchesScope(requirement: JsonMap, pod: JsonMap): boolean {

@@ -35,9 +35,8 @@ export function resourceQuota({ objects, registries }: AdmissionContext): Admiss
       evaluatorOf(request.resource).handles(request),
     async validate(request) {
       const { namespace = '', companions, dryRun } = request;
-      const isPod = request.resource.group === '' && request.resource.resource === 'pods';
       const object = request.object as unknown as JsonMap;
-      const isConcerned = (quota: ApiObject): boolean => isInScopes(specOf(quota), object, isPod);
+      const isConcerned = (quota: ApiObject): boolean => isInScopes(specOf(quota), object, request.resource);
       const known = (await objects.list(quotas, namespace)).filter(isConcerned);
       if (known.length === 0) return;
       companions?.whenOver(await turns.take(namespace));
@@ -46,7 +45,7 @@ export function resourceQuota({ objects, registries }: AdmissionContext): Admiss
         const quota = await objects.present(quotas, namespace, metadata.name);
         // It was deleted a moment ago, and limits nothing any more.
         if (quota === undefined) continue;
-        const wasCounted = isInScopes(specOf(quota), mapOf(request.old), isPod);
+        const wasCounted = isInScopes(specOf(quota), mapOf(request.old), request.resource);
         const charged = withUsage(request, quota, addedUsage(request, wasCounted));
         if (charged === quota || dryRun) continue;
         const options = { ...ownWrites, scope: 'status', subresource: 'status' } as const;

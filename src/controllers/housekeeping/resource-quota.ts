@@ -119,6 +119,5 @@ async function objectsOf(
   const isCore = ref.group === '';
   const isPartial = !(isCore && countedByContent.has(ref.resource));
   const { items } = await client.resource({ ...ref, isPartial }).list({ namespace });
-  const isPod = isCore && ref.resource === 'pods';
-  return (items as unknown as JsonMap[]).filter((object) => isInScopes(spec as JsonMap, object, isPod));
+  return (items as unknown as JsonMap[]).filter((object) => isInScopes(spec as JsonMap, object, ref));
 }
