@@ -196,6 +196,20 @@ describe('ResourceQuota', () => {
     expect([await claiming('gold'), await claiming('tin')]).toEqual([403, 201]);
   });
 
+  it('counts the devices that a claim may get', async () => {
+    const devices = 'gpu.deviceclass.resource.k8s.io/devices';
+    const h = await withQuota({ [devices]: '1' });
+    const of = (name: string, count: number): Json => ({ name, deviceClassName: 'gpu', count });
+    const requests = [
+      { name: 'a', exactly: { deviceClassName: 'gpu', count: 2 } },
+      { name: 'b', exactly: { deviceClassName: 'gpu', allocationMode: 'All' } },
+      { name: 'c', firstAvailable: [of('a', 3), of('b', 5)] },
+    ];
+    const claim = { metadata: { name: 'c' }, spec: { devices: { requests } } };
+    const answer = await h.call('POST', '/apis/resource.k8s.io/v1/namespaces/default/resourceclaims', claim);
+    expect(answer.json['message']).toContain(`exceeded quota: q, requested: ${devices}=39,`);
+  });
+
   it('lets nothing in that nobody has counted yet', async () => {
     const h = await Harness.start();
     await h.must('POST', quotas, {

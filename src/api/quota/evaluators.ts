@@ -43,6 +43,7 @@ export function evaluatorOf(of: CountedResource): Evaluator {
     if (of.resource === 'services') return serviceEvaluator;
     if (of.resource === 'persistentvolumeclaims') return claimEvaluator;
   }
+  if (of.group === 'resource.k8s.io' && of.resource === 'resourceclaims') return deviceEvaluator;
   const known = counting.get(of);
   if (known !== undefined) return known;
   const evaluator = countingEvaluator(of);
@@ -181,6 +182,30 @@ const claimEvaluator: Evaluator = {
     usage.set('requests.storage', amount);
     if (className !== '') usage.set(`${className}${classSuffix}requests.storage`, amount);
     return usage;
+  },
+};
+
+const devicesSuffix = '.deviceclass.resource.k8s.io/devices';
+const deviceClaims = 'count/resourceclaims.resource.k8s.io';
+/** What a request for all devices counts for: an allocation holds no more. */
+const allocatedDevicesMax = 32;
+
+const deviceEvaluator: Evaluator = {
+  handles: isCreation,
+  counts: (name) => name === deviceClaims || name.endsWith(devicesSuffix),
+  usageOf(claim) {
+    const counts = new Map([[deviceClaims, 1n]]);
+    for (const request of listOf(mapOf(mapOf(claim['spec'])['devices'])['requests']).map(mapOf)) {
+      // Of alternatives any may be chosen.
+      const most = new Map<string, number>();
+      for (const way of [request['exactly'], ...listOf(request['firstAvailable'])].filter(isMap)) {
+        const name = textOf(way['deviceClassName']) + devicesSuffix;
+        const count = way['allocationMode'] === 'All' ? allocatedDevicesMax : Number(way['count'] ?? 1);
+        most.set(name, Math.max(count, most.get(name) ?? 0));
+      }
+      for (const [name, count] of most) counts.set(name, (counts.get(name) ?? 0n) + BigInt(count));
+    }
+    return new Map([...counts].map(([name, count]) => [name, mustParseQuantity(String(count))]));
   },
 };
 

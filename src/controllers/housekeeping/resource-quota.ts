@@ -17,7 +17,12 @@ const recountMillis = 300_000;
 /** Much may go at once; it is counted once. */
 const settleMillis = 100;
 /** Of others it is enough to know that they are there. */
-const countedByContent: ReadonlySet<string> = new Set(['pods', 'services', 'persistentvolumeclaims']);
+const countedByContent: ReadonlySet<string> = new Set([
+  '/pods',
+  '/services',
+  '/persistentvolumeclaims',
+  'resource.k8s.io/resourceclaims',
+]);
 
 /**
  * Counts what the objects of a namespace use of its quotas. The API server has charged all that was written; this finds what is used
@@ -116,8 +121,7 @@ async function objectsOf(
   ref: ServedRef,
   { metadata: { namespace = '' }, spec }: ResourceQuota,
 ): Promise<readonly JsonMap[]> {
-  const isCore = ref.group === '';
-  const isPartial = !(isCore && countedByContent.has(ref.resource));
+  const isPartial = !countedByContent.has(`${ref.group}/${ref.resource}`);
   const { items } = await client.resource({ ...ref, isPartial }).list({ namespace });
   return (items as unknown as JsonMap[]).filter((object) => isInScopes(spec as JsonMap, object, ref));
 }
