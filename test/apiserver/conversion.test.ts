@@ -132,6 +132,21 @@ describe('versions that a webhook converts', () => {
     expect(refused['message']).toBe('Apply failed with 1 conflict: conflict with "new": .port');
   });
 
+  it('keep metadata that can be read', async () => {
+    const harness = await start((request) => {
+      const answer = answerTo(request);
+      for (const { metadata } of answer['convertedObjects']) metadata.labels = { a: 1 };
+      return answer;
+    });
+    const answer = await harness.call('POST', present!, {
+      kind: 'Host',
+      metadata: { name: 'a' },
+      host: 'a',
+      port: '1',
+    });
+    expect(answer.json['message']).toContain('returned invalid converted object at index 0');
+  });
+
   it('tell what the webhook says when it fails', async () => {
     const harness = await start(({ uid }) => ({ uid, result: { status: 'Failure', message: 'no idea' } }));
     const host = {

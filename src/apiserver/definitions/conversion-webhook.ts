@@ -2,6 +2,7 @@ import { unclassified } from '../../api/errors.ts';
 import { equalJson, listOf, mapOf, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
 import type { Conversion } from '../../api/resource.ts';
+import { canonicalize } from '../../api/schema/canonical.ts';
 import type { ApiObject } from '../../api/types.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
@@ -112,7 +113,9 @@ function problemOf(object: ApiObject, converted: JsonMap, apiVersion: string): s
     const shown = field === 'uid' ? 'UID' : field;
     return `must have the same ${shown}: ${textOf(before[field])} != ${textOf(after[field])}`;
   }
-  return undefined;
+  const { labels, annotations } = after;
+  const read = canonicalize({ labels, annotations }, 'meta/v1.ObjectMeta');
+  return read.ok ? undefined : read.error;
 }
 
 /** Of the metadata only labels and annotations are converted. */
