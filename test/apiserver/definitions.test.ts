@@ -139,6 +139,16 @@ describe('what is made to keep the server busy', () => {
 });
 
 describe('a custom object', () => {
+  it.each([
+    ['duration', '1d'],
+    ['date-time', '2020-01-01t00:00:00z'],
+  ])('is refused for a %s that its rule cannot read', async (format, value) => {
+    const rules = [{ rule: 'self == self' }];
+    const h = await defining({ spec: { type: 'string', format, 'x-kubernetes-validations': rules } });
+    const { status, json } = await h.call('POST', things, thing(value));
+    expect([status, json['message']]).toEqual([422, expect.stringContaining('evaluating rule')]);
+  });
+
   it('is refused in words that know whether there was an old value', async () => {
     const messageExpression = "oldSelf.hasValue() ? 'changed' : 'new'";
     const rules = [{ rule: 'oldSelf.hasValue()', optionalOldSelf: true, messageExpression }];

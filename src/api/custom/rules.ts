@@ -125,8 +125,7 @@ class RulesRun {
     old: unknown,
     isUnchanged: () => boolean,
   ): void {
-    const self = valueOfJson(value, declaration);
-    const oldSelf = old === undefined || old === null ? undefined : valueOfJson(old, declaration);
+    const hasOld = old !== undefined && old !== null;
     const field = path === '' ? '<nil>' : path;
     for (const rule of rules) {
       if (this.#budget < 0) return;
@@ -135,13 +134,17 @@ class RulesRun {
         this.errors.invalid(field, `rule compile error: ${rule.problem}`, type);
         continue;
       }
-      if (isTransition && oldSelf === undefined && !hasOptionalOldSelf) continue;
+      if (isTransition && !hasOld && !hasOptionalOldSelf) continue;
       if (this.#budget === 0) {
         this.#stop(field, outOfBudget, type);
         return;
       }
-      const variable = (name: string): Value | undefined =>
-        name === 'self' ? self : hasOptionalOldSelf ? new Optional(oldSelf) : oldSelf;
+      // Read within the run: a text that is no duration or time is an error of the rule.
+      const variable = (name: string): Value | undefined => {
+        if (name === 'self') return valueOfJson(value, declaration);
+        const oldSelf = hasOld ? valueOfJson(old, declaration) : undefined;
+        return hasOptionalOldSelf ? new Optional(oldSelf) : oldSelf;
+      };
       const { result, cost } = program.run(variable);
       if (cost > this.#budget) {
         this.#stop(field, outOfBudget, type);
