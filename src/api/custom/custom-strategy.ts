@@ -68,14 +68,14 @@ export class CustomStrategy implements Strategy {
     const next = this.#kind.hasStatus ? withStatusOf(inner(object), inner(old)) : inner(object);
     const before = old.metadata.generation ?? 0;
     const generation = equalJson(contentOf(next), contentOf(inner(old))) ? before : before + 1;
-    return unlessSame({ ...next, metadata: { ...object.metadata, generation } }, old);
+    return outer({ ...next, metadata: { ...object.metadata, generation } });
   }
 
   /** Of the metadata only who owns the fields changes with the status. */
   prepareForStatusUpdate(object: ApiObject, old: ApiObject): ApiObject {
     const { managedFields } = object.metadata as ApiObject['metadata'] & { readonly managedFields?: unknown };
     const metadata = { ...old.metadata, ...(managedFields === undefined ? {} : { managedFields }) };
-    return unlessSame(withStatusOf({ ...inner(old), metadata }, inner(object)), old);
+    return outer(withStatusOf({ ...inner(old), metadata }, inner(object)));
   }
 
   validate(object: ApiObject): readonly FieldError[] {
@@ -157,11 +157,6 @@ function inner(object: ApiObject): JsonMap {
 
 function outer(object: JsonMap): ApiObject {
   return object as unknown as ApiObject;
-}
-
-/** Keys stay in the order in which they came, and the store compares bytes. */
-function unlessSame(next: JsonMap, old: ApiObject): ApiObject {
-  return equalJson(next, old) ? old : outer(next);
 }
 
 function withStatusOf(object: JsonMap, other: JsonMap): JsonMap {
