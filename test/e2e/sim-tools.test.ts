@@ -100,6 +100,12 @@ describe('drydock sim', () => {
     );
   });
 
+  it('is named by a sweep as soon as it is found', { timeout: 120_000 }, async () => {
+    expect((await sim(file, '--seeds', '1..2', '--jobs', '1')).stderr).toMatch(
+      /^seed 1 breaks leader-changes$/m,
+    );
+  });
+
   it(
     'makes a failing seed small, and writes it as a file that fails alike',
     { timeout: 240_000 },

@@ -69,7 +69,9 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
       while (!overdue()) {
         const { value: seed, done } = remaining.next();
         if (done === true) return;
-        totals.add(await runOn(worker, seed));
+        const report = await runOn(worker, seed);
+        totals.add(report);
+        if (report.verdict === 'failed') progress.failed(report);
         progress.show(totals);
       }
     } finally {
@@ -180,6 +182,12 @@ class Progress {
     process.stderr.write(
       `${seeds}${of} seeds, ${failures} failed, ${rate} seeds/s${left && `, ${left} left`}\n`,
     );
+  }
+
+  /** At once: a sweep may have hours to go. */
+  failed({ seed, violations }: TimedReport): void {
+    const line = `seed ${seed} breaks ${violations.map(({ checker }) => checker).join(', ')}\n`;
+    process.stderr.write(this.#bar === undefined ? line : `\r\x1b[K${line}`);
   }
 
   stop(): void {
