@@ -38,6 +38,7 @@ export class FileInode {
   readonly #forsaken = new Map<number, Uint8Array>();
   /** Sectors of which the platter holds something else than the page cache: the work of misdirected writes. */
   readonly #misplaced = new Map<number, { readonly bytes: Uint8Array; readonly sparesTail: boolean }>();
+  #lastWriteOffset = 0;
   #tailOffset = 0;
   #contentsBytes = 0;
 
@@ -59,7 +60,7 @@ export class FileInode {
     return this.#contentsBytes;
   }
 
-  /** Where the last write of contents began. What follows may be torn by a crash, and is zeros at the end. */
+  /** Where the last synced write of contents began: after a crash it may be the last that is there, whatever was written since. */
   get tailOffset(): number {
     return this.#tailOffset;
   }
@@ -82,7 +83,7 @@ export class FileInode {
     this.#remember(offset, end);
     this.#put(offset, bytes);
     if (!isPadding(bytes)) {
-      this.#tailOffset = offset;
+      this.#lastWriteOffset = offset;
       this.#contentsBytes = Math.max(this.#contentsBytes, end);
     }
     this.#sizeBytes = Math.max(this.#sizeBytes, end);
@@ -95,6 +96,7 @@ export class FileInode {
     }
     this.#sizeBytes = length;
     this.#tailOffset = Math.min(this.#tailOffset, length);
+    this.#lastWriteOffset = Math.min(this.#lastWriteOffset, this.#tailOffset);
     this.#contentsBytes = Math.min(this.#contentsBytes, length);
   }
 
@@ -106,6 +108,7 @@ export class FileInode {
     // `clear` would call into the runtime, and make its new table among the old objects.
     this.#dirty = new Map();
     this.#durableSizeBytes = this.#sizeBytes;
+    this.#tailOffset = this.#lastWriteOffset;
   }
 
   /** A failed sync: the kernel marks the pages clean, and they will never reach the platter. */
@@ -152,6 +155,7 @@ export class FileInode {
     this.#dirty.clear();
     this.#forsaken.clear();
     this.#durableSizeBytes = this.#sizeBytes;
+    this.#lastWriteOffset = this.#tailOffset;
     return { lost, torn };
   }
 
@@ -182,6 +186,7 @@ export class FileInode {
     copy.#sizeBytes = this.#durableSizeBytes;
     copy.#durableSizeBytes = this.#durableSizeBytes;
     copy.#tailOffset = Math.min(this.#tailOffset, this.#durableSizeBytes);
+    copy.#lastWriteOffset = copy.#tailOffset;
     copy.#contentsBytes = Math.min(this.#contentsBytes, this.#durableSizeBytes);
     return copy;
   }

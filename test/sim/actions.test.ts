@@ -292,6 +292,7 @@ describe('disks', () => {
         void platform.disk.open('/f', 'create').then(async (file) => {
           await file.write(0, new Uint8Array(1000).fill(1));
           await file.write(1000, new Uint8Array(1000).fill(1));
+          await file.sync();
         });
       });
     }

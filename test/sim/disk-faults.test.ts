@@ -161,6 +161,7 @@ describe('rot', () => {
     await on(host, world, async (platform) => {
       const file = await durable(platform, '/f', new Uint8Array(100).fill(1));
       await file.write(100, new Uint8Array(100).fill(2));
+      await file.sync();
       host.disk.faults.readRotProbability = 1;
       for (let i = 0; i < 50; i++) {
         expect(await file.read(50, 150)).not.toEqual(
@@ -168,6 +169,17 @@ describe('rot', () => {
         );
         expect((await file.read(50, 150)).slice(50)).toEqual(new Uint8Array(100).fill(2));
       }
+    });
+  });
+
+  it('spares what was synced last while the write behind it may still be lost (seed 604667)', async () => {
+    const { world, host } = worldOf();
+    await on(host, world, async (platform) => {
+      const file = await durable(platform, '/f', new Uint8Array(100).fill(1));
+      await file.write(100, new Uint8Array(100).fill(2));
+      expect(host.disk.rot('', true)).toBeUndefined();
+      await file.sync();
+      expect(host.disk.rot('', true)?.offset).toBeLessThan(100);
     });
   });
 });
