@@ -23,9 +23,7 @@ objects:
           containers: [{name: db, image: host, command: [pause]}]
           volumes:
             - name: data
-              ephemeral:
-                volumeClaimTemplate:
-                  spec: {storageClassName: local-path, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+              ephemeral: {volumeClaimTemplate: {spec: {storageClassName: local-path, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}}
 timeline:
   - {at: 4s, crash-point: {host: servers, point: client.after-write, nth: 1..20, restart-after: 500ms..2s}}
   - {at: +100ms, scale: {rc: db, replicas: 6}}
