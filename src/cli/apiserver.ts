@@ -7,7 +7,7 @@ import { AddressRange } from '../apiserver/services/address-range.ts';
 import { ApiServer, defaultVersion } from '../apiserver/api-server.ts';
 import { NetworkError } from '../platform/errors.ts';
 import { checkCertificateRequest } from '../platform/os/os-certificate-request.ts';
-import { limitHeapGrowth } from '../platform/os/heap-growth.ts';
+import { limitHeapGrowth, limitInlining } from '../platform/os/engine-limits.ts';
 import { createOsPlatform } from '../platform/os/os-platform.ts';
 import type { PortRange } from '../apiserver/services/port-range.ts';
 import type { StorageMediaType } from '../apiserver/storage/stored-value.ts';
@@ -81,9 +81,11 @@ function readServiceRanges(flags: ApiServerFlags): readonly string[] {
 
 /** What dies between two collections may take half as much as what lives: most objects are bytes beside the heap, so that they are cheap. */
 const heapGrowthPercent = 50;
+const inlinedBytesMax = 150;
 
 async function runApiServer(command: Command, version: string | false, signal: AbortSignal): Promise<void> {
   limitHeapGrowth(heapGrowthPercent);
+  limitInlining(inlinedBytesMax);
   const warnings: string[] = [];
   const flags = flagSet.values(flagSet.givenTo(command), (warning) => warnings.push(warning));
   const logger = componentLogger(flags);

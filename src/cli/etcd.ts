@@ -6,7 +6,7 @@ import { TokenOptionsError } from '../etcd/auth/token-options.ts';
 import type { ClusterConfig, ConfiguredMember } from '../etcd/cluster.ts';
 import { EtcdService, type EtcdServiceOptions } from '../etcd/etcd-service.ts';
 import { etcdVersion } from '../etcd/cluster-version.ts';
-import { limitHeapGrowth } from '../platform/os/heap-growth.ts';
+import { limitHeapGrowth } from '../platform/os/engine-limits.ts';
 import { LmdbBackends } from '../platform/os/lmdb-backend.ts';
 import { createBcrypt } from '../platform/os/os-bcrypt.ts';
 import { openTokenSigner } from '../platform/os/os-token-signer.ts';

@@ -8,3 +8,11 @@ import { setFlagsFromString } from 'node:v8';
 export function limitHeapGrowth(percent: number): void {
   setFlagsFromString(`--heap-growing-percent=${percent}`);
 }
+
+/**
+ * Has the compiler take at most so many bytes of other functions into one that it optimizes; by itself it takes 920. That pays in tight loops.
+ * A request runs through hundreds of functions once, and the compiler's threads were a third of what the first thousands of them cost.
+ */
+export function limitInlining(bytecodeBytes: number): void {
+  setFlagsFromString(`--max-inlined-bytecode-size-cumulative=${bytecodeBytes}`);
+}
