@@ -1,6 +1,7 @@
 import type { JsonMap } from '../../api/json.ts';
 import { listOf, mapOf, textOf } from '../../api/json.ts';
 import { generateName } from '../../api/names.ts';
+import { mirrorAnnotation } from '../../api/pods/annotations.ts';
 import { secretReferences } from '../../api/pods/secret-references.ts';
 import type { ApiObject, Pod } from '../../api/types.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
@@ -8,7 +9,6 @@ import { makesPod, refusal } from './requests.ts';
 
 const serviceAccounts = { group: '', version: 'v1', resource: 'serviceaccounts' } as const;
 const defaultAccount = 'default';
-const mirrorAnnotation = 'kubernetes.io/config.mirror';
 const enforceAnnotation = 'kubernetes.io/enforce-mountable-secrets';
 /** As Go reads a boolean. */
 const truths: ReadonlySet<unknown> = new Set(['1', 't', 'T', 'true', 'True', 'TRUE']);
