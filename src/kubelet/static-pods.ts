@@ -1,4 +1,5 @@
 import { parseManifests } from '../api/manifest.ts';
+import { mirrorAnnotation } from '../api/pods/annotations.ts';
 import { isApiError } from '../api/status.ts';
 import { formatTime } from '../api/time.ts';
 import type { ApiObject, NewObject, Node, Pod } from '../api/types.ts';
@@ -14,7 +15,6 @@ import { problemOf } from './failures.ts';
 import { listIfThere, readWhole } from './runtime/files.ts';
 
 const hashAnnotation = 'kubernetes.io/config.hash';
-const mirrorAnnotation = 'kubernetes.io/config.mirror';
 
 export interface StaticPodSource {
   /** Manifests of pods, one or more a file: YAML or JSON. */

@@ -1,9 +1,8 @@
 import { readRequest, requestBytes } from '../../api/certificates/request.ts';
 import { equalJson, listOf, mapOf, textOf } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
-import { isAbout, refusal } from './requests.ts';
+import { isAbout, refusal, specOf } from './requests.ts';
 
 const group = 'certificates.k8s.io';
 const requests = 'certificatesigningrequests';
@@ -65,10 +64,6 @@ function isUpdateOf({ operation, resource, subresource }: AdmissionRequest, part
     resource.resource === requests &&
     resource.group === group
   );
-}
-
-function specOf(object: unknown): JsonMap {
-  return mapOf(mapOf(object)['spec']);
 }
 
 function signerOf(object: unknown): string {

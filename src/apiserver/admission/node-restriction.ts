@@ -7,7 +7,7 @@ import type { User } from '../authentication/user.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
 import { mirrorProblem } from './mirror-pods.ts';
 import { tokenProblem } from './node-tokens.ts';
-import { refusal } from './requests.ts';
+import { refusal, specOf } from './requests.ts';
 
 const pods = { group: '', version: 'v1', resource: 'pods' } as const;
 const userPrefix = 'system:node:';
@@ -51,10 +51,6 @@ export function nodeRestriction(context: AdmissionContext): AdmissionPlugin {
       if (problem !== undefined) throw refusal(request, problem);
     },
   };
-}
-
-function specOf(object: unknown): JsonMap {
-  return mapOf(mapOf(object)['spec']);
 }
 
 function statusOf(object: unknown): JsonMap {

@@ -4,11 +4,10 @@ import type { JsonMap } from '../../api/json.ts';
 import type { ApiObject } from '../../api/types.ts';
 import type { AdmissionContext, AdmissionRequest } from './admission.ts';
 import type { CachedObjects, KindPlace } from './cached-objects.ts';
+import { specOf } from './requests.ts';
 
 const core = (resource: string): KindPlace => ({ group: '', version: 'v1', resource });
 const drivers: KindPlace = { group: 'storage.k8s.io', version: 'v1', resource: 'csidrivers' };
-
-const specOf = (object: unknown): JsonMap => mapOf(mapOf(object)['spec']);
 
 /**
  * Why a node may not have the token that it asks for. One that ends with no pod of this node would outlast the node's right to it.

@@ -1,4 +1,6 @@
 import { forbidden } from '../../api/errors.ts';
+import { mapOf } from '../../api/json.ts';
+import type { JsonMap } from '../../api/json.ts';
 import type { ApiError } from '../../api/status.ts';
 import type { ApiObject } from '../../api/types.ts';
 import type { AdmissionRequest } from './admission.ts';
@@ -12,6 +14,11 @@ export function isAbout(request: AdmissionRequest, group: string, name: string):
 /** Whether it makes a pod. */
 export function makesPod(request: AdmissionRequest): boolean {
   return request.operation === 'CREATE' && isAbout(request, '', 'pods');
+}
+
+/** An object's `spec`; empty where there is no object, or it has none. */
+export function specOf(object: unknown): JsonMap {
+  return mapOf(mapOf(object)['spec']);
 }
 
 /** 403 for what was asked: `pods "web" is forbidden: ` and why. */

@@ -14,7 +14,7 @@ import { evaluatorOf, isInScopes } from '../../api/quota/evaluators.ts';
 import type { ApiObject } from '../../api/types.ts';
 import { ownWrites } from '../requests/write-options.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
-import { refusal } from './requests.ts';
+import { refusal, specOf } from './requests.ts';
 import { Turns } from './turns.ts';
 
 const quotas = { group: '', version: 'v1', resource: 'resourcequotas' } as const;
@@ -53,10 +53,6 @@ export function resourceQuota({ objects, registries }: AdmissionContext): Admiss
       }
     },
   };
-}
-
-function specOf(quota: ApiObject): JsonMap {
-  return mapOf((quota as unknown as JsonMap)['spec']);
 }
 
 /** What is used more once the request is through, without what stays the same. */
