@@ -1,6 +1,6 @@
 import { concatBytes, emptyBytes, encodeUtf8 } from '../base/bytes.ts';
 import { DiskError, NetworkError } from '../platform/errors.ts';
-import type { HttpHandler, HttpResponse } from '../platform/http.ts';
+import type { HttpHandler, HttpRequest, HttpResponse } from '../platform/http.ts';
 import { errorCode } from './frame.ts';
 import type { HeaderBlock } from './header-block.ts';
 import { encodeHeaders } from './hpack-encoder.ts';
@@ -84,17 +84,7 @@ export class HttpExchange implements StreamOwner {
 
   /** Not caught: what the handler throws is a bug, by its contract. */
   async #answer(): Promise<void> {
-    const { fields } = this.#block;
-    const headers: Record<string, string> = {};
-    const repeated: Record<string, readonly string[]> = {};
-    for (let i = 0; i < fields.length; i += 2) {
-      const name = fields[i] === ':authority' ? 'host' : fields[i]!;
-      if (name.startsWith(':')) continue;
-      const before = headers[name];
-      const value = fields[i + 1]!;
-      headers[name] = before === undefined ? value : `${before}, ${value}`;
-      if (before !== undefined) repeated[name] = [...(repeated[name] ?? [before]), value];
-    }
+    const { headers, repeated } = headersOf(this.#block);
     const body = this.#chunks.length === 0 ? emptyBytes : concatBytes(this.#chunks);
     this.#giveBack();
     const { identity, remoteHost } = this.#stream.connection.transport;
@@ -160,4 +150,23 @@ export class HttpExchange implements StreamOwner {
     }
     this.#stream.sendHeaders(encodeHeaders(fields), false);
   }
+}
+
+/** A client chooses the names: `constructor` is one like any other. */
+function headersOf({ fields }: HeaderBlock): Required<Pick<HttpRequest, 'headers' | 'repeated'>> {
+  const headers: Record<string, string> = {};
+  const repeated: Record<string, string[]> = {};
+  for (let i = 0; i < fields.length; i += 2) {
+    const name = fields[i] === ':authority' ? 'host' : fields[i]!;
+    const value = fields[i + 1]!;
+    if (name.startsWith(':')) continue;
+    if (!Object.hasOwn(headers, name)) {
+      headers[name] = value;
+      continue;
+    }
+    if (Object.hasOwn(repeated, name)) repeated[name]!.push(value);
+    else repeated[name] = [headers[name]!, value];
+    headers[name] += `, ${value}`;
+  }
+  return { headers, repeated };
 }

@@ -170,6 +170,15 @@ describe('node:http2', () => {
     session.close();
   });
 
+  it.each(['constructor', '__proto__'])('may send a header named %s', async (name) => {
+    const session = connectHttp2(`http://127.0.0.1:${plain.address.port}`);
+    const request = session.request({ ':path': '/health', [name]: ['a', 'b', 'c'] });
+    let text = '';
+    for await (const chunk of request) text += String(chunk);
+    expect(text).toBe('http /health');
+    session.close();
+  });
+
   it('serves our client, whose headers and messages it understands', async () => {
     const peer = createHttp2Server();
     peer.on('stream', (stream) => {
