@@ -1,3 +1,4 @@
+import { byteStringOf } from '../base/protobuf.ts';
 import { ConnectionError, errorCode } from './frame.ts';
 import { HeaderBlock } from './header-block.ts';
 import { decodeHuffman } from './huffman.ts';
@@ -136,7 +137,7 @@ export class HpackDecoder {
     const start = this.#at;
     if (length > this.#end - start) throw malformed('a string ends behind its block');
     this.#at = start + length;
-    if (!coded) return latin1(this.#bytes, start, this.#at);
+    if (!coded) return byteStringOf(this.#bytes, start, this.#at);
     const text = decodeHuffman(this.#bytes, start, this.#at);
     if (text === undefined) throw malformed('a string is no Huffman code');
     return text;
@@ -152,12 +153,6 @@ const emptyBlock = new Uint8Array(0);
 
 function malformed(message: string): ConnectionError {
   return new ConnectionError(errorCode.compressionError, message);
-}
-
-function latin1(bytes: Uint8Array, start: number, end: number): string {
-  let text = '';
-  for (let i = start; i < end; i++) text += String.fromCharCode(bytes[i]!);
-  return text;
 }
 
 function equalRange(cached: Uint8Array, bytes: Uint8Array, start: number, end: number): boolean {

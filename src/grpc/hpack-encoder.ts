@@ -1,3 +1,4 @@
+import { Slab } from '../base/slab.ts';
 import { staticTable } from './static-table.ts';
 
 /** The first entry of each name; those of one name follow each other. */
@@ -8,6 +9,7 @@ for (let index = staticTable.length - 1; index > 0; index--) named.set(staticTab
 const prefixBytesMax = 7;
 /** Room for a usual block while it is made. */
 const scratch = new Uint8Array(2048);
+const slab = new Slab(8192);
 
 /**
  * Encodes header fields (name, value, name, value, …; one character per octet) with the static table and literals that
@@ -31,7 +33,9 @@ export function encodeHeaders(fields: readonly string[]): Uint8Array {
     if (nameIndex === 0) at = writeString(out, at, name);
     at = writeString(out, at, value);
   }
-  return out.slice(0, at);
+  const block = slab.take(at);
+  block.set(out.subarray(0, at));
+  return block;
 }
 
 function indexOfValue(first: number, value: string): number | undefined {

@@ -96,14 +96,11 @@ export class HttpExchange implements StreamOwner {
       body,
       remoteHost,
       left: () => this.#left(),
-      ...(identity !== undefined && { identity }),
+      identity,
     });
     if (response.body instanceof Uint8Array) {
       if (this.#over) return;
-      this.#writeHead(response.status, {
-        ...response.headers,
-        'content-length': String(response.body.length),
-      });
+      this.#writeHead(response.status, response.headers, response.body.length);
       this.#stream.sendData(emptyBytes, response.body, true);
     } else {
       await this.#sendBody(response, response.body);
@@ -141,13 +138,16 @@ export class HttpExchange implements StreamOwner {
     this.#stream.sendData(emptyBytes, emptyBytes, true);
   }
 
-  #writeHead(status: number, headers: Readonly<Record<string, string>>): void {
+  /** `length`: of a body that is all there. */
+  #writeHead(status: number, headers: HttpResponse['headers'], length?: number): void {
     const fields = [':status', String(status)];
-    for (const [name, value] of Object.entries(headers)) {
+    for (const name in headers) {
       const lower = name.toLowerCase();
-      // RFC 9113 §8.2.2: it has no place in HTTP/2.
-      if (lower !== 'connection' && lower !== 'transfer-encoding') fields.push(lower, value);
+      // RFC 9113 §8.2.2: they have no place in HTTP/2.
+      if (lower === 'connection' || lower === 'transfer-encoding') continue;
+      if (lower !== 'content-length' || length === undefined) fields.push(lower, headers[name]!);
     }
+    if (length !== undefined) fields.push('content-length', String(length));
     this.#stream.sendHeaders(encodeHeaders(fields), false);
   }
 }

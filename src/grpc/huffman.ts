@@ -1,7 +1,8 @@
 /**
  * HPACK's Huffman code (RFC 7541 appendix B). The code is canonical: codes ascend by length, then by symbol, so the
- * lengths say everything. Decoding walks a tree of octets in one flat table.
+ * lengths say everything. Decoding walks its tree four bits at a time.
  */
+import { byteStringOf } from '../base/protobuf.ts';
 
 /** Code lengths in bits of the symbols 0..255 and EOS, as runs of `length` or `length*count`. */
 const lengthRuns =
@@ -50,33 +51,46 @@ function buildTree(): Int16Array {
   return Int16Array.from(nodes);
 }
 
+const noSymbol = 257;
+
+/**
+ * Entry `node * 16 + nibble` is the node where those four bits lead, and above its eight bits the symbol that they end. No code is
+ * shorter than five bits, so there is at most one.
+ */
+const steps = Int32Array.from({ length: (tree.length / 2) * 16 }, (_, entry) => {
+  let node = entry >> 4;
+  let symbol = noSymbol;
+  for (let shift = 3; shift >= 0; shift--) {
+    node = tree[node * 2 + ((entry >> shift) & 1)]!;
+    if (node < 0) [symbol, node] = [-1 - node, 0];
+  }
+  return (symbol << 8) | node;
+});
+
+/** Where up to seven ones lead: there a text may end. */
+const paddedEnds = [0];
+while (paddedEnds.length < 8) paddedEnds.push(tree[paddedEnds.at(-1)! * 2 + 1]!);
+
+/** Room for a usual text while it is decoded. */
+const scratch = new Uint8Array(2048);
+
 /**
  * Text of coded bytes, one character per octet; undefined when they are no valid code: EOS inside, padding longer than
  * seven bits or not of ones (RFC 7541 §5.2).
  */
 export function decodeHuffman(bytes: Uint8Array, start: number, end: number): string | undefined {
-  let text = '';
+  const lengthMax = 2 * (end - start);
+  const text = lengthMax <= scratch.length ? scratch : new Uint8Array(lengthMax);
+  let length = 0;
   let node = 0;
-  let padding = 0;
-  let allOnes = true;
   for (let at = start; at < end; at++) {
-    const octet = bytes[at]!;
-    for (let shift = 7; shift >= 0; shift--) {
-      const bit = (octet >>> shift) & 1;
-      const next = tree[node * 2 + bit]!;
-      if (next < 0) {
-        const symbol = -1 - next;
-        if (symbol === endOfString) return undefined;
-        text += String.fromCharCode(symbol);
-        node = 0;
-        padding = 0;
-        allOnes = true;
-      } else {
-        node = next;
-        padding++;
-        if (bit === 0) allOnes = false;
-      }
+    for (let shift = 4; shift >= 0; shift -= 4) {
+      const step = steps[node * 16 + ((bytes[at]! >> shift) & 15)]!;
+      const symbol = step >> 8;
+      if (symbol === endOfString) return undefined;
+      if (symbol !== noSymbol) text[length++] = symbol;
+      node = step & 255;
     }
   }
-  return padding <= 7 && allOnes ? text : undefined;
+  return paddedEnds.includes(node) ? byteStringOf(text, 0, length) : undefined;
 }

@@ -97,7 +97,7 @@ export interface HttpRequest {
 
 export interface HttpServerRequest extends HttpRequest {
   /** The verified client certificate's subject. */
-  readonly identity?: Identity;
+  readonly identity?: Identity | undefined;
   /** The client's address. */
   readonly remoteHost: string;
   /** Aborted when the client leaves before the whole response has gone out. Made when asked for: few want to know. Absent: nobody can leave. */

@@ -110,7 +110,7 @@ function ask(
     body,
     remoteHost: request.socket.remoteAddress ?? '',
     left: () => (left ??= leavingOf(response)),
-    ...(identity !== undefined && { identity }),
+    identity,
     ...(repeated !== undefined && { repeated }),
   };
   return handle(asked);
