@@ -3,6 +3,7 @@ import { ApiError } from '../api/status.ts';
 import { storeMembers } from '../api/store-members.ts';
 import type { MemberAnswer } from '../api/store-members.ts';
 import type { Node } from '../api/types.ts';
+import { emptyBytes } from '../base/bytes.ts';
 import type { ProcessFacts } from '../base/process-metrics.ts';
 import type { EtcdClient } from '../etcd/client.ts';
 import { EtcdError } from '../etcd/errors.ts';
@@ -187,7 +188,7 @@ const tooManyRequestsResponse = textResponse(429, 'Too many requests, please try
 const endless: ReadonlySet<string> = new Set(['attach', 'exec', 'log', 'portforward', 'proxy']);
 
 function holdsSeatForever(info: RequestInfo): boolean {
-  return info.isResource && endless.has((info.subresource ?? '').split('/', 1)[0]!);
+  return info.isResource && info.subresource !== undefined && endless.has(info.subresource.split('/', 1)[0]!);
 }
 
 /** Prometheus' text format. */
@@ -382,26 +383,27 @@ export class ApiServer {
     const ended = this.#metrics.begin(info);
     const isReading = request.method === 'GET' || request.method === 'HEAD';
     const file = isReading ? this.#options.files?.get(info.path) : undefined;
-    const response = file ?? (await this.#withTimeout(request, info, this.#answer(request, info, id)));
+    // Everybody on its way adds to them.
+    const headers = { 'audit-id': id, 'cache-control': 'no-cache, private', ...this.#options.headers };
+    const response =
+      file ?? (await this.#withTimeout(request, info, this.#answer(request, info, id, headers)));
     ended(response.status);
-    const headers = {
-      'audit-id': id,
-      'cache-control': 'no-cache, private',
-      ...this.#options.headers,
-      ...response.headers,
-    };
-    if (request.method === 'HEAD') return { ...response, headers, body: new Uint8Array(0) };
-    return { ...response, headers };
+    Object.assign(headers, response.headers);
+    return { ...response, headers, body: request.method === 'HEAD' ? emptyBytes : response.body };
   }
 
-  async #answer(given: HttpServerRequest, info: RequestInfo, id: string): Promise<HttpResponse> {
+  async #answer(
+    given: HttpServerRequest,
+    info: RequestInfo,
+    id: string,
+    headers: Record<string, string>,
+  ): Promise<HttpResponse> {
     let trail: AuditTrail | undefined;
     let admitted: Admitted | undefined;
     let isKnown = false;
     const marked = (response: HttpResponse): HttpResponse | Promise<HttpResponse> => {
-      const headers = { ...response.headers, ...admitted?.headers };
-      const whole = admitted === undefined ? response : { ...response, headers };
-      return trail?.answered(whole) ?? whole;
+      Object.assign(headers, admitted?.headers);
+      return trail?.answered(response) ?? response;
     };
     try {
       const request = withProtocolToken(given);
@@ -439,12 +441,13 @@ export class ApiServer {
     }
   }
 
-  async #answerResource(
+  /** Throws, or rejects with, ApiError and EtcdError. */
+  #answerResource(
     request: HttpServerRequest,
     info: ResourceRequest,
     user: User,
     annotate: Annotate,
-  ): Promise<HttpResponse> {
+  ): HttpResponse | Promise<HttpResponse> {
     const virtual = this.#virtual.find(info);
     if (virtual !== undefined) return this.#virtual.handle(virtual, request, info, user);
     const binding = asPodBinding(request, info);
@@ -499,23 +502,21 @@ export class ApiServer {
   }
 
   /** A watch and a followed log last as long as the client wants; all else has a minute. */
-  async #withTimeout(
+  #withTimeout(
     request: HttpServerRequest,
     info: RequestInfo,
     answer: Promise<HttpResponse>,
   ): Promise<HttpResponse> {
-    const { clock } = this.#platform;
-    let cancel = (): void => {};
-    const late = new Promise<HttpResponse>((resolve) => {
-      const timer = clock.setTimer(this.#requestTimeoutMillis, () => {
+    return new Promise((resolve, reject) => {
+      const timer = this.#platform.clock.setTimer(this.#requestTimeoutMillis, () => {
         const error = timeout('request did not complete within the allotted timeout', 1);
         resolve(errorResponse(error, negotiateOrJson(request, info.query)));
       });
-      cancel = () => timer.cancel();
+      answer.then((response) => {
+        timer.cancel();
+        resolve(response);
+      }, reject);
     });
-    const response = await Promise.race([answer, late]);
-    cancel();
-    return response;
   }
 
   async #bootstrap(): Promise<void> {

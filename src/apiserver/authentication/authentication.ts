@@ -40,7 +40,8 @@ export class Authentication {
   /** Rejects with ApiError Unauthorized. */
   async authenticate(request: HttpServerRequest): Promise<User> {
     for (const way of this.#ways) {
-      const user = await way.authenticate(request);
+      const answer = way.authenticate(request);
+      const user = answer instanceof Promise ? await answer : answer;
       if (user !== undefined) return withAuthenticated(user);
     }
     // A certificate that made nobody of its owner was shown in vain.

@@ -30,7 +30,8 @@ export class Authorization implements Authorizer {
   async authorize(attributes: Attributes): Promise<Verdict> {
     const reasons: string[] = [];
     for (const authorizer of this.#authorizers) {
-      const verdict = await authorizer.authorize(attributes);
+      const answer = authorizer.authorize(attributes);
+      const verdict = answer instanceof Promise ? await answer : answer;
       if (verdict.decision !== 'no-opinion') return verdict;
       if (verdict.reason !== '') reasons.push(verdict.reason);
     }
@@ -68,8 +69,9 @@ export function attributesOf(user: User, info: RequestInfo): Attributes {
     resource,
     subresource,
     namespace,
+    name,
   } as const;
-  if (verb !== 'list' && verb !== 'watch' && verb !== 'deletecollection') return { ...attributes, name };
+  if (verb !== 'list' && verb !== 'watch' && verb !== 'deletecollection') return attributes;
   const fieldSelector = fieldRequirementsOf(query.get('fieldSelector') ?? '');
   // A list of one name is a question about that name.
   const named = fieldSelector.find(({ field, negated }) => field === 'metadata.name' && !negated);

@@ -1,11 +1,20 @@
-import { toHex } from '../../base/bytes.ts';
 import type { Random } from '../../platform/random.ts';
+
+const hexDigits = '0123456789abcdef';
+const dash = 0x2d;
+/** Where the two digits of each byte stand. */
+const places = [0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34];
+/** A text that is made at once is flat; one of twenty pieces is joined by whoever reads it first. */
+const codes = Array.from({ length: 36 }, () => dash);
 
 /** RFC 9562 version 4: what tells objects of the same name apart over time. */
 export function uuid(random: Random): string {
-  const bytes = random.bytes(16);
+  const bytes = random.bytes(places.length);
   bytes[6] = (bytes[6]! & 0x0f) | 0x40;
   bytes[8] = (bytes[8]! & 0x3f) | 0x80;
-  const hex = toHex(bytes);
-  return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${hex.slice(12, 16)}-${hex.slice(16, 20)}-${hex.slice(20)}`;
+  for (let i = 0; i < places.length; i++) {
+    codes[places[i]!] = hexDigits.charCodeAt(bytes[i]! >> 4);
+    codes[places[i]! + 1] = hexDigits.charCodeAt(bytes[i]! & 15);
+  }
+  return String.fromCharCode(...codes);
 }

@@ -2,7 +2,8 @@ import { badRequest, invalid } from '../../api/errors.ts';
 import type { FieldError } from '../../api/field-error.ts';
 import { listOf, mapOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
-import { dryRunProblems, isTrue } from './write-options.ts';
+import { isTrue } from './request-info.ts';
+import { dryRunProblems } from './write-options.ts';
 
 /** meta/v1 DeleteOptions. */
 export interface DeleteOptions {

@@ -88,19 +88,15 @@ export class ResourceHandler {
       ),
     });
     if (resource.deprecation !== undefined) call.warnings.add(resource.deprecation);
-    return withWarnings(await this.#respond(call), call.warnings);
-  }
-
-  /** Refusals are answers here already, so that warnings go with them. */
-  async #respond(call: ResourceCall): Promise<HttpResponse> {
-    const { subresource } = call.info;
+    const { subresource } = info;
     try {
-      return await (subresource === undefined
-        ? this.#handleObject(call)
-        : this.#handleSubresource(call, subresource));
+      const answer =
+        subresource === undefined ? this.#handleObject(call) : this.#handleSubresource(call, subresource);
+      return withWarnings(await answer, call.warnings);
     } catch (error) {
-      if (error instanceof ApiError) return errorResponse(error, call.serializer);
-      throw error;
+      if (!(error instanceof ApiError)) throw error;
+      // Warnings go with refusals too.
+      return withWarnings(errorResponse(error, call.serializer), call.warnings);
     }
   }
 

@@ -35,11 +35,11 @@ export function textResponse(status: number, text: string, headers: Headers = {}
 }
 
 /** The response with a Warning header for each sentence. */
-export function withWarnings(response: HttpResponse, sentences: Iterable<string>): HttpResponse {
-  const text = shortened([...new Set(sentences)])
+export function withWarnings(response: HttpResponse, sentences: ReadonlySet<string>): HttpResponse {
+  if (sentences.size === 0) return response;
+  const text = shortened([...sentences])
     .map((one) => `299 - ${JSON.stringify(one)}`)
     .join(', ');
-  if (text === '') return response;
   // A header holds bytes, and no controls: JSON has escaped all but this one.
   const warning = byteStringOf(encodeUtf8(text.replaceAll('\x7f', '\\u007f')));
   return { ...response, headers: { ...response.headers, warning } };

@@ -4,6 +4,7 @@ import type { FieldValidation } from '../../api/schema/walker.ts';
 import { superuser } from '../authentication/user.ts';
 import type { User } from '../authentication/user.ts';
 import type { Fence } from '../storage/fence.ts';
+import { isTrue } from './request-info.ts';
 
 /** On whose behalf something is written, and how. */
 export interface WriteOptions {
@@ -79,7 +80,7 @@ export function writeParametersOf(
     fieldManager,
     // Warn is what the real server does when nothing is said.
     fieldValidation: (fieldValidation || 'Warn') as FieldValidation,
-    force: force !== null && isTrue(force),
+    force: isTrue(force),
   };
 }
 
@@ -100,11 +101,6 @@ function fieldManagerProblems(name: string): FieldError[] {
     errors.push({ type: 'Invalid', field, value: name, detail });
   }
   return errors;
-}
-
-/** Go's idea of a boolean parameter: whatever does not say no. */
-export function isTrue(text: string): boolean {
-  return text !== '0' && text.toLowerCase() !== 'false';
 }
 
 /** What is wrong with the values of `dryRun`. */

@@ -46,7 +46,7 @@ export async function readObjects(
     const selected = all.filter((one) => matches?.(one as ApiObject) ?? true);
     return piecesResponse(contentType, list(await current(selected), {}));
   };
-  const warnings = served.deprecation === undefined ? [] : [served.deprecation];
+  const warnings = new Set(served.deprecation === undefined ? [] : [served.deprecation]);
   try {
     return withWarnings(await respond(), warnings);
   } catch (error) {

@@ -77,7 +77,10 @@ export class VirtualHandler {
     const manager = fieldManager || managerOf(request.headers['user-agent']);
     const object = withAsker(asked, served, { manager, subresource: '', nowMillis });
     const answer = completeAnswer(await create({ object, user, nowMillis }), served);
-    return withWarnings(valueResponse(201, answer, negotiateOrJson(request, query)), decoded.warnings);
+    return withWarnings(
+      valueResponse(201, answer, negotiateOrJson(request, query)),
+      new Set(decoded.warnings),
+    );
   }
 }
 
