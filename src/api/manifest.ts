@@ -2,8 +2,9 @@ import { LineCounter, parseAllDocuments } from 'yaml';
 
 import { err, ok } from '../base/result.ts';
 import type { Result } from '../base/result.ts';
+import { roundingProblem } from './rounded-integers.ts';
 import type { ApiObject, NewObject } from './types.ts';
-import { lineOf, toPlain, yamlSentence, type YamlPath } from './yaml-places.ts';
+import { lineOf, roundedIn, toPlain, yamlSentence, type YamlPath } from './yaml-places.ts';
 
 /** No file of manifests has more; a bound against YAML that expands. */
 const documentsMax = 10_000;
@@ -40,6 +41,10 @@ export function parseManifests(
     if (value.value === null || value.value === undefined) continue;
     const found = manifestsIn(value.value, `${file}:${lineAt([])}`);
     if (!found.ok) return found;
+    // Of a List it is not known which item has them: a definition in it counts.
+    const rounded = roundedIn(document);
+    const losses = found.value.map(({ object }) => roundingProblem(rounded, object.kind));
+    if (losses.length > 0 && !losses.includes(undefined)) return err(`${file}:${lineAt([])}: ${losses[0]}`);
     for (const { object, path } of found.value) {
       const mistake = check(object);
       if (mistake !== undefined) {

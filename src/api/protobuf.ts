@@ -26,7 +26,10 @@ export function decodeProtobuf(bytes: Uint8Array, type: string): Result<Decoded,
     if (kind !== wanted.kind || (isVersioned && apiVersion !== wanted.apiVersion)) {
       return err(wrongKind(apiVersion, kind, wanted));
     }
-    return ok({ object: withKind(readMessage(structNamed(type), raw), kind, apiVersion), warnings: [] });
+    return ok({
+      object: withKind(readMessage(structNamed(type), raw, true), kind, apiVersion),
+      warnings: [],
+    });
   } catch (problem) {
     if (problem instanceof ProtoError) return err(unrecognized(problem.message, bytes, type));
     throw problem;

@@ -1,8 +1,10 @@
-import { visit } from 'yaml';
+import { isPair, visit } from 'yaml';
 import type { Alias, Document, ErrorCode, LineCounter, YAMLError } from 'yaml';
 
 import { err, ok } from '../base/result.ts';
 import type { Result } from '../base/result.ts';
+import { isRounded } from './rounded-integers.ts';
+import type { RoundedInteger } from './rounded-integers.ts';
 
 export type YamlPath = readonly (string | number)[];
 
@@ -83,4 +85,17 @@ function keyNodeOf(map: unknown, key: string): unknown {
 function rangeOf(node: unknown): readonly [number, number, number] | undefined {
   const range = (node as { range?: readonly [number, number, number] | null } | undefined)?.range;
   return range ?? undefined;
+}
+
+/** The integers that `document` has exactly, and its value has not. */
+export function roundedIn(document: Document): readonly RoundedInteger[] {
+  const rounded: RoundedInteger[] = [];
+  visit(document, {
+    Scalar(_, { value, source: text = '' }, path) {
+      if (typeof value !== 'number' || !isRounded(text)) return;
+      const parent = path.at(-1);
+      rounded.push({ text, key: isPair(parent) ? String(parent.key) : '' });
+    },
+  });
+  return rounded;
 }

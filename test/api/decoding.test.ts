@@ -125,12 +125,12 @@ describe('the JSON reader', () => {
       fc.property(fc.json(), (text) => {
         expect(readJson(text)).toEqual({
           ok: true,
-          value: { value: JSON.parse(text) as unknown, duplicates: [] },
+          value: { value: JSON.parse(text) as unknown, duplicates: [], rounded: [] },
         });
         const twice = readJson(`{"x":${text},"x":${text}}`);
         expect(twice).toEqual({
           ok: true,
-          value: { value: { x: JSON.parse(text) as unknown }, duplicates: ['x'] },
+          value: { value: { x: JSON.parse(text) as unknown }, duplicates: ['x'], rounded: [] },
         });
       }),
     );

@@ -71,6 +71,7 @@ describe('the answer of a webhook', () => {
     { allowed: false, status: { code: 99_999 } },
     { allowed: false, status: { details: { retryAfterSeconds: '1\n' } } },
     { patchType: 'JSONPatch', patch: '!!' },
+    { patchType: 'JSONPatch', patch: btoa('[{"op": "add", "path": "/a", "value": 9007199254740993}]') },
     { patchType: 'JSONPatch', patch: Buffer.from('{}').toString('base64') },
   ])('is none when it is %j', async (response) => {
     const { h } = await start(response);

@@ -1,6 +1,7 @@
 import { decodeBase64 } from '../../base/base64.ts';
 import { isMap, setOwn, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { isRounded, roundingSentence } from '../rounded-integers.ts';
 import { escapeName, unescapeName } from './declarations.ts';
 import type { Declaration } from './environment.ts';
 import { EvaluationError } from './failure.ts';
@@ -92,7 +93,9 @@ class JsonList extends List {
   #alike<T>(index: Map<string, T[]>, item: Value): T[] {
     const keys = this.#declaration?.listMapKeys ?? [];
     const parts = item instanceof Mapping ? keys.map((key) => item.get(key) ?? null) : [item];
-    const text = JSON.stringify(parts.map((part) => (isNumber(part) ? jsonOfValue(part) : textOf(part))));
+    const text = JSON.stringify(
+      parts.map((part) => (isNumber(part) ? Number(part instanceof Uint ? part.value : part) : textOf(part))),
+    );
     if (!index.has(text)) index.set(text, []);
     return index.get(text)!;
   }
@@ -167,7 +170,12 @@ class JsonObject extends Mapping {
 /** What a program made, as JSON; times and durations are text. @throws EvaluationError for what has no JSON */
 export function jsonOfValue(value: Value): unknown {
   if (value === null || typeof value === 'boolean' || typeof value === 'string') return value;
-  if (isNumber(value)) return Number(value instanceof Uint ? value.value : value);
+  if (typeof value === 'number') return value;
+  if (isNumber(value)) {
+    const text = String(value instanceof Uint ? value.value : value);
+    if (isRounded(text)) throw new EvaluationError(roundingSentence(text));
+    return Number(text);
+  }
   if (value instanceof List) return Array.from(value, jsonOfValue);
   if (value instanceof Mapping) {
     const json: Record<string, unknown> = {};

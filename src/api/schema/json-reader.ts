@@ -1,24 +1,28 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { nestingMax } from '../nesting.ts';
+import { isRounded } from '../rounded-integers.ts';
+import type { RoundedInteger } from '../rounded-integers.ts';
 
 /**
- * A JSON reader that says what JSON.parse does not: which fields came twice, and what is wrong in the words
- * of Go's encoding/json, which clients' users know. JSON.parse is the fast path; this runs when it fails or
- * when the text has more keys than the value.
+ * A JSON reader that says what JSON.parse does not: which fields came twice, which integers were rounded, and what is
+ * wrong in the words of Go's encoding/json, which clients' users know. JSON.parse is the fast path; this runs when it
+ * fails, when the text has more keys than the value, or when a number is very large.
  */
 
 export interface JsonText {
   readonly value: unknown;
   /** Paths of fields that came more than once, each once per repetition. The last one counts. */
   readonly duplicates: readonly string[];
+  readonly rounded: readonly RoundedInteger[];
 }
 
 /** Reads `text`; the error is Go's sentence. */
 export function readJson(text: string): Result<JsonText, string> {
   try {
     const value: unknown = JSON.parse(text);
-    if (countKeysInText(text) === countKeysInValue(value, 0)) return ok({ value, duplicates: [] });
+    if (countKeysInText(text) === countKeysInValue(value, 0))
+      return ok({ value, duplicates: [], rounded: [] });
   } catch {
     // Syntax errors are described by the reader below.
   }
@@ -38,8 +42,9 @@ function countKeysInText(text: string): number {
   return count;
 }
 
-/** Infinity for what is too deep. Plain loops: this is done for every body. */
+/** Infinity for what is too deep or too large. Plain loops: this is done for every body. */
 function countKeysInValue(value: unknown, depth: number): number {
+  if (typeof value === 'number') return Math.abs(value) > Number.MAX_SAFE_INTEGER ? Infinity : 0;
   if (typeof value !== 'object' || value === null) return 0;
   if (depth >= nestingMax) return Infinity;
   let count = 0;
@@ -62,6 +67,7 @@ function isSpace(code: number): boolean {
 class Reader {
   readonly #text: string;
   readonly #duplicates: string[] = [];
+  readonly #rounded: RoundedInteger[] = [];
   #at = 0;
   #problem = '';
 
@@ -75,7 +81,9 @@ class Reader {
       this.#skipSpace();
       if (this.#at < this.#text.length) this.#fail('after top-level value');
     }
-    return this.#problem === '' ? ok({ value, duplicates: this.#duplicates }) : err(this.#problem);
+    return this.#problem === ''
+      ? ok({ value, duplicates: this.#duplicates, rounded: this.#rounded })
+      : err(this.#problem);
   }
 
   #fail(where: string): undefined {
@@ -103,7 +111,7 @@ class Reader {
     if (character === 't') return this.#literal('true', true);
     if (character === 'f') return this.#literal('false', false);
     if (character === 'n') return this.#literal('null', null);
-    return this.#number();
+    return this.#number(path);
   }
 
   #object(path: string, depth: number): unknown {
@@ -185,7 +193,7 @@ class Reader {
     return value;
   }
 
-  #number(): unknown {
+  #number(path: string): unknown {
     const match = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?/.exec(this.#text.slice(this.#at, this.#at + 400));
     if (match === null) {
       if (this.#text[this.#at] === '-') {
@@ -194,8 +202,10 @@ class Reader {
       }
       return this.#fail('looking for beginning of value');
     }
-    this.#at += match[0].length;
-    return Number(match[0]);
+    const [text] = match;
+    this.#at += text.length;
+    if (isRounded(text)) this.#rounded.push({ text, key: path.slice(path.lastIndexOf('.') + 1) });
+    return Number(text);
   }
 }
 

@@ -3,9 +3,10 @@ import { decodeUtf8 } from '../../base/bytes.ts';
 import { ProtoError, ProtoReader, wire } from '../../base/protobuf.ts';
 import { setOwn } from '../json.ts';
 import type { JsonMap } from '../json.ts';
-import { embeddedJson } from '../nesting.ts';
 import { canonicalQuantityText, quantityShapeMessage } from '../quantity.ts';
+import { roundingProblem, roundingSentence } from '../rounded-integers.ts';
 import { formatTime } from '../time.ts';
+import { readJson } from './json-reader.ts';
 import { isKnownType, structNamed } from './library.ts';
 import { readUnknown, startsWithMagic } from './protobuf-envelope.ts';
 import type { Field, FieldType, Inline, ListType, ScalarType, Struct, VariantType } from './schema.ts';
@@ -19,8 +20,12 @@ import { fromSlots, isLeftOut, isSortedMap, zeroOf } from './zero.ts';
 /** No object nests deeper; more is an attack. */
 const depthMax = 100;
 
-/** @throws ProtoError when the bytes are not such a message */
-export function readMessage(struct: Struct, bytes: Uint8Array): Record<string, unknown> {
+/** Of the message that is being read. */
+let isExact = false;
+
+/** `exactly`: integers are refused sooner than rounded. @throws ProtoError when the bytes are not such a message */
+export function readMessage(struct: Struct, bytes: Uint8Array, exactly = false): Record<string, unknown> {
+  isExact = exactly;
   return readStruct(struct, new ProtoReader(bytes), 0);
 }
 
@@ -161,7 +166,7 @@ function readScalar(type: ScalarType, reader: ProtoReader, depth: number): unkno
     case 'int32':
       return reader.int32();
     case 'int64':
-      return reader.int64();
+      return readInt64(reader);
     case 'float64':
       return readDouble(reader);
     case 'Quantity':
@@ -181,6 +186,12 @@ function readScalar(type: ScalarType, reader: ProtoReader, depth: number): unkno
     case 'any':
       throw new ProtoError('protobuf has no values of any type');
   }
+}
+
+function readInt64(reader: ProtoReader): number {
+  const value = reader.int64Exact();
+  if (typeof value === 'bigint' && isExact) throw new ProtoError(roundingSentence(String(value)));
+  return Number(value);
 }
 
 function readDouble(reader: ProtoReader): number {
@@ -249,9 +260,11 @@ function readRaw(reader: ProtoReader, depth: number): unknown {
       throw new ProtoError(`no kind "${kind}" is registered for version "${apiVersion}"`);
     return { ...readStruct(structNamed(type), new ProtoReader(inner), depth + 1), kind, apiVersion };
   }
-  const value = embeddedJson(decodeUtf8(raw));
-  if (value === undefined) throw new ProtoError('a raw value holds no JSON');
-  return value;
+  const read = readJson(decodeUtf8(raw));
+  if (!read.ok) throw new ProtoError('a raw value holds no JSON');
+  const loss = isExact ? roundingProblem(read.value.rounded) : undefined;
+  if (loss !== undefined) throw new ProtoError(loss);
+  return read.value.value;
 }
 
 function sortedMap(map: JsonMap): JsonMap {

@@ -2,9 +2,11 @@ import { decodeUtf8 } from '../../base/bytes.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { isMap } from '../json.ts';
+import { roundingProblem } from '../rounded-integers.ts';
 import type { ApiError } from '../status.ts';
 import { canonicalizeAs } from './custom-object.ts';
 import { readJson } from './json-reader.ts';
+import type { JsonText } from './json-reader.ts';
 import {
   cannotBeHandled,
   kindOfType,
@@ -37,13 +39,12 @@ export function decodeJson(
   const read = readJson(text);
   if (!read.ok)
     return err(unrecognized(`couldn't get version/kind; json parse error: ${read.error}`, bytes, type));
-  const { value, duplicates } = read.value;
   return decodeValue(
-    value,
+    read.value,
     type,
     mode,
     bytes,
-    duplicates.map((path) => `duplicate field "${path}"`),
+    read.value.duplicates.map((path) => `duplicate field "${path}"`),
   );
 }
 
@@ -55,11 +56,11 @@ export function decodeYaml(
 ): Result<Decoded, ApiError> {
   const read = readYaml(decodeUtf8(bytes));
   if (!read.ok) return err(unrecognized(read.error, bytes, type));
-  return decodeValue(read.value.value, type, mode, bytes, read.value.duplicates);
+  return decodeValue(read.value, type, mode, bytes, read.value.duplicates);
 }
 
 function decodeValue(
-  value: unknown,
+  { value, rounded }: Pick<JsonText, 'value' | 'rounded'>,
   type: TypeReference,
   mode: FieldValidation,
   bytes: Uint8Array,
@@ -93,6 +94,8 @@ function decodeValue(
   }
   const canonical = canonicalizeAs({ ...source, kind, apiVersion }, type);
   if (!canonical.ok) return err(cannotBeHandled(withNumberAsSent(canonical.error, bytes), wanted));
+  const loss = roundingProblem(rounded, kind);
+  if (loss !== undefined) return err(cannotBeHandled(loss, wanted));
   const complaints = [...repeated, ...canonical.value.unknownFields.map((path) => `unknown field "${path}"`)];
   if (mode === 'Strict' && complaints.length > 0) {
     const sentence = `strict decoding error: ${complaints.join(', ')}`;

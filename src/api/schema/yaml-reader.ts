@@ -5,11 +5,14 @@ import { must } from '../../base/assert.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { isTooDeep, nestingMax } from '../nesting.ts';
+import type { RoundedInteger } from '../rounded-integers.ts';
+import { roundedIn } from '../yaml-places.ts';
 
 export interface YamlText {
   readonly value: unknown;
   /** `line 7: key "a" already set in map`, once per repetition. The last one counts. */
   readonly duplicates: readonly string[];
+  readonly rounded: readonly RoundedInteger[];
 }
 
 /** An anchor may be used so often before the document counts as an attack. */
@@ -33,7 +36,8 @@ export function readYaml(text: string): Result<YamlText, string> {
     // Aliases that are unknown, too many, or merge what is no map.
     return err(`yaml: ${(error as Error).message}`);
   }
-  return isTooDeep(value) ? err(tooDeep) : ok({ value, duplicates: repeatedKeys(document, lines) });
+  if (isTooDeep(value)) return err(tooDeep);
+  return ok({ value, duplicates: repeatedKeys(document, lines), rounded: roundedIn(document) });
 }
 
 /** Undefined for what is too deep. The composer recurses, and V8 aborts when it has to compile a pattern at the end of its stack. */

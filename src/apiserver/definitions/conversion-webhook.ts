@@ -2,7 +2,9 @@ import { unclassified } from '../../api/errors.ts';
 import { equalJson, listOf, mapOf, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
 import type { Conversion } from '../../api/resource.ts';
+import { roundingProblem } from '../../api/rounded-integers.ts';
 import { canonicalize } from '../../api/schema/canonical.ts';
+import { readJson } from '../../api/schema/json-reader.ts';
 import type { ApiObject } from '../../api/types.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
@@ -84,12 +86,11 @@ async function ask(
 }
 
 function convertedIn(text: string, uid: string): Result<readonly unknown[], string> {
-  let review: JsonMap;
-  try {
-    review = mapOf(JSON.parse(text));
-  } catch {
-    return err('its answer is no JSON');
-  }
+  const read = readJson(text);
+  if (!read.ok) return err('its answer is no JSON');
+  const loss = roundingProblem(read.value.rounded);
+  if (loss !== undefined) return err(loss);
+  const review = mapOf(read.value.value);
   if (review['response'] === undefined) return err('no response provided');
   const response = mapOf(review['response']);
   if (response['uid'] !== uid) {

@@ -13,6 +13,7 @@ import { applyOperations } from '../../api/json-patch.ts';
 import { applyMergePatch } from '../../api/merge-patch.ts';
 import { apiVersionOf } from '../../api/resource.ts';
 import type { Resource } from '../../api/resource.ts';
+import { roundingProblem } from '../../api/rounded-integers.ts';
 import { conversionProblem } from '../../api/schema/conversion-problem.ts';
 import { canonicalizeAs } from '../../api/schema/custom-object.ts';
 import { readJson } from '../../api/schema/json-reader.ts';
@@ -82,6 +83,8 @@ function readPatch(request: HttpRequest, kind: Kind, type: TypeReference): Patch
   const read = (prefix: string): { readonly value: unknown; readonly duplicates: readonly string[] } => {
     const result = readJson(text);
     if (!result.ok) throw badRequest(`${prefix}${result.error}`);
+    const loss = roundingProblem(result.value.rounded, kind.kind);
+    if (loss !== undefined) throw badRequest(`${prefix}${loss}`);
     return result.value;
   };
   const wanted = typeof type === 'string' ? kind : undefined;

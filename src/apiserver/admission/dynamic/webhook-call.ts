@@ -1,7 +1,9 @@
 import { internal } from '../../../api/errors.ts';
 import { isMap, listOf, mapOf, textOf } from '../../../api/json.ts';
 import type { JsonMap } from '../../../api/json.ts';
+import { roundingProblem } from '../../../api/rounded-integers.ts';
 import { canonicalize } from '../../../api/schema/canonical.ts';
+import { readJson } from '../../../api/schema/json-reader.ts';
 import { ApiError } from '../../../api/status.ts';
 import type { Status } from '../../../api/status.ts';
 import type { ApiObject } from '../../../api/types.ts';
@@ -127,19 +129,21 @@ function readable(response: JsonMap): Result<JsonMap, string> {
   const code = Number(status.value.value['code'] ?? 0);
   if (code > statusCodeMax) return err(`received invalid webhook response: ${code} is no status code`);
   const operations = operationsIn(response['patch'] ?? '');
-  if (!Array.isArray(operations)) return err('received undecodable patch in webhook response');
-  return ok({ ...response, status: status.value.value, operations });
+  if (!operations.ok) return operations;
+  return ok({ ...response, status: status.value.value, operations: operations.value });
 }
 
-function operationsIn(patch: unknown): unknown {
+function operationsIn(patch: unknown): Result<readonly unknown[], string> {
+  const undecodable = 'received undecodable patch in webhook response';
   const bytes = typeof patch === 'string' ? decodeBase64(patch) : undefined;
-  if (bytes === undefined) return undefined;
-  try {
-    // Go writes a list that nobody made as null.
-    return bytes.length === 0 ? [] : (JSON.parse(decodeUtf8(bytes)) ?? []);
-  } catch {
-    return undefined;
-  }
+  if (bytes === undefined) return err(undecodable);
+  const read = readJson(decodeUtf8(bytes) || '[]');
+  if (!read.ok) return err(undecodable);
+  const loss = roundingProblem(read.value.rounded);
+  if (loss !== undefined) return err(`${undecodable}: ${loss}`);
+  // Go writes a list that nobody made as null.
+  const operations = read.value.value ?? [];
+  return Array.isArray(operations) ? ok(operations) : err(undecodable);
 }
 
 /** Where a `clientConfig` leads. */
