@@ -165,6 +165,8 @@ export interface ApiServerOptions {
   readonly watchSecondsMin?: number | undefined;
   /** What every answer says besides. */
   readonly headers?: Readonly<Record<string, string>>;
+  /** What an answer is sent as. Absent: as it is. */
+  readonly compress?: (request: HttpServerRequest, response: HttpResponse) => HttpResponse;
   /** What other API servers know this one by, which passes requests on to them. */
   readonly proxyClient?: ClientCertificate;
   /** What anybody may read, by its path: a page that shows nothing until somebody says in it who he is. */
@@ -389,7 +391,9 @@ export class ApiServer {
       file ?? (await this.#withTimeout(request, info, this.#answer(request, info, id, headers)));
     ended(response.status);
     Object.assign(headers, response.headers);
-    return { ...response, headers, body: request.method === 'HEAD' ? emptyBytes : response.body };
+    if (request.method === 'HEAD') return { ...response, headers, body: emptyBytes };
+    const whole = { ...response, headers };
+    return this.#options.compress?.(request, whole) ?? whole;
   }
 
   async #answer(

@@ -8,6 +8,7 @@ import { ApiServer, defaultVersion } from '../apiserver/api-server.ts';
 import { NetworkError } from '../platform/errors.ts';
 import { checkCertificateRequest } from '../platform/os/os-certificate-request.ts';
 import { limitHeapGrowth, limitInlining } from '../platform/os/engine-limits.ts';
+import { gzipIfLong } from '../platform/os/gzip.ts';
 import { createOsPlatform } from '../platform/os/os-platform.ts';
 import type { PortRange } from '../apiserver/services/port-range.ts';
 import type { StorageMediaType } from '../apiserver/storage/stored-value.ts';
@@ -140,6 +141,7 @@ async function runApiServer(command: Command, version: string | false, signal: A
     ...readTokenTable(flags),
     enableBootstrapTokenAuth: flags['enable-bootstrap-token-auth'] === true,
     files: consoleFiles(),
+    compress: gzipIfLong,
     ...(proxyClient !== undefined && { proxyClient }),
   });
   let failure: string | undefined;

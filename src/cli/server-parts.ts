@@ -2,6 +2,7 @@
 
 export { ApiServer } from '../apiserver/api-server.ts';
 export { ControllerManager } from '../controllers/controller-manager.ts';
+export { gzipIfLong } from '../platform/os/gzip.ts';
 export { checkCertificateRequest } from '../platform/os/os-certificate-request.ts';
 export { Scheduler } from '../scheduler/scheduler.ts';
 export { clusterFirstObjects } from './first-objects.ts';

@@ -236,6 +236,7 @@ export async function runServer(
     }),
     isOnOneMachine: config.apiListen.host.startsWith('127.'),
     files: consoleFiles(),
+    compress: parts.gzipIfLong,
     storeMembers: () => askMembers(platform, config, clientOf(platform)),
   });
   try {
