@@ -98,11 +98,7 @@ export class SimulatedHttp implements Http {
     );
   }
 
-  request(address: Address, request: HttpRequest, options: HttpRequestOptions): Promise<HttpResponse> {
-    return this.upgrade(address, request, options);
-  }
-
-  upgrade(
+  request(
     address: Address,
     request: HttpRequest,
     options: HttpRequestOptions,

@@ -32,8 +32,7 @@ export function withCors(platform: Platform, origins: readonly string[]): Platfo
     };
   const { network } = platform;
   const http: Http = {
-    request: (address, request, options) => network.http.request(address, request, options),
-    upgrade: (address, request, options, accept) => network.http.upgrade(address, request, options, accept),
+    request: (...given) => network.http.request(...given),
     serve: (address, handle, options) => network.http.serve(address, answer(handle), options),
   };
   return { ...platform, network: { ...network, http } };

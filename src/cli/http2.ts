@@ -9,8 +9,7 @@ export const http2StreamsMax = 250;
 export function withHttp2(platform: Platform, streamsMax = http2StreamsMax): Platform {
   const { network } = platform;
   const http: Http = {
-    request: (address, request, options) => network.http.request(address, request, options),
-    upgrade: (address, request, options, accept) => network.http.upgrade(address, request, options, accept),
+    request: (...given) => network.http.request(...given),
     serve(address, handle, options) {
       const server = new GrpcServer(platform, { methods: new Map(), http: handle, streamsMax });
       return network.http.serve(address, handle, { ...options, http2: server.accept });

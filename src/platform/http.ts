@@ -11,17 +11,15 @@ export interface Http {
   /**
    * Resolves when the response head is there. Rejects with a NetworkError if the connection fails;
    * `aborted` when `signal` aborts. A body that breaks later throws from its iterator.
+   *
+   * `accept` is for a request with an `upgrade` header. When the server agrees (101), it is given the connection before this
+   * resolves; otherwise the answer is like any other.
    */
-  request(address: Address, request: HttpRequest, options: HttpRequestOptions): Promise<HttpResponse>;
-  /**
-   * Asks the server to speak something else from now on: the request has an `upgrade` header. When it agrees (101), `accept` is
-   * given the connection before this resolves; otherwise the answer is like any other. Rejects like `request`.
-   */
-  upgrade(
+  request(
     address: Address,
     request: HttpRequest,
     options: HttpRequestOptions,
-    accept: (stream: ByteStream) => StreamEvents,
+    accept?: (stream: ByteStream) => StreamEvents,
   ): Promise<HttpResponse>;
 }
 

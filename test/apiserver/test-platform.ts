@@ -109,7 +109,6 @@ export function testPlatform(
       http: {
         serve: async (address) => ({ address, close: async () => {} }),
         request: (address, request) => (kubelet ?? refuse)(address, request),
-        upgrade: (address, request) => (kubelet ?? refuse)(address, request),
       },
       links: { listen: refuse, connect: refuse },
       streams: { listen: refuse, connect: refuse },

@@ -132,10 +132,6 @@ export class FakeHttp implements Http {
     return { ...response, body: untilBroken(response.body, broken) };
   }
 
-  async upgrade(): Promise<never> {
-    throw new NetworkError('EOTHER', 'the fake network has no other protocols');
-  }
-
   /** The host dies: what is open breaks, and new connections are refused. */
   kill(port: number): void {
     this.handlers.delete(port);

@@ -165,7 +165,7 @@ export function networkCompliance(name: string, make: () => Promise<NetworkWorld
               headers: { connection: 'Upgrade', upgrade: 'echo' },
               body: new Uint8Array(0),
             };
-            const answer = a.network.http.upgrade(listener.address, request, { tls: 'none' }, (opened) => {
+            const answer = a.network.http.request(listener.address, request, { tls: 'none' }, (opened) => {
               stream = opened;
               return received;
             });

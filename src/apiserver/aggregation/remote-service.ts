@@ -133,9 +133,7 @@ export class RemoteService {
       const response = await handOn(request.headers, (kept, accept) => {
         const headers = { ...kept, ...identity.headers, host: this.#tls.serverName };
         const passed = { method, path, headers, repeated: identity.repeated, body };
-        return accept === undefined
-          ? http.request(address.value, passed, options)
-          : http.upgrade(address.value, passed, options, accept);
+        return http.request(address.value, passed, options, accept);
       });
       // It would lead the client, who trusts this server, to wherever that one likes.
       if (response.status >= 300 && response.status < 400 && response.headers['location'] !== undefined)

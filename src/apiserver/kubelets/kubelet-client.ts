@@ -85,10 +85,7 @@ export class KubeletClient {
       ...(timeoutMillis !== undefined && { timeoutMillis }),
       ...(dial !== undefined && { dial }),
     };
-    const { http } = this.#platform.network;
-    return accept === undefined
-      ? http.request(address, request, options)
-      : http.upgrade(address, request, options, accept);
+    return this.#platform.network.http.request(address, request, options, accept);
   }
 
   /** What the kubelet answers with the status `expected`; anything else is told to the client. Rejects with ApiError. */

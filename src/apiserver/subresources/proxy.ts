@@ -65,14 +65,11 @@ function send(
 ): Promise<HttpResponse> {
   if ('metadata' in target) return parts.kubelets.request(target, request, accept && { accept });
   const { address, tls } = target;
-  const { http } = parts.platform.network;
   // As kube-apiserver's proxy transport: nobody has a certificate for a pod's address. No credentials go that way.
   const options = {
     tls: tls === 'foreign' ? { ca: '', serverName: address.host, isUnchecked: true } : tls,
   } as const;
-  return accept === undefined
-    ? http.request(address, request, options)
-    : http.upgrade(address, request, options, accept);
+  return parts.platform.network.http.request(address, request, options, accept);
 }
 
 /** Names may say how and where: `https:web:8443`, `web:http`. A node: its kubelet is meant. */

@@ -89,7 +89,7 @@ async function serveTunnel(
   const closed = deferred<string>();
   let close = (): void => {};
   try {
-    const { status } = await network.http.upgrade(server, request, { tls: 'mutual', signal }, (stream) => {
+    const { status } = await network.http.request(server, request, { tls: 'mutual', signal }, (stream) => {
       const tunnel = new Yamux(stream, 'client', clock, {
         opened: (asked) => {
           const relay = new Relay(platform, asked);

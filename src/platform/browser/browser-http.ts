@@ -1,4 +1,4 @@
-import { AssertionError } from '../../base/assert.ts';
+import { assert, AssertionError } from '../../base/assert.ts';
 import { NetworkError } from '../errors.ts';
 import type { Http } from '../http.ts';
 
@@ -7,10 +7,8 @@ export const browserHttp: Http = {
   serve() {
     throw new AssertionError('a browser serves nobody');
   },
-  upgrade() {
-    throw new AssertionError('a browser does not change the protocol of a connection');
-  },
-  async request(_address, { method, path, headers, body }, { signal, timeoutMillis = 30_000 }) {
+  async request(_address, { method, path, headers, body }, { signal, timeoutMillis = 30_000 }, accept) {
+    assert(accept === undefined, 'a browser does not change the protocol of a connection');
     const late = new AbortController();
     const timer = setTimeout(() => late.abort(), timeoutMillis);
     const signals = signal === undefined ? [late.signal] : [late.signal, signal];

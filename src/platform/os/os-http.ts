@@ -116,20 +116,7 @@ export class OsHttp implements Http {
     return listenOn(server, address);
   }
 
-  request(address: Address, request: HttpRequest, options: HttpRequestOptions): Promise<HttpResponse> {
-    return this.#request(address, request, options);
-  }
-
-  upgrade(
-    address: Address,
-    request: HttpRequest,
-    options: HttpRequestOptions,
-    accept: (stream: ByteStream) => StreamEvents,
-  ): Promise<HttpResponse> {
-    return this.#request(address, request, options, accept);
-  }
-
-  async #request(
+  async request(
     address: Address,
     request: HttpRequest,
     options: HttpRequestOptions,

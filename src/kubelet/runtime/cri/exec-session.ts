@@ -40,7 +40,7 @@ export async function openExecSession(
   let connection: SpdyConnection | undefined;
   const headers = { connection: 'Upgrade', upgrade: 'SPDY/3.1', 'x-stream-protocol-version': streamProtocol };
   try {
-    const answer = await network.http.upgrade(
+    const answer = await network.http.request(
       { host: host.replace(/^\[(.*)\]$/, '$1'), port: Number(port) },
       { method: 'POST', path, headers, body: emptyBytes },
       { tls: 'none' },
