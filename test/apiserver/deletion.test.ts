@@ -64,6 +64,19 @@ describe('a DELETE', () => {
     expect((await h.get(`${pods}/p`)).status).toBe(404);
   });
 
+  it('changes nothing within a grace period, unless it shortens that', async () => {
+    await scheduled('p');
+    await h.must('DELETE', `${pods}/p`);
+    const finished = (await h.patch(`${pods}/p/status`, { status: { phase: 'Succeeded' } })).json;
+    const again = (gracePeriodSeconds?: number) =>
+      h.must('DELETE', `${pods}/p`, { propagationPolicy: 'Orphan', gracePeriodSeconds });
+    expect([await again(), await again(40)]).toEqual([finished, finished]);
+    expect((await again(7))['metadata']).toMatchObject({
+      deletionGracePeriodSeconds: 7,
+      finalizers: ['orphan'],
+    });
+  });
+
   it('removes a pod at once that no node has', async () => {
     await h.must('POST', pods, pod('p'));
     await h.must('DELETE', `${pods}/p`);

@@ -32,12 +32,15 @@ export function decideDeletion(
   if (isNamespace(resource) && immortalNamespaces.has(name)) {
     throw forbidden(resource, name, 'this namespace may not be deleted');
   }
+  const { gracePeriodSeconds: asked } = options;
+  const hadSeconds = isMarked(current) ? (current.metadata.deletionGracePeriodSeconds ?? 0) : 0;
+  // Within a grace period only a DELETE that hurries it counts.
+  if (hadSeconds > 0 && (asked ?? Infinity) >= hadSeconds) return { type: 'keep' };
   const cascading = withCascade(resource, current, options.propagationPolicy);
-  const wantedSeconds = resource.strategy.gracefulDeletion?.(current, options.gracePeriodSeconds) ?? 0;
-  const graceSeconds = Math.min(wantedSeconds, graceSecondsMax);
+  const wantedSeconds = resource.strategy.gracefulDeletion?.(current, asked) ?? 0;
   const marked = isMarked(current)
-    ? shortened(cascading, options, graceSeconds, nowMillis)
-    : mark(cascading, resource, graceSeconds, nowMillis);
+    ? shortened(cascading, asked ?? hadSeconds, nowMillis)
+    : mark(cascading, resource, Math.min(wantedSeconds, graceSecondsMax), nowMillis);
   // What knows no grace goes as it was.
   if (isDoomed(marked))
     return { type: 'delete', object: resource.strategy.gracefulDeletion ? marked : current };
@@ -107,14 +110,9 @@ function mark(before: ApiObject, resource: Resource, graceSeconds: number, nowMi
 }
 
 /** A second DELETE may only hurry the first: with less grace than is left, or none. */
-function shortened(
-  current: ApiObject,
-  options: DeleteOptions,
-  graceSeconds: number,
-  nowMillis: number,
-): ApiObject {
+function shortened(current: ApiObject, graceSeconds: number, nowMillis: number): ApiObject {
   const { deletionGracePeriodSeconds: had = 0 } = current.metadata;
-  if (options.gracePeriodSeconds === undefined || graceSeconds >= had) return current;
+  if (graceSeconds >= had) return current;
   const deadlineMillis = must(
     parseTime(must(current.metadata.deletionTimestamp)),
     'deletionTimestamp is a time',
