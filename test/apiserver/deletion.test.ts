@@ -98,6 +98,14 @@ describe('a DELETE', () => {
     expect(watch.summary()).toEqual(['ADDED a', 'MODIFIED a', 'MODIFIED a', 'DELETED a']);
   });
 
+  it('is only accepted for who says orphanDependents=false, while the object stays', async () => {
+    await h.must('POST', configMaps, configMap('held', {}, { finalizers: ['example.com/a'] }));
+    await h.must('POST', configMaps, configMap('free'));
+    const statusOf = async (name: string): Promise<number> =>
+      (await h.call('DELETE', `${configMaps}/${name}?orphanDependents=false`)).status;
+    expect([await statusOf('held'), await statusOf('free')]).toEqual([202, 200]);
+  });
+
   it('is refused when it was meant for another version', async () => {
     await h.must('POST', configMaps, configMap('a'));
     const { json } = await h.call('DELETE', `${configMaps}/a`, { preconditions: { resourceVersion: '1' } });

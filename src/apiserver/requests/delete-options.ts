@@ -11,6 +11,8 @@ export interface DeleteOptions {
   readonly uid: string | undefined;
   readonly resourceVersion: string | undefined;
   readonly propagationPolicy: PropagationPolicy | undefined;
+  /** The older way to say the policy. */
+  readonly orphanDependents?: boolean;
   readonly dryRun: boolean;
 }
 
@@ -43,6 +45,7 @@ export function deleteOptionsOf(options: JsonMap): DeleteOptions {
     uid: typeof uid === 'string' ? uid : undefined,
     resourceVersion: typeof resourceVersion === 'string' ? resourceVersion : undefined,
     propagationPolicy: typeof orphans === 'boolean' ? (orphans ? 'Orphan' : 'Background') : known,
+    ...(typeof orphans === 'boolean' && { orphanDependents: orphans }),
     dryRun: dryRun.length > 0,
   };
 }

@@ -134,7 +134,8 @@ export class ResourceHandler {
           deletion,
           call.deletionWrites(deletion),
         );
-        return !removed || (resource.isCustom !== true && returnsDeleted.has(resource.resource))
+        if (!removed) return call.answer(object, deletion.orphanDependents === false ? 202 : 200);
+        return resource.isCustom !== true && returnsDeleted.has(resource.resource)
           ? call.answer(object)
           : call.goneAnswer(object);
       }
