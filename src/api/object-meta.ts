@@ -188,7 +188,8 @@ function validateManagers(entries: unknown): readonly FieldError[] {
 function validateFinalizers(finalizers: unknown, mayBePlain: boolean): FieldError[] {
   const shape: FieldError[] = [];
   const qualified: FieldError[] = [];
-  for (const [index, item] of listOf(finalizers).entries()) {
+  const names = listOf(finalizers);
+  for (const [index, item] of names.entries()) {
     const value = textOf(item);
     for (const detail of qualifiedNameProblems(value)) {
       shape.push({ type: 'Invalid', field: 'metadata.finalizers', value, detail });
@@ -197,6 +198,10 @@ function validateFinalizers(finalizers: unknown, mayBePlain: boolean): FieldErro
       const detail = 'name is neither a standard finalizer name nor is it fully qualified';
       qualified.push({ type: 'Invalid', field: `metadata.finalizers[${index}]`, value, detail });
     }
+  }
+  if (names.includes('orphan') && names.includes('foregroundDeletion')) {
+    const detail = 'finalizer orphan and foregroundDeletion cannot be both set';
+    shape.push({ type: 'Invalid', field: 'metadata.finalizers', value: names, detail });
   }
   return [...shape, ...qualified];
 }

@@ -106,6 +106,13 @@ describe('a DELETE', () => {
     expect([await statusOf('held'), await statusOf('free')]).toEqual([202, 200]);
   });
 
+  it('never meets the finalizers of two policies', async () => {
+    const finalizers = ['orphan', 'foregroundDeletion'];
+    expect((await h.call('POST', configMaps, configMap('h', {}, { finalizers }))).json['message']).toBe(
+      'ConfigMap "h" is invalid: metadata.finalizers: Invalid value: ["orphan","foregroundDeletion"]: finalizer orphan and foregroundDeletion cannot be both set',
+    );
+  });
+
   it('is refused when it was meant for another version', async () => {
     await h.must('POST', configMaps, configMap('a'));
     const { json } = await h.call('DELETE', `${configMaps}/a`, { preconditions: { resourceVersion: '1' } });
