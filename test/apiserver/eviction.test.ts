@@ -38,3 +38,15 @@ it('an eviction that means another pod leaves the budget alone', async () => {
   expect([(await evict({ preconditions: { uid: 'another' } })).status, await allowed()]).toEqual([409, 3]);
   expect([(await evict()).status, await allowed()]).toEqual([201, 2]);
 });
+
+it('the last eviction that a budget allows says so, and the evictor owns nothing', async () => {
+  await makeBudget('a', 1);
+  await h.must('POST', `${pods}/p/eviction?fieldManager=evictor`, { metadata: { name: 'p' } });
+  const [budget, evicted] = [await h.get(`${budgets}/a`), await h.get(`${pods}/p`)];
+  expect(budget.json['status'].conditions).toMatchObject([
+    { type: 'DisruptionAllowed', status: 'False', reason: 'InsufficientPods', observedGeneration: 1 },
+  ]);
+  expect(budget.text).toContain('"manager":"kube-apiserver"');
+  expect(evicted.text).toContain('EvictionByEvictionAPI');
+  expect(budget.text + evicted.text).not.toContain('evictor');
+});

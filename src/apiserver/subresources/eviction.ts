@@ -13,6 +13,7 @@ import type { DeleteOptions } from '../requests/delete-options.ts';
 import type { Registry } from '../registry/registry.ts';
 import type { ResourceCall } from '../requests/resource-call.ts';
 import { statusResponse, valueResponse } from '../requests/responses.ts';
+import { ownWrites } from '../requests/write-options.ts';
 import type { SubresourceHandler } from './subresources.ts';
 
 /** A budget notes so many pods that are on their way out at most; more wait for the disruption controller. */
@@ -71,7 +72,7 @@ async function evict(call: ResourceCall, deletion: DeleteOptions): Promise<HttpR
     info.namespace,
     budget.metadata.name,
     (current) => withDisruption(current!, name, nowMillis),
-    { ...options, scope: 'status', subresource: 'status' },
+    { ...options, fieldManager: ownWrites.fieldManager, scope: 'status', subresource: 'status' },
   );
   return remove(false);
 }
@@ -83,7 +84,7 @@ const disruptionTarget = {
   message: 'Eviction API: evicting',
 } as const;
 
-/** Says in the pod's status that its end is not its fault (KEP-3329). Resolves with its new resource version. */
+/** Says in the pod's status that its end is not its fault (KEP-3329); nobody owns that. Resolves with its new resource version. */
 async function markAsTarget(call: ResourceCall, deletion: DeleteOptions): Promise<string> {
   const { info, name, registry, parts } = call;
   const now = formatTime(parts.platform.clock.wallMillis());
@@ -93,7 +94,7 @@ async function markAsTarget(call: ResourceCall, deletion: DeleteOptions): Promis
     return { ...pod, status: withCondition(mapOf(pod.status), disruptionTarget, now) } as Pod;
   };
   const options = { ...call.writeOptions, isAdmitted: true, scope: 'status', subresource: 'status' } as const;
-  const written = await registry.update(info.namespace, name, mark, options);
+  const written = await registry.update(info.namespace, name, mark, { ...options, owners: 'given' });
   return written.object.object.metadata.resourceVersion;
 }
 
@@ -145,12 +146,22 @@ function withDisruption(budget: ApiObject, podName: string, nowMillis: number): 
     throw forbidden(budgetName, name, why);
   }
   if (allowed === 0) throw violation(problemOf(name, status), 0);
+  const now = formatTime(nowMillis);
   const next = {
+    ...status,
     disruptionsAllowed: allowed - 1,
-    disruptedPods: { ...disrupted, [podName]: formatTime(nowMillis) },
+    disruptedPods: { ...disrupted, [podName]: now },
   };
-  return { ...budget, status: { ...status, ...next } } as ApiObject;
+  const usedUp = { ...insufficientPods, observedGeneration: status['observedGeneration'] };
+  return { ...budget, status: allowed === 1 ? withCondition(next, usedUp, now) : next } as ApiObject;
 }
+
+const insufficientPods = {
+  type: 'DisruptionAllowed',
+  status: 'False',
+  reason: 'InsufficientPods',
+  message: '',
+} as const;
 
 function problemOf(name: string, status: JsonMap): string {
   const failed = listOf(status['conditions'])
