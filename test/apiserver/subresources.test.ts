@@ -171,7 +171,7 @@ describe('pods/log', () => {
     });
     await h.must('POST', pods, pod('p'));
     const early = await h.get(`${pods}/p/log`);
-    expect(early.json['message']).toBe('pod p does not have a host assigned');
+    expect([early.status, early.text]).toEqual([204, '']);
     await h.must('POST', `${pods}/p/binding`, binding('n1'));
     const response = await h.respond('GET', `${pods}/p/log?follow=true&tailLines=5&bogus=1`);
     expect(response.headers['content-type']).toBe('text/plain');

@@ -25,6 +25,7 @@ export const log: SubresourceHandler = async (call) => {
   const { namespace, query } = call.info;
   const pod = (await call.registry.get(namespace, call.name)) as Pod;
   const container = containerOf(pod, query.get('container') ?? '');
+  if ((pod.spec.nodeName ?? '') === '') return { status: 204, headers: {}, body: emptyBytes };
   const node = await nodeOfPod(registries, pod);
   const parameters = new URLSearchParams();
   for (const name of logParameters) {
