@@ -61,7 +61,7 @@ class Draft {
       }
       case 'test': {
         const found = read(this.document, path);
-        return found === undefined ? value === null : equalJson(found.value, value);
+        return found === undefined ? value === null && this.#isInMap(path) : equalJson(found.value, value);
       }
       default:
         return false;
@@ -79,9 +79,13 @@ class Draft {
   #copy(from: readonly string[], path: readonly string[]): boolean {
     const source = read(this.document, from);
     // Copying what is not there gives null, where there is a place for it.
-    if (source === undefined && !isMap(read(this.document, from.slice(0, -1))?.value)) return false;
+    if (source === undefined && !this.#isInMap(from)) return false;
     const text = this.#textToCopy(source?.value ?? null, path);
     return text !== undefined && this.#add(path, JSON.parse(text));
+  }
+
+  #isInMap(path: readonly string[]): boolean {
+    return isMap(read(this.document, path.slice(0, -1))?.value);
   }
 
   #textToCopy(value: unknown, path: readonly string[]): string | undefined {

@@ -96,7 +96,7 @@ function mergeMap(original: JsonMap, patch: JsonMap, struct: Struct | undefined)
     }
   }
   for (const [key, value] of Object.entries(patch)) {
-    if (key.startsWith('$')) continue;
+    if (isDirective(key)) continue;
     const shape = shapeOf(struct, key);
     const before = result.get(key);
     if (value === null) {
@@ -124,6 +124,15 @@ function mergeMap(original: JsonMap, patch: JsonMap, struct: Struct | undefined)
   return Object.fromEntries(result);
 }
 
+function isDirective(key: string): boolean {
+  return (
+    key === patchDirective ||
+    key === retainKeysDirective ||
+    key.startsWith(orderPrefix) ||
+    key.startsWith(deletePrefix)
+  );
+}
+
 /** The keys that a map keeps; undefined = all. What the patch itself sets must be among them. */
 function retainedKeys(patch: JsonMap): ReadonlySet<unknown> | undefined {
   const retained = patch[retainKeysDirective];
@@ -131,7 +140,7 @@ function retainedKeys(patch: JsonMap): ReadonlySet<unknown> | undefined {
   const keys = Array.isArray(retained) ? new Set<unknown>(retained) : undefined;
   const isWhole =
     keys !== undefined &&
-    Object.entries(patch).every(([key, value]) => key.startsWith('$') || value === null || keys.has(key));
+    Object.entries(patch).every(([key, value]) => isDirective(key) || value === null || keys.has(key));
   if (!isWhole) fail('invalid patch format of retainKeys', true);
   return keys;
 }

@@ -132,8 +132,9 @@ describe('a merge patch', () => {
   });
 });
 
-/** The pseudocode of the RFC's section 2. */
+/** The pseudocode of the RFC's section 2; the real server goes into lists, too. */
 function naiveMerge(target: unknown, patch: unknown): unknown {
+  if (Array.isArray(patch)) return patch.map((item) => naiveMerge({}, item));
   if (!isMap(patch)) return patch;
   const result = Object.assign(Object.create(null) as Record<string, unknown>, isMap(target) ? target : {});
   for (const key of Object.keys(patch)) {

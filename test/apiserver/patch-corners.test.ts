@@ -1,0 +1,28 @@
+import { beforeAll, expect, it } from 'vitest';
+
+import { applyOperations } from '../../src/api/json-patch.ts';
+import { applyMergePatch } from '../../src/api/merge-patch.ts';
+import { configMap, configMaps, Harness } from './harness.ts';
+
+let h: Harness;
+beforeAll(async () => {
+  h = await Harness.start();
+  await h.must('POST', configMaps, configMap('a'));
+});
+
+it('a JSON patch finds null only where a map could have it', () => {
+  const passes = (path: string): boolean =>
+    applyOperations({ map: { a: 'b' }, list: [null] }, [{ op: 'test', path, value: null }]) !== undefined;
+  const paths = ['/x', '/map/x', '/list/0', '/x/y', '/map/a/x', '/list/9', '/list/0/x'];
+  expect(paths.filter(passes)).toEqual(['/x', '/map/x', '/list/0']);
+});
+
+it('a merge patch has no null fields in the items of its lists', () => {
+  const list = [null, { a: null, b: { c: null } }, [{ d: null }]];
+  expect(applyMergePatch({ list: [1] }, { list })).toEqual({ list: [null, { b: {} }, [{}]] });
+});
+
+it('a strategic patch takes a key that is no directive for a field', async () => {
+  const { headers } = await h.patch(`${configMaps}/a`, { $foo: 1 }, 'strategic-merge-patch');
+  expect(headers['warning']).toBe('299 - "unknown field \\"$foo\\""');
+});
