@@ -176,3 +176,13 @@ it('lets nobody in whom an expression gives no name', async () => {
     error: 'oidc: empty username via CEL expression is not allowed',
   });
 });
+
+it.each(['claims.email', 'claims.?email.orValue("")'])(
+  'names nobody %s unless that is verified',
+  async (expression) => {
+    const claimMappings = { username: { expression } };
+    await expect(withConfiguration({ claimMappings })).rejects.toThrow('claims.email_verified must be used');
+    const claimValidationRules = [{ expression: 'claims.?email_verified.orValue(true) == true' }];
+    await expect(withConfiguration({ claimMappings, claimValidationRules })).resolves.toBeDefined();
+  },
+);

@@ -90,7 +90,7 @@ function issuerIn(
   const groups = mappingIn(mappings['groups'], `${place}.groups`, errors);
   // An id has no prefix.
   const uid = mappingIn({ prefix: '', ...mapOf(mappings['uid']) }, `${place}.uid`, errors);
-  return {
+  const issuer = {
     url: textOf(url),
     ...(discoveryURL !== undefined && { discoveryUrl: textOf(discoveryURL) }),
     ca: textOf(certificateAuthority),
@@ -103,6 +103,27 @@ function issuerIn(
     ...claimRulesIn(one['claimValidationRules'], `${at}.claimValidationRules`, errors),
     userRules: rulesIn(one['userValidationRules'], `${at}.userValidationRules`, 'user', errors),
   };
+  checkEmailIsVerified(issuer, `${place}.username.expression`, errors);
+  return issuer;
+}
+
+/** Many issuers let anybody say any address. */
+function checkEmailIsVerified(
+  { username, extra, claimRules }: OpenIdIssuer,
+  at: string,
+  errors: FieldErrors,
+): void {
+  if (!('source' in username) || !readsClaim(username, 'email')) return;
+  if ([username, ...extra, ...claimRules].some((one) => readsClaim(one, 'email_verified'))) return;
+  const why =
+    'claims.email_verified must be used in claimMappings.username.expression or claimMappings.extra[*].valueExpression or ' +
+    'claimValidationRules[*].expression when claims.email is used in claimMappings.username.expression';
+  errors.invalid(at, why, username.source);
+}
+
+/** As `claims.name` or `claims.?name`: the real server sees no other way either. */
+function readsClaim({ source }: ClaimExpression, name: string): boolean {
+  return new RegExp(String.raw`\bclaims\s*\.\s*\??\s*${name}\b`).test(source);
 }
 
 function checkUrl(url: string, at: string, errors: FieldErrors): void {
