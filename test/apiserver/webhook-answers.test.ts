@@ -99,6 +99,19 @@ describe('a webhook is shown', () => {
     });
   });
 
+  it('the options as the client said them', async () => {
+    const { h, validating } = await start({});
+    await h.must('POST', configMaps, configMap('a'));
+    await h.patch(`${configMaps}/a?fieldManager=m&fieldValidation=Strict`, { data: { a: 'b' } });
+    await h.must('DELETE', `${configMaps}/a`, { orphanDependents: false });
+    const apiVersion = 'meta.k8s.io/v1';
+    expect(validating.map(({ options }) => options)).toEqual([
+      { kind: 'CreateOptions', apiVersion },
+      { kind: 'UpdateOptions', apiVersion, fieldManager: 'm', fieldValidation: 'Strict' },
+      { kind: 'DeleteOptions', apiVersion, orphanDependents: false },
+    ]);
+  });
+
   it('nothing that the server gives a new object while it may change it', async () => {
     const { h, mutating, validating } = await start(setting('/metadata', { generateName: 'a-' }));
     const { metadata } = await h.must('POST', configMaps, { metadata: { generateName: 'a-' } });

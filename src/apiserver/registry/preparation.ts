@@ -152,12 +152,12 @@ export class Preparation {
 
   #requestOf(
     operation: AdmissionRequest['operation'],
-    { dryRun, user, fieldManager, warn, annotate, companions }: UpdateOptions,
+    { dryRun, user, fieldManager, query, warn, annotate, companions }: UpdateOptions,
     namespace: string | undefined,
     name: string,
   ): Omit<AdmissionRequest, 'object' | 'old'> {
     const resource = this.#resource;
-    const who = { dryRun, user, fieldManager, warn, annotate };
+    const who = { dryRun, user, fieldManager, query, warn, annotate };
     return { operation, resource, subresource: '', namespace, name, ...who, companions };
   }
 

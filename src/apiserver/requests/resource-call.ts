@@ -130,6 +130,7 @@ export class ResourceCall {
       dryRun,
       user: this.user,
       fieldManager: fieldManager || managerOf(this.request.headers['user-agent']),
+      query: this.info.query,
       warn: (sentence) => void this.warnings.add(sentence),
       annotate: this.#annotate,
       fence: turn === undefined ? undefined : fenceOf(turn),

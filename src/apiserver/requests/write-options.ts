@@ -13,6 +13,8 @@ export interface WriteOptions {
   readonly user: User;
   /** By this name managedFields remember what he wrote. */
   readonly fieldManager: string;
+  /** Of the request, for those who are told what it said. */
+  readonly query?: URLSearchParams | undefined;
   /** Takes a sentence for a Warning header. */
   readonly warn: (sentence: string) => void;
   readonly annotate: Annotate;

@@ -8,7 +8,7 @@ export function reviewOf(request: AdmissionRequest): JsonMap {
   const { operation, resource, requested = resource, subresource, name } = request;
   const isNamespace = resource.group === '' && resource.resource === 'namespaces';
   const namespace = isNamespace && isNamed(request) ? name : request.namespace;
-  const { dryRun, user, fieldManager } = request;
+  const { dryRun, user, query } = request;
   const optionsKind = {
     CREATE: 'CreateOptions',
     UPDATE: 'UpdateOptions',
@@ -40,12 +40,19 @@ export function reviewOf(request: AdmissionRequest): JsonMap {
             kind: optionsKind[operation],
             apiVersion: 'meta.k8s.io/v1',
             ...(dryRun && { dryRun: ['All'] }),
-            ...(request.deletion === undefined ? { fieldManager } : optionsOf(request.deletion)),
+            ...(request.deletion === undefined ? writeOptionsIn(query) : optionsOf(request.deletion)),
           },
   };
 }
 
-function optionsOf({ gracePeriodSeconds, propagationPolicy, uid, resourceVersion }: DeleteOptions): JsonMap {
+/** What the client said, not what the server makes of its silence. */
+function writeOptionsIn(query: URLSearchParams | undefined): JsonMap {
+  const said = ['fieldManager', 'fieldValidation'].map((name) => [name, query?.get(name) ?? ''] as const);
+  return Object.fromEntries(said.filter(([, value]) => value !== ''));
+}
+
+function optionsOf(deletion: DeleteOptions): JsonMap {
+  const { gracePeriodSeconds, propagationPolicy, orphanDependents, uid, resourceVersion } = deletion;
   const preconditions = {
     ...(uid !== undefined && { uid }),
     ...(resourceVersion !== undefined && { resourceVersion }),
@@ -53,7 +60,7 @@ function optionsOf({ gracePeriodSeconds, propagationPolicy, uid, resourceVersion
   return {
     ...(gracePeriodSeconds !== undefined && { gracePeriodSeconds }),
     ...(Object.keys(preconditions).length > 0 && { preconditions }),
-    ...(propagationPolicy !== undefined && { propagationPolicy }),
+    ...(orphanDependents === undefined ? propagationPolicy && { propagationPolicy } : { orphanDependents }),
   };
 }
 
