@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { nodes } from '../../src/api/kinds/nodes.ts';
+import { pods } from '../../src/api/kinds/pods.ts';
 import type { ApiObject } from '../../src/api/types.ts';
 import type { AdmissionContext, AdmissionRequest } from '../../src/apiserver/admission/admission.ts';
 import { nodeRestriction } from '../../src/apiserver/admission/node-restriction.ts';
@@ -19,7 +20,7 @@ async function judge(request: Partial<AdmissionRequest>): Promise<string> {
     user: kubelet,
     ...request,
   };
-  const plugin = nodeRestriction({} as AdmissionContext);
+  const plugin = nodeRestriction({ objects: { find: async () => undefined } } as unknown as AdmissionContext);
   if (!plugin.handles(whole as AdmissionRequest)) return 'not its affair';
   try {
     await plugin.validate!(whole as AdmissionRequest);
@@ -42,6 +43,11 @@ describe('NodeRestriction', () => {
     expect(await judge({ object: node({}, [{ key: 'k', effect: 'NoSchedule' }]), old })).toContain(
       'is not allowed to modify taints',
     );
+  });
+
+  it('tells a kubelet that the pod which it evicts is gone', async () => {
+    const eviction = { operation: 'CREATE', resource: pods, subresource: 'eviction', name: 'gone' } as const;
+    expect(await judge(eviction)).toBe('pod "gone" not found');
   });
 
   it('is about nobody else', async () => {

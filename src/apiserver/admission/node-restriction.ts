@@ -1,4 +1,5 @@
 import { readRequest, requestBytes } from '../../api/certificates/request.ts';
+import { notFound } from '../../api/errors.ts';
 import { equalJson, listOf, mapOf, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
 import type { Pod } from '../../api/types.ts';
@@ -46,6 +47,8 @@ export function nodeRestriction(context: AdmissionContext): AdmissionPlugin {
       const old = isEviction
         ? await context.objects.find(pods, request.namespace, request.name)
         : request.old;
+      // In the singular, as the real server says it.
+      if (isEviction && old === undefined) throw notFound({ group: '', resource: 'pod' }, request.name);
       const rule = rules[group === '' ? resource : `${resource}.${group}`];
       const problem = await rule?.({ ...request, old }, node, context);
       if (problem !== undefined) throw refusal(request, problem);
