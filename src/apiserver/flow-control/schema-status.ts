@@ -1,12 +1,16 @@
 import { withCondition, type Condition } from '../../api/conditions.ts';
-import { mapOf } from '../../api/json.ts';
-import { formatTime } from '../../api/time.ts';
+import { listOf, mapOf } from '../../api/json.ts';
+import { applyConfiguration } from '../../api/managed/application.ts';
+import type { Writer } from '../../api/managed/tracking.ts';
+import type { Struct } from '../../api/schema/schema.ts';
 import type { ApiObject } from '../../api/types.ts';
+import { assert } from '../../base/assert.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Changes } from '../definitions/changes.ts';
 import { logPassing } from '../registry/passing.ts';
 import type { Registries } from '../registry/registries.ts';
 import type { Registry } from '../registry/registry.ts';
+import { writerOf } from '../registry/writer.ts';
 import { ownWrites } from '../requests/write-options.ts';
 import type { FlowSchema } from './flow-schema.ts';
 
@@ -16,6 +20,7 @@ const writing = {
   fieldManager: 'api-priority-and-fairness-config-consumer-v1',
   scope: 'status',
   subresource: 'status',
+  owners: 'given',
 } as const;
 
 /** Has each FlowSchema say whether its priority level exists (the condition `Dangling`), until `signal` aborts. */
@@ -35,7 +40,7 @@ export async function keepSchemaStatus(
     try {
       await Promise.all([schemas.waitUntilReady(), levels.waitUntilReady()]);
       for (const each of changes) each.begin();
-      await writeAll(schemas, levels, formatTime(clock.wallMillis()));
+      await writeAll(schemas, levels, clock.wallMillis());
       await Promise.race(changes.map((each) => each.next()));
     } catch (error) {
       logPassing(logger, 'the status of flow schemas is not written yet', error);
@@ -44,17 +49,28 @@ export async function keepSchemaStatus(
   }
 }
 
-async function writeAll(schemas: Registry, levels: Registry, now: string): Promise<void> {
+async function writeAll(schemas: Registry, levels: Registry, nowMillis: number): Promise<void> {
+  const { resource } = schemas;
+  const writer = writerOf(resource, resource, writing, nowMillis);
   const known = new Set(levels.cachedObjects().map(({ metadata }) => metadata.name));
   const told = (object: ApiObject | undefined): ApiObject => {
     const schema = object as FlowSchema;
     const level = schema.spec.priorityLevelConfiguration.name;
-    const before = mapOf(mapOf(schema)['status']);
-    const status = withCondition(before, dangling(level, known.has(level)), now);
-    return status === before ? schema : ({ ...schema, status } as ApiObject);
+    return withApplied(schema, dangling(level, known.has(level)), resource.schema, writer);
   };
   const due = schemas.cachedObjects().filter((schema) => told(schema) !== schema);
   await Promise.all(due.map(({ metadata }) => schemas.update(undefined, metadata.name, told, writing)));
+}
+
+/** `object` itself if it says so already. */
+function withApplied(object: ApiObject, condition: Condition, struct: Struct, writer: Writer): ApiObject {
+  const before = mapOf(mapOf(object)['status']);
+  const after = withCondition(before, condition, writer.time);
+  if (after === before) return object;
+  const conditions = listOf(after['conditions']).filter((one) => mapOf(one)['type'] === condition.type);
+  const result = applyConfiguration(mapOf(object), { status: { conditions } }, struct, writer, true);
+  assert(result.ok, 'who applies by force meets no conflict');
+  return result.value as unknown as ApiObject;
 }
 
 function dangling(level: string, exists: boolean): Condition {

@@ -251,4 +251,7 @@ it('a flow schema says whether its priority level exists', async () => {
   await harness.must('DELETE', `${group}/prioritylevelconfigurations/workload-low`);
   await harness.platform.clock.advance(100);
   expect(await conditions()).toMatchObject([{ type: 'Dangling', status: 'True', reason: 'NotFound' }]);
+  const { metadata } = await harness.must('GET', `${group}/flowschemas/service-accounts`);
+  const manager = 'api-priority-and-fairness-config-consumer-v1';
+  expect(metadata.managedFields[0]).toMatchObject({ manager, operation: 'Apply', subresource: 'status' });
 });

@@ -61,7 +61,6 @@ const known: Readonly<Record<string, readonly Rule[]>> = {
     [/(APIService|CustomResourceDefinition) /, wording],
   ],
   'drydock falls short': [
-    [/FlowSchema/, /^\.metadata\.managedFields\.api-priority-and-fairness/],
     [/Pod spec\.containers\.0\.env =|ServiceAccount secrets|metadata\.managedFields\.0/, owners],
     [/CustomResourceDefinition (status|spec\.conversion\.webhook)/, /^\.(metadata|status\.storedVersions)/],
   ],
