@@ -1,7 +1,7 @@
 import { decodeBase64, encodeBase64 } from '../base/base64.ts';
-import { decodeUtf8, emptyBytes, encodeUtf8 } from '../base/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../base/bytes.ts';
 import type { ByteStream } from '../platform/streams.ts';
-import { WebSocket, type WebSocketEvents } from './web-socket.ts';
+import { invalidPayload, WebSocket, type WebSocketEvents } from './web-socket.ts';
 
 const digitZero = 0x30;
 
@@ -25,8 +25,10 @@ export class ChannelSocket {
         const [channel] = bytes;
         if (channel === undefined) return;
         const rest = bytes.subarray(1);
-        if (this.#isBase64) events.message(channel - digitZero, decodeBase64(decodeUtf8(rest)) ?? emptyBytes);
-        else events.message(channel, rest);
+        if (!this.#isBase64) return events.message(channel, rest);
+        const decoded = decodeBase64(decodeUtf8(rest));
+        if (decoded === undefined) this.socket.close(invalidPayload);
+        else events.message(channel - digitZero, decoded);
       },
     }));
   }

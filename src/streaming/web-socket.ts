@@ -23,6 +23,7 @@ const fragmentsMax = 4096;
 const opcodes = { continuation: 0, text: 1, binary: 2, close: 8, ping: 9, pong: 10 } as const;
 const normalClosure = 1000;
 const protocolError = 1002;
+export const invalidPayload = 1007;
 const messageTooBig = 1009;
 
 type Headers = Readonly<Record<string, string>>;
