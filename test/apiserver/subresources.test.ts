@@ -231,3 +231,17 @@ it('namespaces/finalize checks what it is given, and takes the metadata too', as
     422, 200, 404,
   ]);
 });
+
+it('forwards no more ports in base64 than digits can name channels for', async () => {
+  const h = await Harness.start();
+  await h.must('POST', pods, pod('p'));
+  const headers = {
+    upgrade: 'websocket',
+    'sec-websocket-key': 'a2V5',
+    'sec-websocket-protocol': 'v4.base64.channel.k8s.io',
+  };
+  const answerTo = async (ports: string): Promise<unknown> =>
+    (await h.get(`${pods}/p/portforward?ports=${ports}`, headers)).json['message'];
+  expect(await answerTo('1,2,3,4,5')).toBe('pod p does not have a host assigned');
+  expect(await answerTo('1,2,3,4,5,6')).toBe('at most 5 ports can be forwarded at once in base64');
+});

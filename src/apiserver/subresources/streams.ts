@@ -16,6 +16,8 @@ const v4Protocols = ['v4.channel.k8s.io', 'v4.base64.channel.k8s.io'] as const;
 const commandProtocols = ['v5.channel.k8s.io', ...v4Protocols, 'channel.k8s.io', 'base64.channel.k8s.io', ''];
 /** Two channels each, and a byte to tell them apart. */
 const portsMax = 127;
+/** There it is a digit. */
+const base64PortsMax = 5;
 /** SPDY as it is, in the messages of a WebSocket. */
 const tunnelProtocol = 'SPDY/3.1+portforward.k8s.io';
 
@@ -75,6 +77,8 @@ export const portForward: SubresourceHandler = async (call) => {
   if (socket === undefined) return tunnel(call, pod, path);
   if (socket.protocol !== tunnelProtocol) {
     if (ports.length === 0) throw badRequest('query parameter "port" is required');
+    if (socket.protocol.includes('base64') && ports.length > base64PortsMax)
+      throw badRequest(`at most ${base64PortsMax} ports can be forwarded at once in base64`);
     const relay = new Relay(socket.protocol, portStreams(ports));
     await upgradeKubelet(call, pod, path, 'portforward.k8s.io', relay.kubelet);
     return { status: 101, headers: socket.headers, body: emptyBytes, upgrade: relay.client };
