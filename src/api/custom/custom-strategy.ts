@@ -55,7 +55,7 @@ export class CustomStrategy implements Strategy {
 
   applyDefaults(object: ApiObject): ApiObject {
     const { schema, struct } = this.#kind;
-    return outer(withoutNulls(withDefaults(inner(object), struct), schema));
+    return outer(withDefaults(withoutNulls(inner(object), schema), struct));
   }
 
   prepareForCreate(object: ApiObject): ApiObject {

@@ -1,14 +1,14 @@
 import { isMap, mapOf, setOwn } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 
-/** `object` without fields that are null and may not be: they are as good as absent. What has none is not copied. */
+/** What is null and may not be is as good as absent: it gets its default, and a field without one goes. What has none is not copied. */
 export function withoutNulls(object: JsonMap, schema: JsonMap): JsonMap {
   const properties = mapOf(schema['properties']);
   const kept: Record<string, unknown> = {};
   let isSame = true;
   for (const [key, value] of Object.entries(object)) {
     const inner = Object.hasOwn(properties, key) ? properties[key] : schema['additionalProperties'];
-    if (value === null && isMap(inner) && inner['nullable'] !== true) {
+    if (value === null && isMap(inner) && inner['nullable'] !== true && inner['default'] === undefined) {
       isSame = false;
       continue;
     }
@@ -20,6 +20,7 @@ export function withoutNulls(object: JsonMap, schema: JsonMap): JsonMap {
 }
 
 function valueWithoutNulls(value: unknown, schema: JsonMap): unknown {
+  if (value === null && schema['nullable'] !== true) return schema['default'] ?? null;
   if (isMap(value)) return withoutNulls(value, schema);
   const { items } = schema;
   if (!Array.isArray(value) || !isMap(items)) return value;
