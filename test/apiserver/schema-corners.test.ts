@@ -9,6 +9,8 @@ const filled = { type: 'object', default: {}, properties: { a: { type: 'string',
 const properties = {
   list: { type: 'array', items: filled },
   map: { type: 'object', additionalProperties: filled },
+  listed: { type: 'string', nullable: true, enum: ['a', null] },
+  combined: { type: 'string', nullable: true, anyOf: [{ enum: ['a'] }], not: { maxLength: 3 } },
 };
 
 let h: Harness;
@@ -43,4 +45,11 @@ it('gives a null item or map value its default', async () => {
     list: [{ a: 'd' }],
     map: { key: { a: 'd' } },
   });
+});
+
+it('holds null to an enum, and to no combination', async () => {
+  expect(await outcomeOf({ listed: null })).toContain(
+    'spec.listed: Unsupported value: null: supported values: "a", "null"',
+  );
+  expect(await outcomeOf({ combined: null })).toEqual({ combined: null });
 });

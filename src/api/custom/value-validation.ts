@@ -45,15 +45,17 @@ class Validation {
         `${name} in body must be of type ${wrongType.wanted}: "${found}"`,
       );
     }
-    this.#combinations(schema, value, name, errors);
+    if (value !== null) this.#combinations(schema, value, name, errors);
     if (typeof value === 'string') this.#text(schema, value, name, errors);
     if (typeof value === 'number') this.#number(schema, value, name, errors);
     if (Array.isArray(value)) this.#list(schema, value, name, old, errors);
-    if (Array.isArray(schema['enum']) && !schema['enum'].some((one) => equalJson(one, value))) {
+    // The real server finds null in no enum, not even where it stands.
+    if (
+      Array.isArray(schema['enum']) &&
+      !schema['enum'].some((one) => one !== null && equalJson(one, value))
+    ) {
       const values = schema['enum'].map((one) => (typeof one === 'string' ? one : JSON.stringify(one)));
-      // Null is a value of every type that may be null, whatever the list says.
-      if (value !== null || schema['nullable'] !== true)
-        errors.notSupported(this.#place(name), value, values);
+      errors.notSupported(this.#place(name), value, values);
     }
     if (isMap(value)) this.#object(schema, value, name, old, errors);
     return errors.list;
