@@ -9,6 +9,7 @@ const filled = { type: 'object', default: {}, properties: { a: { type: 'string',
 const properties = {
   list: { type: 'array', items: filled },
   map: { type: 'object', additionalProperties: filled },
+  closed: { type: 'object', additionalProperties: false },
   listed: { type: 'string', nullable: true, enum: ['a', null] },
   combined: { type: 'string', nullable: true, anyOf: [{ enum: ['a'] }], not: { maxLength: 3 } },
 };
@@ -52,4 +53,10 @@ it('holds null to an enum, and to no combination', async () => {
     'spec.listed: Unsupported value: null: supported values: "a", "null"',
   );
   expect(await outcomeOf({ combined: null })).toEqual({ combined: null });
+});
+
+it('refuses what additionalProperties forbids', async () => {
+  expect(await outcomeOf({ closed: { a: 1 } })).toContain(
+    'spec.closed: Invalid value: "a": spec.closed.a in body is a forbidden property',
+  );
 });

@@ -180,7 +180,7 @@ class Validation {
       const inner = Object.hasOwn(properties, key) ? properties[key] : additionalProperties;
       const path = name === '' ? key : `${name}.${key}`;
       if (inner === false) {
-        this.#say(errors, path, '', 'is a forbidden property');
+        errors.invalid(this.#place(name), `${path} in body is a forbidden property`, key);
       } else if (isMap(inner)) {
         const before = isMap(old) && Object.hasOwn(old, key) ? old[key] : nothing;
         errors.addAll(this.check(inner, item, path, before));

@@ -70,7 +70,8 @@ function typeOf(schema: JsonMap, path: string): FieldType {
       };
     case 'object': {
       const additional = schema['additionalProperties'];
-      if (isMap(additional) || additional === true) {
+      // What `false` forbids is not pruned: validation refuses it.
+      if (isMap(additional) || typeof additional === 'boolean') {
         return {
           kind: 'map',
           element: isMap(additional) ? typeOf(additional, `${path}{}`) : { kind: 'scalar', scalar: 'any' },
