@@ -1,6 +1,7 @@
 import { base64Problem } from './base64.ts';
 import { isIpV4, isIpV6 } from './ip.ts';
 import { dnsLabelProblems, dnsSubdomainProblems } from './names.ts';
+import { parseSchemaDuration } from './schema-duration.ts';
 import { parseTime } from './time.ts';
 import { parseUrl } from './url.ts';
 
@@ -23,8 +24,6 @@ const patterns: Readonly<Record<string, RegExp>> = {
   hexcolor: /^#?(?:[0-9a-fA-F]{3}|[0-9a-fA-F]{6})$/,
   rgbcolor:
     /^rgb\(\s*(?:0|[1-9]\d?|1\d\d?|2[0-4]\d|25[0-5])(?:\s*,\s*(?:0|[1-9]\d?|1\d\d?|2[0-4]\d|25[0-5])){2}\s*\)$/,
-  duration:
-    /^(?:[-+]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|[uµμ]s|ms|s|m|h))+|0|(?:\d+\s*(?:n(?:ano)?s?|[uµμ]s|m(?:illi)?s|s(?:ecs?|econds?)?|m(?:ins?|inutes?)?|h(?:rs?|ours?)?|d(?:ays?)?|w(?:eeks?|ks?)?)\s*)+)$/i,
 };
 
 const checks: Readonly<Record<string, (text: string) => boolean>> = {
@@ -39,6 +38,7 @@ const checks: Readonly<Record<string, (text: string) => boolean>> = {
   isbn10: (text) => isIsbn(text, 10),
   isbn13: (text) => isIsbn(text, 13),
   byte: (text) => text !== '' && base64Problem(text) === -1,
+  duration: (text) => parseSchemaDuration(text) !== undefined,
   password: () => true,
   date: (text) => /^\d{4}-\d\d-\d\d$/.test(text) && isDate(text),
   datetime: (text) => parseTime(text) !== undefined && isDate(text.slice(0, 10)),

@@ -101,11 +101,16 @@ describe('what is made to keep the server busy', () => {
   }
 
   it.each([
-    ['a format', { type: 'string', format: 'duration' }, noDuration],
+    ['a format', { type: 'string', format: 'duration' }, `${'1'.repeat(100_000)}!`],
     ['duration()', ruled("duration(self) > duration('1s')"), noDuration],
     ['double()', ruled('double(self) > 1.0'), `${'1'.repeat(100_000)}!`],
   ])('is refused at once by %s', async (_, spec, value) => {
     expect(await statusOf(await defining({ spec }), 'POST', things, thing(value))).toBe(422);
+  });
+
+  it('is taken at once by a format that passes over its end', async () => {
+    const h = await defining({ spec: { type: 'string', format: 'duration' } });
+    expect(await statusOf(h, 'POST', things, thing(noDuration))).toBe(201);
   });
 
   it.each(['map', 'set'])('is a long %s that is soon compared with its former self', async (type) => {
@@ -139,10 +144,8 @@ describe('what is made to keep the server busy', () => {
 });
 
 describe('a custom object', () => {
-  it.each([
-    ['duration', '1d'],
-    ['date-time', '2020-01-01t00:00:00z'],
-  ])('is refused for a %s that its rule cannot read', async (format, value) => {
+  it('is refused for a date-time that its rule cannot read', async () => {
+    const [format, value] = ['date-time', '2020-01-01t00:00:00z'];
     const rules = [{ rule: 'self == self' }];
     const h = await defining({ spec: { type: 'string', format, 'x-kubernetes-validations': rules } });
     const { status, json } = await h.call('POST', things, thing(value));

@@ -9,6 +9,12 @@ const filled = { type: 'object', default: {}, properties: { a: { type: 'string',
 const properties = {
   list: { type: 'array', items: filled },
   map: { type: 'object', additionalProperties: filled },
+  time: { type: 'string', format: 'duration' },
+  twoDays: {
+    type: 'string',
+    format: 'duration',
+    'x-kubernetes-validations': [{ rule: 'self == duration("48h")' }],
+  },
   closed: { type: 'object', additionalProperties: false },
   listed: { type: 'string', nullable: true, enum: ['a', null] },
   combined: { type: 'string', nullable: true, anyOf: [{ enum: ['a'] }], not: { maxLength: 3 } },
@@ -59,4 +65,13 @@ it('refuses what additionalProperties forbids', async () => {
   expect(await outcomeOf({ closed: { a: 1 } })).toContain(
     'spec.closed: Invalid value: "a": spec.closed.a in body is a forbidden property',
   );
+});
+
+it('reads durations as the real server does, in rules too', async () => {
+  for (const time of ['0', '1.5d', '-1d', 'P1D', '1 hr', '1y 2d', '1 Weeks', '5 millis'])
+    expect(await outcomeOf({ time })).toEqual({ time });
+  for (const time of ['1', 'x1dx', '3 fortnights', '1mo', '99999999999999999999d'])
+    expect(await outcomeOf({ time })).toContain('must be of type duration');
+  for (const twoDays of ['2d', '2 days', '1d24h']) expect(await outcomeOf({ twoDays })).toEqual({ twoDays });
+  expect(await outcomeOf({ twoDays: '1w' })).toContain('failed rule');
 });

@@ -2,10 +2,11 @@ import { decodeBase64 } from '../../base/base64.ts';
 import { isMap, setOwn, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { isRounded, roundingSentence } from '../rounded-integers.ts';
+import { parseSchemaDuration } from '../schema-duration.ts';
 import { escapeName, unescapeName } from './declarations.ts';
 import type { Declaration } from './environment.ts';
 import { EvaluationError } from './failure.ts';
-import { parseDuration, parseTimestamp } from './library/time.ts';
+import { parseTimestamp } from './library/time.ts';
 import {
   Duration,
   equalValues,
@@ -39,7 +40,7 @@ function valueOfText(text: string, declaration: Declaration | undefined): Value 
     case 'bytes':
       return decodeBase64(text) ?? unreadable(text, 'bytes');
     case 'duration':
-      return parseDuration(text) ?? unreadable(text, 'duration');
+      return parseSchemaDuration(text) ?? unreadable(text, 'duration');
     case 'timestamp':
       return parseTimestamp(text.length === 10 ? `${text}T00:00:00Z` : text) ?? unreadable(text, 'timestamp');
     default:
