@@ -290,3 +290,14 @@ it('remembers what a user has, but not for a namespace as long as a review can n
     resolver.grantsOf(user, namespace) === resolver.grantsOf(user, namespace);
   expect(['default', 'x'.repeat(100_000)].map(isRemembered)).toEqual([true, false]);
 });
+
+it('lets who elects a leader in kube-system keep leases there', async () => {
+  const h = await Harness.start();
+  for (const account of ['kube-scheduler', 'kube-controller-manager', 'leader-election-controller']) {
+    const user = as(`system:serviceaccount:kube-system:${account}`);
+    const list = async (namespace: string): Promise<number> =>
+      (await h.call('GET', `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`, undefined, user))
+        .status;
+    expect([await list('kube-system'), await list('default')], account).toEqual([200, 403]);
+  }
+});

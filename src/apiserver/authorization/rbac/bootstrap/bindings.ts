@@ -31,11 +31,11 @@ const controllerOf = (namespace: string, name: string): NamespaceBinding => ({
   subjects: [`ServiceAccount:kube-system/${name}`],
 });
 
-const leaderLocking = (name: string): NamespaceBinding => ({
+const leaderLocking = (name: string, ...others: readonly string[]): NamespaceBinding => ({
   namespace: 'kube-system',
   name: `system::leader-locking-${name}`,
   role: `system::leader-locking-${name}`,
-  subjects: [`User:system:${name}`, `ServiceAccount:kube-system/${name}`],
+  subjects: [`User:system:${name}`, `ServiceAccount:kube-system/${name}`, ...others],
 });
 
 /** Who has the roles in the system's own namespaces. */
@@ -46,7 +46,7 @@ export const namespaceBindings: readonly NamespaceBinding[] = [
     role: 'extension-apiserver-authentication-reader',
     subjects: ['User:system:kube-controller-manager', 'User:system:kube-scheduler'],
   },
-  leaderLocking('kube-controller-manager'),
+  leaderLocking('kube-controller-manager', 'ServiceAccount:kube-system/leader-election-controller'),
   leaderLocking('kube-scheduler'),
   controllerOf('kube-system', 'bootstrap-signer'),
   controllerOf('kube-system', 'cloud-provider'),

@@ -13,9 +13,13 @@ system:controller:token-cleaner
 system::leader-locking-kube-controller-manager
   watch core configmaps
   get,update core configmaps kube-controller-manager
+  create,get,list,update,watch coordination.k8s.io leases
+  create,get,list,update,watch coordination.k8s.io leasecandidates
 system::leader-locking-kube-scheduler
   watch core configmaps
   get,update core configmaps kube-scheduler
+  create,get,list,update,watch coordination.k8s.io leases
+  create,get,list,update,watch coordination.k8s.io leasecandidates
 `,
   'kube-public': `
 system:controller:bootstrap-signer
