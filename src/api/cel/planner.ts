@@ -6,7 +6,6 @@ import { listBaseCost, mapBaseCost, structBaseCost } from './cost.ts';
 import { CostExceeded, EvaluationError, noSuchOverload } from './failure.ts';
 import type { Overload } from './functions.ts';
 import { elementAt, find } from './library/operators.ts';
-import { isDynamic } from './types.ts';
 import { isOfType, List, Mapping, Optional, PlainList, PlainMap, typeNameOf } from './values.ts';
 import type { Value } from './values.ts';
 
@@ -166,22 +165,12 @@ class Planner {
           return new Optional(container.value === undefined ? undefined : find(container.value, key));
         };
     }
-    return this.#dispatch(call, name, steps, operands);
+    return this.#dispatch(call, name, steps);
   }
 
-  /** Where all types are known there is one signature, and nothing is left to be looked at. */
-  #dispatch(call: Call, name: string, steps: readonly Step[], operands: readonly Expression[]): Step {
+  /** Types promise little: a list(int) may hold null, or what was added to it as dyn. So values are always looked at. */
+  #dispatch(call: Call, name: string, steps: readonly Step[]): Step {
     const overloads = must(this.#checked.overloads.get(call), () => `${name} was resolved`);
-    const isKnown = operands.every((operand) => !isDynamic(this.#checked.types.get(operand)!));
-    const [only] = overloads;
-    if (overloads.length === 1 && isKnown) {
-      return (frame) =>
-        invoke(
-          only!,
-          steps.map((step) => step(frame)),
-          frame,
-        );
-    }
     return (frame) => {
       const values = steps.map((step) => step(frame));
       const overload = overloads.find((one) => fits(one, values));

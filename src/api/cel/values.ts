@@ -230,7 +230,6 @@ export function typeNameOfType(type: Type): string {
 /** Whether a value can be had where `type` is asked for. Looks at the outside of lists and maps only. */
 export function isOfType(value: Value, type: Type): boolean {
   if (type.kind === 'dyn' || type.kind === 'parameter') return true;
-  if (type.kind === 'object') return value instanceof Mapping;
   return typeNameOf(value) === typeNameOfType(type);
 }
 

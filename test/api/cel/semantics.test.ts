@@ -121,6 +121,24 @@ describe('failures', () => {
   });
 });
 
+describe('values that are not what their types promise', () => {
+  it.each<[string, unknown, unknown]>([
+    ['x.sum()', [1.5, 2.5], 4],
+    ["dyn([duration('1s'), duration('2s')]).sum()", null, '3s'],
+    ['x.sum()', [1, 2.5], 'error: no such overload'],
+    ['x.sum()', ['a'], 'error: no such overload'],
+    ['([1] + x)[1] + 1', [null], 'error: no such overload'],
+    ["(['a'] + x)[1].trim()", [1], 'error: no such overload: trim(int)'],
+    ["(true ? null : quantity('1')).isInteger()", null, 'error: no such overload: isInteger(null_type)'],
+    ["x.path('/')", {}, 'error: no such overload: path(map, string)'],
+    ["'%.101f'.format([1.0]).startsWith('1.000')", null, true],
+    ['url(x).getEscapedPath()', '/\ud800', '/%EF%BF%BD'],
+    ['url(x).getEscapedPath()', 'http://a/\u2028', '/%E2%80%A8'],
+  ])('%s of %j', (source, x, result) => {
+    expect(run(source, x)).toBe(result);
+  });
+});
+
 describe('properties', () => {
   it('does arithmetic as 64-bit integers do', () => {
     const int = fc.bigInt({ min: -(2n ** 40n), max: 2n ** 40n });

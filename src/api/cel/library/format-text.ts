@@ -5,13 +5,16 @@ import { Duration, isNumber, List, Mapping, Timestamp, typeNameOf, Uint } from '
 import type { Value } from '../values.ts';
 import { convertedText } from './conversions.ts';
 
+/** JavaScript writes no more digits. */
+const precisionMax = 100;
+
 /** `'%s has %d'.format([name, count])` */
 export function formatText(format: string, values: List): string {
   let used = 0;
   return format.replaceAll(/%(?:%|(?:\.(\d+))?([^]?))/gu, (clause, precision?: string, verb = '') => {
     if (clause === '%%') return '%';
     if (used >= values.length) throw new EvaluationError(`index ${used} out of range`);
-    return formatOne(values.at(used++), verb, Number(precision ?? 6));
+    return formatOne(values.at(used++), verb, Math.min(Number(precision ?? 6), precisionMax));
   });
 }
 

@@ -1,6 +1,6 @@
 import { elementsCost } from '../cost.ts';
 import type { Cost } from '../cost.ts';
-import { EvaluationError } from '../failure.ts';
+import { EvaluationError, noSuchOverload } from '../failure.ts';
 import { global, member } from '../functions.ts';
 import type { Library, Overload } from '../functions.ts';
 import {
@@ -16,7 +16,7 @@ import {
   uint,
 } from '../types.ts';
 import type { Type, TypeOf } from '../types.ts';
-import { compareValues, Duration, equalValues, List, PlainList, Uint } from '../values.ts';
+import { compareValues, Duration, equalValues, isOfType, List, PlainList, Uint } from '../values.ts';
 import type { Value } from '../values.ts';
 import { checkedInt, checkedUint } from './operators.ts';
 
@@ -25,6 +25,14 @@ const list = listOf(a);
 const ordered: readonly TypeOf<Value>[] = [int, uint, double, bool, duration, timestamp, string, bytes].map(
   (type) => type as TypeOf<Value>,
 );
+
+/** What can be added up, and the sum of none. */
+const zeros: readonly (readonly [Type, Value])[] = [
+  [int, 0n],
+  [uint, new Uint(0n)],
+  [double, 0],
+  [duration, new Duration(0n)],
+];
 
 /** Lists of values that are ordered among themselves: one signature for each type of them. */
 function ofOrdered(result: (type: Type) => Type, call: (list: List) => Value): readonly Overload[] {
@@ -49,16 +57,7 @@ export const listLibrary: Library = {
     (type) => type,
     (items) => extreme(items, 'max', 1),
   ),
-  sum: [
-    member([listOf(int)], int, (items) => sum(items, 0n, (x: bigint, y: bigint) => checkedInt(x + y))),
-    member([listOf(uint)], uint, (items) =>
-      sum(items, new Uint(0n), (x: Uint, y: Uint) => checkedUint(x.value + y.value)),
-    ),
-    member([listOf(double)], double, (items) => sum(items, 0, (x: number, y: number) => x + y)),
-    member([listOf(duration)], duration, (items) =>
-      sum(items, new Duration(0n), (x: Duration, y: Duration) => new Duration(checkedInt(x.nanos + y.nanos))),
-    ),
-  ].map((overload) => ({ ...overload, cost: elementsCost })),
+  sum: zeros.map(([type, zero]) => member([listOf(type)], type, (items) => sum(items, zero), elementsCost)),
   indexOf: [member([list, a], int, (items, item) => place([...items], item), elementsCost)],
   lastIndexOf: [member([list, a], int, (items, item) => lastPlace([...items], item), elementsCost)],
   slice: [member([list, int, int], list, slice)],
@@ -101,10 +100,21 @@ function extreme(items: List, name: string, sign: number): Value {
   return best;
 }
 
-function sum<V extends Value>(items: List, start: V, add: (x: V, y: V) => V): V {
-  let total = start;
-  for (const item of items) total = add(total, item as V);
-  return total;
+/** Of a dyn list only the elements tell what is added up. */
+function sum(items: List, zero: Value): Value {
+  return items.length === 0 ? zero : [...items].reduce(added, zeroOf(items.at(0)));
+}
+
+function zeroOf(value: Value): Value {
+  return zeros.find(([type]) => isOfType(value, type))?.[1] ?? null;
+}
+
+function added(x: Value, y: Value): Value {
+  if (typeof x === 'bigint' && typeof y === 'bigint') return checkedInt(x + y);
+  if (typeof x === 'number' && typeof y === 'number') return x + y;
+  if (x instanceof Uint && y instanceof Uint) return checkedUint(x.value + y.value);
+  if (x instanceof Duration && y instanceof Duration) return new Duration(checkedInt(x.nanos + y.nanos));
+  throw noSuchOverload();
 }
 
 function place(items: readonly Value[], item: Value): bigint {

@@ -1,3 +1,4 @@
+import { encodeUtf8, toHex } from '../../../base/bytes.ts';
 import { equalJson } from '../../json.ts';
 import { parseUrl } from '../../url.ts';
 import type { UrlParts } from '../../url.ts';
@@ -46,7 +47,9 @@ function urlOf(text: string): Url {
 
 /** What may not stand in a path is written with percent signs. */
 function escaped(path: string): string {
-  return path.replaceAll(/[^-\w.~!$&'()*+,;=:@/%]+/gu, encodeURIComponent);
+  return path.replaceAll(/[^-\w.~!$&'()*+,;=:@/%]+/gu, (part) =>
+    toHex(encodeUtf8(part)).toUpperCase().replaceAll(/../g, '%$&'),
+  );
 }
 
 function queryMap(query: string): Mapping {
