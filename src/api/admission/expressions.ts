@@ -1,5 +1,5 @@
 import { compile, environmentOf } from '../cel/cel.ts';
-import type { Declaration, Environment } from '../cel/environment.ts';
+import type { Environment } from '../cel/environment.ts';
 import { authorizerType } from '../cel/library/authorization.ts';
 import { bool, dyn, listOf as listType, mapOf as mapType, string, typeText } from '../cel/types.ts';
 import type { ObjectType, Type } from '../cel/types.ts';
@@ -40,24 +40,25 @@ const requestType = structOf('kubernetes.AdmissionRequest', {
 /** The expressions of one webhook or policy: what each may read, and what it must give. */
 export class ExpressionRules {
   readonly #errors: FieldErrors;
-  readonly #known: Record<string, Declaration>;
+  readonly #environment: Environment;
   readonly #variables = new Map<string, Type>();
 
   constructor(hasParameters: boolean, errors: FieldErrors) {
     this.#errors = errors;
-    this.#known = {
+    this.#environment = environmentOf({
       object: { type: dyn },
       oldObject: { type: dyn },
       request: { type: requestType },
       namespaceObject: { type: dyn },
       authorizer: { type: authorizerType },
+      variables: { type: { kind: 'object', name: 'kubernetes.variables', fields: this.#variables } },
       ...(hasParameters ? { params: { type: dyn } } : {}),
-    };
+    });
   }
 
   /** `results` are the types that it may give; none = any. Returns the type, if it has one. */
   check(source: string, field: string, results: readonly Type[]): Type | undefined {
-    const program = compile(source, this.#environment());
+    const program = compile(source, this.#environment);
     if (!program.ok) {
       this.#errors.invalid(field, `compilation failed: ${program.error}`, source);
       return undefined;
@@ -98,12 +99,6 @@ export class ExpressionRules {
       if (names.has(name)) this.#errors.duplicate(`${at}.name`, name);
       names.add(name);
     });
-  }
-
-  #environment(): Environment {
-    if (this.#variables.size === 0) return environmentOf(this.#known);
-    const variables = structOf('kubernetes.variables', Object.fromEntries(this.#variables));
-    return environmentOf({ ...this.#known, variables: { type: variables } });
   }
 }
 

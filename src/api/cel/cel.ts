@@ -6,11 +6,12 @@ import { kubernetesLibrary } from './environment.ts';
 import type { Declaration, Environment } from './environment.ts';
 import { estimateCost } from './estimator.ts';
 import { EvaluationError, CostExceeded } from './failure.ts';
-import { issueText } from './issues.ts';
+import { issueText, SyntaxIssue, tooComplex } from './issues.ts';
 import type { Issue } from './issues.ts';
 import { parse } from './parser.ts';
 import { plan } from './planner.ts';
 import type { Type } from './types.ts';
+import { characterCount } from './values.ts';
 import type { Value } from './values.ts';
 
 /**
@@ -58,6 +59,8 @@ export interface RunError {
 /** What one run may cost: about a tenth of a second on the machines of its inventors. */
 export const callCostMax = 1_000_000;
 
+const sourceLengthMax = 100_000;
+
 /** Kubernetes' functions, these variables, and whatever functions and types a use of its own adds. */
 export function environmentOf(
   variables: Readonly<Record<string, Declaration>>,
@@ -69,15 +72,31 @@ export function environmentOf(
 
 /** The program, or what is wrong with the source, each complaint with its place. */
 export function compile(source: string, environment: Environment): Result<Program, string> {
-  const parsed = parse(source);
-  if (!parsed.ok) return err(issueText(source, [parsed.error]));
+  const size = characterCount(source);
+  if (size > sourceLengthMax) {
+    return err(
+      `ERROR: <input>:-1:0: expression code point size exceeds limit: size: ${size}, limit ${sourceLengthMax}`,
+    );
+  }
+  try {
+    return programOf(source, environment);
+  } catch (error) {
+    // Types may nest deeper than their source does, and so deeper than the stack allows.
+    const issue = error instanceof RangeError ? tooComplex() : error;
+    if (issue instanceof SyntaxIssue) return err(issueText(source, [issue.issue]));
+    throw error;
+  }
+}
+
+function programOf(source: string, environment: Environment): Result<Program, string> {
+  const root = parse(source);
   const issues: Issue[] = [];
-  const checked = check(parsed.value, environment, issues);
+  const checked = check(root, environment, issues);
   if (issues.length === 0) issues.push(...literalIssues(checked));
   if (issues.length > 0) return err(issueText(source, issues));
   const { run, slotCount } = plan(checked);
   return ok({
-    type: checked.types.get(parsed.value)!,
+    type: checked.types.get(root)!,
     variables: checked.variables,
     maxCost: estimateCost(checked, environment).max,
     run(variable, costMax = callCostMax) {

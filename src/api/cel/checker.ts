@@ -58,7 +58,10 @@ const namedTypes: ReadonlyMap<string, Type> = new Map(
     ]),
 );
 
-/** Finds the types of all expressions; what is wrong is in `issues`. */
+/** Ordinary expressions take a few dozen. */
+const stepsPerExpressionMax = 500;
+
+/** Finds the types of all expressions; what is wrong is in `issues`. @throws SyntaxIssue */
 export function check(root: Expression, environment: Environment, issues: Issue[]): Checked {
   const checker = new Checker(environment, issues);
   checker.check(root);
@@ -97,6 +100,7 @@ class Checker {
   }
 
   check(expression: Expression): Type {
+    this.#substitution.grant(stepsPerExpressionMax);
     const type = this.#typeOf(expression);
     this.#types.set(expression, type);
     return type;

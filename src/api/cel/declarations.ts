@@ -86,7 +86,7 @@ function objectOf(schema: JsonMap, isResource: boolean, name: string): Sized | u
     return { declaration: { type: mapOf(string, element.type), key, element, maxSize }, bytesMin: 2 };
   }
   const properties = { ...jsonMapOf(schema['properties']), ...(isResource ? resourceProperties : {}) };
-  const required = jsonListOf(schema['required']);
+  const required = new Set(jsonListOf(schema['required']));
   const fields = new Map<string, Declaration>();
   let bytesMin = 2;
   for (const [property, value] of Object.entries(properties)) {
@@ -102,7 +102,7 @@ function objectOf(schema: JsonMap, isResource: boolean, name: string): Sized | u
     // After a dot a reserved word is a name like any other.
     if (reserved.has(property)) fields.set(property, field.declaration);
     // What has a default need not be sent.
-    if (required.includes(property) && inner['default'] === undefined) {
+    if (required.has(property) && inner['default'] === undefined) {
       bytesMin += property.length + field.bytesMin + 4;
     }
   }
@@ -126,7 +126,7 @@ function stringOf(schema: JsonMap): Sized {
   const values = jsonListOf(schema['enum']).map((value) => textOf(value).length);
   // A character takes up to four bytes.
   const size = maxLength === undefined ? undefined : 4 * maxLength;
-  return scalar(string, 2, size ?? (values.length === 0 ? longest : Math.max(...values)));
+  return scalar(string, 2, size ?? (values.length === 0 ? longest : values.reduce((a, b) => Math.max(a, b))));
 }
 
 const reserved: ReadonlySet<string> = new Set(

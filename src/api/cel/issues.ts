@@ -1,3 +1,5 @@
+import { characterCount } from './values.ts';
+
 /** What is wrong with a source, and where. */
 export interface Issue {
   /** An offset in the source. */
@@ -5,7 +7,7 @@ export interface Issue {
   readonly message: string;
 }
 
-/** Ends parsing where it cannot go on. */
+/** Ends compiling where it cannot go on. */
 export class SyntaxIssue extends Error {
   override readonly name = 'SyntaxIssue';
   readonly issue: Issue;
@@ -16,6 +18,14 @@ export class SyntaxIssue extends Error {
   }
 }
 
+export function tooComplex(): SyntaxIssue {
+  return new SyntaxIssue(0, 'expression is too complex');
+}
+
+/** Each issue repeats its line. */
+const shownIssuesMax = 100;
+const shownLineLengthMax = 16_384;
+
 /**
  * As cel-go shows them, in the order of their places:
  *
@@ -24,14 +34,18 @@ export class SyntaxIssue extends Error {
  *      | .....^
  */
 export function issueText(source: string, issues: readonly Issue[]): string {
-  return issues
+  const lines = source.split('\n');
+  const shown = issues
+    .slice(0, shownIssuesMax)
     .toSorted((a, b) => a.at - b.at)
     .map(({ at, message }) => {
       const before = source.slice(0, at).split('\n');
-      const column = [...before.at(-1)!].length;
-      const line = source.split('\n')[before.length - 1]!.replaceAll('\t', ' ');
+      const column = characterCount(before.at(-1)!);
+      const line = lines[before.length - 1]!;
       const place = `ERROR: <input>:${before.length}:${column + 1}: ${message}`;
-      return `${place}\n | ${line}\n | ${'.'.repeat(column)}^`;
-    })
-    .join('\n');
+      if (line.length > shownLineLengthMax) return place;
+      return `${place}\n | ${line.replaceAll('\t', ' ')}\n | ${'.'.repeat(column)}^`;
+    });
+  if (issues.length > shown.length) shown.push(`${issues.length - shown.length} more errors were truncated`);
+  return shown.join('\n');
 }

@@ -1,10 +1,6 @@
-import { err, ok } from '../../base/result.ts';
-import type { Result } from '../../base/result.ts';
-import { isTooDeep } from '../nesting.ts';
 import { operators } from './ast.ts';
 import type { Call, Expression, ListExpression, MapExpression, StructExpression } from './ast.ts';
-import { SyntaxIssue } from './issues.ts';
-import type { Issue } from './issues.ts';
+import { SyntaxIssue, tooComplex } from './issues.ts';
 import { intMax, intMin, tokensOf } from './lexer.ts';
 import type { Token } from './lexer.ts';
 import { expandMacro } from './macros.ts';
@@ -14,6 +10,8 @@ const depthMax = 250;
 const tooDeep = `expression recursion limit exceeded: ${depthMax}`;
 /** `a + b + c + …` is read in a loop, and makes a deep tree all the same. A call takes two of these levels. */
 const treeDepthMax = 800;
+/** Macros such as optMap() say their target twice, so a chain of them doubles the tree with each link. */
+const treeSizeMax = (tokenCount: number): number => 4096 + 8 * tokenCount;
 
 /** Words that C++ and JavaScript keep for themselves name no variable. */
 const reserved: ReadonlySet<string> = new Set(
@@ -42,14 +40,9 @@ const levels: readonly Readonly<Record<string, string>>[] = [
 const expressionStart =
   "{'[', '{', '(', '.', '-', '!', 'true', 'false', 'null', NUM_FLOAT, NUM_INT, NUM_UINT, STRING, BYTES, IDENTIFIER}";
 
-/** The expression that a source says, macros expanded. */
-export function parse(source: string): Result<Expression, Issue> {
-  try {
-    return ok(new Parser(tokensOf(source)).whole());
-  } catch (error) {
-    if (error instanceof SyntaxIssue) return err(error.issue);
-    throw error;
-  }
+/** The expression that a source says, macros expanded. @throws SyntaxIssue */
+export function parse(source: string): Expression {
+  return new Parser(tokensOf(source)).whole();
 }
 
 class Parser {
@@ -64,7 +57,7 @@ class Parser {
   whole(): Expression {
     const expression = this.#expression();
     const { kind, at, text } = this.#token;
-    if (isTooDeep(expression, treeDepthMax)) throw new SyntaxIssue(expression.at, tooDeep);
+    checkTree(expression, treeSizeMax(this.#tokens.length));
     if (kind === 'end') return expression;
     const what = this.#tokens[this.#at + 1]?.kind === 'end' ? 'extraneous' : 'mismatched';
     throw new SyntaxIssue(at, `Syntax error: ${what} input '${text}' expecting <EOF>`);
@@ -285,6 +278,18 @@ class Parser {
     };
     return { kind: 'struct', at, name, fields: this.#list('}', field, true) };
   }
+}
+
+/** All that comes after the parser walks the tree, and recurses. @throws SyntaxIssue */
+function checkTree(root: Expression, sizeMax: number): void {
+  let size = 0;
+  const visit = (part: unknown, depth: number): void => {
+    if (typeof part !== 'object' || part === null || part instanceof Uint8Array) return;
+    if (depth >= treeDepthMax) throw new SyntaxIssue(root.at, tooDeep);
+    if (++size > sizeMax) throw tooComplex();
+    for (const inner of Object.values(part)) visit(inner, depth + 1);
+  };
+  visit(root, 0);
 }
 
 function call(at: number, name: string, parameters: readonly Expression[]): Call {

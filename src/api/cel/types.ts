@@ -1,3 +1,4 @@
+import { tooComplex } from './issues.ts';
 import type { Duration, List, Mapping, Optional, Timestamp, TypeValue, Uint, Value } from './values.ts';
 
 /** What a value may be, as far as a source tells. */
@@ -112,10 +113,18 @@ export function isDynamic(type: Type): boolean {
   return type.kind === 'dyn' || type.kind === 'error';
 }
 
-/** What type parameters have been found to stand for. */
+/** What type parameters have been found to stand for. Throws SyntaxIssue when it has taken more steps than it was granted. */
 export class Substitution {
-  #bound: ReadonlyMap<string, Type> = new Map();
+  readonly #bound = new Map<string, Type>();
+  /** What the `accepts` that is under way has replaced. */
+  readonly #replaced: (readonly [name: string, type: Type | undefined])[] = [];
   #fresh = 0;
+  #stepsLeft = 0;
+
+  /** Types can double with each few characters of a source: `.map(a, {a: a})`. */
+  grant(steps: number): void {
+    this.#stepsLeft += steps;
+  }
 
   /** A parameter that nothing else knows. */
   newParameter(): Type {
@@ -124,16 +133,20 @@ export class Substitution {
 
   /** Whether values of the types `given` can be had where `wanted` are asked for; if so, what that binds stays bound. */
   accepts(wanted: readonly Type[], given: readonly Type[]): boolean {
-    const before = this.#bound;
+    this.#replaced.length = 0;
     if (wanted.length === given.length && wanted.every((type, index) => this.#accepts(type, given[index]!))) {
       return true;
     }
-    this.#bound = before;
+    for (const [name, type] of this.#replaced.toReversed()) {
+      if (type === undefined) this.#bound.delete(name);
+      else this.#bound.set(name, type);
+    }
     return false;
   }
 
   /** `type` with what is known of its parameters; with `isFinal` the others are dyn. */
   resolve(type: Type, isFinal = false): Type {
+    this.#step();
     switch (type.kind) {
       case 'parameter': {
         const bound = this.#bound.get(type.name);
@@ -154,7 +167,17 @@ export class Substitution {
     }
   }
 
+  #step(): void {
+    if (--this.#stepsLeft < 0) throw tooComplex();
+  }
+
+  #set(name: string, type: Type): void {
+    this.#replaced.push([name, this.#bound.get(name)]);
+    this.#bound.set(name, type);
+  }
+
   #accepts(a: Type, b: Type): boolean {
+    this.#step();
     if (b.kind === 'parameter') {
       const bound = this.#bind(b.name, a);
       if (bound !== undefined) return bound;
@@ -186,16 +209,17 @@ export class Substitution {
     if (known !== undefined) {
       if (!this.#accepts(type, known)) return false;
       // A value of any type widens what the parameter stands for.
-      if (isDynamic(type)) this.#bound = new Map([...this.#bound, [name, type]]);
+      if (isDynamic(type)) this.#set(name, type);
       return true;
     }
     if (type.kind === 'parameter' && type.name === name) return true;
     if (this.#mentions(type, name)) return undefined;
-    this.#bound = new Map([...this.#bound, [name, type]]);
+    this.#set(name, type);
     return true;
   }
 
   #mentions(type: Type, name: string): boolean {
+    this.#step();
     switch (type.kind) {
       case 'parameter': {
         const bound = this.#bound.get(type.name);
