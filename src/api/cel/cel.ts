@@ -1,13 +1,16 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
+import { isTooDeep } from '../nesting.ts';
 import { check } from './checker.ts';
 import type { Checked } from './checker.ts';
+import { effortPerCost, metered } from './effort.ts';
 import { kubernetesLibrary } from './environment.ts';
 import type { Declaration, Environment } from './environment.ts';
 import { estimateCost } from './estimator.ts';
 import { EvaluationError, CostExceeded } from './failure.ts';
 import { issueText, SyntaxIssue, tooComplex } from './issues.ts';
 import type { Issue } from './issues.ts';
+import { jsonOfValue } from './json-values.ts';
 import { parse } from './parser.ts';
 import { plan } from './planner.ts';
 import type { Type } from './types.ts';
@@ -31,8 +34,8 @@ import type { Value } from './values.ts';
  *
  * Invariants
  *   C1  Sentences, types and costs are those of cel-go; a program that compiles fails with an EvaluationError's sentence only.
- *   C2  A run ends: loops go over what is there, every step costs, and no run costs more than it may. Regular expressions
- *       take time that grows with the text only.
+ *   C2  A run ends: loops go over what is there, and no run costs more than it may, or takes more time and memory
+ *       than that cost stands for (effort.ts).
  *   C3  Values are looked at, never changed.
  */
 export interface Program {
@@ -46,7 +49,10 @@ export interface Program {
 
 export interface Run {
   readonly result: Result<Value, RunError>;
+  /** As cel-go counts. */
   readonly cost: number;
+  /** What a budget for many runs loses by it: its cost, or more if it took much effort for that. */
+  readonly charge: number;
 }
 
 export interface RunError {
@@ -59,6 +65,7 @@ export interface RunError {
 /** What one run may cost: about a tenth of a second on the machines of its inventors. */
 export const callCostMax = 1_000_000;
 
+const effortMax = callCostMax * effortPerCost;
 const sourceLengthMax = 100_000;
 
 /** Kubernetes' functions, these variables, and whatever functions and types a use of its own adds. */
@@ -82,7 +89,7 @@ export function compile(source: string, environment: Environment): Result<Progra
     return programOf(source, environment);
   } catch (error) {
     // Types may nest deeper than their source does, and so deeper than the stack allows.
-    const issue = error instanceof RangeError ? tooComplex() : error;
+    const issue = error instanceof RangeError || error instanceof CostExceeded ? tooComplex() : error;
     if (issue instanceof SyntaxIssue) return err(issueText(source, [issue.issue]));
     throw error;
   }
@@ -92,7 +99,7 @@ function programOf(source: string, environment: Environment): Result<Program, st
   const root = parse(source);
   const issues: Issue[] = [];
   const checked = check(root, environment, issues);
-  if (issues.length === 0) issues.push(...literalIssues(checked));
+  if (issues.length === 0) issues.push(...metered(effortMax, () => literalIssues(checked)).value);
   if (issues.length > 0) return err(issueText(source, issues));
   const { run, slotCount } = plan(checked);
   return ok({
@@ -101,15 +108,31 @@ function programOf(source: string, environment: Environment): Result<Program, st
     maxCost: estimateCost(checked, environment).max,
     run(variable, costMax = callCostMax) {
       const frame = { variable, locals: Array.from({ length: slotCount }, () => null), cost: 0, costMax };
-      try {
-        return { result: ok(run(frame)), cost: frame.cost };
-      } catch (error) {
-        const isOverBudget = error instanceof CostExceeded;
-        if (!isOverBudget && !(error instanceof EvaluationError)) throw error;
-        return { result: err({ message: error.message, isOverBudget }), cost: frame.cost };
-      }
+      const { value: result, effort } = metered(costMax * effortPerCost, () => outcomeOf(() => run(frame)));
+      return { result, cost: frame.cost, charge: Math.max(frame.cost, Math.floor(effort / effortPerCost)) };
     },
   });
+}
+
+/** What a run made, as JSON. A value may hold one part many times over: writing it out is bounded like a run. */
+export function jsonOfResult(value: Value): Result<unknown, string> {
+  const json = metered(effortMax, () => outcomeOf(() => jsonOfValue(value))).value;
+  if (!json.ok) return err(json.error.message);
+  return isTooDeep(json.value) ? err(tooDeep) : json;
+}
+
+const tooDeep = 'evaluation nests too deeply';
+
+function outcomeOf<T>(work: () => T): Result<T, RunError> {
+  try {
+    return ok(work());
+  } catch (error) {
+    // Values, and variables that read variables, may nest deeper than the stack allows.
+    if (error instanceof RangeError) return err({ message: tooDeep, isOverBudget: false });
+    const isOverBudget = error instanceof CostExceeded;
+    if (!isOverBudget && !(error instanceof EvaluationError)) throw error;
+    return err({ message: error.message, isOverBudget });
+  }
 }
 
 /** Literals that no run could read: `duration('1 hour')`, `x.matches('(')`. */

@@ -4,6 +4,7 @@ import type { JsonMap } from '../json.ts';
 import { isRounded, roundingSentence } from '../rounded-integers.ts';
 import { parseSchemaDuration } from '../schema-duration.ts';
 import { escapeName, unescapeName } from './declarations.ts';
+import { spend, spendOn } from './effort.ts';
 import type { Declaration } from './environment.ts';
 import { EvaluationError } from './failure.ts';
 import { parseTimestamp } from './library/time.ts';
@@ -36,7 +37,9 @@ export function valueOfJson(json: unknown, declaration?: Declaration): Value {
 }
 
 function valueOfText(text: string, declaration: Declaration | undefined): Value {
-  switch (declaration?.type.kind) {
+  if (declaration === undefined || declaration.type.kind === 'string') return text;
+  spendOn(text);
+  switch (declaration.type.kind) {
     case 'bytes':
       return decodeBase64(text) ?? unreadable(text, 'bytes');
     case 'duration':
@@ -51,6 +54,9 @@ function valueOfText(text: string, declaration: Declaration | undefined): Value 
 function unreadable(text: string, type: string): never {
   throw new EvaluationError(`invalid ${type}: ${JSON.stringify(text)}`);
 }
+
+/** Putting one element of an unordered list into an index. */
+const indexEffort = 5;
 
 /** Of type `set` the order does not count; of `map` neither, and `+` replaces elements of the same keys. */
 class JsonList extends List {
@@ -97,6 +103,8 @@ class JsonList extends List {
     const text = JSON.stringify(
       parts.map((part) => (isNumber(part) ? Number(part instanceof Uint ? part.value : part) : textOf(part))),
     );
+    spend(indexEffort);
+    spendOn(text);
     if (!index.has(text)) index.set(text, []);
     return index.get(text)!;
   }
@@ -123,12 +131,15 @@ class JsonMapping extends Mapping {
     this.#declaration = declaration;
   }
   get size(): number {
-    return Object.keys(this.#json).length;
+    return this.keys().length;
   }
-  keys(): Iterable<Value> {
-    return Object.keys(this.#json);
+  keys(): readonly string[] {
+    const keys = Object.keys(this.#json);
+    spend(keys.length);
+    return keys;
   }
   get(key: Value): Value | undefined {
+    spendOn(key);
     if (typeof key !== 'string' || !Object.hasOwn(this.#json, key)) return undefined;
     return valueOfJson(this.#json[key], this.#declaration?.element);
   }
@@ -147,6 +158,7 @@ class JsonObject extends Mapping {
     return [...this.keys()].length;
   }
   *keys(): Iterable<string> {
+    spend(this.#declaration.fields!.size);
     for (const name of this.#declaration.fields!.keys()) {
       const property = unescapeName(name);
       // A reserved word has two names.
@@ -170,6 +182,7 @@ class JsonObject extends Mapping {
 
 /** What a program made, as JSON; times and durations are text. @throws EvaluationError for what has no JSON */
 export function jsonOfValue(value: Value): unknown {
+  spendOn(value);
   if (value === null || typeof value === 'boolean' || typeof value === 'string') return value;
   if (typeof value === 'number') return value;
   if (isNumber(value)) {

@@ -3,6 +3,7 @@ import { operators } from './ast.ts';
 import type { Call, Comprehension, Expression, Select } from './ast.ts';
 import type { Checked } from './checker.ts';
 import { listBaseCost, mapBaseCost, structBaseCost } from './cost.ts';
+import { spend, spendOn } from './effort.ts';
 import { CostExceeded, EvaluationError, noSuchOverload } from './failure.ts';
 import type { Overload } from './functions.ts';
 import { elementAt, find } from './library/operators.ts';
@@ -20,10 +21,20 @@ export interface Frame {
 
 export type Step = (frame: Frame) => Value;
 
+/** Literals, `&&` and `?:` cost nothing, however many there are. */
+const stepEffort = 0.1;
+/** Making an error and catching it. */
+const failureEffort = 30;
+
 /** Turns a checked expression into functions that run it; names are looked up here, once. */
 export function plan(checked: Checked): { readonly run: Step; readonly slotCount: number } {
   const planner = new Planner(checked);
-  const run = planner.plan(checked.root);
+  const root = planner.plan(checked.root);
+  const effort = planner.stepCount * stepEffort;
+  const run: Step = (frame) => {
+    spend(effort);
+    return root(frame);
+  };
   return { run, slotCount: planner.slotCount };
 }
 
@@ -37,12 +48,14 @@ class Planner {
   /** The slots of the names in scope, the innermost last. */
   readonly #scope: (readonly [name: string, slot: number])[] = [];
   slotCount = 0;
+  stepCount = 0;
 
   constructor(checked: Checked) {
     this.#checked = checked;
   }
 
   plan(expression: Expression): Step {
+    this.stepCount++;
     const constant = this.#checked.constants.get(expression);
     if (constant !== undefined) return () => constant;
     switch (expression.kind) {
@@ -185,8 +198,10 @@ class Planner {
     const accumulator = this.#open(loop.accumulator);
     const variable = this.#open(loop.variable);
     const second = loop.second === undefined ? undefined : this.#open(loop.second);
+    const stepsBefore = this.stepCount;
     const condition = this.plan(loop.condition);
     const step = this.plan(loop.step);
+    const effort = (this.stepCount - stepsBefore) * stepEffort;
     this.#scope.length -= second === undefined ? 1 : 2;
     const result = this.plan(loop.result);
     this.#scope.length -= 1;
@@ -197,6 +212,7 @@ class Planner {
       // Lists that grow by one element at a time grow in place, for nobody else sees them yet.
       locals[accumulator] = start instanceof PlainList ? new GrowingList() : start;
       for (const [first, value] of iterate(container, second !== undefined)) {
+        spend(effort);
         locals[variable] = first;
         if (second !== undefined) locals[second] = value;
         if (condition(frame) !== true) break;
@@ -232,12 +248,14 @@ function attempt(step: Step, frame: Frame): Value | EvaluationError {
   try {
     return step(frame);
   } catch (error) {
-    if (error instanceof EvaluationError) return error;
-    throw error;
+    if (!(error instanceof EvaluationError)) throw error;
+    spend(failureEffort);
+    return error;
   }
 }
 
 function invoke(overload: Overload, values: readonly Value[], frame: Frame): Value {
+  for (const value of values) spendOn(value);
   const result = overload.call(...values);
   charge(frame, overload.cost?.actual(values, result) ?? 1);
   return result;

@@ -1,6 +1,6 @@
 import { RE2JS, RE2JSSyntaxException } from 're2js';
 
-import { memoized } from '../../base/memo.ts';
+import { spend } from './effort.ts';
 import { EvaluationError } from './failure.ts';
 
 /** A compiled expression of RE2's syntax: time grows with the text only, whatever pattern a client sends. */
@@ -11,33 +11,101 @@ export interface Regex {
   findAll(text: string, max: number): readonly string[];
 }
 
-/**
- * Patterns stand in schemas and rules and come again with every object.
- *
- * @throws EvaluationError with Go's sentence when the pattern is none
- */
-export const compileRegex = memoized({ textsMax: 1000, lengthMax: 8192 }, (pattern): Regex => {
-  const problem = regexProblem(pattern);
-  if (problem !== undefined) throw new EvaluationError(problem);
-  const compiled = RE2JS.compile(pattern);
-  return {
-    test: (text) => compiled.matcher(text).find(),
-    findAll(text, max) {
-      const matcher = compiled.matcher(text);
-      const found: string[] = [];
-      while (found.length < max && matcher.find()) found.push(matcher.group() ?? '');
-      return found;
-    },
-  };
-});
+/** `a{1000}` is a thousand steps, and each takes microseconds to compile and a hundred bytes to keep. */
+const stepsMax = 50_000;
+const keptStepsMax = 500_000;
+/** A pattern that is kept weighs so much more than its steps. */
+const keptStepsMin = 200;
+const compileEffortPerStep = 30;
+/** At worst every step is under way at every character. */
+const matchEffortPerStep = 0.02;
+
+/** Patterns stand in schemas and rules and come again with every object. */
+const kept = new Map<string, Regex>();
+let keptSteps = 0;
+
+/** @throws EvaluationError with Go's sentence when the pattern is none */
+export function compileRegex(pattern: string): Regex {
+  const known = kept.get(pattern);
+  if (known !== undefined) return known;
+  const steps = stepsOf(pattern);
+  if (steps > stepsMax) throw new EvaluationError('error parsing regexp: expression too large');
+  spend(steps * compileEffortPerStep);
+  const regex = regexOf(pattern, steps);
+  if (keptSteps > keptStepsMax) {
+    kept.clear();
+    keptSteps = 0;
+  }
+  kept.set(pattern, regex);
+  keptSteps += keptStepsMin + steps + pattern.length;
+  return regex;
+}
 
 /** Why `pattern` is no regular expression, as Go says it. */
 export function regexProblem(pattern: string): string | undefined {
   try {
-    RE2JS.compile(pattern);
+    compileRegex(pattern);
     return undefined;
   } catch (error) {
-    if (!(error instanceof RE2JSSyntaxException)) throw error;
+    if (!(error instanceof EvaluationError)) throw error;
     return error.message;
   }
+}
+
+function regexOf(pattern: string, steps: number): Regex {
+  const compiled = programOf(pattern);
+  const effort = steps * matchEffortPerStep;
+  return {
+    test(text) {
+      spend(text.length * effort);
+      return compiled.matcher(text).find();
+    },
+    findAll(text, max) {
+      const matcher = compiled.matcher(text);
+      const found: string[] = [];
+      for (let end = 0; found.length < max; end = matcher.end()) {
+        // Each search may read all the rest before it settles for a short match.
+        spend(1 + (text.length - end) * effort);
+        if (!matcher.find()) break;
+        found.push(matcher.group() ?? '');
+      }
+      return found;
+    },
+  };
+}
+
+function programOf(pattern: string): RE2JS {
+  try {
+    return RE2JS.compile(pattern);
+  } catch (error) {
+    throw error instanceof RE2JSSyntaxException ? new EvaluationError(error.message) : error;
+  }
+}
+
+/** Flags, a quotation, an escape, a class, a count, or one character. */
+const piece =
+  /\(\?[-\w]*\)|\\Q[^]*?(?:\\E|$)|\\[pPx]\{\w*\}|\\[^]|\[\^?\]?(?:\[:\^?\w+:\]|\\[^]|[^\]])*\]?|\{(\d+)(?:,(\d*))?\}|[^]/g;
+/** A count after one of these repeats what stands before it. */
+const noOperand = /^(?:[*+?]|\(\?.*|\\Q\\E)$/;
+/** Larger counts are refused by the compiler, in better words. */
+const countMax = 1000;
+
+/** About how large the program will be: known before the time to compile it is spent. */
+function stepsOf(pattern: string): number {
+  if (pattern.length > stepsMax) return pattern.length;
+  const groupStarts: number[] = [];
+  let steps = 0;
+  /** Where what a count would repeat begins. */
+  let start = 0;
+  for (const [text, least, most] of pattern.matchAll(piece)) {
+    if (steps > stepsMax) break;
+    if (least !== undefined) {
+      steps += (steps - start) * Math.min(Math.max(Number(most || least) - 1, 0), countMax);
+      continue;
+    }
+    if (!noOperand.test(text)) start = text === ')' ? (groupStarts.pop() ?? 0) : steps;
+    if (text === '(') groupStarts.push(steps);
+    steps += text.startsWith('\\Q') ? text.length : 1;
+  }
+  return steps;
 }

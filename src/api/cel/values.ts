@@ -1,5 +1,6 @@
 import { compareBytes, equalBytes } from '../../base/bytes.ts';
 import { compareStrings } from '../../base/order.ts';
+import { spend, spendOn } from './effort.ts';
 import type { Type } from './types.ts';
 
 /**
@@ -74,6 +75,7 @@ export abstract class List {
   abstract at(index: number): Value;
 
   *[Symbol.iterator](): Iterator<Value> {
+    spend(this.length);
     for (let index = 0; index < this.length; index++) yield this.at(index);
   }
 
@@ -118,7 +120,7 @@ export abstract class Mapping {
 }
 
 export class PlainMap extends Mapping {
-  readonly #entries: ReadonlyMap<unknown, readonly [key: Value, value: Value]>;
+  readonly #entries: Map<unknown, readonly [key: Value, value: Value]>;
 
   constructor(entries: Iterable<readonly [Value, Value]>) {
     super();
@@ -128,7 +130,12 @@ export class PlainMap extends Mapping {
     return this.#entries.size;
   }
   *keys(): Iterable<Value> {
+    spend(this.size);
     for (const [key] of this.#entries.values()) yield key;
+  }
+  /** Only for who is still making it. */
+  add(key: Value, value: Value): void {
+    this.#entries.set(keyOf(key), [key, value]);
   }
   get(key: Value): Value | undefined {
     return this.#entries.get(keyOf(key))?.[1];
@@ -137,6 +144,7 @@ export class PlainMap extends Mapping {
 
 /** One key for numbers that are equal. */
 function keyOf(key: Value): unknown {
+  spendOn(key);
   if (key instanceof Uint) return key.value;
   return typeof key === 'number' && Number.isInteger(key) ? BigInt(key) : key;
 }
@@ -147,6 +155,8 @@ export function isNumber(value: Value): value is bigint | number | Uint {
 
 /** Values of different types are different, but for numbers. */
 export function equalValues(a: Value, b: Value): boolean {
+  spend(1);
+  if (typeof a !== 'string' || (typeof b === 'string' && a.length === b.length)) spendOn(a);
   if (a === b) return true;
   if (isNumber(a) && isNumber(b)) return compareNumbers(a, b) === 0;
   if (a instanceof List) return b instanceof List && a.equals(b);
@@ -178,6 +188,8 @@ function compareNumbers(a: bigint | number | Uint, b: bigint | number | Uint): n
 
 /** Negative, zero or positive; NaN when they are not ordered, undefined when they cannot be compared. */
 export function compareValues(a: Value, b: Value): number | undefined {
+  spend(1);
+  spendOn(a);
   if (isNumber(a)) return isNumber(b) ? compareNumbers(a, b) : undefined;
   if (typeof a === 'string') return typeof b === 'string' ? compareStrings(a, b) : undefined;
   if (typeof a === 'boolean') return typeof b === 'boolean' ? Number(a) - Number(b) : undefined;

@@ -145,12 +145,12 @@ class RulesRun {
         const oldSelf = hasOld ? valueOfJson(old, declaration) : undefined;
         return hasOptionalOldSelf ? new Optional(oldSelf) : oldSelf;
       };
-      const { result, cost } = program.run(variable);
-      if (cost > this.#budget) {
+      const { result, charge } = program.run(variable);
+      if (charge > this.#budget) {
         this.#stop(field, outOfBudget, type);
         return;
       }
-      this.#budget -= cost;
+      this.#budget -= charge;
       if (!result.ok) this.#fail(rule, field, result.error, type);
       else if (result.value !== true) {
         const message = this.#messageOf(rule, variable);
@@ -187,8 +187,8 @@ class RulesRun {
   #messageOf(rule: Rule, variable: (name: string) => Value | undefined): string {
     const { messageProgram, source } = rule;
     if (messageProgram !== undefined) {
-      const { result, cost } = messageProgram.run(variable);
-      this.#budget = Math.max(0, this.#budget - cost);
+      const { result, charge } = messageProgram.run(variable);
+      this.#budget = Math.max(0, this.#budget - charge);
       const text = result.ok && typeof result.value === 'string' ? result.value.trim() : '';
       if (text !== '' && text.length <= messageLengthMax && !text.includes('\n')) return text;
     }

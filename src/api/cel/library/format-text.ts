@@ -1,5 +1,6 @@
 import { decodeUtf8, encodeUtf8, toHex } from '../../../base/bytes.ts';
 import { compareStrings } from '../../../base/order.ts';
+import { spendOn } from '../effort.ts';
 import { EvaluationError } from '../failure.ts';
 import { Duration, isNumber, List, Mapping, Timestamp, typeNameOf, Uint } from '../values.ts';
 import type { Value } from '../values.ts';
@@ -19,6 +20,7 @@ export function formatText(format: string, values: List): string {
 }
 
 function formatOne(value: Value, verb: string, precision: number): string {
+  spendOn(value);
   switch (verb) {
     case 's':
       return shown(value, false);
@@ -69,8 +71,14 @@ function based(value: Value, base: number, sentence: string): string {
   throw unfit(sentence, value);
 }
 
-/** Inside of lists and maps strings are quoted. */
 function shown(value: Value, isInside: boolean): string {
+  const text = written(value, isInside);
+  spendOn(text);
+  return text;
+}
+
+/** Inside of lists and maps strings are quoted. */
+function written(value: Value, isInside: boolean): string {
   if (value instanceof List) return `[${Array.from(value, (item) => shown(item, true)).join(', ')}]`;
   if (value instanceof Mapping) {
     const entries = Array.from(value.keys(), (key) => [shown(key, true), shown(value.get(key)!, true)]);

@@ -1,5 +1,6 @@
 import { elementsCost } from '../cost.ts';
 import type { Cost } from '../cost.ts';
+import { spend } from '../effort.ts';
 import { EvaluationError, noSuchOverload } from '../failure.ts';
 import { global, member } from '../functions.ts';
 import type { Library, Overload } from '../functions.ts';
@@ -148,10 +149,12 @@ function distinct(items: List): List {
   return new PlainList(kept);
 }
 
-function flatten(items: List, depth: number): Value[] {
-  return [...items].flatMap((item) =>
-    depth > 0 && item instanceof List ? flatten(item, depth - 1) : [item],
-  );
+function flatten(items: List, depth: number, flat: Value[] = []): Value[] {
+  for (const item of items) {
+    if (depth > 0 && item instanceof List) flatten(item, depth - 1, flat);
+    else flat.push(item);
+  }
+  return flat;
 }
 
 function sorted(items: List): List {
@@ -169,7 +172,9 @@ const rangeMax = 1_000_000n;
 
 function range(end: bigint): List {
   if (end > rangeMax) throw new EvaluationError(`lists.range is limited to ${rangeMax} elements`);
-  return new PlainList(Array.from({ length: Math.max(0, Number(end)) }, (_, index) => BigInt(index)));
+  const length = Math.max(0, Number(end));
+  spend(length);
+  return new PlainList(Array.from({ length }, (_, index) => BigInt(index)));
 }
 
 /** Every element of the one with every element of the other, `factor` times. */

@@ -1,3 +1,4 @@
+import { assert } from '../../../base/assert.ts';
 import { concatBytes } from '../../../base/bytes.ts';
 import { operators } from '../ast.ts';
 import { comparisonCost, exactly, plus, scaled, traversalFactor } from '../cost.ts';
@@ -177,13 +178,16 @@ function entriesOf(map: Mapping): (readonly [Value, Value])[] {
   return Array.from(map.keys(), (key) => [key, map.get(key)!] as const);
 }
 
+/** No source can call this: `map` is the empty literal that the macro began with, and nobody else sees it yet. */
 function inserted(map: Mapping, entries: readonly (readonly [Value, Value])[]): Mapping {
-  for (const [key] of entries) {
+  assert(map instanceof PlainMap, 'a macro folds into a map of its own');
+  for (const [key, value] of entries) {
     if (map.get(key) !== undefined) {
       throw new EvaluationError(`insert failed: key ${shownKey(key)} already exists`);
     }
+    map.add(key, value);
   }
-  return new PlainMap([...entriesOf(map), ...entries]);
+  return map;
 }
 
 function findInOptional({ value }: Optional, key: Value): Optional {

@@ -1,4 +1,5 @@
 import { compareStrings } from '../../../base/order.ts';
+import { characterEffort, spend } from '../effort.ts';
 import { EvaluationError } from '../failure.ts';
 import { global, member } from '../functions.ts';
 import type { Library } from '../functions.ts';
@@ -96,6 +97,7 @@ function compare(x: Semver, y: Semver): bigint {
 function comparePrereleases(x: readonly string[], y: readonly string[]): number {
   if (x.length === 0 || y.length === 0) return Math.sign(y.length - x.length);
   for (const [index, part] of x.entries()) {
+    spend(1 + part.length * characterEffort);
     const other = y[index];
     if (other === undefined) return 1;
     if (part === other) continue;

@@ -9,6 +9,7 @@ import {
   elementsCost,
 } from '../cost.ts';
 import type { Cost } from '../cost.ts';
+import { characterEffort, spend, spendOn } from '../effort.ts';
 import { EvaluationError } from '../failure.ts';
 import { global, member } from '../functions.ts';
 import type { Library } from '../functions.ts';
@@ -180,27 +181,23 @@ function lastIndexOf(text: string, part: string, from: bigint | undefined): bigi
 
 /** What Unicode calls white space; JavaScript also takes U+FEFF off, and leaves U+0085. */
 function trim(text: string): string {
-  return text.replace(/^\p{White_Space}+/u, '').replace(/\p{White_Space}+$/u, '');
+  // A pattern for white space at the end would be tried anew at each blank of a long gap.
+  return /\P{White_Space}(?:[^]*\P{White_Space})?/u.exec(text)?.[0] ?? '';
 }
 
 /** At most `count` times; below zero as often as it is there. */
 function replace(text: string, from: string, to: string, count: bigint): string {
   if (count === 0n) return text;
-  if (count < 0n && from !== '') return text.split(from).join(to);
-  let left = count < 0n ? Infinity : Number(count);
-  if (from === '') {
-    const characters = ['', ...text];
-    return characters.map((character) => (left-- > 0 ? character + to : character)).join('');
-  }
-  const parts = text.split(from);
-  let result = parts[0]!;
-  for (const part of parts.slice(1)) result += (left-- > 0 ? to : from) + part;
-  return result;
+  const parts = from === '' ? ['', ...text, ''] : text.split(from);
+  const replaced = Math.min(parts.length - 1, count < 0n ? Infinity : Number(count));
+  spend(parts.length + replaced * to.length * characterEffort);
+  return [parts.slice(0, replaced + 1).join(to), ...parts.slice(replaced + 1)].join(from);
 }
 
 function split(text: string, by: string, count: bigint): List {
   if (count === 0n) return new PlainList([]);
   const parts = by === '' ? [...text] : text.split(by);
+  spend(parts.length);
   if (count < 0n || parts.length <= count) return new PlainList(parts);
   const last = Number(count) - 1;
   return new PlainList([...parts.slice(0, last), parts.slice(last).join(by)]);
@@ -210,6 +207,8 @@ function join(list: List, separator: string): string {
   const parts: string[] = [];
   for (const item of list) {
     if (typeof item !== 'string') throw new EvaluationError('no such overload');
+    spendOn(item);
+    spendOn(separator);
     parts.push(item);
   }
   return parts.join(separator);

@@ -1,3 +1,5 @@
+import { memoized } from '../../../base/memo.ts';
+import { spend } from '../effort.ts';
 import { EvaluationError } from '../failure.ts';
 import { member } from '../functions.ts';
 import type { Library, Overload } from '../functions.ts';
@@ -117,6 +119,7 @@ function localDate({ nanos }: Timestamp, zone: string): Date {
     const minutes = Number(offset[2]) * 60 + Number(offset[3]);
     return new Date(millis + (offset[1] === '-' ? -minutes : minutes) * 60_000);
   }
+  spend(zoneEffort);
   const shown = zoneFormat(zone).formatToParts(millis);
   const part = (type: string): number => Number(shown.find((one) => one.type === type)?.value);
   const fields = ['year', 'month', 'day', 'hour', 'minute', 'second'].map(part);
@@ -126,7 +129,10 @@ function localDate({ nanos }: Timestamp, zone: string): Date {
   );
 }
 
-function zoneFormat(zone: string): Intl.DateTimeFormat {
+/** Asking the time zone database. */
+const zoneEffort = 500;
+
+const zoneFormat = memoized({ textsMax: 64, lengthMax: 64 }, (zone): Intl.DateTimeFormat => {
   try {
     return new Intl.DateTimeFormat('en-US', {
       timeZone: zone,
@@ -141,7 +147,7 @@ function zoneFormat(zone: string): Intl.DateTimeFormat {
   } catch {
     throw new EvaluationError(`unknown time zone ${zone}`);
   }
-}
+});
 
 function floorModulo(a: bigint, b: bigint): bigint {
   const rest = a % b;

@@ -3,6 +3,7 @@ import { equalJson } from '../../json.ts';
 import { parseUrl } from '../../url.ts';
 import type { UrlParts } from '../../url.ts';
 import { traversal } from '../cost.ts';
+import { spendOn } from '../effort.ts';
 import { EvaluationError } from '../failure.ts';
 import { global, member } from '../functions.ts';
 import type { Library } from '../functions.ts';
@@ -13,10 +14,15 @@ import type { Mapping } from '../values.ts';
 
 class Url extends Foreign {
   readonly typeName = 'kubernetes.URL';
-  readonly parts: UrlParts;
+  readonly #parts: UrlParts;
   constructor(parts: UrlParts) {
     super();
-    this.parts = parts;
+    this.#parts = parts;
+  }
+  /** Whoever looks at them may read them all. */
+  get parts(): UrlParts {
+    for (const part of Object.values(this.#parts)) spendOn(part);
+    return this.#parts;
   }
   equals(other: Foreign): boolean {
     return other instanceof Url && equalJson(this.parts, other.parts);
@@ -55,7 +61,8 @@ function escaped(path: string): string {
 function queryMap(query: string): Mapping {
   const values = new Map<string, string[]>();
   for (const [key, value] of new URLSearchParams(query)) {
-    values.set(key, [...(values.get(key) ?? []), value]);
+    if (!values.has(key)) values.set(key, []);
+    values.get(key)!.push(value);
   }
   return new PlainMap(Array.from(values, ([key, list]) => [key, new PlainList(list)] as const));
 }

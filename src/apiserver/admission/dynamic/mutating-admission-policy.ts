@@ -1,7 +1,6 @@
+import { jsonOfResult } from '../../../api/cel/cel.ts';
 import { traversal } from '../../../api/cel/cost.ts';
 import type { Environment } from '../../../api/cel/environment.ts';
-import { jsonOfValue } from '../../../api/cel/json-values.ts';
-import { EvaluationError } from '../../../api/cel/failure.ts';
 import { global } from '../../../api/cel/functions.ts';
 import { dyn, string } from '../../../api/cel/types.ts';
 import type { ObjectType, Type } from '../../../api/cel/types.ts';
@@ -112,7 +111,7 @@ function mutated(
   const source = textOf(mapOf(mutation[isPatch ? 'jsonPatch' : 'applyConfiguration'])['expression']);
   const value = expressions.run(source, environment);
   if (!value.ok) return value;
-  const json = jsonOf(value.value);
+  const json = jsonOfResult(value.value);
   if (!json.ok) return json;
   if (!isPatch) return readBack(request, mergeObjects(object, mapOf(json.value), request.resource.schema));
   const outcome = tryOperations(object, listOf(json.value));
@@ -128,15 +127,6 @@ function readBack(request: ObjectRequest, value: unknown): Result<ApiObject, str
     return ok(mutatedObject(request, value));
   } catch (error) {
     if (error instanceof ApiError) return err(error.message);
-    throw error;
-  }
-}
-
-function jsonOf(value: Parameters<typeof jsonOfValue>[0]): Result<unknown, string> {
-  try {
-    return ok(jsonOfValue(value));
-  } catch (error) {
-    if (error instanceof EvaluationError) return err(error.message);
     throw error;
   }
 }
