@@ -137,6 +137,17 @@ describe('policies that are expressions', () => {
     expect(await refusalOf(open, creation({ a: '1' }))).toBeUndefined();
   });
 
+  it('have one budget for all their expressions', async () => {
+    // It costs 810,000, and no time.
+    const dear = { name: 'c', expression: 'object.data.a.contains(object.data.a)' };
+    const messageOf = async (spec: Json): Promise<unknown> =>
+      (await refusalOf(cluster(spec), creation({ a: 'a'.repeat(9000) })))?.['message'];
+    const times = (length: number): Json[] => Array.from({ length }, () => dear);
+    expect(await messageOf({ matchConditions: times(3), validations: times(12) })).toBeUndefined();
+    expect(await messageOf({ validations: times(13) })).toContain('running out of cost budget');
+    expect(await messageOf({ matchConditions: times(4) })).toContain('running out of cost budget');
+  });
+
   it('are about what they match, and may only warn', async () => {
     const validations = [{ expression: 'false' }];
     const elsewhere = { matchResources: { namespaceSelector: { matchLabels: { on: 'no' } } } };

@@ -1,4 +1,4 @@
-import { compile, environmentOf } from '../../../api/cel/cel.ts';
+import { callCostMax, compile, environmentOf } from '../../../api/cel/cel.ts';
 import type { Program } from '../../../api/cel/cel.ts';
 import type { Environment } from '../../../api/cel/environment.ts';
 import { EvaluationError } from '../../../api/cel/failure.ts';
@@ -38,6 +38,12 @@ function programOf(holder: object, source: string, within: Environment): Result<
   return program;
 }
 
+/** What the expressions of one object may cost together for one request: its match conditions, and all others. */
+const conditionsBudgetMax = 2.5 * callCostMax;
+const budgetMax = 10 * callCostMax;
+const outOfBudget =
+  'validation failed due to running out of cost budget, no further validation rules will be run';
+
 /** What else expressions see than the request. */
 interface Surroundings {
   readonly verdicts: Verdicts;
@@ -52,6 +58,7 @@ export class Expressions {
   readonly #holder: object;
   readonly #others: Surroundings;
   readonly #values: Readonly<Record<string, Value>>;
+  #budget = budgetMax;
 
   constructor(holder: object, request: AdmissionRequest, others: Surroundings) {
     this.#holder = holder;
@@ -87,14 +94,21 @@ export class Expressions {
 
   /** What `evaluate` makes of results of `run`, when all is known that they ask of the authorizer. */
   settled<T>(evaluate: () => T): Promise<T> {
-    return this.#others.verdicts.settled(evaluate);
+    return this.#others.verdicts.settled(() => {
+      // It begins anew after each answer.
+      this.#budget = budgetMax;
+      return evaluate();
+    });
   }
 
   /** The error is the sentence that clients see. Only within `settled`. */
   run(source: string, within: Environment = environment): Result<Value, string> {
+    if (this.#budget < 0) return err(outOfBudget);
     const program = programOf(this.#holder, source, within);
     if (!program.ok) return err(`compilation error: compilation failed: ${program.error}`);
-    const { result } = program.value.run((name) => this.#values[name]);
+    const { result, charge } = program.value.run((name) => this.#values[name]);
+    this.#budget -= charge;
+    if (this.#budget < 0) return err(outOfBudget);
     if (result.ok) return ok(result.value);
     return err(`expression '${source}' resulted in error: ${result.error.message}`);
   }
@@ -104,9 +118,17 @@ export class Expressions {
    * failed.
    */
   meets(conditions: unknown): Result<boolean, string> {
+    this.#budget = conditionsBudgetMax;
+    const isMet = this.#allHold(conditions);
+    this.#budget = budgetMax;
+    return isMet;
+  }
+
+  #allHold(conditions: unknown): Result<boolean, string> {
     const errors: string[] = [];
     for (const condition of listOf(conditions)) {
       const result = this.run(textOf(mapOf(condition)['expression']));
+      if (this.#budget < 0) return err(outOfBudget);
       if (!result.ok) errors.push(result.error);
       else if (result.value !== true) return ok(false);
     }
