@@ -205,12 +205,13 @@ class Planner {
     this.#scope.length -= second === undefined ? 1 : 2;
     const result = this.plan(loop.result);
     this.#scope.length -= 1;
+    const grows = loop.initial.kind === 'list';
     return (frame) => {
       const { locals } = frame;
       const container = range(frame);
       const start = initial(frame);
       // Lists that grow by one element at a time grow in place, for nobody else sees them yet.
-      locals[accumulator] = start instanceof PlainList ? new GrowingList() : start;
+      locals[accumulator] = grows ? new GrowingList() : start;
       for (const [first, value] of iterate(container, second !== undefined)) {
         spend(effort);
         locals[variable] = first;
@@ -218,6 +219,8 @@ class Planner {
         if (condition(frame) !== true) break;
         locals[accumulator] = attempt(step, frame);
       }
+      const folded = locals[accumulator];
+      if (folded instanceof GrowingList) locals[accumulator] = new PlainList(folded.items);
       return result(frame);
     };
   }

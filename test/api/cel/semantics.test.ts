@@ -42,6 +42,8 @@ describe('expressions that hold', () => {
     '[1, 0].exists(i, 1 / i == 1) && ![0, 1].all(i, 1 / i == 2)',
     "has({'a': 1}.a) && !has({'a': 1}.b)",
     '[[1, 2], [3]].map(a, a.map(b, b + size(a))) == [[3, 4], [4]]',
+    '[[1].map(i, i)].all(l, l + [2] == [1, 2] && l == [1])',
+    'optional.of([1]).optMap(l, size(l)).value() == 1',
     // Conversions
     "int('42') == 42 && int(4.9) == 4 && uint(3) == 3u && double(1) == 1.0 && string(1.5) == '1.5' && string(2.0) == '2'",
     "string(true) == 'true' && bool('true') && string(b'abc') == 'abc' && bytes('é') == b'\\303\\251'",
