@@ -136,7 +136,7 @@ class Planner {
 
   #select({ operand, field, isTest }: Select): Step {
     const from = this.plan(operand);
-    if (isTest) return (frame) => hasField(from(frame), field);
+    if (isTest) return (frame) => optionallySelected(from(frame), field).value !== undefined;
     return (frame) => {
       const container = from(frame);
       charge(frame, 1);
@@ -164,18 +164,27 @@ class Planner {
           return value !== false;
         };
       case operators.optionalSelect:
+      case operators.optionalIndex:
         return (frame) => {
           const container = first(frame);
+          const key = second(frame);
           charge(frame, 1);
-          return optionallySelected(container, second(frame));
+          return optionallySelected(container, key);
         };
       case operators.index:
         return (frame) => {
           const container = first(frame);
           const key = second(frame);
           charge(frame, 1);
-          if (!(container instanceof Optional)) return elementAt(container, key);
-          return new Optional(container.value === undefined ? undefined : find(container.value, key));
+          return selected(container, key);
+        };
+      case 'or':
+      case 'orValue':
+        return (frame) => {
+          const optional = first(frame);
+          if (!(optional instanceof Optional)) return optional;
+          if (optional.value === undefined) return second(frame);
+          return name === 'or' ? optional : optional.value;
         };
     }
     return this.#dispatch(call, name, steps);
@@ -285,24 +294,13 @@ function present(value: Value, isOptional: boolean): Value | undefined {
   return value.value;
 }
 
-function selected(container: Value, field: string): Value {
-  if (container instanceof Optional) return optionallySelected(container, field);
-  if (container instanceof Mapping) return elementAt(container, field);
-  throw noSuchOverload();
+function selected(container: Value, key: Value): Value {
+  return container instanceof Optional ? optionallySelected(container, key) : elementAt(container, key);
 }
 
-function optionallySelected(container: Value, field: Value): Optional {
+function optionallySelected(container: Value, key: Value): Optional {
   const inner = container instanceof Optional ? container.value : container;
-  if (inner === undefined) return new Optional(undefined);
-  if (!(inner instanceof Mapping)) throw noSuchOverload();
-  return new Optional(inner.get(field));
-}
-
-function hasField(container: Value, field: string): boolean {
-  const inner = container instanceof Optional ? container.value : container;
-  if (inner === undefined) return false;
-  if (!(inner instanceof Mapping)) throw noSuchOverload();
-  return inner.get(field) !== undefined;
+  return new Optional(inner === undefined ? undefined : find(inner, key));
 }
 
 function* iterate(container: Value, hasTwo: boolean): Iterable<readonly [first: Value, second: Value]> {

@@ -76,6 +76,12 @@ describe('expressions that hold', () => {
     "optional.of(1).hasValue() && !optional.none().hasValue() && {'a': 1}.?a.orValue(2) == 1 && {'a': 1}.?b.orValue(2) == 2",
     "{'a': {'b': 1}}.?a.b == optional.of(1) && [1][?3].orValue(0) == 0 && [?optional.none(), 1] == [1]",
     "{'a': 1}.?a.optMap(v, v + 1).value() == 2 && {?'a': optional.none()} == {}",
+    "!has(x.a) && !x.?a.hasValue() && !x[?'a'].hasValue() && !has(dyn('text').a)",
+    "{'a': {'b': 1}}.?a['b'] == optional.of(1) && !{'a': [1]}.?a[3].hasValue()",
+    'optional.of(1).orValue(1 / 0) == 1 && optional.of(1).or(optional.of(1 / 0)).value() == 1',
+    '[1, 2].first().value() == 1 && [1, 2].last().value() == 2 && ![].last().hasValue()',
+    'optional.unwrap([optional.of(1), optional.none()]) == [1] && [optional.of(1)].unwrapOpt() == [1]',
+    "!optional.ofNonZeroValue(duration('0s')).hasValue() && optional.ofNonZeroValue(cidr('::/0')).hasValue()",
     // Kubernetes' own
     "quantity('1Gi').isGreaterThan(quantity('1G')) && quantity('50k').add(20) == quantity('50020') && quantity('200M').compareTo(quantity('0.2G')) == 0",
     "isQuantity('1.3Gi') && !isQuantity('200K') && quantity('50k').asInteger() == 50000 && quantity('-1').sign() == -1",
@@ -95,6 +101,7 @@ describe('expressions that hold', () => {
 describe('failures', () => {
   it.each([
     ['x.a', {}, 'no such key: a'],
+    ['x.a', null, 'no such key: a'],
     ['x[1]', [1], 'index out of bounds: 1'],
     ['1 / 0', null, 'division by zero'],
     ['1 % 0', null, 'modulus by zero'],

@@ -60,6 +60,11 @@ const searchCost: Cost = {
   estimate: ([, list]) => ({ cost: list!.size }),
 };
 
+const inOptional: readonly Overload[] = [
+  global([optionalOf(listOf(a)), int], optionalOf(a), findInOptional),
+  global([optionalOf(mapOf(a, b)), a], optionalOf(b), findInOptional),
+];
+
 /** What the operators mean; `&&`, `||` and `?:` decide themselves what they look at, and have only their types here. */
 export const operatorLibrary: Library = {
   [operators.conditional]: [global([bool, a, a], a, (condition, yes, no) => (condition ? yes : no))],
@@ -116,12 +121,15 @@ export const operatorLibrary: Library = {
     global([mapOf(a, b), a, b], mapOf(a, b), (map, key, value) => inserted(map, [[key, value]])),
     global([mapOf(a, b), mapOf(a, b)], mapOf(a, b), (map, other) => inserted(map, entriesOf(other))),
   ],
-  [operators.index]: [global([listOf(a), int], a, elementAt), global([mapOf(a, b), a], b, elementAt)],
+  [operators.index]: [
+    global([listOf(a), int], a, elementAt),
+    global([mapOf(a, b), a], b, elementAt),
+    ...inOptional,
+  ],
   [operators.optionalIndex]: [
     global([listOf(a), int], optionalOf(a), (list, index) => new Optional(find(list, index))),
-    global([optionalOf(listOf(a)), int], optionalOf(a), findInOptional),
     global([mapOf(a, b), a], optionalOf(b), (map, key) => new Optional(find(map, key))),
-    global([optionalOf(mapOf(a, b)), a], optionalOf(b), findInOptional),
+    ...inOptional,
   ],
 };
 
@@ -167,7 +175,8 @@ export function elementAt(container: Value, key: Value): Value {
 /** The same, or undefined. */
 export function find(container: Value, key: Value): Value | undefined {
   if (container instanceof Mapping) return container.get(key);
-  if (!(container instanceof List)) throw noSuchOverload();
+  // Null has no fields, rather than being the wrong thing to ask: `has(oldObject.spec)` is false for what is new.
+  if (!(container instanceof List)) return undefined;
   if (!isNumber(key)) throw new EvaluationError(`unsupported index type in list: ${shownKey(key)}`);
   const index = Number(key instanceof Uint ? key.value : key);
   if (!Number.isInteger(index)) throw new EvaluationError(`unsupported index value ${index} in list`);

@@ -1,9 +1,10 @@
-import { EvaluationError } from '../failure.ts';
+import { EvaluationError, noSuchOverload } from '../failure.ts';
 import { global, member } from '../functions.ts';
 import type { Library } from '../functions.ts';
-import { bool, optionalOf, typeParameter } from '../types.ts';
-import { equalValues, List, Optional } from '../values.ts';
+import { bool, listOf, optionalOf, typeParameter } from '../types.ts';
+import { Duration, equalValues, List, Mapping, Optional, PlainList } from '../values.ts';
 import type { Value } from '../values.ts';
+import { find } from './operators.ts';
 
 const a = typeParameter('A');
 
@@ -21,13 +22,27 @@ export const optionalLibrary: Library = {
       return value;
     }),
   ],
+  first: [member([listOf(a)], optionalOf(a), (list) => new Optional(find(list, 0n)))],
+  last: [member([listOf(a)], optionalOf(a), (list) => new Optional(find(list, BigInt(list.length - 1))))],
+  'optional.unwrap': [global([listOf(optionalOf(a))], listOf(a), unwrap)],
+  unwrapOpt: [member([listOf(optionalOf(a))], listOf(a), unwrap)],
+  // The planner looks at the alternative only when it is needed.
   or: [member([optionalOf(a), optionalOf(a)], optionalOf(a), (x, y) => (x.value === undefined ? y : x))],
   orValue: [member([optionalOf(a), a], a, ({ value }, other) => value ?? (value === null ? null : other))],
 };
 
+function unwrap(list: List): List {
+  const values = Array.from(list, (item) => {
+    if (!(item instanceof Optional)) throw noSuchOverload();
+    return item.value;
+  });
+  return new PlainList(values.filter((value) => value !== undefined));
+}
+
 function isZero(value: Value): boolean {
   if (value === null || value === false || value === '') return true;
   if (value instanceof List || value instanceof Uint8Array) return value.length === 0;
-  if (typeof value === 'object' && 'size' in value) return value.size === 0;
+  if (value instanceof Mapping) return value.size === 0;
+  if (value instanceof Duration) return value.nanos === 0n;
   return equalValues(value, 0n);
 }
