@@ -1,7 +1,16 @@
 import { compile, environmentOf } from '../cel/cel.ts';
 import type { Environment } from '../cel/environment.ts';
 import { authorizerType } from '../cel/library/authorization.ts';
-import { bool, dyn, listOf as listType, mapOf as mapType, string, typeText } from '../cel/types.ts';
+import {
+  bool,
+  dyn,
+  int,
+  listOf as listType,
+  mapOf as mapType,
+  string,
+  timestamp,
+  typeText,
+} from '../cel/types.ts';
 import type { ObjectType, Type } from '../cel/types.ts';
 import type { FieldErrors } from '../field-errors.ts';
 import { listOf, textOf } from '../json.ts';
@@ -37,6 +46,32 @@ const requestType = structOf('kubernetes.AdmissionRequest', {
   options: dyn,
 });
 
+const conditionType = structOf('kubernetes.NamespaceCondition', {
+  type: string,
+  status: string,
+  lastTransitionTime: timestamp,
+  reason: string,
+  message: string,
+});
+const namespaceType = structOf('kubernetes.Namespace', {
+  metadata: structOf('kubernetes.NamespaceMetadata', {
+    name: string,
+    generateName: string,
+    namespace: string,
+    labels: mapType(string, string),
+    annotations: mapType(string, string),
+    UID: string,
+    creationTimestamp: timestamp,
+    deletionGracePeriodSeconds: int,
+    deletionTimestamp: timestamp,
+    generation: int,
+    resourceVersion: string,
+    finalizers: listType(string),
+  }),
+  spec: structOf('kubernetes.NamespaceSpec', { finalizers: listType(string) }),
+  status: structOf('kubernetes.NamespaceStatus', { conditions: listType(conditionType), phase: string }),
+});
+
 /** The expressions of one webhook or policy: what each may read, and what it must give. */
 export class ExpressionRules {
   readonly #errors: FieldErrors;
@@ -49,7 +84,7 @@ export class ExpressionRules {
       object: { type: dyn },
       oldObject: { type: dyn },
       request: { type: requestType },
-      namespaceObject: { type: dyn },
+      namespaceObject: { type: namespaceType },
       authorizer: { type: authorizerType },
       variables: { type: { kind: 'object', name: 'kubernetes.variables', fields: this.#variables } },
       ...(hasParameters ? { params: { type: dyn } } : {}),

@@ -24,6 +24,7 @@ import {
   listOf,
   mapOf,
   nullType,
+  opaque,
   optionalOf,
   string,
   Substitution,
@@ -55,6 +56,8 @@ const namedTypes: ReadonlyMap<string, Type> = new Map(
     .concat([
       ['type', typeOfType(dyn)],
       ['optional_type', optionalOf(dyn)],
+      ['net.IP', opaque('net.IP')],
+      ['net.CIDR', opaque('net.CIDR')],
     ]),
 );
 
@@ -79,6 +82,8 @@ class Checker {
   readonly #variables = new Set<string>();
   /** Of comprehensions, the innermost last. */
   readonly #scopes: ReadonlyMap<string, Type>[] = [];
+  /** How many calls of format() are around: their lists may hold anything. */
+  #formatDepth = 0;
 
   constructor(environment: Environment, issues: Issue[]) {
     this.#environment = environment;
@@ -179,7 +184,10 @@ class Checker {
   #call(call: Call): Type {
     const { name, target, parameters, at } = call;
     if (name === operators.optionalSelect) return this.#optionalSelect(call);
+    const formats = name === 'format' ? 1 : 0;
+    this.#formatDepth += formats;
     const types = parameters.map((parameter) => this.check(parameter));
+    this.#formatDepth -= formats;
     if (target === undefined) return this.#apply(call, name, types, false);
     const namespace = qualifiedName(target);
     const qualified = `${namespace}.${name}`;
@@ -291,6 +299,7 @@ class Checker {
   #join(previous: Type | undefined, next: Type, at: number): Type {
     if (previous === undefined) return next;
     if (this.#substitution.accepts([previous], [next])) return isDynamic(next) ? next : previous;
+    if (this.#formatDepth > 0) return dyn;
     const [wanted, found] = [this.#resolved(previous), this.#resolved(next)].map(typeText);
     this.#say(at, `expected type '${wanted}' but found '${found}'`);
     return previous;

@@ -74,6 +74,12 @@ const resourceProperties: JsonMap = {
   metadata: { type: 'object', properties: { name: text, generateName: text } },
 };
 
+/** A schema that declares all four is taken at its word, with their lengths. */
+function declaresNames({ kind, apiVersion, metadata }: JsonMap): boolean {
+  const { name, generateName } = jsonMapOf(jsonMapOf(metadata)['properties']);
+  return [kind, apiVersion, name, generateName].every((one) => jsonMapOf(one)['type'] === 'string');
+}
+
 function objectOf(schema: JsonMap, isResource: boolean, name: string): Sized | undefined {
   const additional = schema['additionalProperties'];
   if (isMap(additional)) {
@@ -85,7 +91,8 @@ function objectOf(schema: JsonMap, isResource: boolean, name: string): Sized | u
     const key = { type: string, maxSize: 0 };
     return { declaration: { type: mapOf(string, element.type), key, element, maxSize }, bytesMin: 2 };
   }
-  const properties = { ...jsonMapOf(schema['properties']), ...(isResource ? resourceProperties : {}) };
+  const own = jsonMapOf(schema['properties']);
+  const properties = isResource && !declaresNames(own) ? { ...own, ...resourceProperties } : own;
   const required = new Set(jsonListOf(schema['required']));
   const fields = new Map<string, Declaration>();
   let bytesMin = 2;
@@ -130,7 +137,7 @@ function stringOf(schema: JsonMap): Sized {
 }
 
 const reserved: ReadonlySet<string> = new Set(
-  'true false null in as break const continue else for function if import let loop package namespace return'.split(
+  'true false null in as break const continue else for function if import let loop package namespace return var void while'.split(
     ' ',
   ),
 );

@@ -11,14 +11,14 @@ export interface Token {
   readonly value?: null | boolean | bigint | number | string | Uint8Array | Uint;
 }
 
-const blank = /(?:\s|\/\/[^\n]*)*/y;
+const blank = /(?:[ \t\n\r\f]|\/\/[^\n]*)*/y;
 const identifier = /[_a-zA-Z][_a-zA-Z0-9]*/y;
 const numeral =
   /0x[0-9a-fA-F]+[uU]?|\d+\.\d+(?:[eE][+-]?\d+)?|\d+[eE][+-]?\d+|\.\d+(?:[eE][+-]?\d+)?|\d+[uU]?/y;
-const operator = /\.\?|\[\?|&&|\|\||[=!<>]=|[-+*/%!<>?:.,()[\]{}]/y;
+const operator = /&&|\|\||[=!<>]=|[-+*/%!<>?:.,()[\]{}]/y;
 const quoted =
   /[bB]?(?:"""(?:[^\\]|\\[^])*?"""|'''(?:[^\\]|\\[^])*?'''|"(?:[^\\"\n]|\\.)*"|'(?:[^\\'\n]|\\.)*')/y;
-const rawQuoted = /(?:[rR][bB]?|[bB][rR])(?:"""[^]*?"""|'''[^]*?'''|"[^"\n]*"|'[^'\n]*')/y;
+const rawQuoted = /[bB]?[rR](?:"""[^]*?"""|'''[^]*?'''|"[^"\n]*"|'[^'\n]*')/y;
 
 const words: ReadonlyMap<string, null | boolean> = new Map([
   ['true', true],

@@ -13,6 +13,7 @@ export function expandMacro(call: Call): Expression {
   if (macro === undefined) return call;
   const [variables, expand] = macro;
   const [variable = '', second] = parameters.slice(0, variables).map(simpleName);
+  if (variable === second) throw new SyntaxIssue(parameters[1]!.at, `duplicate variable name: ${second}`);
   const rest = parameters.slice(variables);
   return expand({ at, name, target, variable, ...(second === undefined ? {} : { second }), rest });
 }
@@ -36,7 +37,7 @@ const macros: Readonly<Record<string, Readonly<Record<number, Macro>>>> = {
   all: { 2: [1, all], 3: [2, all] },
   exists: { 2: [1, exists], 3: [2, exists] },
   exists_one: { 2: [1, existsOne], 3: [2, existsOne] },
-  existsOne: { 2: [1, existsOne], 3: [2, existsOne] },
+  existsOne: { 3: [2, existsOne] },
   map: { 2: [1, transformList], 3: [1, transformList] },
   filter: { 2: [1, filter] },
   transformList: { 3: [2, transformList], 4: [2, transformList] },

@@ -137,6 +137,11 @@ class Parser {
     let operand = this.#primary(negatedAt);
     for (;;) {
       const dot = this.#take('.');
+      if (dot !== undefined && this.#take('?')) {
+        const { at, text } = this.#identifier();
+        operand = call(dot.at, operators.optionalSelect, [operand, { kind: 'literal', at, value: text }]);
+        continue;
+      }
       if (dot !== undefined) {
         const field = this.#identifier();
         const open = this.#take('(');
@@ -153,16 +158,9 @@ class Parser {
               });
         continue;
       }
-      const optionalDot = this.#take('.?');
-      if (optionalDot !== undefined) {
-        const { at, text } = this.#identifier();
-        const field: Expression = { kind: 'literal', at, value: text };
-        operand = call(optionalDot.at, operators.optionalSelect, [operand, field]);
-        continue;
-      }
-      const bracket = this.#take('[') ?? this.#take('[?');
+      const bracket = this.#take('[');
       if (bracket === undefined) return operand;
-      const name = bracket.text === '[' ? operators.index : operators.optionalIndex;
+      const name = this.#take('?') ? operators.optionalIndex : operators.index;
       operand = call(bracket.at, name, [operand, this.#expression()]);
       this.#expect(']');
     }
@@ -181,8 +179,6 @@ class Parser {
       return inner;
     }
     if (this.#take('[')) return this.#listExpression(at);
-    // `[?` is one token: of an index, and of a list whose first element is optional.
-    if (this.#take('[?')) return this.#listExpression(at, true);
     if (this.#take('{')) return this.#mapExpression(at);
     // `.name` is a name from the root: there is no other container.
     this.#take('.');
@@ -235,13 +231,11 @@ class Parser {
     return items;
   }
 
-  #listExpression(at: number, startsOptional = false): ListExpression {
-    let isFirst = startsOptional;
+  #listExpression(at: number): ListExpression {
     const elements = this.#list(
       ']',
       () => {
-        const isOptional = isFirst || this.#take('?') !== undefined;
-        isFirst = false;
+        const isOptional = this.#take('?') !== undefined;
         return { value: this.#expression(), isOptional };
       },
       true,

@@ -1,7 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
+import { ExpressionRules } from '../../../src/api/admission/expressions.ts';
 import { compile, environmentOf } from '../../../src/api/cel/cel.ts';
 import { declarationOf } from '../../../src/api/cel/declarations.ts';
+import { string } from '../../../src/api/cel/types.ts';
+import { FieldErrors } from '../../../src/api/field-errors.ts';
 
 const self = declarationOf(
   {
@@ -14,6 +17,7 @@ const self = declarationOf(
       port: { 'x-kubernetes-int-or-string': true },
       'a-b': { type: 'string' },
       namespace: { type: 'string' },
+      var: { type: 'string' },
     },
   },
   false,
@@ -54,6 +58,9 @@ describe('what is wrong with a source', () => {
     ['self self', "1:6: Syntax error: extraneous input 'self' expecting <EOF>"],
     ['self.size @ 1', "1:11: Syntax error: token recognition error at: '@'"],
     ['self.tags.all(1, true)', '1:15: argument must be a simple name'],
+    ['self.tags.all(i, i, true)', '1:18: duplicate variable name: i'],
+    ['self.tags.existsOne(1, true)', "1:20: undeclared reference to 'existsOne' (in container '')"],
+    ["rb'a'", "1:3: Syntax error: extraneous input ''a'' expecting <EOF>"],
     ['has(self)', '1:4: invalid argument to has() macro'],
     ["self.name.matches('(')", '1:19: invalid matches argument'],
     ["duration('1 hour') == duration('1h')", '1:10: invalid duration argument'],
@@ -67,6 +74,7 @@ describe('what is wrong with a source', () => {
       'self.port == 1 || self.port == "a"',
       "self.a__dash__b == ''",
       "self.__namespace__ == ''",
+      'self.__var__ == self.var',
     ]) {
       expect(complaint(source)).toBe('');
     }
@@ -85,4 +93,21 @@ describe('what is wrong with a source', () => {
       ].join('\n'),
     );
   });
+});
+
+it('knows the fields of a policy’s namespaceObject', () => {
+  const errors = new FieldErrors();
+  const rules = new ExpressionRules(false, errors);
+  rules.check("namespaceObject.metadata.labels['a']", 'right', [string]);
+  rules.check('namespaceObject.metadata.nope', 'wrong', []);
+  expect(errors.list.map(({ field }) => field)).toEqual(['wrong']);
+});
+
+it('takes the names of a resource as its schema declares them, if it declares all', () => {
+  const text = { type: 'string', maxLength: 10 };
+  const metadata = { type: 'object', properties: { name: text, generateName: text } };
+  const kindSize = (properties: object): number | undefined =>
+    declarationOf({ type: 'object', properties }, true)?.fields?.get('kind')?.maxSize;
+  expect(kindSize({ kind: text, apiVersion: text, metadata })).toBe(40);
+  expect(kindSize({ kind: text, metadata })).toBeGreaterThan(3_000_000);
 });

@@ -66,6 +66,7 @@ describe('expressions that hold', () => {
     "['a', 'b'].join('-') == 'a-b' && ['a', 'b'].join() == 'ab'",
     "'%s %d %.2f %x %%'.format([dyn('a'), 1, 1.5, 255]) == 'a 1 1.50 ff %' && '%s'.format([[dyn(1), 'a']]) == '[1, \"a\"]'",
     "'abc 123 def 456'.find('[0-9]+') == '123' && 'abc 123 def 456'.findAll('[0-9]+') == ['123', '456'] && 'a'.find('b') == ''",
+    "'%s %d %s'.format(['a', 1, {'b': [true, 1]}]) == 'a 1 {\"b\":[true, 1]}'",
     // Lists
     '[1, 3, 2].max() == 3 && [1, 3, 2].min() == 1 && [1, 2].sum() == 3 && [1, 2, 3].isSorted() && ![2, 1].isSorted()',
     '[1, 2, 1].indexOf(1) == 0 && [1, 2, 1].lastIndexOf(1) == 2 && [1].indexOf(5) == -1',
@@ -82,7 +83,9 @@ describe('expressions that hold', () => {
     '[1, 2].first().value() == 1 && [1, 2].last().value() == 2 && ![].last().hasValue()',
     'optional.unwrap([optional.of(1), optional.none()]) == [1] && [optional.of(1)].unwrapOpt() == [1]',
     "!optional.ofNonZeroValue(duration('0s')).hasValue() && optional.ofNonZeroValue(cidr('::/0')).hasValue()",
+    "{'a': 1}. ?a == {'a': 1}[ ?'a']",
     // Kubernetes' own
+    "type(ip('::1')) == net.IP && type(cidr('::/0')) == net.CIDR",
     "quantity('1Gi').isGreaterThan(quantity('1G')) && quantity('50k').add(20) == quantity('50020') && quantity('200M').compareTo(quantity('0.2G')) == 0",
     "isQuantity('1.3Gi') && !isQuantity('200K') && quantity('50k').asInteger() == 50000 && quantity('-1').sign() == -1",
     "isIP('10.0.0.1') && !isIP('10.0.0.01') && ip('::1').isLoopback() && ip('10.0.0.1').family() == 4 && string(ip('2001:DB8:0:0::1')) == '2001:db8::1'",
