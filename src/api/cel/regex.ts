@@ -67,7 +67,8 @@ function regexOf(pattern: string, steps: number): Regex {
         // Each search may read all the rest before it settles for a short match.
         spend(1 + (text.length - end) * effort);
         if (!matcher.find()) break;
-        found.push(matcher.group() ?? '');
+        // To Go nothing is no match where a match has just ended.
+        if (found.length === 0 || matcher.end() > end) found.push(matcher.group() ?? '');
       }
       return found;
     },

@@ -50,14 +50,18 @@ describe('expressions that hold', () => {
     "type(1) == int && type('a') == string && type([]) == list && type({}) == map && type(null) == null_type && type(int) == type",
     "size('é€') == 2 && size(b'\\303\\251') == 2 && [1, 2].size() == 2 && size({'a': 1}) == 1",
     // Times
-    "duration('1h30m') == duration('5400s') && string(duration('90m')) == '5400s' && duration('1.5s').getMilliseconds() == 500",
+    "duration('1h30m') == duration('5400s') && string(duration('90m')) == '5400s' && duration('1.5s').getMilliseconds() == 1500",
     "timestamp('2024-02-29T12:00:00Z').getFullYear() == 2024 && timestamp('2024-02-29T12:00:00Z').getMonth() == 1",
     "timestamp('2024-02-29T23:00:00Z').getHours('Europe/Paris') == 0 && timestamp('2024-02-29T23:00:00Z').getHours('-02:00') == 21",
     "timestamp('2024-01-01T00:00:00Z') + duration('24h') == timestamp('2024-01-02T00:00:00Z')",
     "timestamp('2024-01-02T00:00:00Z') - timestamp('2024-01-01T00:00:00Z') == duration('24h')",
     "string(timestamp('2024-01-01T00:00:00.5+01:00')) == '2023-12-31T23:00:00.5Z' && int(timestamp(7)) == 7",
     "timestamp('2024-12-31T00:00:00Z').getDayOfYear() == 365 && timestamp('2024-01-07T00:00:00Z').getDayOfWeek() == 0",
+    "string(duration('1ns')) == '0.000000001s' && string(duration('-1.5s')) == '-1.5s' && timestamp(0).getHours('+1:00') == 1",
     // Strings
+    "string(1e6) == '1e+06' && string(999999.5) == '999999.5' && string(-0.0) == '-0'",
+    "'a'.indexOf('a', 5) == -1 && 'a'.lastIndexOf('a', 1) == -1",
+    "'baaab'.findAll('a*') == ['', 'aaa', '']",
     "'hello'.startsWith('he') && 'hello'.endsWith('lo') && 'hello'.contains('ell') && 'hello'.matches('^h.*o$') && !'a'.matches('^b')",
     "'tacocat'.charAt(3) == 'o' && 'hello'.indexOf('l') == 2 && 'hello'.lastIndexOf('l') == 3 && 'hello'.indexOf('l', 3) == 3",
     "'Hi'.lowerAscii() == 'hi' && 'Hi'.upperAscii() == 'HI' && ' a '.trim() == 'a' && 'hello'.substring(1, 3) == 'el'",
@@ -85,6 +89,8 @@ describe('expressions that hold', () => {
     "!optional.ofNonZeroValue(duration('0s')).hasValue() && optional.ofNonZeroValue(cidr('::/0')).hasValue()",
     "{'a': 1}. ?a == {'a': 1}[ ?'a']",
     // Kubernetes' own
+    "['1::x', '::zz', '1:::2', '1.2.3.4::'].all(a, !isIP(a)) && !isCIDR('1::x/8') && isIP('::1.2.3.4')",
+    "url('http://a/p#f').getEscapedPath() == '/p' && url('/??a=1#f').getQuery() == {'?a': ['1']}",
     "type(ip('::1')) == net.IP && type(cidr('::/0')) == net.CIDR",
     "quantity('1Gi').isGreaterThan(quantity('1G')) && quantity('50k').add(20) == quantity('50020') && quantity('200M').compareTo(quantity('0.2G')) == 0",
     "isQuantity('1.3Gi') && !isQuantity('200K') && quantity('50k').asInteger() == 50000 && quantity('-1').sign() == -1",
@@ -116,6 +122,11 @@ describe('failures', () => {
     ['[].max()', null, 'max called on empty list'],
     ['optional.none().value()', null, 'optional.none() dereference'],
     ["int('a')", null, "type conversion error from 'string' to 'int'"],
+    [
+      'timestamp(x)',
+      '2023-02-30T00:00:00Z',
+      "type conversion error from 'string' to 'google.protobuf.Timestamp'",
+    ],
     ['x.a && x.b', { a: true }, 'no such key: b'],
     ['[1].all(i, x.a == i)', {}, 'no such key: a'],
   ])('%s', (source, x, message) => {

@@ -128,10 +128,10 @@ function timeText(value: Timestamp | Duration): string {
 function doubleText(value: number): string {
   if (!Number.isFinite(value)) return Number.isNaN(value) ? 'NaN' : value > 0 ? '+Inf' : '-Inf';
   const magnitude = Math.abs(value);
-  if (magnitude !== 0 && (magnitude < 1e-4 || magnitude >= 1e21)) {
+  if (magnitude !== 0 && (magnitude < 1e-4 || magnitude >= 1e6)) {
     return value.toExponential().replace(/e([+-])(\d)$/, 'e$10$2');
   }
-  return String(value);
+  return Object.is(value, -0) ? '-0' : String(value);
 }
 
 function textOfBytes(value: Uint8Array): string {

@@ -149,7 +149,9 @@ function bytesOfQuad(text: string): number[] | undefined {
 function bytesOfIpv6(text: string): number[] | undefined {
   const halves = text.split('::');
   if (halves.length > 2) return undefined;
-  const [head, tail = []] = halves.map((half) => (half === '' ? [] : bytesOfGroups(half)));
+  // Only the end may be written as four numbers.
+  if (halves.length === 2 && halves[0]!.includes('.')) return undefined;
+  const [head, tail] = [halves[0]!, halves[1] ?? ''].map((half) => (half === '' ? [] : bytesOfGroups(half)));
   if (head === undefined || tail === undefined) return undefined;
   const missing = 16 - head.length - tail.length;
   if (halves.length === 1 ? missing !== 0 : missing < 2) return undefined;

@@ -161,9 +161,7 @@ function slice(text: string, from: bigint, to: bigint | undefined, isOne = false
 function indexOf(text: string, part: string, from: bigint): bigint {
   if (part === '') return from;
   const characters = [...text];
-  // Nothing is found in nothing, wherever one begins.
-  if (from === 0n && characters.length === 0) return -1n;
-  if (from < 0n || from >= characters.length) throw outOfRange(from);
+  if (from < 0n) throw outOfRange(from);
   const skipped = characters.slice(0, Number(from)).join('');
   const found = text.indexOf(part, skipped.length);
   return found < 0 ? -1n : BigInt(characterCount(text.slice(0, found)));
@@ -174,7 +172,8 @@ function lastIndexOf(text: string, part: string, from: bigint | undefined): bigi
   if (part === '') return from ?? BigInt(characters.length);
   if (from === undefined && characters.length === 0) return -1n;
   const last = from ?? BigInt(characters.length - 1);
-  if (last < 0n || last >= characters.length) throw outOfRange(last);
+  if (last < 0n) throw outOfRange(last);
+  if (last >= characters.length) return -1n;
   const found = text.lastIndexOf(part, characters.slice(0, Number(last)).join('').length);
   return found < 0 ? -1n : BigInt(characterCount(text.slice(0, found)));
 }

@@ -18,13 +18,15 @@ export function checkedTimestamp(nanos: bigint): Timestamp {
   return new Timestamp(nanos);
 }
 
-const rfc3339 = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,9})\d*)?(Z|[+-]\d\d:\d\d)$/;
+const rfc3339 = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:[.,](\d{1,9})\d*)?(Z|[+-]\d\d:\d\d)$/;
 
 /** Undefined when `text` is no RFC 3339 time. */
 export function parseTimestamp(text: string): Timestamp | undefined {
   const match = rfc3339.exec(text);
   const millis = match === null ? Number.NaN : Date.parse(`${match[1]}${match[3]}`);
-  if (Number.isNaN(millis)) return undefined;
+  // JavaScript takes 30 February and 24 o'clock for the days after.
+  if (Number.isNaN(millis) || !new Date(`${match![1]}Z`).toISOString().startsWith(match![1]!))
+    return undefined;
   const fraction = BigInt((match![2] ?? '').padEnd(9, '0'));
   const nanos = BigInt(millis) * nanosPerMilli + fraction;
   return nanos < timestampMin || nanos > timestampMax ? undefined : new Timestamp(nanos);
@@ -34,8 +36,11 @@ export function timestampText({ nanos }: Timestamp): string {
   const fraction = floorModulo(nanos, nanosPerSecond);
   const seconds = (nanos - fraction) / nanosPerSecond;
   const whole = new Date(Number(seconds) * 1000).toISOString().slice(0, 19);
-  const digits = fraction === 0n ? '' : `.${String(fraction).padStart(9, '0').replace(/0+$/, '')}`;
-  return `${whole}${digits}Z`;
+  return `${whole}${fractionText(fraction)}Z`;
+}
+
+function fractionText(nanos: bigint): string {
+  return nanos === 0n ? '' : `.${String(nanos).padStart(9, '0').replace(/0+$/, '')}`;
 }
 
 const unitNanos: Readonly<Record<string, bigint>> = {
@@ -68,7 +73,8 @@ export function parseDuration(text: string): Duration | undefined {
 
 /** In seconds: `5400s`, `0.5s`. */
 export function durationText({ nanos }: Duration): string {
-  return `${Number(nanos) / Number(nanosPerSecond)}s`;
+  const size = nanos < 0n ? -nanos : nanos;
+  return `${nanos < 0n ? '-' : ''}${size / nanosPerSecond}${fractionText(size % nanosPerSecond)}s`;
 }
 
 /** Of a time on the clocks of a place; 0 = the first where there is something to count from. */
@@ -91,6 +97,7 @@ const lengths: Readonly<Record<string, bigint>> = {
   getHours: 3600n * nanosPerSecond,
   getMinutes: 60n * nanosPerSecond,
   getSeconds: nanosPerSecond,
+  getMilliseconds: nanosPerMilli,
 };
 
 export const timeLibrary: Library = Object.fromEntries(
@@ -102,9 +109,6 @@ export const timeLibrary: Library = Object.fromEntries(
         member([timestamp], int, (time) => BigInt(read(localDate(time, 'UTC')))),
         member([timestamp, string], int, (time, zone) => BigInt(read(localDate(time, zone)))),
         ...(unit === undefined ? [] : [member([duration], int, ({ nanos }) => nanos / unit)]),
-        ...(name === 'getMilliseconds'
-          ? [member([duration], int, ({ nanos }) => (nanos % nanosPerSecond) / nanosPerMilli)]
-          : []),
       ],
     ];
   }),
@@ -114,7 +118,7 @@ export const timeLibrary: Library = Object.fromEntries(
 function localDate({ nanos }: Timestamp, zone: string): Date {
   const millis = Number((nanos - floorModulo(nanos, nanosPerMilli)) / nanosPerMilli);
   if (zone === 'UTC' || zone === '') return new Date(millis);
-  const offset = /^([+-]?)(\d\d):(\d\d)$/.exec(zone);
+  const offset = /^([+-]?)(\d\d?):(\d\d)$/.exec(zone);
   if (offset !== null) {
     const minutes = Number(offset[2]) * 60 + Number(offset[3]);
     return new Date(millis + (offset[1] === '-' ? -minutes : minutes) * 60_000);

@@ -46,7 +46,11 @@ export const urlLibrary: Library = {
 
 function urlOf(text: string): Url {
   const parsed = parseUrl(text);
-  if (parsed.ok) return new Url(parsed.value);
+  if (parsed.ok) {
+    // Go checks the text as the target of a request, and then reads it as a link, which may have a fragment.
+    const link = parseUrl(text.split('#', 1)[0]!);
+    return new Url(link.ok ? link.value : parsed.value);
+  }
   const what = `parse ${JSON.stringify(text)}: ${parsed.error}`;
   throw new EvaluationError(`URL parse error during conversion from string: ${what}`);
 }
@@ -60,7 +64,7 @@ function escaped(path: string): string {
 
 function queryMap(query: string): Mapping {
   const values = new Map<string, string[]>();
-  for (const [key, value] of new URLSearchParams(query)) {
+  for (const [key, value] of new URLSearchParams(`?${query}`)) {
     if (!values.has(key)) values.set(key, []);
     values.get(key)!.push(value);
   }
