@@ -71,7 +71,7 @@ const sourceLengthMax = 100_000;
 /** Kubernetes' functions, these variables, and whatever functions and types a use of its own adds. */
 export function environmentOf(
   variables: Readonly<Record<string, Declaration>>,
-  additions: Partial<Pick<Environment, 'functions' | 'findStruct'>> = {},
+  additions: Partial<Pick<Environment, 'functions' | 'findStruct' | 'untraced'>> = {},
 ): Environment {
   const { functions = {}, ...rest } = additions;
   return { variables, functions: { ...kubernetesLibrary, ...functions }, ...rest };

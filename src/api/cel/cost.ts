@@ -49,6 +49,8 @@ export interface Sized {
   readonly size: Range;
   /** Of a list: how large an element is. */
   elementSize(): Range;
+  /** Its value, when the source spells it out. */
+  readonly literal?: Value;
 }
 
 export interface Estimate {
@@ -129,3 +131,21 @@ export const comparisonCost: Cost = {
     return { cost: scaled({ min: max > 0 ? 1 : 0, max }, traversalFactor) };
   },
 };
+
+/** Of `==`: what only functions look into has no size, but Kubernetes knows what comparing its own types costs. */
+export const equalityCost: Cost = {
+  actual: comparisonCost.actual,
+  estimate(parameters) {
+    const [a, b] = parameters.map(({ type }) => (type.kind === 'opaque' ? type.name : ''));
+    const cost = a === b ? opaqueEqualityCosts.get(a!) : undefined;
+    return cost === undefined ? comparisonCost.estimate(parameters) : { cost: { min: 1, max: cost } };
+  },
+};
+
+const opaqueEqualityCosts: ReadonlyMap<string, number> = new Map([
+  ['net.IP', 1],
+  ['net.CIDR', 1],
+  ['kubernetes.Quantity', 1],
+  ['kubernetes.Semver', 1],
+  ['kubernetes.NamedFormat', 7],
+]);

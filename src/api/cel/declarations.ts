@@ -31,7 +31,8 @@ export function maxCountOf(schema: JsonMap, isResource: boolean): number {
 }
 
 function sizedOf(schema: JsonMap, isResource: boolean, name: string): Sized | undefined {
-  if (schema['x-kubernetes-int-or-string'] === true) return scalar(dyn, 1, requestBytesMax - 2);
+  if (schema['x-kubernetes-int-or-string'] === true)
+    return scalar(dyn, 1, textBytesOf(schema) ?? requestBytesMax - 2);
   switch (schema['type']) {
     case 'array': {
       const items = jsonMapOf(schema['items']);
@@ -131,9 +132,17 @@ function stringOf(schema: JsonMap): Sized {
       return scalar(timestamp, 21, 32);
   }
   const values = jsonListOf(schema['enum']).map((value) => textOf(value).length);
-  // A character takes up to four bytes.
-  const size = maxLength === undefined ? undefined : 4 * maxLength;
-  return scalar(string, 2, size ?? (values.length === 0 ? longest : values.reduce((a, b) => Math.max(a, b))));
+  return scalar(
+    string,
+    2,
+    textBytesOf(schema) ?? (values.length === 0 ? longest : values.reduce((a, b) => Math.max(a, b))),
+  );
+}
+
+/** A character takes up to four bytes. */
+function textBytesOf(schema: JsonMap): number | undefined {
+  const maxLength = limitOf(schema['maxLength']);
+  return maxLength === undefined ? undefined : 4 * maxLength;
 }
 
 const reserved: ReadonlySet<string> = new Set(

@@ -34,6 +34,11 @@ export interface Declaration {
 export interface Environment {
   readonly variables: Readonly<Record<string, Declaration>>;
   readonly functions: Library;
+  /**
+   * What Kubernetes' estimates take a value for when they cannot trace it to a variable: a type's name, or a part of what a call gave.
+   * It is `self`, and wrong; but rules that people ship are within their budget only so.
+   */
+  readonly untraced?: Declaration;
   /** Types of which a source may make objects: `Object.spec{…}`. */
   findStruct?(name: string): ObjectType | undefined;
 }

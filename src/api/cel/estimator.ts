@@ -29,8 +29,13 @@ interface Parts {
   readonly value: Range;
 }
 
-interface Local {
+/** Where in the variables an expression leads; it may lead to nothing that is declared. */
+interface Trace {
   readonly declaration: Declaration | undefined;
+}
+
+interface Local {
+  readonly trace: Trace | undefined;
   readonly size: Range | undefined;
   readonly parts: Parts | undefined;
 }
@@ -41,8 +46,7 @@ const one = exactly(1);
 class Estimator {
   readonly #checked: Checked;
   readonly #environment: Environment;
-  /** What of the declared variables an expression reaches. */
-  readonly #declarations = new Map<Expression, Declaration | undefined>();
+  readonly #traces = new Map<Expression, Trace>();
   readonly #sizes = new Map<Expression, Range>();
   readonly #parts = new Map<Expression, Parts>();
   readonly #locals = new Map<string, Local[]>();
@@ -58,9 +62,10 @@ class Estimator {
         return nothing;
       case 'identifier': {
         const local = this.#local(expression.name);
-        const { variables } = this.#environment;
-        const declared = Object.hasOwn(variables, expression.name) ? variables[expression.name] : undefined;
-        this.#declarations.set(expression, local === undefined ? declared : local.declaration);
+        const { variables, untraced } = this.#environment;
+        const declared = Object.hasOwn(variables, expression.name) ? variables[expression.name] : untraced;
+        const trace = local === undefined ? { declaration: declared } : local.trace;
+        if (trace !== undefined) this.#traces.set(expression, trace);
         return one;
       }
       case 'select':
@@ -88,10 +93,16 @@ class Estimator {
   }
 
   #select(select: Select): Range {
-    if (this.#checked.constants.has(select)) return one;
+    if (this.#checked.constants.has(select)) {
+      this.#traces.set(select, { declaration: this.#environment.untraced });
+      return one;
+    }
     const cost = this.cost(select.operand);
     if (select.isTest) return cost;
-    this.#declarations.set(select, this.#declarations.get(select.operand)?.fields?.get(select.field));
+    this.#traces.set(
+      select,
+      this.#below(select.operand, ({ fields }) => fields?.get(select.field)),
+    );
     const { kind } = this.#typeOf(select.operand);
     return kind === 'map' || kind === 'object' || kind === 'parameter' ? plus(cost, one) : cost;
   }
@@ -125,7 +136,10 @@ class Estimator {
       if (estimate.size !== undefined) size = size === undefined ? estimate.size : union(size, estimate.size);
     }
     if (name === operators.index) {
-      this.#declarations.set(call, this.#declarations.get(parameters[0]!)?.element);
+      this.#traces.set(
+        call,
+        this.#below(parameters[0]!, ({ element }) => element),
+      );
       size ??= this.#partsOf(parameters[0]!)?.value;
     }
     if (name === operators.add) this.#joinParts(call, parameters);
@@ -149,7 +163,7 @@ class Estimator {
   #loop(loop: Comprehension): Range {
     const before = plus(this.cost(loop.range), this.cost(loop.initial));
     this.#push(loop.accumulator, {
-      declaration: this.#declarations.get(loop.initial),
+      trace: this.#traces.get(loop.initial),
       size: this.#size(loop.initial),
       parts: this.#partsOf(loop.initial),
     });
@@ -180,7 +194,7 @@ class Estimator {
   #binding(loop: Comprehension): Range {
     const before = plus(this.cost(loop.range), this.cost(loop.initial));
     this.#push(loop.accumulator, {
-      declaration: this.#declarations.get(loop.initial),
+      trace: this.#traces.get(loop.initial),
       size: this.#size(loop.initial),
       parts: this.#partsOf(loop.initial),
     });
@@ -191,12 +205,17 @@ class Estimator {
   }
 
   #iterated(range: Expression, part: keyof Parts): Local {
-    const declaration = this.#declarations.get(range);
     return {
-      declaration: part === 'key' ? declaration?.key : declaration?.element,
+      trace: this.#below(range, ({ key, element }) => (part === 'key' ? key : element)),
       size: this.#partsOf(range)?.[part],
       parts: undefined,
     };
+  }
+
+  #below(whole: Expression, part: (declaration: Declaration) => Declaration | undefined): Trace {
+    const trace = this.#traces.get(whole);
+    if (trace === undefined) return { declaration: this.#environment.untraced };
+    return { declaration: trace.declaration && part(trace.declaration) };
   }
 
   #sized(expression: Expression): Sized {
@@ -204,7 +223,8 @@ class Estimator {
     return {
       type,
       size: this.#sizeOrUnknown(expression),
-      elementSize: () => sizeOfDeclared(this.#declarations.get(expression)?.element) ?? unknownRange,
+      elementSize: () => sizeOfDeclared(this.#traces.get(expression)?.declaration?.element) ?? unknownRange,
+      ...(expression.kind === 'literal' && { literal: expression.value }),
     };
   }
 
@@ -218,7 +238,7 @@ class Estimator {
     if (expression.kind === 'literal') return exactly(sizeOf(expression.value));
     if (expression.kind === 'list') return exactly(expression.elements.length);
     if (expression.kind === 'map') return exactly(expression.entries.length);
-    const declared = sizeOfDeclared(this.#declarations.get(expression));
+    const declared = sizeOfDeclared(this.#traces.get(expression)?.declaration);
     if (declared !== undefined) return declared;
     if (isScalar(this.#typeOf(expression))) return one;
     return expression.kind === 'identifier' ? this.#local(expression.name)?.size : undefined;

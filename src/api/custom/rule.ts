@@ -25,8 +25,8 @@ export interface Rule {
 /** Compiles the rule `source` on values of the schema that `declaration` was made of. */
 export function compileRule(source: JsonMap, declaration: Declaration, schema: JsonMap): Rule {
   const hasOptionalOldSelf = source['optionalOldSelf'] === true;
-  const oldSelf = hasOptionalOldSelf ? { type: optionalOf(declaration.type) } : declaration;
-  const environment = environmentOf({ self: declaration, oldSelf });
+  const oldSelf = hasOptionalOldSelf ? { ...declaration, type: optionalOf(declaration.type) } : declaration;
+  const environment = environmentOf({ self: declaration, oldSelf }, { untraced: declaration });
   const program = compile(textOf(source['rule']), environment);
   const path = parseFieldPath(textOf(source['fieldPath']).trim(), schema);
   return {

@@ -1,10 +1,12 @@
 import { describe, expect, it } from 'vitest';
 
 import { compile, environmentOf } from '../../../src/api/cel/cel.ts';
+import { declarationOf } from '../../../src/api/cel/declarations.ts';
 import type { Declaration } from '../../../src/api/cel/environment.ts';
 import { valueOfJson } from '../../../src/api/cel/json-values.ts';
 import { bool, int, listOf, mapOf, string, timestamp } from '../../../src/api/cel/types.ts';
 import type { Type } from '../../../src/api/cel/types.ts';
+import { compileRule } from '../../../src/api/custom/rule.ts';
 
 const list = (element: Declaration, maxSize = 0): Declaration => ({
   type: listOf(element.type),
@@ -84,5 +86,38 @@ describe('costs', () => {
     };
     expect(cost("'a is ' + string(a) + '!'")).toBe(Infinity);
     expect(cost("'a is %d!'.format([a])")).toBeLessThan(100);
+  });
+});
+
+/** Read off the refusals of a real server. */
+describe('estimates of rules', () => {
+  const schema = {
+    type: 'object',
+    properties: {
+      s: { type: 'string', maxLength: 50 },
+      t: { type: 'string', maxLength: 10 },
+      l: { type: 'array', maxItems: 10, items: { type: 'string', maxLength: 25 } },
+      port: { 'x-kubernetes-int-or-string': true },
+      short: { 'x-kubernetes-int-or-string': true, maxLength: 20 },
+    },
+  };
+  it.each([
+    ['type(self.port) == string', 4],
+    ["self.short.matches('a')", 11],
+    ["self.s.split('/')[0].matches('a')", 44],
+    ["self.s.split('/').all(x, x.matches('a'))", 1043],
+    ["self.s.split('/', 2).all(x, x.size() > 0)", 55],
+    ['(self.l + self.l).all(x, x.contains(x))', 106],
+    ['self.l.filter(x, true).all(y, y.contains(y))', 194],
+    ["matches(self.s, '^[a-z]+$')", 3],
+    ['ip(self.s) == ip(self.t)', 29],
+    ['cidr(self.s) == cidr(self.s).masked()', 46],
+    ['url(self.s) == url(self.t)', 32],
+    ['quantity(self.s) == quantity(self.t)', 29],
+    ['semver(self.s) == semver(self.t)', 29],
+    ['format.dns1123Label().validate(self.s).hasValue()', 644],
+    ["'%s'.format([self.s]) == self.s", 35],
+  ])('%s', (rule, cost) => {
+    expect(compileRule({ rule }, declarationOf(schema, false)!, schema).program?.maxCost).toBe(cost);
   });
 });

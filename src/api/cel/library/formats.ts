@@ -65,13 +65,14 @@ const checks: Readonly<Record<string, Check>> = {
 
 const formats = new Map(Object.entries(checks).map(([name, check]) => [name, new Format(name, check)]));
 
-/** The patterns behind the formats count as so long. */
+/** The patterns behind the formats count as so long: in a run, and before it is known which format it is. */
 const patternLength = 60;
+const patternLengthMax = 128;
 
 const validateCost: Cost = {
   actual: ([, text]) => Math.ceil(sizeOf(text!) * traversalFactor) * Math.ceil(patternLength * regexFactor),
   estimate: ([, text]) => ({
-    cost: times(scaled(text!.size, traversalFactor), scaled(exactly(patternLength), regexFactor)),
+    cost: times(scaled(text!.size, traversalFactor), scaled(exactly(patternLengthMax), regexFactor)),
   }),
 };
 

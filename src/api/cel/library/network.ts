@@ -1,5 +1,5 @@
 import { equalBytes } from '../../../base/bytes.ts';
-import { estimatedAsOne, exactly, plus, scaled, traversal, traversalFactor } from '../cost.ts';
+import { exactly, plus, scaled, traversal, traversalFactor } from '../cost.ts';
 import type { Cost } from '../cost.ts';
 import { EvaluationError } from '../failure.ts';
 import { global, member } from '../functions.ts';
@@ -55,7 +55,7 @@ export class Cidr extends Foreign {
 
 const addressType: TypeOf<Address> = opaque('net.IP');
 const cidrType: TypeOf<Cidr> = opaque('net.CIDR');
-const readCost = estimatedAsOne(traversal(0));
+const readCost = traversal(0);
 
 /** Compares the bytes of the prefix; `reads` another text first; of blocks also the masks. */
 function containsCost(reads: boolean, isBlock: boolean): Cost {
@@ -77,7 +77,7 @@ export const networkLibrary: Library = {
   ip: [global([string], addressType, addressOf, readCost), member([cidrType], addressType, (c) => c.address)],
   isIP: [global([string], bool, (text) => parseAddress(text) instanceof Address, readCost)],
   'ip.isCanonical': [
-    global([string], bool, (text) => addressText(addressOf(text)) === text, estimatedAsOne(traversal(0, 2))),
+    global([string], bool, (text) => addressText(addressOf(text)) === text, traversal(0, 2)),
   ],
   family: [member([addressType], int, ({ bytes }) => (bytes.length === 4 ? 4n : 6n))],
   isUnspecified: [member([addressType], bool, ({ bytes }) => bytes.every((byte) => byte === 0))],

@@ -1,7 +1,7 @@
 import { assert } from '../../../base/assert.ts';
 import { concatBytes } from '../../../base/bytes.ts';
 import { operators } from '../ast.ts';
-import { comparisonCost, exactly, plus, scaled, traversalFactor } from '../cost.ts';
+import { comparisonCost, equalityCost, exactly, plus, scaled, traversalFactor } from '../cost.ts';
 import type { Cost } from '../cost.ts';
 import { EvaluationError, noSuchOverload } from '../failure.ts';
 import { global } from '../functions.ts';
@@ -73,7 +73,7 @@ export const operatorLibrary: Library = {
   [operators.notStrictlyFalse]: [global([bool], bool, (x) => x)],
   [operators.not]: [global([bool], bool, (x) => !x)],
   [operators.negate]: [global([int], int, (x) => checkedInt(-x)), global([double], double, (x) => -x)],
-  [operators.equals]: [global([a, a], bool, equalValues, comparisonCost)],
+  [operators.equals]: [global([a, a], bool, equalValues, equalityCost)],
   [operators.notEquals]: [global([a, a], bool, (x, y) => !equalValues(x, y), comparisonCost)],
   [operators.less]: orders((order) => order < 0),
   [operators.lessEquals]: orders((order) => order <= 0),

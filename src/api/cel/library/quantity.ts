@@ -1,6 +1,6 @@
 import { addQuantities, compareQuantities, parseQuantity, subtractQuantities } from '../../quantity.ts';
 import type { Quantity } from '../../quantity.ts';
-import { estimatedAsOne, traversal } from '../cost.ts';
+import { traversal } from '../cost.ts';
 import { EvaluationError } from '../failure.ts';
 import { global, member } from '../functions.ts';
 import type { Library } from '../functions.ts';
@@ -29,8 +29,8 @@ const both = [quantityType, quantityType] as const;
 const withInt = [quantityType, int] as const;
 
 export const quantityLibrary: Library = {
-  quantity: [global([string], quantityType, quantityOf, estimatedAsOne(traversal(0)))],
-  isQuantity: [global([string], bool, (text) => parseQuantity(text).ok, estimatedAsOne(traversal(0)))],
+  quantity: [global([string], quantityType, quantityOf, traversal(0))],
+  isQuantity: [global([string], bool, (text) => parseQuantity(text).ok, traversal(0))],
   sign: [global([quantityType], int, sign), member([quantityType], int, sign)],
   isInteger: [member([quantityType], bool, (value) => wholeOf(value) !== undefined)],
   asInteger: [

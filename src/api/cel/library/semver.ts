@@ -1,4 +1,5 @@
 import { compareStrings } from '../../../base/order.ts';
+import { traversal } from '../cost.ts';
 import { characterEffort, spend } from '../effort.ts';
 import { EvaluationError } from '../failure.ts';
 import { global, member } from '../functions.ts';
@@ -24,19 +25,26 @@ class Semver extends Foreign {
 }
 
 const semverType: TypeOf<Semver> = opaque('kubernetes.Semver');
+const readCost = traversal(0);
 const both = [semverType, semverType] as const;
 
 export const semverLibrary: Library = {
   semver: [
-    global([string], semverType, semverOf),
-    global([string, bool], semverType, (text, isLoose) => semverOf(isLoose ? normalized(text) : text)),
+    global([string], semverType, semverOf, readCost),
+    global(
+      [string, bool],
+      semverType,
+      (text, isLoose) => semverOf(isLoose ? normalized(text) : text),
+      readCost,
+    ),
   ],
   isSemver: [
-    global([string], bool, (text) => parseSemver(text) !== undefined),
+    global([string], bool, (text) => parseSemver(text) !== undefined, readCost),
     global(
       [string, bool],
       bool,
       (text, isLoose) => parseSemver(isLoose ? normalized(text) : text) !== undefined,
+      readCost,
     ),
   ],
   major: [member([semverType], int, ({ numbers }) => numbers[0]!)],

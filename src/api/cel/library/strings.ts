@@ -1,4 +1,5 @@
 import {
+  estimatedAsOne,
   exactly,
   plus,
   regexCost,
@@ -34,9 +35,12 @@ const readCost = traversal(0, 1, true);
 
 const splitCost: Cost = {
   actual: traversal(0, 2).actual,
-  estimate: ([text]) => ({
+  estimate: ([text, , count]) => ({
     cost: scaled(text!.size, 2 * traversalFactor),
-    size: { min: 0, max: text!.size.max },
+    size: {
+      min: 0,
+      max: typeof count?.literal === 'bigint' && count.literal >= 0n ? Number(count.literal) : text!.size.max,
+    },
   }),
 };
 
@@ -64,14 +68,6 @@ const joinCost: Cost = {
   },
 };
 
-const formatCost: Cost = {
-  actual: traversal(0).actual,
-  estimate: ([text, values]) => ({
-    cost: scaled(text!.size, traversalFactor),
-    size: plus(text!.size, values!.size),
-  }),
-};
-
 /** At most every character is found by itself. */
 const foundCost: Cost = {
   actual: regexCost.actual,
@@ -87,7 +83,12 @@ export const stringLibrary: Library = {
   endsWith: [member([string, string], bool, (text, part) => text.endsWith(part), affixCost)],
   contains: [member([string, string], bool, (text, part) => text.includes(part), containsCost)],
   matches: [
-    global([string, string], bool, (text, pattern) => compileRegex(pattern).test(text), regexCost),
+    global(
+      [string, string],
+      bool,
+      (text, pattern) => compileRegex(pattern).test(text),
+      estimatedAsOne(regexCost),
+    ),
     member([string, string], bool, (text, pattern) => compileRegex(pattern).test(text), regexCost),
   ],
   find: [
@@ -134,7 +135,7 @@ export const stringLibrary: Library = {
     member([listOf(string)], string, (list) => join(list, ''), joinCost),
     member([listOf(string), string], string, join, joinCost),
   ],
-  format: [member([string, listOf(dyn)], string, formatText, formatCost)],
+  format: [member([string, listOf(dyn)], string, formatText, traversal(0))],
   'strings.quote': [global([string], string, quote, traversal(0))],
 };
 

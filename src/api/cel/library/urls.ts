@@ -32,7 +32,7 @@ class Url extends Foreign {
 const urlType: TypeOf<Url> = opaque('kubernetes.URL');
 
 export const urlLibrary: Library = {
-  url: [global([string], urlType, urlOf, traversal(0))],
+  url: [global([string], urlType, urlOf, traversal(0, 1, true))],
   isURL: [global([string], bool, (text) => parseUrl(text).ok)],
   getScheme: [member([urlType], string, ({ parts }) => parts.scheme)],
   getHost: [member([urlType], string, ({ parts }) => parts.host)],
