@@ -26,7 +26,11 @@ import { convertedText } from './library/conversions.ts';
 /** JSON as a value of the type that is declared, looked at when a program does; without one everything is what it shows. */
 export function valueOfJson(json: unknown, declaration?: Declaration): Value {
   if (json === null || json === undefined) return null;
-  if (Array.isArray(json)) return new JsonList(json, declaration);
+  if (Array.isArray(json)) {
+    const list = new JsonList(json, declaration);
+    const isUnordered = declaration?.listType === 'set' || declaration?.listType === 'map';
+    return isUnordered ? new UnorderedList(list, declaration) : list;
+  }
   if (isMap(json))
     return declaration?.fields === undefined
       ? new JsonMapping(json, declaration)
@@ -58,7 +62,6 @@ function unreadable(text: string, type: string): never {
 /** Putting one element of an unordered list into an index. */
 const indexEffort = 5;
 
-/** Of type `set` the order does not count; of `map` neither, and `+` replaces elements of the same keys. */
 class JsonList extends List {
   readonly #json: readonly unknown[];
   readonly #declaration: Declaration | undefined;
@@ -73,9 +76,25 @@ class JsonList extends List {
   at(index: number): Value {
     return valueOfJson(this.#json[index], this.#declaration?.element);
   }
+}
+
+/** Of type `set` the order does not count; of `map` neither, and `+` replaces elements of the same keys. */
+class UnorderedList extends List {
+  readonly #items: List;
+  readonly #declaration: Declaration;
+  constructor(items: List, declaration: Declaration) {
+    super();
+    this.#items = items;
+    this.#declaration = declaration;
+  }
+  get length(): number {
+    return this.#items.length;
+  }
+  at(index: number): Value {
+    return this.#items.at(index);
+  }
 
   override equals(other: List): boolean {
-    if (!this.#isUnordered) return super.equals(other);
     if (this.length !== other.length) return false;
     const others = new Map<string, Value[]>();
     for (const one of other) this.#alike(others, one).push(one);
@@ -83,7 +102,6 @@ class JsonList extends List {
   }
 
   override concat(other: List): List {
-    if (!this.#isUnordered) return super.concat(other);
     const items = [...this];
     const places = new Map<string, number[]>();
     for (const [place, one] of items.entries()) this.#alike(places, one).push(place);
@@ -93,12 +111,12 @@ class JsonList extends List {
       if (place === undefined) alike.push(items.length);
       items[place ?? items.length] = item;
     }
-    return new PlainList(items);
+    return new UnorderedList(new PlainList(items), this.#declaration);
   }
 
   /** What `index` has for elements that may be the same as `item`: costs are reckoned as if none were searched for. */
   #alike<T>(index: Map<string, T[]>, item: Value): T[] {
-    const keys = this.#declaration?.listMapKeys ?? [];
+    const keys = this.#declaration.listMapKeys ?? [];
     const parts = item instanceof Mapping ? keys.map((key) => item.get(key) ?? null) : [item];
     const text = JSON.stringify(
       parts.map((part) => (isNumber(part) ? Number(part instanceof Uint ? part.value : part) : textOf(part))),
@@ -109,14 +127,10 @@ class JsonList extends List {
     return index.get(text)!;
   }
 
-  get #isUnordered(): boolean {
-    return this.#declaration?.listType === 'set' || this.#declaration?.listType === 'map';
-  }
-
   #isSame(a: Value, b: Value): boolean {
-    if (this.#declaration?.listType === 'set') return equalValues(a, b);
+    if (this.#declaration.listType === 'set') return equalValues(a, b);
     if (!(a instanceof Mapping) || !(b instanceof Mapping)) return false;
-    return (this.#declaration?.listMapKeys ?? []).every((key) =>
+    return (this.#declaration.listMapKeys ?? []).every((key) =>
       equalValues(a.get(key) ?? null, b.get(key) ?? null),
     );
   }

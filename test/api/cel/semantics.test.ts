@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { compile, environmentOf } from '../../../src/api/cel/cel.ts';
+import { declarationOf } from '../../../src/api/cel/declarations.ts';
 import { jsonOfValue, valueOfJson } from '../../../src/api/cel/json-values.ts';
 import { dyn } from '../../../src/api/cel/types.ts';
 
@@ -159,6 +160,18 @@ describe('values that are not what their types promise', () => {
     ['url(x).getEscapedPath()', 'http://a/\u2028', '/%E2%80%A8'],
   ])('%s of %j', (source, x, result) => {
     expect(run(source, x)).toBe(result);
+  });
+});
+
+it('keeps a set a set when something is added to it', () => {
+  const x = declarationOf(
+    { type: 'array', items: { type: 'string' }, 'x-kubernetes-list-type': 'set' },
+    false,
+  )!;
+  const program = compile("x + ['c'] == ['c', 'b', 'a'] && size(x + x + x) == 2", environmentOf({ x }));
+  expect(program.ok && program.value.run(() => valueOfJson(['a', 'b'], x)).result).toEqual({
+    ok: true,
+    value: true,
   });
 });
 
