@@ -91,6 +91,23 @@ describe('custom resources', () => {
     expect((await harness.get('/openapi/v2', { accept })).text).toContain('com.example.v1.Widget');
   });
 
+  it('take every patch that their document offers, for kubectl chooses by it', async () => {
+    const harness = await withWidgets();
+    const { paths } = (await harness.get('/openapi/v3/apis/example.com/v1')).json;
+    const { patch, put } = paths['/apis/example.com/v1/namespaces/{namespace}/widgets/{name}'];
+    await harness.must('POST', widgets, widget('a', { size: 1 }));
+    for (const type of Object.keys(patch.requestBody.content)) {
+      const { status } = await harness.call(
+        'PATCH',
+        `${widgets}/a`,
+        {},
+        { headers: { 'content-type': type } },
+      );
+      expect(status, type).not.toBe(415);
+    }
+    expect(Object.keys(put.requestBody.content)).toEqual(['application/json', 'application/yaml']);
+  });
+
   it('are pruned, defaulted and checked', async () => {
     const harness = await withWidgets();
     const made = await harness.call('POST', widgets, widget('a', { size: 1, junk: 1 }, { extra: 1 }));

@@ -15,18 +15,26 @@ interface Operation {
   readonly parameters: readonly string[];
 }
 
-const objectTypes = ['application/json', 'application/yaml', 'application/vnd.kubernetes.protobuf'];
+const textTypes = ['application/json', 'application/yaml'];
+const objectTypes = [...textTypes, 'application/vnd.kubernetes.protobuf'];
 const listTypes = [
   ...objectTypes,
   'application/json;stream=watch',
   'application/vnd.kubernetes.protobuf;stream=watch',
 ];
-const patchTypes = [
+const plainPatchTypes = [
   'application/apply-patch+yaml',
   'application/json-patch+json',
   'application/merge-patch+json',
-  'application/strategic-merge-patch+json',
 ];
+
+const builtinTypes = {
+  object: objectTypes,
+  list: listTypes,
+  patch: [...plainPatchTypes, 'application/strategic-merge-patch+json'],
+};
+/** `kubectl apply` sends a strategic merge patch wherever one is offered. */
+const customTypes = { object: textTypes, list: textTypes, patch: plainPatchTypes };
 
 const writeParameters = ['dryRun', 'fieldManager', 'fieldValidation'];
 const deleteParameters = [
@@ -137,15 +145,16 @@ function operationObject(place: Place, operation: Operation, dialect: Dialect): 
   const { verb, method, action, parameters } = operation;
   const refTo = (type: string): Json => ({ $ref: dialect.refPrefix + componentName(type) });
   const object = refTo(typeName(group, version, kind));
+  const media = place.resource.isCustom === true ? customTypes : builtinTypes;
   const isPatch = method === 'patch';
   const body =
     method === 'post' || method === 'put' || isPatch
-      ? dialect.body(isPatch ? refTo('meta/v1.Patch') : object, isPatch ? patchTypes : objectTypes)
+      ? dialect.body(isPatch ? refTo('meta/v1.Patch') : object, isPatch ? media.patch : media.object)
       : undefined;
   const [answer, types] =
     verb === 'list'
-      ? [refTo(typeName(group, version, listKindOf(place.resource))), listTypes]
-      : [verb === 'delete' || verb === 'deletecollection' ? refTo('meta/v1.Status') : object, objectTypes];
+      ? [refTo(typeName(group, version, listKindOf(place.resource))), media.list]
+      : [verb === 'delete' || verb === 'deletecollection' ? refTo('meta/v1.Status') : object, media.object];
   return {
     operationId: operationId(place, operation),
     tags: [tagOf(place.resource)],
