@@ -1,8 +1,8 @@
 import { isMap, listOf, mapOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 
-/** What OpenAPI v2 cannot say. */
-const onlyInV3: ReadonlySet<string> = new Set(['allOf', 'anyOf', 'not', 'nullable', 'oneOf']);
+/** What OpenAPI v2 cannot say. And defaults: one that kubectl cannot read as YAML would spoil the whole document for it. */
+const onlyInV3: ReadonlySet<string> = new Set(['allOf', 'anyOf', 'default', 'not', 'nullable', 'oneOf']);
 /** Clients of v2 take a value for what these say, even where it may be something else. */
 const parts: ReadonlySet<string> = new Set(['items', 'properties']);
 
@@ -15,12 +15,16 @@ export function customSchemaV2(schema: JsonMap): JsonMap {
   const isOpen = nullable === true || keepsUnknown === true;
   const kept = Object.entries(schema).filter(([key]) => !onlyInV3.has(key) && !(isOpen && parts.has(key)));
   const { type, required, properties, items, additionalProperties, ...rest } = Object.fromEntries(kept);
-  const isTyped = type !== undefined && nullable !== true && (type !== 'array' || items !== undefined);
+  const isTyped =
+    type !== undefined &&
+    nullable !== true &&
+    !(keepsUnknown === true && (type === 'array' || type === 'object'));
   const isNullable = (value: unknown): boolean => mapOf(value)['nullable'] === true;
   // Who checks that a field is there does not take null for one.
-  const needed = isNullable(additionalProperties)
-    ? []
-    : listOf(required).filter((name) => !isNullable(mapOf(properties)[String(name)]));
+  const needed =
+    isOpen || isNullable(additionalProperties)
+      ? []
+      : listOf(required).filter((name) => !isNullable(mapOf(properties)[String(name)]));
   return {
     ...rest,
     ...(isTyped && { type }),

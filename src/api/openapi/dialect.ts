@@ -1,5 +1,6 @@
 import type { Json } from '../discovery.ts';
 import { customSchemaV2 } from './custom-schema.ts';
+import { componentName } from './names.ts';
 
 /** Where the two versions of OpenAPI differ. */
 export interface Dialect {
@@ -58,6 +59,10 @@ export const v2: Dialect = {
   hasDefaults: false,
   intOrString: { type: 'string', format: 'int-or-string' },
 };
+
+export function refTo(type: string, dialect: Dialect): Json {
+  return { $ref: dialect.refPrefix + componentName(type) };
+}
 
 function contentOf(schema: Json, mediaTypes: readonly string[]): Json {
   return Object.fromEntries(mediaTypes.map((mediaType) => [mediaType, { schema }]));

@@ -1,11 +1,12 @@
 import { compareStrings } from '../../base/order.ts';
 import type { Json } from '../discovery.ts';
-import { listKindOf } from '../resource.ts';
 import type { ServedResource } from '../resource.ts';
 import { reachableStructs } from '../schema/library.ts';
 import { typeName } from '../schema/schema.ts';
 import type { Field, FieldType, Scalar, Struct } from '../schema/schema.ts';
+import { customKinds } from './custom-kinds.ts';
 import { descriptionOf } from './descriptions.ts';
+import { refTo } from './dialect.ts';
 import type { Dialect } from './dialect.ts';
 import { componentName } from './names.ts';
 
@@ -18,15 +19,16 @@ export function schemasOf(resources: readonly ServedResource[], dialect: Dialect
   const schemas = new Map<string, Json>();
   for (const resource of resources) {
     const { group, version, kind: itemKind, isCustom } = resource;
-    if (isCustom === true) addCustom(schemas, resource, dialect);
-    else {
+    if (isCustom === true) {
+      for (const [name, schema] of customKinds(resource, dialect)) schemas.set(name, schema);
+    } else {
       const listKinds = resource.verbs.includes('list') ? [`${itemKind}List`] : [];
       for (const kind of [itemKind, ...listKinds]) {
         kinds.set(typeName(group, version, kind), { group, kind, version });
       }
     }
     for (const subresource of resource.subresources) {
-      if (isCustom === true && subresource.kind === itemKind) continue;
+      if (isCustom === true && subresource.group === group) continue;
       kinds.set(typeName(subresource.group, subresource.version, subresource.kind), {
         group: subresource.group,
         kind: subresource.kind,
@@ -48,39 +50,6 @@ export function schemasOf(resources: readonly ServedResource[], dialect: Dialect
     schemas.set(name, scalarSchema(scalar as Scalar, dialect));
   }
   return Object.fromEntries([...schemas].toSorted((a, b) => compareStrings(a[0], b[0])));
-}
-
-/** What the definition says, with what every object has. */
-function addCustom(schemas: Map<string, Json>, resource: ServedResource, dialect: Dialect): void {
-  const { group, version, kind, publishedSchema = {} } = resource;
-  const name = typeName(group, version, kind);
-  const { properties, ...published } = dialect.custom(publishedSchema);
-  const about = (path: string): Json => ({ description: descriptionOf(path) });
-  const typeMeta: Json = {
-    apiVersion: { ...about('.apiVersion'), type: 'string' },
-    kind: { ...about('.kind'), type: 'string' },
-  };
-  schemas.set(componentName(name), {
-    type: 'object',
-    ...published,
-    properties: {
-      ...(properties as Json | undefined),
-      ...typeMeta,
-      metadata: dialect.annotated(refTo('meta/v1.ObjectMeta', dialect), about('.metadata')),
-    },
-    'x-kubernetes-group-version-kind': [{ group, kind, version }],
-  });
-  const listKind = listKindOf(resource);
-  schemas.set(componentName(typeName(group, version, listKind)), {
-    type: 'object',
-    required: ['items'],
-    properties: {
-      ...typeMeta,
-      items: { ...about('.items'), type: 'array', items: refTo(name, dialect) },
-      metadata: dialect.annotated(refTo('meta/v1.ListMeta', dialect), about('.metadata')),
-    },
-    'x-kubernetes-group-version-kind': [{ group, kind: listKind, version }],
-  });
 }
 
 /** The name of a type that has a JSON form of its own and is no struct. */
@@ -234,8 +203,4 @@ function scalarSchema(scalar: Scalar, dialect: Dialect): Json {
     case 'any':
       return {};
   }
-}
-
-function refTo(type: string, dialect: Dialect): Json {
-  return { $ref: dialect.refPrefix + componentName(type) };
 }
