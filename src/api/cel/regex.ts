@@ -88,12 +88,16 @@ const piece =
   /\(\?[-\w]*\)|\\Q[^]*?(?:\\E|$)|\\[pPx]\{\w*\}|\\[^]|\[\^?\]?(?:\[:\^?\w+:\]|\\[^]|[^\]])*\]?|\{(\d+)(?:,(\d*))?\}|[^]/g;
 /** A count after one of these repeats what stands before it. */
 const noOperand = /^(?:[*+?]|\(\?.*|\\Q\\E)$/;
+/** Where case is ignored, the compiler visits each character of a range, and one beyond Latin-1 may have 100,000. */
+const wideRange = /-(?:\\x\{|[\u0100-\uffff])/g;
+const wideRangeSteps = 1000;
 /** Larger counts are refused by the compiler, in better words. */
 const countMax = 1000;
 
 /** About how large the program will be: known before the time to compile it is spent. */
 function stepsOf(pattern: string): number {
   if (pattern.length > stepsMax) return pattern.length;
+  const ignoresCase = /\(\?[msU]*i/.test(pattern);
   const groupStarts: number[] = [];
   let steps = 0;
   /** Where what a count would repeat begins. */
@@ -107,6 +111,7 @@ function stepsOf(pattern: string): number {
     if (!noOperand.test(text)) start = text === ')' ? (groupStarts.pop() ?? 0) : steps;
     if (text === '(') groupStarts.push(steps);
     steps += text.startsWith('\\Q') ? text.length : 1;
+    if (ignoresCase) steps += (text.match(wideRange)?.length ?? 0) * wideRangeSteps;
   }
   return steps;
 }

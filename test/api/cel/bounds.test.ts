@@ -71,6 +71,9 @@ describe('a run that costs little and does much', () => {
     ['takes steps that are free', `x.all(i, [${'1, '.repeat(2000)}] != [])`, many],
     ['matches a short pattern that is a long program', "x.matches('(a?){1000}b')", text],
     ['reads the rest for each match', "x.findAll('a*b|a')", text],
+    ['searches for a long part', "x.lastIndexOf(x.substring(10000) + 'b')", text.repeat(10)],
+    ['reads a long duration', 'duration(x)', '1s'.repeat(50_000)],
+    ['folds the case of wide ranges', "'a'.matches(x)", String.raw`(?i)[a-\x{10ffff}b-\x{10ffff}]`],
     ['asks for time zones', "x.all(i, timestamp(i).getHours('Europe/Paris') > 0)", many],
   ])('ends when it %s', (_, source, x) => {
     const { result, charge } = run(source, x);
@@ -101,6 +104,7 @@ describe('long input to ordinary rules', () => {
   it.each<[string, unknown]>([
     ['x.trim() == x', `a${' '.repeat(200_000)}a`],
     ['url(x).getQuery().a.size() == 50000', `/?${'a&'.repeat(50_000)}`],
+    ['lists.range(20).all(i, int(x) == 1 || !isSemver(x + ".0.0"))', '1'.repeat(200_000)],
     ['x.transformMap(i, v, v).size() == 10000', Array.from({ length: 10_000 }, () => 1)],
   ])('takes no square of its length: %s', (source, x) => {
     const program = compile(source, environment);

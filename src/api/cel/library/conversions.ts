@@ -41,7 +41,7 @@ export const conversionLibrary: Library = {
     global([int], int, (value) => value),
     global([uint], int, ({ value }) => whole(value, intMin, intMax, 'integer overflow')),
     global([double], int, (value) => wholeOfDouble(value, intMin, intMax, 'integer overflow')),
-    global([string], int, (text) => numeral(text, 'int', /^[+-]?\d+$/, intMin, intMax)),
+    global([string], int, (text) => numeral(text, 'int', /^[+-]?0*\d{1,19}$/, intMin, intMax)),
     global([timestamp], int, ({ nanos }) => (nanos - floorRest(nanos)) / 1_000_000_000n),
     global([duration], int, ({ nanos }) => nanos),
   ],
@@ -53,7 +53,7 @@ export const conversionLibrary: Library = {
       uint,
       (value) => new Uint(wholeOfDouble(value, 0n, uintMax, 'unsigned integer overflow')),
     ),
-    global([string], uint, (text) => new Uint(numeral(text, 'uint', /^\d+$/, 0n, uintMax))),
+    global([string], uint, (text) => new Uint(numeral(text, 'uint', /^0*\d{1,20}$/, 0n, uintMax))),
   ],
   double: [
     global([double], double, (value) => value),

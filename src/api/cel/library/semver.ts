@@ -4,6 +4,7 @@ import { characterEffort, spend } from '../effort.ts';
 import { EvaluationError } from '../failure.ts';
 import { global, member } from '../functions.ts';
 import type { Library } from '../functions.ts';
+import { uintMax } from '../lexer.ts';
 import { bool, int, opaque, string } from '../types.ts';
 import type { TypeOf } from '../types.ts';
 import { Foreign } from '../values.ts';
@@ -55,7 +56,7 @@ export const semverLibrary: Library = {
   compareTo: [member(both, int, compare)],
 };
 
-const number = '(0|[1-9]\\d*)';
+const number = '(0|[1-9]\\d{0,19})';
 const shape = new RegExp(
   `^${number}\\.${number}\\.${number}(?:-([-0-9A-Za-z]+(?:\\.[-0-9A-Za-z]+)*))?(?:\\+[-0-9A-Za-z]+(?:\\.[-0-9A-Za-z]+)*)?$`,
 );
@@ -64,7 +65,8 @@ function parseSemver(text: string): Semver | undefined {
   const match = shape.exec(text);
   const prerelease = match?.[4]?.split('.') ?? [];
   if (match === null || prerelease.some((part) => /^0\d+$/.test(part))) return undefined;
-  return new Semver(match.slice(1, 4).map(BigInt), prerelease);
+  const numbers = match.slice(1, 4).map(BigInt);
+  return numbers.some((one) => one > uintMax) ? undefined : new Semver(numbers, prerelease);
 }
 
 function semverOf(text: string): Semver {

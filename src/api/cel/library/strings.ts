@@ -81,7 +81,7 @@ const foundCost: Cost = {
 export const stringLibrary: Library = {
   startsWith: [member([string, string], bool, (text, part) => text.startsWith(part), affixCost)],
   endsWith: [member([string, string], bool, (text, part) => text.endsWith(part), affixCost)],
-  contains: [member([string, string], bool, (text, part) => text.includes(part), containsCost)],
+  contains: [member([string, string], bool, contains, containsCost)],
   matches: [
     global(
       [string, string],
@@ -143,6 +143,18 @@ function findAll(text: string, pattern: string, max: bigint): List {
   return new PlainList(compileRegex(pattern).findAll(text, max < 0n ? Infinity : Number(max)));
 }
 
+/** At worst a search compares most of the part at every place. */
+const pairEffort = 0.002;
+
+function spendOnSearch(text: string, part: string): void {
+  spend(Math.max(0, text.length - part.length) * part.length * pairEffort);
+}
+
+function contains(text: string, part: string): boolean {
+  spendOnSearch(text, part);
+  return text.includes(part);
+}
+
 function outOfRange(index: bigint): EvaluationError {
   return new EvaluationError(`index out of range: ${index}`);
 }
@@ -164,6 +176,7 @@ function indexOf(text: string, part: string, from: bigint): bigint {
   const characters = [...text];
   if (from < 0n) throw outOfRange(from);
   const skipped = characters.slice(0, Number(from)).join('');
+  spendOnSearch(text, part);
   const found = text.indexOf(part, skipped.length);
   return found < 0 ? -1n : BigInt(characterCount(text.slice(0, found)));
 }
@@ -175,6 +188,7 @@ function lastIndexOf(text: string, part: string, from: bigint | undefined): bigi
   const last = from ?? BigInt(characters.length - 1);
   if (last < 0n) throw outOfRange(last);
   if (last >= characters.length) return -1n;
+  spendOnSearch(text, part);
   const found = text.lastIndexOf(part, characters.slice(0, Number(last)).join('').length);
   return found < 0 ? -1n : BigInt(characterCount(text.slice(0, found)));
 }
@@ -188,6 +202,7 @@ function trim(text: string): string {
 /** At most `count` times; below zero as often as it is there. */
 function replace(text: string, from: string, to: string, count: bigint): string {
   if (count === 0n) return text;
+  spendOnSearch(text, from);
   const parts = from === '' ? ['', ...text, ''] : text.split(from);
   const replaced = Math.min(parts.length - 1, count < 0n ? Infinity : Number(count));
   spend(parts.length + replaced * to.length * characterEffort);
@@ -196,6 +211,7 @@ function replace(text: string, from: string, to: string, count: bigint): string 
 
 function split(text: string, by: string, count: bigint): List {
   if (count === 0n) return new PlainList([]);
+  spendOnSearch(text, by);
   const parts = by === '' ? [...text] : text.split(by);
   spend(parts.length);
   if (count < 0n || parts.length <= count) return new PlainList(parts);

@@ -58,6 +58,8 @@ const unitNanos: Readonly<Record<string, bigint>> = {
 export function parseDuration(text: string): Duration | undefined {
   const [, sign = '', rest = ''] = /^([+-]?)(.*)$/.exec(text) ?? [];
   if (rest === '0') return new Duration(0n);
+  // Every other character may begin a number.
+  spend(rest.length);
   if (!/^(?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|[uµμ]s|ms|s|m|h))+$/.test(rest)) return undefined;
   let nanos = 0n;
   for (const [, whole = '', fraction = '', unit = ''] of rest.matchAll(
