@@ -58,3 +58,9 @@ describe("other servers' OpenAPI v2", () => {
     expect(Object.keys(paths as object)).toHaveLength(2);
   });
 });
+
+it('takes lists of any length from another server', () => {
+  const paths = { '/apis/lab.example.com/v1/': { enum: Array.from({ length: 200_000 }, () => 1) } };
+  const merged = withForeignSchemas({}, [{ group: 'lab.example.com', version: 'v1', document: { paths } }]);
+  expect(Object.keys(merged['paths'] as object)).toEqual(Object.keys(paths));
+});

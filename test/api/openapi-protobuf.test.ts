@@ -77,3 +77,9 @@ describe('OpenAPI v2 in protobuf', () => {
     expect(fields.get(19)).toHaveLength(1);
   });
 });
+
+it('leaves out keys of another server’s schemas that every JavaScript object has', () => {
+  expect(encodeOpenApiV2({ definitions: { Pot: { constructor: 1 } } })).toEqual(
+    encodeOpenApiV2({ definitions: { Pot: {} } }),
+  );
+});

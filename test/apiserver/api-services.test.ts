@@ -78,11 +78,14 @@ describe('API services', () => {
 
   it('lead to other servers, once these answer', async () => {
     const seen: [Address, HttpRequest][] = [];
+    let schemas: string | undefined;
     const remote = async (address: Address, request: HttpRequest): Promise<HttpResponse> => {
       seen.push([address, request]);
       if (request.headers['upgrade'] !== undefined) return { status: 101, headers: {}, body: request.body };
       const body = answers[request.path] ?? { kind: 'PodMetricsList' };
-      const bytes = new TextEncoder().encode(JSON.stringify(body));
+      const bytes = new TextEncoder().encode(
+        (request.path === '/openapi/v2' && schemas) || JSON.stringify(body),
+      );
       return { status: 200, headers: { 'content-type': 'application/json' }, body: bytes };
     };
     const harness = await Harness.start({ platform: testPlatform(1, remote) });
@@ -136,5 +139,10 @@ describe('API services', () => {
     const { paths, definitions } = await harness.must('GET', '/openapi/v2');
     expect(paths['/apis/metrics.k8s.io/v1beta1/pods']).toEqual({ get: description.get });
     expect(definitions).toMatchObject({ PodMetrics: { type: 'object' }, 'io.k8s.api.core.v1.Pod': {} });
+
+    // A description that is deeper than the stack is none.
+    schemas = `{"paths":{"/apis/metrics.k8s.io/v1beta1/pods":${'['.repeat(20_000)}${']'.repeat(20_000)}}}`;
+    await harness.platform.clock.advance(120_000);
+    expect((await harness.get('/openapi/v2')).status).toBe(200);
   });
 });

@@ -51,14 +51,13 @@ function reachable(value: unknown, definitions: JsonMap): ReadonlySet<string> {
   const pending = [value];
   while (pending.length > 0) {
     const next = pending.pop();
-    if (Array.isArray(next)) pending.push(...(next as unknown[]));
-    if (!isMap(next)) continue;
-    const name = nameIn(next);
+    if (typeof next !== 'object' || next === null) continue;
+    const name = isMap(next) ? nameIn(next) : undefined;
     if (name !== undefined && !found.has(name)) {
       found.add(name);
       pending.push(definitions[name]);
     }
-    pending.push(...Object.values(next));
+    for (const inner of Object.values(next)) pending.push(inner);
   }
   return found;
 }

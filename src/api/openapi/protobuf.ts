@@ -1,4 +1,5 @@
 import { concatBytes, encodeUtf8 } from '../../base/bytes.ts';
+import { dictionary } from '../../base/dictionary.ts';
 import type { Json } from '../discovery.ts';
 import { isMap } from '../json.ts';
 
@@ -96,7 +97,7 @@ function message(makeFields: () => Fields, extensionField?: number): Message {
   return (value) =>
     concatBytes(
       Object.entries(value as Json).flatMap(([key, one]) => {
-        fields ??= makeFields();
+        fields ??= dictionary(makeFields());
         const [number, form] = fields[key] ?? [];
         if (number !== undefined) return form?.fits(one) === true ? [form.write(number, one)] : [];
         if (extensionField === undefined || !key.startsWith('x-')) return [];

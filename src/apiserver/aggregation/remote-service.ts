@@ -1,5 +1,6 @@
 import { equalJson, listOf, mapOf, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
+import { embeddedJson } from '../../api/nesting.ts';
 import type { ServedResource, Subresource, Verb } from '../../api/resource.ts';
 import type { ApiObject } from '../../api/types.ts';
 import { decodeBase64 } from '../../base/base64.ts';
@@ -244,9 +245,6 @@ function resourcesIn(text: string, group: string, version: string): readonly Ser
 }
 
 function jsonIn(text: string): JsonMap | undefined {
-  try {
-    return mapOf(JSON.parse(text));
-  } catch {
-    return undefined;
-  }
+  const json = embeddedJson(text);
+  return json === undefined ? undefined : mapOf(json);
 }
