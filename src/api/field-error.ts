@@ -1,3 +1,5 @@
+import { escapedAsByGo } from './json.ts';
+
 /** What kind of rule a field broke; decides the words before the detail (apimachinery's `field.ErrorType`). */
 export type FieldErrorType =
   | 'Required'
@@ -53,11 +55,9 @@ export function fieldErrorText(error: FieldError): string {
   return `${error.field}: ${fieldErrorBody(error)}`;
 }
 
-const htmlEscapes: Readonly<Record<string, string>> = { '<': '\\u003c', '>': '\\u003e', '&': '\\u0026' };
-
 /** Strings are quoted as Go's %q does, null stands for a nil pointer, and the rest is JSON as Go writes it. */
 function showValue(value: unknown): string {
   if (value === undefined || value === null) return 'null';
   const text = JSON.stringify(value);
-  return typeof value === 'string' ? text : text.replace(/[<>&]/g, (character) => htmlEscapes[character]!);
+  return typeof value === 'string' ? text : escapedAsByGo(text);
 }

@@ -42,3 +42,8 @@ export function setOwn(map: Record<string, unknown>, key: string, value: unknown
     Object.defineProperty(map, key, { value, enumerable: true, writable: true, configurable: true });
   else map[key] = value;
 }
+
+/** Go's encoder escapes what HTML and old JavaScript would stumble over. It shows where JSON is part of a text. */
+export function escapedAsByGo(json: string): string {
+  return json.replace(/[<>&\u2028\u2029]/g, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}

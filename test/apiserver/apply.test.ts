@@ -170,6 +170,16 @@ describe("kubectl's change to server-side apply", () => {
     expect(JSON.parse(taken.json['metadata'].annotations[lastApplied])).toEqual(configMap('a', { x: '2' }));
   });
 
+  it('writes the annotation as kubectl does, which compares the texts', async () => {
+    await h.must('POST', configMaps, configMap('a', {}, { annotations: { [lastApplied]: '{}' } }));
+    const { json } = await apply(
+      `${configMaps}/a`,
+      configMap('a', { x: '<&>\u2028' }),
+      'fieldManager=kubectl',
+    );
+    expect(json['metadata'].annotations[lastApplied]).toContain(String.raw`"x":"\u003c\u0026\u003e\u2028"`);
+  });
+
   it('lets it hand its fields from one manager to another', async () => {
     const made = await h.must(
       'POST',

@@ -1,6 +1,6 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
-import { equalJson, isMap, mapOf, textOf } from '../json.ts';
+import { equalJson, escapedAsByGo, isMap, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { embeddedJson } from '../nesting.ts';
 import type { Struct } from '../schema/schema.ts';
@@ -112,7 +112,10 @@ function withLastApplied(object: JsonMap, applied: JsonMap): JsonMap {
   if (lastAppliedOf(object) === '') return object;
   const metadata = mapOf(object['metadata']);
   const annotations = mapOf(metadata['annotations']);
-  const text = `${JSON.stringify(withoutLastApplied(applied), (_key, value: unknown) => (isMap(value) ? sortedMap(value) : value))}\n`;
+  const json = JSON.stringify(withoutLastApplied(applied), (_key, value: unknown) =>
+    isMap(value) ? sortedMap(value) : value,
+  );
+  const text = `${escapedAsByGo(json)}\n`;
   return {
     ...object,
     metadata: { ...metadata, annotations: { ...annotations, [lastAppliedAnnotation]: text } },
