@@ -138,21 +138,23 @@ export class SimulatedClock implements Clock {
   }
 
   sleep(delayMillis: number, signal?: AbortSignal): Promise<boolean> {
+    if (signal === undefined)
+      return new Promise((resolve) => this.setTimer(delayMillis, () => resolve(true)));
     return new Promise((resolve) => {
-      if (signal?.aborted === true) {
+      if (signal.aborted) {
         resolve(false);
         return;
       }
       const wake = (slept: boolean) => {
         timer.cancel();
-        signal?.removeEventListener('abort', onAbort);
+        signal.removeEventListener('abort', onAbort);
         resolve(slept);
       };
       const onAbort = () => {
         if (this.#life.alive) wake(false);
       };
       const timer = this.setTimer(delayMillis, () => wake(true));
-      signal?.addEventListener('abort', onAbort);
+      signal.addEventListener('abort', onAbort);
     });
   }
 }

@@ -328,7 +328,8 @@ export class EventLoop {
   /** The world's own events come first at their instant. */
   #tie(owner: EventOwner | undefined, atMillis: number): number {
     if (owner === undefined) return -1;
-    return finish(this.#tieSeed ^ Math.imul(owner.host.index + 1, 0x9e3779b1) ^ (atMillis * 1024));
+    // Small enough for V8 to keep it in the event itself.
+    return finish(this.#tieSeed ^ Math.imul(owner.host.index + 1, 0x9e3779b1) ^ (atMillis * 1024)) >>> 2;
   }
 
   /** A nested microtask checkpoint is silently ignored by V8: prove that this one works before relying on it. */

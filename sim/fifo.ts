@@ -1,42 +1,50 @@
-/** A first-in, first-out queue with O(1) amortised operations. */
+/** A first-in, first-out queue in a ring that grows. */
 export class Fifo<T> {
-  #items: T[] = [];
+  /** Its length is a power of two. */
+  #ring: (T | undefined)[] = [undefined, undefined];
   #head = 0;
+  #size = 0;
 
   get size(): number {
-    return this.#items.length - this.#head;
+    return this.#size;
   }
 
   push(item: T): void {
-    this.#items.push(item);
+    if (this.#size === this.#ring.length) {
+      this.#ring = Array.from({ length: 2 * this.#size }, (_, place) => this.at(place));
+      this.#head = 0;
+    }
+    this.#ring[this.#slot(this.#size++)] = item;
   }
 
   shift(): T | undefined {
-    if (this.#head === this.#items.length) return undefined;
-    const item = this.#items[this.#head]!;
-    this.#head++;
-    if (this.#head > 32 && this.#head * 2 > this.#items.length) {
-      this.#items = this.#items.slice(this.#head);
-      this.#head = 0;
-    }
+    if (this.#size === 0) return undefined;
+    const item = this.#ring[this.#head];
+    this.#ring[this.#head] = undefined;
+    this.#head = this.#slot(1);
+    this.#size--;
     return item;
   }
 
   peek(): T | undefined {
-    return this.#items[this.#head];
+    return this.#ring[this.#head];
   }
 
   /** The item with so many before it. */
   at(place: number): T | undefined {
-    return this.#items[this.#head + place];
+    return place < this.#size ? this.#ring[this.#slot(place)] : undefined;
   }
 
   *[Symbol.iterator](): IterableIterator<T> {
-    for (let i = this.#head; i < this.#items.length; i++) yield this.#items[i]!;
+    for (let place = 0; place < this.#size; place++) yield this.at(place)!;
   }
 
   clear(): void {
-    this.#items = [];
-    this.#head = 0;
+    this.#ring.fill(undefined);
+    this.#size = 0;
+  }
+
+  #slot(place: number): number {
+    return (this.#head + place) & (this.#ring.length - 1);
   }
 }

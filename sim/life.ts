@@ -44,7 +44,7 @@ export class Life implements EventOwner {
   later<T>(delayMillis: number, kind: string, act: () => T): Promise<T> {
     if (!this.#alive) return new Promise(() => {});
     return new Promise((resolve, reject) => {
-      this.after(delayMillis, kind, () => {
+      this.loop.schedule(this, delayMillis, kind, () => {
         try {
           resolve(act());
         } catch (error) {

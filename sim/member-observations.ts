@@ -44,10 +44,11 @@ export function observeMembers(bus: ObservationBus): MemberObserver {
       if (snapshot !== undefined) {
         bus.emit({ type: 'snapshot-saved', member, metadata: snapshot.metadata });
       }
-      if (entries.length > 0) bus.emit({ type: 'entries-saved', member, entries });
-      if (hardState !== undefined) bus.emit({ type: 'hard-state-saved', member, hardState });
+      const atMillis = bus.nowMillis;
+      if (entries.length > 0) bus.tell({ type: 'entries-saved', member, entries, atMillis });
+      if (hardState !== undefined) bus.tell({ type: 'hard-state-saved', member, hardState, atMillis });
     },
-    sent: (member, message) => bus.emit({ type: 'message-sent', member, message }),
+    sent: (member, message) => bus.tell({ type: 'message-sent', member, message, atMillis: bus.nowMillis }),
     applied: (member, entry, store, confState) => {
       if (!watched.has(store)) {
         // The entry may have made this revision: catch up with it now, before anything else happens.
@@ -56,7 +57,7 @@ export function observeMembers(bus: ObservationBus): MemberObserver {
       }
       const { revision } = store;
       truth.applied(member, entry, store);
-      bus.emit({ type: 'entry-applied', member, entry, revision, confState });
+      bus.tell({ type: 'entry-applied', member, entry, revision, confState, atMillis: bus.nowMillis });
       if (entry.index % stateHashEveryEntries === 0) {
         bus.emit({ type: 'state-hashed', member, index: entry.index, hash: hashOf(store), revision });
       }

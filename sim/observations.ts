@@ -279,14 +279,21 @@ export class ObservationBus implements FactSink {
     return this.#watchersOf(type).length > 0;
   }
 
+  get nowMillis(): number {
+    return this.#now();
+  }
+
   /** `fact` is the bus's from here on: it becomes the observation. */
   emit(fact: Fact): void {
-    const watching = this.#watchersOf(fact.type);
-    if (watching.length === 0) return;
     // Its own object, stamped: a copy of each fact would cost more than most judges.
     const observation = fact as Stamped;
     observation.atMillis = this.#now();
-    for (const checker of watching) {
+    this.tell(observation);
+  }
+
+  /** For facts that come by the thousand: one that is made with its time need not grow. */
+  tell(observation: Observation): void {
+    for (const checker of this.#watchersOf(observation.type)) {
       const violation = checker.observe(observation);
       if (violation !== undefined) this.#keep(checker, violation, placeOf(observation));
     }

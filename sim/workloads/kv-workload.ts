@@ -117,7 +117,7 @@ async function runClient(platform: Platform, workload: KvWorkload, stage: Worklo
   const session = new Session(platform, stage, workload.client);
   const leases = new LeaseHolder(session, stage);
   const memory: Memory = { values: new Map(), newestRevision: 0, lease: undefined };
-  const mix = mixOf(workload.mix);
+  const mix = Object.entries(mixOf(workload.mix)) as [Kind, number][];
   const pauseMillis = workload.pause === undefined ? pauseMillisDefault : durationMillis(workload.pause);
   while (!stage.stopped()) {
     await clock.sleep(random.float() * 2 * pauseMillis);
@@ -138,8 +138,7 @@ async function runClient(platform: Platform, workload: KvWorkload, stage: Worklo
   }
 }
 
-function draw(mix: Mix, { random }: Platform): Kind {
-  const kinds = Object.entries(mix) as [Kind, number][];
+function draw(kinds: readonly (readonly [Kind, share: number])[], { random }: Platform): Kind {
   let left = random.integer(kinds.reduce((sum, [, share]) => sum + share, 0));
   for (const [kind, share] of kinds) if ((left -= share) < 0) return kind;
   return 'get';
