@@ -1,6 +1,7 @@
 import type { Entry, Index, MemberId, Term } from '../../src/raft/types.ts';
 import { hashBytes } from '../hash.ts';
 import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import { MemberLogs } from './member-log.ts';
 
 interface Known {
   readonly member: MemberId;
@@ -16,27 +17,21 @@ interface Known {
  */
 export class LogMatching implements Checker {
   readonly name = 'log-matching';
-  readonly sees: readonly FactType[] = ['log-opened', 'entries-saved', 'snapshot-saved'];
+  readonly sees: readonly FactType[] = MemberLogs.sees;
   /** By index: one for each term that had an entry there. */
   readonly #known: Known[][] = [];
-  /** Terms by index, of each member's log. */
-  readonly #logs = new Map<MemberId, Map<Index, Term>>();
+  readonly #logs = new MemberLogs();
 
   observe(seen: Observation): Violation | undefined {
-    if (seen.type === 'snapshot-saved') {
-      this.#logs.set(seen.member, new Map([[seen.metadata.index, seen.metadata.term]]));
-      return undefined;
-    }
-    if (seen.type === 'log-opened') {
-      this.#logs.set(seen.member, new Map([[seen.snapshot.index, seen.snapshot.term]]));
-    } else if (seen.type !== 'entries-saved') return undefined;
-    const log = this.#logs.get(seen.member) ?? new Map<Index, Term>();
-    this.#logs.set(seen.member, log);
-    for (const entry of seen.entries) {
-      const previousTerm = log.get((entry.index - 1) as Index);
-      const message = this.#compare(seen.member, entry, previousTerm);
+    this.#logs.observe(seen);
+    if (seen.type !== 'log-opened' && seen.type !== 'entries-saved') return undefined;
+    const { member, entries } = seen;
+    const before = entries[0] && this.#logs.of(member).at((entries[0].index - 1) as Index);
+    let previousTerm = before === 'covered' ? undefined : before;
+    for (const entry of entries) {
+      const message = this.#compare(member, entry, previousTerm);
       if (message !== undefined) return { checker: this.name, atMillis: seen.atMillis, message };
-      log.set(entry.index, entry.term);
+      previousTerm = entry.term;
     }
     return undefined;
   }
