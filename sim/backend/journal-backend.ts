@@ -13,6 +13,7 @@
 import { must } from '../../src/base/assert.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { deferred } from '../../src/base/deferred.ts';
+import { settled } from '../../src/base/microtask.ts';
 import type { Backend, Backends, BackendView, VisitRecord } from '../../src/mvcc/backend.ts';
 import { MemoryBackend } from '../../src/mvcc/memory-backend.ts';
 import type { Clock, Timer } from '../../src/platform/clock.ts';
@@ -156,7 +157,7 @@ export class JournalBackend implements Backend {
   }
 
   drained(): Promise<void> {
-    return this.#pendingBytes > commitBytesMax ? this.#write() : Promise.resolve();
+    return this.#pendingBytes > commitBytesMax ? this.#write() : settled;
   }
 
   /** A copy of the table. */
@@ -195,15 +196,11 @@ export class JournalBackend implements Backend {
       .catch((error: unknown) => this.#fail(error));
   }
 
-  async #write(): Promise<void> {
+  #write(): Promise<void> {
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#pendingBytes = 0;
-    try {
-      await this.#wal.sync();
-    } catch (error) {
-      this.#fail(error);
-    }
+    return this.#wal.sync().catch((error: unknown) => void this.#fail(error));
   }
 
   #fail(error: unknown): Error {

@@ -1,4 +1,5 @@
 import { assert, must } from '../base/assert.ts';
+import { memoized } from '../base/memo.ts';
 import type { Downgrade } from './membership.ts';
 import type { Request } from './request.ts';
 
@@ -49,7 +50,7 @@ export function decideVersion(
 }
 
 /** A number that grows with the minor release. */
-function minorOf(release: string): number {
+const minorOf = memoized({ textsMax: 64, lengthMax: 64 }, (release): number => {
   const [major, minor] = release.split('.').map(Number);
   return major! * 1000 + minor!;
-}
+});

@@ -1,5 +1,6 @@
 import { must } from '../base/assert.ts';
 import { emptyBytes } from '../base/bytes.ts';
+import { settled } from '../base/microtask.ts';
 import type { Backend, Backends } from '../mvcc/backend.ts';
 import type { DiskLock } from '../platform/disk.ts';
 import { DiskError } from '../platform/errors.ts';
@@ -188,19 +189,18 @@ export class DurableLog {
    *
    * @throws WalError, DiskError; after that the log is of no use
    */
-  async append(
-    entries: readonly Entry[],
-    hardState: HardState | undefined,
-    mustSync: boolean,
-  ): Promise<void> {
-    const records: WalAppend[] = [];
+  append(entries: readonly Entry[], hardState: HardState | undefined, mustSync: boolean): Promise<void> {
     for (const entry of entries) {
       if (entry.term !== this.#head.term) this.#head = { term: entry.term, bytes: encodeTerm(entry.term) };
-      records.push(entryRecord(entry, this.#head.bytes));
+      this.#wal.append([entryRecord(entry, this.#head.bytes)]);
     }
-    if (hardState !== undefined) records.push(hardStateRecord(hardState));
-    this.#wal.append(records);
-    if (mustSync) await this.#wal.sync();
+    if (hardState !== undefined) this.#wal.append([hardStateRecord(hardState)]);
+    if (mustSync) return this.#wal.sync().then(() => this.#show(entries, hardState));
+    this.#show(entries, hardState);
+    return settled;
+  }
+
+  #show(entries: readonly Entry[], hardState: HardState | undefined): void {
     if (entries.length > 0) this.storage.append(entries);
     if (hardState !== undefined) this.storage.setHardState(hardState);
   }

@@ -270,25 +270,28 @@ export class Wal {
     try {
       if (this.#tail.offset >= this.#segmentBytes || this.#faults.rare('wal.segment-early'))
         await this.#cut();
-      await this.#write(records);
+      const tail = this.#tail;
+      const frame = this.#encoder.encode(records, tail.offset, tail.crc);
+      this.#faults.reach('wal.append.before-write');
+      await tail.file.write(tail.offset, frame.bytes);
+      if (frame.end >= tail.allocated) await this.#allocateBehind(frame.end);
+      this.#faults.reach('wal.append.before-sync');
+      await tail.file.sync();
+      this.#faults.reach('wal.append.after-sync');
+      this.#synced(records, frame);
     } catch (error) {
       throw brokenError(segmentPath(this.#directory, this.#tail.number), error);
     }
   }
 
-  async #write(records: readonly WalAppend[]): Promise<void> {
+  async #allocateBehind(end: number): Promise<void> {
+    const allocated = Math.max(end, Math.min(end + this.#preallocateBytes, this.#segmentBytes));
+    await writeZeros(this.#tail.file, end, allocated);
+    this.#tail.allocated = allocated;
+  }
+
+  #synced(records: readonly WalAppend[], frame: { readonly end: number; readonly crc: number }): void {
     const tail = this.#tail;
-    const frame = this.#encoder.encode(records, tail.offset, tail.crc);
-    this.#faults.reach('wal.append.before-write');
-    await tail.file.write(tail.offset, frame.bytes);
-    if (frame.end >= tail.allocated) {
-      const allocated = Math.max(frame.end, Math.min(frame.end + this.#preallocateBytes, this.#segmentBytes));
-      await writeZeros(tail.file, frame.end, allocated);
-      tail.allocated = allocated;
-    }
-    this.#faults.reach('wal.append.before-sync');
-    await tail.file.sync();
-    this.#faults.reach('wal.append.after-sync');
     tail.offset = frame.end;
     tail.crc = frame.crc;
     for (const record of records) {
