@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { decodeUtf8, emptyBytes } from '../../src/base/bytes.ts';
 import { deferred } from '../../src/base/deferred.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
-import type { HttpRequest, HttpServerRequest } from '../../src/platform/http.ts';
+import type { HttpHandler, HttpRequest, HttpServerRequest } from '../../src/platform/http.ts';
 import type { LinkEvents } from '../../src/platform/links.ts';
 import type { Listener } from '../../src/platform/network.ts';
 import { ConsoleLogger } from '../../src/platform/os/console-logger.ts';
@@ -184,6 +184,25 @@ describe('HTTP over mutual TLS', () => {
 });
 
 describe('plain HTTP', () => {
+  /** All that is answered to `text` until the connection ends. */
+  async function exchange(text: string, handle: HttpHandler): Promise<string> {
+    const { http } = platformWith(material).network;
+    const listener = await http.serve(here, handle, { tls: 'none', upgrades: true });
+    const socket = createConnection(listener.address);
+    let answer = '';
+    socket.on('data', (bytes) => (answer += bytes.toString())).on('error', () => {});
+    socket.write(text);
+    await new Promise((resolve) => socket.once('close', resolve));
+    await listener.close();
+    return answer;
+  }
+
+  it('hangs up on who wants another protocol while an answer is still due', async () => {
+    const head = 'GET / HTTP/1.1\r\nhost: a\r\n';
+    const text = `${head}\r\n${head}connection: upgrade\r\nupgrade: websocket\r\n\r\n`;
+    expect(await exchange(text, () => new Promise(() => {}))).toBe('');
+  });
+
   it('answers 413 to a body above the limit, and takes one at the limit', async () => {
     const { http } = platformWith(material).network;
     const listener = await http.serve(

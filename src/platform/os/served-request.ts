@@ -72,7 +72,14 @@ export async function serveUpgrade(
   // Node has let go of the connection: an error that nobody hears of would end the process.
   socket.on('error', ignoreLoss);
   const response = new ServerResponse(request);
-  response.assignSocket(socket);
+  try {
+    response.assignSocket(socket);
+  } catch (error) {
+    if (systemCode(error) !== 'ERR_HTTP_SOCKET_ASSIGNED') throw error;
+    // The answer to an earlier request is still due, and the connection cannot carry both.
+    socket.destroy();
+    return;
+  }
   const given = await ask(handle, request, emptyBytes, response);
   if (given.upgrade === undefined) {
     response.once('finish', () => socket.end());
