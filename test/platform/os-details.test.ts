@@ -203,6 +203,16 @@ describe('plain HTTP', () => {
     expect(await exchange(text, () => new Promise(() => {}))).toBe('');
   });
 
+  it('takes headers that are called like what every object has', async () => {
+    const text = 'GET / HTTP/1.0\r\n__proto__: a\r\nconstructor: b\r\nConstructor: c\r\n\r\n';
+    const answer = await exchange(text, async ({ repeated }) => ({
+      status: 200,
+      headers: { repeated: JSON.stringify(repeated) },
+      body: emptyBytes,
+    }));
+    expect(answer).toContain('repeated: {"constructor":["b","c"]}');
+  });
+
   it('answers 413 to a body above the limit, and takes one at the limit', async () => {
     const { http } = platformWith(material).network;
     const listener = await http.serve(

@@ -1,5 +1,7 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 
+import { appended } from '../../base/lists.ts';
+
 /** Headers as one string per name. */
 export function flatHeaders(headers: IncomingHttpHeaders): Readonly<Record<string, string>> {
   // Node has joined all others already.
@@ -13,8 +15,14 @@ export function flatHeaders(headers: IncomingHttpHeaders): Readonly<Record<strin
 export function repeatedHeaders(
   message: IncomingMessage,
 ): Readonly<Record<string, readonly string[]>> | undefined {
+  const { rawHeaders, headers } = message;
   // Names and values take turns.
-  if (message.rawHeaders.length === 2 * Object.keys(message.headers).length) return undefined;
-  const repeated = Object.entries(message.headersDistinct).filter(([, values]) => (values ?? []).length > 1);
-  return Object.fromEntries(repeated) as Record<string, readonly string[]>;
+  if (rawHeaders.length === 2 * Object.keys(headers).length) return undefined;
+  // Not `headersDistinct`: in Node 20.19 it throws for a header called `constructor`.
+  const all = new Map<string, string[]>();
+  for (let i = 0; i < rawHeaders.length; i += 2) {
+    const name = rawHeaders[i]!.toLowerCase();
+    all.set(name, appended(all.get(name), rawHeaders[i + 1]!));
+  }
+  return Object.fromEntries([...all].filter(([, values]) => values.length > 1));
 }
