@@ -1,4 +1,5 @@
 import type { Resource } from '../api/resource.ts';
+import { dictionary } from '../base/dictionary.ts';
 import { Histogram, HistogramFamily, Metrics } from '../base/metrics.ts';
 import type { Counter, CounterFamily } from '../base/metrics.ts';
 import { addProcessMetrics, type ProcessFacts } from '../base/process-metrics.ts';
@@ -160,7 +161,7 @@ export class ServerMetrics {
   }
 }
 
-const verbLabels: Readonly<Record<string, string>> = {
+const verbLabels = dictionary<string>({
   create: 'POST',
   update: 'PUT',
   patch: 'PATCH',
@@ -172,7 +173,7 @@ const verbLabels: Readonly<Record<string, string>> = {
   GET: 'GET',
   HEAD: 'HEAD',
   POST: 'POST',
-};
+});
 
 function operationOf({ compare, success }: TxnRequest): string {
   const [first] = success;

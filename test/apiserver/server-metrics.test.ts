@@ -20,4 +20,10 @@ describe('/metrics', () => {
     expect(text).not.toContain('resource="one"');
     expect(text).toMatch(/apiserver_request_total\{code="404",.*resource="",.*\} 2/);
   });
+
+  it('counts a method that only HTTP/2 lets through, and needs no credentials', async () => {
+    const h = await Harness.start();
+    expect((await h.call('constructor', '/', undefined, { identity: null })).status).toBe(403);
+    expect((await h.get('/metrics')).text).toMatch(/apiserver_request_total\{code="403",.*verb="other"/);
+  });
 });
