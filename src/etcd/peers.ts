@@ -235,7 +235,9 @@ export class Peers {
   }
 
   #refusal(hello: Partial<Hello>, user: string | undefined): Refusal | undefined {
-    if (hello.type !== 'hello') return refused('it does not say who it is');
+    // A refusal repeats these, and not every object can be made a text.
+    const isReadable = ![hello.protocol, hello.clusterId, hello.memberId].some(isObject);
+    if (hello.type !== 'hello' || !isReadable) return refused('it does not say who it is');
     if (hello.protocol !== peerProtocol) {
       return refused(`it speaks ${String(hello.protocol)}, this member ${peerProtocol}`);
     }

@@ -5,6 +5,7 @@ import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
 import type { Revision, WatchEvents } from '../../src/etcd/client.ts';
 import type { AuthRequest } from '../../src/mvcc/auth/auth-request.ts';
 import { noMember } from '../../src/raft/types.ts';
+import { peerProtocol } from '../../src/etcd/peers.ts';
 import { StoreCluster } from './store-cluster.ts';
 
 const put = (key: string, value: string) => ({ key, value: encodeUtf8(value) });
@@ -329,6 +330,25 @@ describe('a store of three members', () => {
     await cluster.world.run({ forMillis: 2000 });
     expect(cluster.member(leader)!.status().raftTerm).toBe(term);
   });
+
+  it.each(['protocol', 'clusterId', 'memberId'])(
+    'refuses a hello whose %s cannot be shown',
+    async (field) => {
+      const cluster = new StoreCluster(12);
+      const leader = await cluster.elect();
+      const { clusterId, id: memberId } = cluster.member(leader)!;
+      let answer: unknown;
+      cluster.world
+        .addHost('stranger', { identity: { user: 'stranger', groups: [] } })
+        .boot(async (platform) => {
+          const events = { message: (message: unknown) => (answer = message), closed: () => {} };
+          const link = await platform.network.links.connect({ host: leader.name, port: 2380 }, events);
+          link.send({ type: 'hello', protocol: peerProtocol, clusterId, memberId, [field]: { toString: 1 } });
+        });
+      await cluster.until('an answer', () => answer !== undefined);
+      expect(answer).toMatchObject({ type: 'refused' });
+    },
+  );
 
   it('runs the same history for the same seed', async () => {
     const hashes: string[] = [];
