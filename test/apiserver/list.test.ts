@@ -213,7 +213,14 @@ describe('continue tokens', () => {
       'eyJ2IjoibWV0YS5rOHMuaW8vdjEiLCJydiI6NjY5LCJzdGFydCI6Ii9rdWJlLXN5c3RlbS9rdWJlLWFwaXNlcnZlci1sZWdhY3ktc2VydmljZS1hY2NvdW50LXRva2VuLXRyYWNraW5nXHUwMDAwIn0';
     const decoded = decodeContinueToken(real);
     expect(decoded.ok && encodeContinueToken(decoded.value)).toBe(real);
-    for (const bad of ['', '???', 'aGVsbG8', encodeContinueToken({ revision: 1, start: '/../secrets' })]) {
+    const unshowable = Buffer.from('{"v":{"toString":1}}').toString('base64url');
+    for (const bad of [
+      '',
+      '???',
+      'aGVsbG8',
+      unshowable,
+      encodeContinueToken({ revision: 1, start: '/../secrets' }),
+    ]) {
       expect(decodeContinueToken(bad).ok, bad).toBe(false);
     }
   });

@@ -1,4 +1,5 @@
 import { badRequest, unsupportedMediaType } from '../../api/errors.ts';
+import { textOf } from '../../api/json.ts';
 import { decodeProtobuf } from '../../api/protobuf.ts';
 import type { Resource } from '../../api/resource.ts';
 import type { TypeReference } from '../../api/schema/schema.ts';
@@ -47,11 +48,11 @@ export function asObjectOf(
   const { apiVersion: givenVersion, kind: givenKind, metadata: givenMetadata, ...rest } = body;
   if (isGiven(givenVersion) && givenVersion !== apiVersion) {
     throw badRequest(
-      `the API version in the data (${String(givenVersion)}) does not match the expected API version (${apiVersion})`,
+      `the API version in the data (${textOf(givenVersion)}) does not match the expected API version (${apiVersion})`,
     );
   }
   if (isGiven(givenKind) && givenKind !== kind) {
-    throw badRequest(`${String(givenKind)} in version "${apiVersion}" cannot be handled as a ${kind}`);
+    throw badRequest(`${textOf(givenKind)} in version "${apiVersion}" cannot be handled as a ${kind}`);
   }
   const metadata = { ...(givenMetadata as NewObject<ApiObject>['metadata'] | undefined) };
   // Tools put one namespace on all that they apply: where there can be none, it is dropped (rest.EnsureObjectNamespaceMatchesRequestNamespace).

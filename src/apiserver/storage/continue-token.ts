@@ -1,3 +1,4 @@
+import { textOf } from '../../api/json.ts';
 import { readJson } from '../../api/schema/json-reader.ts';
 import type { Result } from '../../base/result.ts';
 import { err, ok } from '../../base/result.ts';
@@ -29,7 +30,7 @@ export function decodeContinueToken(text: string): Result<ContinueToken, string>
   if (typeof value !== 'object' || value === null) return err('continue key is not valid: not an object');
   const { v, rv, start } = value as { v?: unknown; rv?: unknown; start?: unknown };
   if (v !== 'meta.k8s.io/v1')
-    return err(`continue key is not valid: server does not recognize this encoded version "${String(v)}"`);
+    return err(`continue key is not valid: server does not recognize this encoded version "${textOf(v)}"`);
   if (typeof rv !== 'number' || !Number.isSafeInteger(rv) || rv === 0 || rv < -1) {
     return err('continue key is not valid: incorrect encoded start resourceVersion (version meta.k8s.io/v1)');
   }

@@ -1,0 +1,29 @@
+import { beforeEach, expect, it } from 'vitest';
+
+import { Harness } from './harness.ts';
+import { settle } from './test-platform.ts';
+
+/** What random input does not hit upon: the words and the bounds of JavaScript itself. Each ended the server once. */
+
+let api: Harness;
+beforeEach(async () => void (api = await Harness.start()));
+
+/** Defines a kind that takes anything, and tells where its objects are. */
+async function defineWells(): Promise<string> {
+  const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
+  const versions = [{ name: 'v1', served: true, storage: true, schema }];
+  await api.must('POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
+    metadata: { name: 'wells.a.test' },
+    spec: { group: 'a.test', scope: 'Cluster', names: { kind: 'Well', plural: 'wells' }, versions },
+  });
+  await settle();
+  return '/apis/a.test/v1/wells';
+}
+
+const well = { apiVersion: 'a.test/v1', kind: 'Well', metadata: { name: 'a' } };
+
+it.each(['apiVersion', 'kind'])('refuses a custom resource whose %s cannot be shown', async (field) => {
+  const wells = await defineWells();
+  await api.must('POST', wells, well);
+  expect((await api.patch(`${wells}/a`, { [field]: { toString: 1 } })).status).toBe(400);
+});
