@@ -4,9 +4,13 @@ import type { Result } from '../base/result.ts';
 /** Nearly every time that is written is now. */
 let latest = { seconds: Number.NaN, text: '' };
 
+/** The years 0000 to 9999: RFC 3339 has no others. A zone can lead beyond them. */
+const secondsMin = -62_167_219_200;
+const secondsMax = 253_402_300_799;
+
 /** RFC 3339 with whole seconds, as metav1.Time is written: `2026-11-23T15:04:05Z`. */
 export function formatTime(millis: number): string {
-  const seconds = Math.floor(millis / 1000);
+  const seconds = Math.min(Math.max(Math.floor(millis / 1000), secondsMin), secondsMax);
   if (seconds !== latest.seconds)
     latest = { seconds, text: `${new Date(seconds * 1000).toISOString().slice(0, 19)}Z` };
   return latest.text;

@@ -27,3 +27,11 @@ it.each(['apiVersion', 'kind'])('refuses a custom resource whose %s cannot be sh
   await api.must('POST', wells, well);
   expect((await api.patch(`${wells}/a`, { [field]: { toString: 1 } })).status).toBe(400);
 });
+
+it.each([
+  ['9999-12-31T23:59:59-23:59', '9999-12-31T23:59:59Z'],
+  ['0000-01-01T00:00:00+23:59', '0000-01-01T00:00:00Z'],
+])('keeps %s within the years that have four digits', async (timeAdded, kept) => {
+  const node = { metadata: { name: 'a' }, spec: { taints: [{ key: 'a', effect: 'NoExecute', timeAdded }] } };
+  expect((await api.must('POST', '/api/v1/nodes', node))['spec'].taints[0].timeAdded).toBe(kept);
+});
