@@ -68,14 +68,15 @@ export function validateObjectMeta(object: JsonMap, rules: ObjectMetaRules): Fie
     const detail = 'must be greater than or equal to 0';
     errors.push({ type: 'Invalid', field: 'metadata.generation', value: generation, detail });
   }
-  errors.push(
+  // Not pushed: there may be more of them than a function takes arguments.
+  return [
+    ...errors,
     ...validateLabels(metadata['labels'], 'metadata.labels'),
     ...validateAnnotations(metadata['annotations'], 'metadata.annotations'),
     ...validateOwnerReferences(metadata['ownerReferences']),
     ...validateManagers(metadata['managedFields']),
     ...validateFinalizers(metadata['finalizers'], rules.plainFinalizers === true),
-  );
-  return errors;
+  ];
 }
 
 /** The same, and what may not change. A name that was taken stays good. */

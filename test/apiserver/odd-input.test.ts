@@ -1,6 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
 
-import { Harness } from './harness.ts';
+import { configMap, configMaps, Harness } from './harness.ts';
 import { settle } from './test-platform.ts';
 
 /** What random input does not hit upon: the words and the bounds of JavaScript itself. Each ended the server once. */
@@ -34,4 +34,21 @@ it.each([
 ])('keeps %s within the years that have four digits', async (timeAdded, kept) => {
   const node = { metadata: { name: 'a' }, spec: { taints: [{ key: 'a', effect: 'NoExecute', timeAdded }] } };
   expect((await api.must('POST', '/api/v1/nodes', node))['spec'].taints[0].timeAdded).toBe(kept);
+});
+
+/** More than a function takes arguments. */
+const many = 130_000;
+const times = <T>(length: number, item: (index: number) => T): T[] =>
+  Array.from({ length }, (_, index) => item(index));
+const manyKeys = (prefix: string): object => Object.fromEntries(times(many, (index) => [prefix + index, '']));
+
+it('refuses very many wrong labels', async () => {
+  expect((await api.respond('POST', configMaps, configMap('a', {}, { labels: manyKeys('-') }))).status).toBe(
+    422,
+  );
+});
+
+it('drops very many unknown fields of the metadata of a custom resource', async () => {
+  const object = { ...well, metadata: { name: 'a', ...manyKeys('a') } };
+  expect((await api.respond('POST', await defineWells(), object)).status).toBe(201);
 });

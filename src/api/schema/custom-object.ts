@@ -24,7 +24,7 @@ export function canonicalizeAs(
   if (metadata === undefined || metadata === null) return ok({ value: pruned.value, unknownFields });
   const meta = canonicalize(metadata, 'meta/v1.ObjectMeta');
   if (!meta.ok) return meta;
-  unknownFields.push(...meta.value.unknownFields.map((path) => `metadata.${path}`));
+  for (const path of meta.value.unknownFields) unknownFields.push(`metadata.${path}`);
   const { apiVersion, kind, ...content } = pruned.value;
   return ok({
     value: { apiVersion, kind, metadata: meta.value.value, ...content },
