@@ -1,5 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
 
+import { podWarnings } from '../../src/api/pods/warnings.ts';
 import { configMap, configMaps, Harness } from './harness.ts';
 import { settle } from './test-platform.ts';
 
@@ -51,4 +52,14 @@ it('refuses very many wrong labels', async () => {
 it('drops very many unknown fields of the metadata of a custom resource', async () => {
   const object = { ...well, metadata: { name: 'a', ...manyKeys('a') } };
   expect((await api.respond('POST', await defineWells(), object)).status).toBe(201);
+});
+
+it.each([
+  ['files', { volumes: [{ name: 'a', secret: { items: times(600, () => ({ key: 'a', path: 'a' })) } }] }],
+  ['ports', { containers: [{ name: 'a', ports: times(600, () => ({ containerPort: 80 })) }] }],
+  ['empty sources', { volumes: [{ name: 'a', projected: { sources: times(many, () => ({})) } }] }],
+])('does not warn of each of very many %s that are alike', (_, spec) => {
+  const { length } = podWarnings({ spec }, '');
+  expect(length).toBeGreaterThan(0);
+  expect(length).toBeLessThan(2000);
 });

@@ -8,14 +8,21 @@ interface File {
   readonly source: string;
 }
 
+/** Pairs grow with the square of a list, and an answer has room for few warnings: beyond so many, nobody looks for more. */
+export const warningsMax = 200;
+/** Files of one volume that are compared with each other. */
+const filesMax = 500;
+
 export function overlapWarnings(volumes: unknown): string[] {
   const warnings: string[] = [];
   for (const volume of listOf(volumes).map(mapOf)) {
     const { secret, configMap, downwardAPI, projected } = volume;
     const name = JSON.stringify(textOf(volume['name']));
     const warn = (what: string, files: readonly File[]): void => {
-      for (const pair of overlaps(files))
+      for (const pair of overlaps(files.slice(0, filesMax))) {
+        if (warnings.length >= warningsMax) return;
         warnings.push(`volume ${name} (${what}): overlapping paths: ${pair}`);
+      }
     };
     if (isMap(configMap)) warn(`ConfigMap ${quoted(configMap['name'])}`, filesOf(configMap['items'], ''));
     if (isMap(secret)) warn(`Secret ${quoted(secret['secretName'])}`, filesOf(secret['items'], ''));
@@ -23,14 +30,14 @@ export function overlapWarnings(volumes: unknown): string[] {
     if (!isMap(projected)) continue;
     const files: File[] = [];
     for (const source of listOf(projected['sources']).map(mapOf)) {
-      if (Object.keys(source).length === 0)
+      if (Object.keys(source).length === 0 && warnings.length < warningsMax)
         warnings.push(`volume ${name} (Projected) has no sources provided`);
       for (const [kind, projection] of Object.entries(source)) {
         const { items, name: owner, path, signerName } = mapOf(projection);
         if (kind === 'serviceAccountToken') files.push({ path: textOf(path), source: 'ServiceAccountToken' });
         else if (kind === 'clusterTrustBundle')
           files.push({ path: textOf(path), source: `ClusterTrustBundle ${quoted(owner ?? signerName)}` });
-        else files.push(...filesOf(items, sourceNames[kind]?.(quoted(owner)) ?? kind));
+        else for (const file of filesOf(items, sourceNames[kind]?.(quoted(owner)) ?? kind)) files.push(file);
       }
     }
     warn('Projected', files);
@@ -53,19 +60,17 @@ function filesOf(items: unknown, source: string): File[] {
 }
 
 /** `"a/b" with "a"` of each pair where one path is the other, or leads to it. */
-function overlaps(files: readonly File[]): string[] {
-  const found: string[] = [];
+function* overlaps(files: readonly File[]): Generator<string> {
   const seen: File[] = [];
   for (const { path, source } of files) {
     const file = { path: path.replace(/\/+$/, ''), source };
     for (const other of seen) {
       if (file.path === '' || other.path === '') continue;
       if (`${file.path}/`.startsWith(`${other.path}/`) || `${other.path}/`.startsWith(`${file.path}/`))
-        found.push(`${shown(file)} with ${shown(other)}`);
+        yield `${shown(file)} with ${shown(other)}`;
     }
     seen.push(file);
   }
-  return found;
 }
 
 function shown({ path, source }: File): string {

@@ -5,7 +5,7 @@ import { fractionWarnings } from '../resource-names.ts';
 import { claimWarnings } from '../claim-spec.ts';
 import { appArmorPrefix, seccompContainerPrefix, seccompPodAnnotation } from './annotations.ts';
 import { eachAt } from './each.ts';
-import { overlapWarnings } from './overlaps.ts';
+import { overlapWarnings, warningsMax } from './overlaps.ts';
 
 /**
  * What is valid but hardly meant (pkg/api/pod `GetWarningsForPod`). `path` is that of a template, or '' for a pod:
@@ -186,6 +186,7 @@ function warnOfPorts(spec: JsonMap, path: string, warnings: string[]): void {
   const sameNames: string[] = [];
   eachContainer(spec, path, (container, at) =>
     eachAt(container['ports'], `${at}.ports`, (port, field) => {
+      if (warnings.length + sameNames.length >= warningsMax) return;
       const hostIP = textOf(port['hostIP']);
       const hostPort = Number(port['hostPort'] ?? 0);
       const place = `${String(port['containerPort'])}/${textOf(port['protocol'])}`;
