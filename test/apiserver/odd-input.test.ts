@@ -63,3 +63,10 @@ it.each([
   expect(length).toBeGreaterThan(0);
   expect(length).toBeLessThan(2000);
 });
+
+it('tells a term that is there many times once for each', async () => {
+  const term = { matchLabelExpressions: [{ key: 'a', values: ['a'] }] };
+  const object = { metadata: { name: 'a' }, provisioner: 'a', allowedTopologies: times(4, () => term) };
+  const { json } = await api.call('POST', '/apis/storage.k8s.io/v1/storageclasses', object);
+  expect(json['details'].causes).toHaveLength(3);
+});

@@ -108,9 +108,7 @@ function checkTopologies(topologies: unknown, errors: FieldErrors): void {
       if (Object.hasOwn(keys, key)) errors.duplicate(`${field}.key`, key);
       setOwn(keys, key, [...new Set(values)].toSorted());
     });
-    for (const other of seen) {
-      if (equalJson(keys, other)) errors.duplicate(`${path}.matchLabelExpressions`, '');
-    }
-    seen.push(keys);
+    if (seen.some((other) => equalJson(keys, other))) errors.duplicate(`${path}.matchLabelExpressions`, '');
+    else seen.push(keys);
   });
 }
