@@ -79,8 +79,9 @@ function managerText({ manager = '', operation, apiVersion, subresource }: Manag
 export function invalid(
   kind: { readonly group: string; readonly kind: string },
   name: string,
-  errors: readonly FieldError[],
+  all: readonly FieldError[],
 ): ApiError {
+  const errors = toldOf(all);
   const qualifiedKind = kind.group === '' ? kind.kind : `${kind.kind}.${kind.group}`;
   // Two paths to the same complaint are one complaint (apimachinery's aggregate).
   const sentences = [...new Set(errors.map(fieldErrorText))];
@@ -97,6 +98,16 @@ export function invalid(
     ...(kind.kind === '' ? {} : { kind: kind.kind }),
     causes,
   });
+}
+
+/** In characters. One body can be wrong in more words than a string holds. */
+const complaintsLengthMax = 1_000_000;
+
+/** The first of them, until the bound is reached. */
+function toldOf(errors: readonly FieldError[]): readonly FieldError[] {
+  let length = 0;
+  const last = errors.findIndex((error) => (length += fieldErrorText(error).length) > complaintsLengthMax);
+  return last === -1 ? errors : errors.slice(0, last + 1);
 }
 
 /** 422: what a patch makes of the object is not an object of its kind. */

@@ -9,14 +9,21 @@ import { settle } from './test-platform.ts';
 let api: Harness;
 beforeEach(async () => void (api = await Harness.start()));
 
+const definitions = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
+
+function wellsOf(openAPIV3Schema: object): object {
+  const versions = [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema } }];
+  const spec = { group: 'a.test', scope: 'Cluster', names: { kind: 'Well', plural: 'wells' }, versions };
+  return { metadata: { name: 'wells.a.test' }, spec };
+}
+
 /** Defines a kind that takes anything, and tells where its objects are. */
 async function defineWells(): Promise<string> {
-  const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
-  const versions = [{ name: 'v1', served: true, storage: true, schema }];
-  await api.must('POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
-    metadata: { name: 'wells.a.test' },
-    spec: { group: 'a.test', scope: 'Cluster', names: { kind: 'Well', plural: 'wells' }, versions },
-  });
+  await api.must(
+    'POST',
+    definitions,
+    wellsOf({ type: 'object', 'x-kubernetes-preserve-unknown-fields': true }),
+  );
   await settle();
   return '/apis/a.test/v1/wells';
 }
@@ -69,4 +76,16 @@ it('tells a term that is there many times once for each', async () => {
   const object = { metadata: { name: 'a' }, provisioner: 'a', allowedTopologies: times(4, () => term) };
   const { json } = await api.call('POST', '/apis/storage.k8s.io/v1/storageclasses', object);
   expect(json['details'].causes).toHaveLength(3);
+});
+
+it('tells no more of what is wrong than a text can hold', async () => {
+  const properties = {
+    ['a'.repeat(500_000)]: {
+      type: 'object',
+      properties: Object.fromEntries(times(1200, (index) => [index, {}])),
+    },
+  };
+  const { status, text } = await api.call('POST', definitions, wellsOf({ type: 'object', properties }));
+  expect(status).toBe(422);
+  expect(text.length).toBeLessThan(10_000_000);
 });
