@@ -104,7 +104,7 @@ function keyOf(
   source: EnvironmentSource,
 ): Result<string | undefined, string> {
   const values = valuesIn(kind, name, source);
-  const found = values?.[key];
+  const found = values !== undefined && Object.hasOwn(values, key) ? values[key] : undefined;
   if (found !== undefined || optional === true) return ok(found);
   if (values === undefined) return err(`${kinds[kind][0]} "${name}" not found`);
   return err(`couldn't find key ${key} in ${kinds[kind][1]} ${source.pod.metadata.namespace ?? ''}/${name}`);

@@ -19,8 +19,9 @@ export function fieldOf(path: string, { pod, podIPs, hostIP }: PodFields): Resul
   const { metadata, spec } = pod;
   const entry = /^metadata\.(labels|annotations)\['([^']+)'\]$/.exec(path);
   if (entry !== null) {
-    const entries = entry[1] === 'labels' ? metadata.labels : metadata.annotations;
-    return ok(entries?.[entry[2]!] ?? '');
+    const entries = (entry[1] === 'labels' ? metadata.labels : metadata.annotations) ?? {};
+    const key = entry[2]!;
+    return ok(Object.hasOwn(entries, key) ? entries[key]! : '');
   }
   switch (path) {
     case 'metadata.name':

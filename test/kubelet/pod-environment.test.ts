@@ -6,6 +6,7 @@ import {
   resolveEnvironment,
   serviceEnvironment,
 } from '../../src/kubelet/pod-environment.ts';
+import { fieldOf } from '../../src/kubelet/pod-fields.ts';
 import { podOf } from './objects.ts';
 
 const metadata = { uid: 'u', resourceVersion: '1', creationTimestamp: '2026-11-23T00:00:00Z' };
@@ -78,6 +79,10 @@ describe('environment of a container', () => {
     [key('settings', 'color'), { ok: true, value: { X: 'blue' } }],
     [key('nope', 'color'), { ok: false, error: 'configmap "nope" not found' }],
     [key('settings', 'size'), { ok: false, error: "couldn't find key size in ConfigMap default/settings" }],
+    [
+      key('settings', 'valueOf'),
+      { ok: false, error: "couldn't find key valueOf in ConfigMap default/settings" },
+    ],
     [field('spec.bogus'), { ok: false, error: 'unsupported fieldPath: spec.bogus' }],
   ])('%j', (variable, expected) => {
     expect(resolve([variable])).toMatchObject(expected);
@@ -106,6 +111,12 @@ describe('environment of a container', () => {
     const resources = { limits: { cpu: '1500m' }, requests: { cpu: '500m' } };
     const variable = { name: 'X', valueFrom: { resourceFieldRef: { resource, divisor } } };
     expect(resolve([variable], { resources })).toMatchObject({ ok: true, value: { X: expected } });
+  });
+
+  it('finds no label that is not there, whatever it is called', () => {
+    const pod = podOf({});
+    const source = { pod: { ...pod, metadata: { ...pod.metadata, labels: {} } }, podIPs: [], hostIP: '' };
+    expect(fieldOf("metadata.labels['constructor']", source)).toEqual({ ok: true, value: '' });
   });
 
   it('leaves out what is optional and missing', () => {
