@@ -121,6 +121,18 @@ describe('Priority', () => {
   });
 });
 
+describe('RuntimeClass', () => {
+  it('sees no conflict with a label that the pod does not ask for, whatever it is called', async () => {
+    const h = await start();
+    const nodeSelector = { constructor: 'a' };
+    const runtimeClass = { metadata: { name: 'a' }, handler: 'a', scheduling: { nodeSelector } };
+    await h.must('POST', '/apis/node.k8s.io/v1/runtimeclasses', runtimeClass);
+    await h.must('POST', '/api/v1/namespaces/default/serviceaccounts', { metadata: { name: 'default' } });
+    const made = await h.must('POST', pods, pod('p', { spec: { runtimeClassName: 'a' } }));
+    expect(made['spec'].nodeSelector).toEqual(nodeSelector);
+  });
+});
+
 describe('ResourceQuota', () => {
   const quotas = '/api/v1/namespaces/default/resourcequotas';
   const configMaps = '/api/v1/namespaces/default/configmaps';

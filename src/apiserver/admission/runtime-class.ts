@@ -81,7 +81,7 @@ function scheduling(
   const selector = where?.nodeSelector ?? {};
   for (const [key, value] of Object.entries(selector)) {
     const own = nodeSelector[key];
-    if (own !== undefined && own !== value) {
+    if (Object.hasOwn(nodeSelector, key) && own !== value) {
       const why = `conflict: runtimeClass.scheduling.nodeSelector[${key}] = ${value}; pod.spec.nodeSelector[${key}] = ${own}`;
       throw refusal(request, why);
     }
