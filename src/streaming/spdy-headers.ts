@@ -7,6 +7,8 @@ import { concatBytes, decodeUtf8, encodeUtf8 } from '../base/bytes.ts';
 export type SpdyHeaders = Readonly<Record<string, string>>;
 
 const headerBytesMax = 256 * 1024;
+/** One byte may stand for a thousand, and what has begun to be unpacked cannot be stopped. */
+const compressedBytesMax = 16 * 1024;
 
 /** Compresses the headers of one direction of a connection: all of them are one zlib stream. */
 export class HeaderWriter {
@@ -38,6 +40,7 @@ export class HeaderReader {
 
   /** undefined: these are none. */
   read(compressed: Uint8Array): SpdyHeaders | undefined {
+    if (compressed.length > compressedBytesMax) return undefined;
     this.#inflate.push(compressed, Z_SYNC_FLUSH);
     const bytes = concatBytes(this.#chunks);
     this.#chunks = [];

@@ -1,4 +1,4 @@
-import { inflateSync } from 'node:zlib';
+import { constants, deflateSync, inflateSync } from 'node:zlib';
 
 import { describe, expect, it } from 'vitest';
 
@@ -18,6 +18,13 @@ describe('SPDY headers', () => {
     const [writer, reader] = [new HeaderWriter(), new HeaderReader()];
     for (const headers of [{ streamtype: 'error' }, {}, { streamtype: 'data', port: '80', requestid: '0' }])
       expect(reader.read(writer.write(headers))).toEqual(headers);
+  });
+
+  it('are not unpacked where a few bytes could stand for gigabytes', () => {
+    // Zeros say that there are no headers; at level 0 they are as long packed as unpacked.
+    const block = Buffer.alloc(100_000);
+    const stored = deflateSync(block, { level: 0, finishFlush: constants.Z_SYNC_FLUSH });
+    expect(new HeaderReader().read(stored)).toBeUndefined();
   });
 });
 
