@@ -2,6 +2,8 @@ import { describe, expect, it } from 'vitest';
 
 import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
 import { Gateway } from '../../src/etcd/gateway.ts';
+import { fromJson } from '../../src/etcd/proto/json.ts';
+import { JsonReader } from '../../src/etcd/proto/json-reader.ts';
 import { services } from '../../src/etcd/proto/services.ts';
 import {
   PutRequest,
@@ -52,6 +54,11 @@ describe('the JSON gateway', () => {
     const paths = services.flatMap(({ methods }) => methods.flatMap(({ paths: own }) => own));
     expect(new Set(paths).size).toBe(paths.length);
     expect(paths.length).toBe(52);
+  });
+
+  it('passes over a name that an enum does not have, also one that every object has', () => {
+    const node = new JsonReader(encodeUtf8('{"sort_order":"constructor"}')).next()!;
+    expect(fromJson(RangeRequest, node)).toEqual({});
   });
 
   it('calls a method and answers with its message', async () => {

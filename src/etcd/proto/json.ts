@@ -108,7 +108,8 @@ function oneFromJson(field: TableField, node: JsonNode): unknown {
   if (message !== undefined) return fromJson(message, node);
   const enumeration = enumOf(field);
   if (enumeration !== undefined) {
-    if (node.type === 'string') return enumeration.values[node.string];
+    const { values } = enumeration;
+    if (node.type === 'string') return Object.hasOwn(values, node.string) ? values[node.string] : undefined;
     return Number(integer(field, node, 'enum', -(2n ** 31n), 2n ** 31n - 1n));
   }
   switch (field.type) {
