@@ -16,3 +16,8 @@ export function percentEncoded(target: string): string {
     toHex(encodeUtf8(run)).toUpperCase().replaceAll(/../g, '%$&'),
   );
 }
+
+/** `text` as one part of a path or a query. JSON can hold half of a character, for which `encodeURIComponent` throws. */
+export function urlComponent(text: string): string {
+  return encodeURIComponent(text.replaceAll(/\p{Surrogate}/gu, '\ufffd'));
+}

@@ -1,5 +1,6 @@
 import { assert } from '../base/assert.ts';
 import { concatBytes, decodeUtf8, emptyBytes, encodeUtf8 } from '../base/bytes.ts';
+import { urlComponent } from '../base/percent.ts';
 import { leaseTurnHeader } from '../api/lease-turn.ts';
 import { apiVersionOf } from '../api/resource.ts';
 import { ApiError } from '../api/status.ts';
@@ -214,7 +215,7 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
     for (const [key, value] of Object.entries(query)) {
       if (value !== undefined) search.append(key, String(value));
     }
-    const path = `/${parts.map(encodeURIComponent).join('/')}`;
+    const path = `/${parts.map(urlComponent).join('/')}`;
     return search.toString() === '' ? path : `${path}?${search.toString()}`;
   }
 

@@ -5,6 +5,7 @@ import type { ServedResource, Subresource, Verb } from '../../api/resource.ts';
 import type { ApiObject } from '../../api/types.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
+import { urlComponent } from '../../base/percent.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { NetworkError } from '../../platform/errors.ts';
@@ -203,7 +204,7 @@ function isReady(slice: JsonMap, portName: string): boolean {
 /** What the other server has to believe of who asks (the front proxy's headers). */
 function headersOf({ name, uid, groups, extra }: User): Required<Pick<HttpRequest, 'headers' | 'repeated'>> {
   const more = Object.entries(extra).map(([key, values]) => [
-    `x-remote-extra-${encodeURIComponent(key).toLowerCase()}`,
+    `x-remote-extra-${urlComponent(key).toLowerCase()}`,
     values,
   ]);
   return {

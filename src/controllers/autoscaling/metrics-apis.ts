@@ -5,6 +5,7 @@ import { mustParseQuantity, quantityMilliValue } from '../../api/quantity.ts';
 import { isApiError } from '../../api/status.ts';
 import { parseTime } from '../../api/time.ts';
 import type { MetricName } from '../../api/types/autoscaling.ts';
+import { urlComponent } from '../../base/percent.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { podMetrics } from '../../client/resources.ts';
 import type { Sample } from './replicas-decision.ts';
@@ -113,7 +114,7 @@ function selectorOf({ selector }: MetricName): string | undefined {
 
 function queryOf(parameters: Readonly<Record<string, string | undefined>>): string {
   const given = Object.entries(parameters).flatMap(([key, value]) =>
-    value === undefined || value === '' ? [] : [`${key}=${encodeURIComponent(value)}`],
+    value === undefined || value === '' ? [] : [`${key}=${urlComponent(value)}`],
   );
   return given.length === 0 ? '' : `?${given.join('&')}`;
 }

@@ -103,3 +103,24 @@ it('leaves everything as it is while nobody can tell', async () => {
   await lab.pass(15);
   expect(condition('ScalingActive')).toMatchObject({ status: 'True', reason: 'ValidMetricFound' });
 });
+
+function change(spec: object): void {
+  const autoscalers = '/apis/autoscaling/v2/horizontalpodautoscalers';
+  const old = lab.server.get<HorizontalPodAutoscaler>(
+    '/apis/autoscaling/v2/namespaces/default/horizontalpodautoscalers/web',
+  )!;
+  lab.server.put(autoscalers, { ...old, spec: { ...old.spec, ...spec } });
+}
+
+const podsMetric = (metric: object) => ({
+  metrics: [{ type: 'Pods', pods: { metric, target: { type: 'AverageValue', averageValue: '1' } } }],
+});
+
+it.each([
+  ['AbleToScale', { scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: '\ud800' } }],
+  ['ScalingActive', podsMetric({ name: 'a', selector: { matchLabels: { a: '\ud800' } } })],
+])('says that it is not %s for half of a character, which no URL can hold', async (type, spec) => {
+  change(spec);
+  await lab.pass(2);
+  expect(condition(type)).toMatchObject({ status: 'False' });
+});
