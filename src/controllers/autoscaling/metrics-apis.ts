@@ -1,7 +1,7 @@
 import { parseDuration } from '../../api/cel/library/time.ts';
 import { listOf, mapOf, textOf } from '../../api/json.ts';
 import { selectorText } from '../../api/label-selector.ts';
-import { mustParseQuantity, quantityMilliValue } from '../../api/quantity.ts';
+import { parseQuantity, quantityMilliValue } from '../../api/quantity.ts';
 import { isApiError } from '../../api/status.ts';
 import { parseTime } from '../../api/time.ts';
 import type { MetricName } from '../../api/types/autoscaling.ts';
@@ -47,7 +47,8 @@ export class MetricsApis {
     const items = await this.#custom(`namespaces/${namespace}/pods/*/${metric.name}`, metric, labelSelector);
     return new Map(
       items.map(({ describedObject, value, timestamp, windowSeconds }) => {
-        const windowNanos = BigInt(Number(windowSeconds ?? 60)) * 1_000_000_000n;
+        const windowNanos =
+          BigInt(Number.isSafeInteger(windowSeconds) ? Number(windowSeconds) : 60) * 1_000_000_000n;
         const sample = { value: milli(textOf(value)), ...timeOf(textOf(timestamp), windowNanos) };
         return [textOf(mapOf(describedObject)['name']), sample];
       }),
@@ -100,8 +101,12 @@ export class NoMetricsError extends Error {
   }
 }
 
-function milli(quantity: string): number {
-  return quantityMilliValue(mustParseQuantity(quantity));
+/** An adapter's answers are not validated by anybody. @throws NoMetricsError */
+function milli(text: string): number {
+  const quantity = parseQuantity(text);
+  const value = quantity.ok ? quantityMilliValue(quantity.value) : Number.NaN;
+  if (Math.abs(value) < 2 ** 63) return value;
+  throw new NoMetricsError('metrics', `the amount ${JSON.stringify(text)}`);
 }
 
 function timeOf(timestamp: string, windowNanos = 0n): Pick<Sample, 'atMillis' | 'windowMillis'> {

@@ -124,3 +124,16 @@ it.each([
   await lab.pass(2);
   expect(condition(type)).toMatchObject({ status: 'False' });
 });
+
+it.each([{}, { value: 'NaN' }, { value: '9'.repeat(400) }, { value: 'a', windowSeconds: 0.5 }])(
+  'has no metric where an adapter tells no amount (%#)',
+  async (item) => {
+    const { intercept } = lab.server;
+    const items = [{ describedObject: { name: 'a' }, ...item }];
+    lab.server.intercept = (request) =>
+      request.path.startsWith('/apis/custom.metrics.k8s.io/') ? json(200, { items }) : intercept?.(request);
+    change(podsMetric({ name: 'a' }));
+    await lab.pass(2);
+    expect(condition('ScalingActive')).toMatchObject({ status: 'False', reason: 'FailedGetPodsMetric' });
+  },
+);
