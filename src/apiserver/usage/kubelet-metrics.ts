@@ -38,6 +38,8 @@ export function readKubeletMetrics(text: string, nowMillis: number): NodePoints 
   };
   for (const [, owner, family, labels = '', value, time] of text.matchAll(samples)) {
     const amount = Number(value);
+    // Prometheus' text has NaN and infinities, and a quantity has none.
+    if (!(Math.abs(amount) < 2 ** 64)) continue;
     const point = owner === 'node' ? node : entryOf(byLabels, labels, () => containerOf(labels));
     if (family === 'memory_working_set_bytes') point.memoryBytes = amount;
     else if (family === 'start_time_seconds') point.startedAtMillis = amount * 1000;

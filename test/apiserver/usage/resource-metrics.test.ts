@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 
+import { readKubeletMetrics } from '../../../src/apiserver/usage/kubelet-metrics.ts';
 import type { HttpResponse } from '../../../src/platform/http.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
 import { Harness, pod, pods } from '../harness.ts';
@@ -148,4 +149,9 @@ it('is discovered while there are kubelets, and gives way to a metrics-server', 
     metadata: { name: 'metrics.k8s.io' },
     versions: [{ version: 'v1beta1', freshness: 'Stale' }],
   });
+});
+
+it.each(['NaN', '+Inf', '1e308'])('has no point of a kubelet that says %s', (amount) => {
+  const text = `node_cpu_usage_seconds_total 1\nnode_memory_working_set_bytes ${amount}\n`;
+  expect(readKubeletMetrics(text, 0).node).toBeUndefined();
 });
