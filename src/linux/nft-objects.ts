@@ -33,7 +33,7 @@ export class ScriptLines {
       if (old !== undefined && old.join('\n') === rules.join('\n')) continue;
       if (old === undefined) this.#declared.push(`add chain ${name}`);
       else this.#filled.push(`flush chain ${name}`);
-      this.#filled.push(...rules.map((rule) => `add rule ${name} ${rule}`));
+      for (const rule of rules) this.#filled.push(`add rule ${name} ${rule}`);
     }
     for (const [place, verdict] of before.elements) {
       if (after.elements.get(place) !== verdict) this.removed.push(`delete element ${place} }`);
@@ -42,7 +42,7 @@ export class ScriptLines {
       if (before.elements.get(place) !== verdict) this.added.push(`add element ${place} : ${verdict} }`);
     }
     const abandoned = [...before.chains.keys()].filter((name) => !after.chains.has(name));
-    this.#filled.push(...abandoned.map((name) => `flush chain ${name}`));
+    for (const name of abandoned) this.#filled.push(`flush chain ${name}`);
     for (const name of before.sets.keys()) {
       if (!after.sets.has(name)) this.last.push(`delete set ${name}`);
     }

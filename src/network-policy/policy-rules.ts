@@ -26,6 +26,15 @@ interface NetworkedPod {
 
 type Direction = 'ingress' | 'egress';
 
+/** One rule of a policy as matches: each of `whom` is let to each of `where`. */
+interface Allowance {
+  readonly whom: readonly string[];
+  readonly where: readonly string[];
+}
+
+/** With more pairs the ports get a chain of their own: a policy of some kilobytes would make millions of rules. */
+const pairsMax = 64;
+
 /**
  * What the policies are in nftables on one node. A policy is a chain that accepts what it allows; a pod that is selected is a chain that
  * asks each of its policies and drops what none has accepted; a map leads from a pod's address to its chain. A pod that no policy selects
@@ -49,7 +58,14 @@ export function policyObjects(world: PolicyWorld, nodeName: string): NftObjects 
       for (const family of nftFamilies) {
         const own = ips.filter((ip) => isOf(family, ip));
         if (own.length === 0) continue;
-        chains.set(place(family, chain), allowances(policy, direction, family, selected, index));
+        const rules = allowances(policy, direction, family, selected, index).flatMap(({ whom, where }, i) => {
+          const accepts = where.map((port) => `${port}accept`);
+          if (whom.length * where.length <= pairsMax)
+            return whom.flatMap((who) => accepts.map((accept) => who + accept));
+          chains.set(place(family, `${chain}/${i}`), accepts);
+          return whom.map((who) => `${who}jump ${chain}/${i}`);
+        });
+        chains.set(place(family, chain), rules);
       }
       for (const ip of ips) asked.set(ip, [...(asked.get(ip) ?? []), chain]);
     }
@@ -69,13 +85,13 @@ function allowances(
   family: NftFamily,
   selected: readonly NetworkedPod[],
   index: PeerIndex,
-): readonly string[] {
+): readonly Allowance[] {
   const rules =
     direction === 'ingress'
       ? (spec?.ingress ?? []).map(({ from, ports }) => ({ peers: from, ports }))
       : (spec?.egress ?? []).map(({ to, ports }) => ({ peers: to, ports }));
   const side = `${family.table} ${direction === 'ingress' ? 'saddr' : 'daddr'}`;
-  return rules.flatMap(({ peers = [], ports = [] }) => {
+  return rules.map(({ peers = [], ports = [] }) => {
     const pods = index.peersOf(metadata.namespace ?? '', peers);
     const whom =
       peers.length === 0
@@ -90,7 +106,7 @@ function allowances(
     // The name of a port is that of whoever listens: the selected pods, or those that are spoken to.
     const listeners = direction === 'ingress' ? selected : peers.length === 0 ? index.all : pods;
     const where = ports.length === 0 ? [''] : ports.flatMap((port) => portMatch(port, family, listeners));
-    return whom.flatMap((who) => where.map((port) => `${who}${port}accept`));
+    return { whom, where };
   });
 }
 

@@ -4,6 +4,7 @@ import type { Namespace, Pod } from '../../src/api/types.ts';
 import type { NetworkPolicy } from '../../src/api/types/networking.ts';
 import { BridgeNetwork } from '../../src/kubelet/network/bridge-network.ts';
 import type { PodAddress } from '../../src/kubelet/runtime/pod-network.ts';
+import { noObjects, ScriptLines } from '../../src/linux/nft-objects.ts';
 import { PolicyTable } from '../../src/network-policy/policy-enforcer.ts';
 import { policyObjects } from '../../src/network-policy/policy-rules.ts';
 import { hostsCanBeMade, TestHosts } from '../linux/test-hosts.ts';
@@ -77,6 +78,20 @@ describe('NetworkPolicies as nftables', () => {
       'ip saddr 192.0.2.0/24 ip saddr != { 192.0.2.128/25 } tcp dport 80-90 accept',
       'ip saddr 192.0.2.0/24 ip saddr != { 192.0.2.128/25 } ip daddr . tcp dport { 10.0.0.1 . 8080 } accept',
     ]);
+  });
+
+  it('ask for many ports in a chain of their own, not once for each of many blocks', () => {
+    const from = Array.from({ length: 200 }, (_, i) => ({ ipBlock: { cidr: `192.0.2.${i}/32` } }));
+    const ports = from.map((_, i) => ({ port: 1 + i }));
+    const chains = chainsOf(policyOf({ podSelector: web, ingress: [{ from, ports }] }));
+    expect(chains['ingress/default/p']).toHaveLength(200);
+    expect(chains['ingress/default/p']![0]).toBe('ip saddr 192.0.2.0/32 jump ingress/default/p/0');
+    expect(chains['ingress/default/p/0']).toEqual(ports.map(({ port }) => `tcp dport ${port} accept`));
+  });
+
+  it('may have more rules than a function takes arguments', () => {
+    const chains = new Map([['a', Array.from({ length: 130_000 }, () => 'accept')]]);
+    expect(new ScriptLines().change(noObjects, { ...noObjects, chains })).toEqual([]);
   });
 
   it('are about what goes out only if they say so, and add up', () => {
