@@ -36,6 +36,11 @@ it.each(['apiVersion', 'kind'])('refuses a custom resource whose %s cannot be sh
   expect((await api.patch(`${wells}/a`, { [field]: { toString: 1 } })).status).toBe(400);
 });
 
+it.each(['apiVersion', 'kind'])('refuses a patch to a %s that cannot be shown', async (field) => {
+  await api.must('POST', configMaps, configMap('a'));
+  expect((await api.patch(`${configMaps}/a`, { [field]: { toString: 1 } })).status).toBe(422);
+});
+
 it.each([
   ['9999-12-31T23:59:59-23:59', '9999-12-31T23:59:59Z'],
   ['0000-01-01T00:00:00+23:59', '0000-01-01T00:00:00Z'],

@@ -7,7 +7,7 @@ import {
   unsupportedMediaType,
   unsupportedPatchType,
 } from '../../api/errors.ts';
-import { isMap } from '../../api/json.ts';
+import { isMap, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
 import { applyOperations } from '../../api/json-patch.ts';
 import { applyMergePatch } from '../../api/merge-patch.ts';
@@ -191,7 +191,7 @@ function otherKindIn(result: unknown, kind: Kind | undefined): string | undefine
   if (kind === undefined || !isMap(result)) return undefined;
   const { kind: given, apiVersion } = result;
   const wanted = { apiVersion: apiVersionOf(kind), kind: kind.kind };
-  return kindProblem(String(apiVersion ?? wanted.apiVersion), String(given ?? wanted.kind), wanted);
+  return kindProblem(textOf(apiVersion ?? wanted.apiVersion), textOf(given ?? wanted.kind), wanted);
 }
 
 /** The containers that a JSON patch opens on its way along `path`. */
