@@ -318,15 +318,22 @@ describe('a store of three members', () => {
     });
     const claimed = cluster.member(cluster.hosts.find((host) => host !== leader)!)!;
     let ended = '';
+    let answer: unknown;
     intruder.boot(async (platform) => {
-      const events = { message: () => {}, closed: (reason: string) => (ended = reason) };
+      const events = {
+        message: (message: unknown) => (answer = message),
+        closed: (reason: string) => (ended = reason),
+      };
       const link = await platform.network.links.connect({ host: leader.name, port: 2380 }, events);
       const { clusterId, id: memberId } = claimed;
-      link.send({ type: 'hello', protocol: 'drydock-peer/1', clusterId, memberId });
+      link.send({ type: 'hello', protocol: peerProtocol, clusterId, memberId });
       const vote = { type: 'MsgVote', from: memberId, to: cluster.member(leader)!.id, term: term + 5 };
-      link.send({ type: 'raft', message: { ...vote, index: 99, logTerm: 99, transfer: true } });
+      link.send({ type: 'raft', packed: { ...vote, index: 99, logTerm: 99, transfer: true } });
     });
     await cluster.until('the link to end', () => ended !== '');
+    expect(answer).toMatchObject({
+      reason: expect.stringContaining('with the certificate of system:node:agent-1'),
+    });
     await cluster.world.run({ forMillis: 2000 });
     expect(cluster.member(leader)!.status().raftTerm).toBe(term);
   });
