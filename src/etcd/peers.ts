@@ -347,8 +347,11 @@ class DialledPeer {
     const link = await network.links.connect(this.address, {
       meter: this.#meter,
       message: (message) => {
-        if ((message as Refusal).type !== 'refused') return;
-        refusal = message as Refusal;
+        if (!isObject(message) || message['type'] !== 'refused') return;
+        refusal = refused(
+          typeof message['reason'] === 'string' ? message['reason'] : '',
+          message['removed'] === true,
+        );
         this.#link?.close();
       },
       closed: ended,
