@@ -146,11 +146,13 @@ export class SearchState implements KvView {
   }
 
   range(key: string, rangeEnd: string): readonly KvPair[] {
-    return this.#keys.flatMap((name, i) => {
+    const pairs: KvPair[] = [];
+    for (const [i, name] of this.#keys.entries()) {
       const held = this.#held[i];
-      if (held === undefined || name < key || (rangeEnd !== '\0' && name >= rangeEnd)) return [];
-      return [{ key: name, value: held.value, modRevision: 0 }];
-    });
+      if (held !== undefined && name >= key && (rangeEnd === '\0' || name < rangeEnd))
+        pairs.push({ key: name, value: held.value, modRevision: 0 });
+    }
+    return pairs;
   }
 
   with(changes: readonly { readonly key: string; readonly held: Held | undefined }[]): SearchState {

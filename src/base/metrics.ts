@@ -1,4 +1,5 @@
 import { assert } from './assert.ts';
+import { compareStrings } from './order.ts';
 
 /**
  * Numbers about a running server, in Prometheus' text format 0.0.4. What is counted where it happens is a Counter or a Histogram:
@@ -109,7 +110,7 @@ export class Counter {
 
 export class CounterFamily {
   readonly #labelNames: readonly string[];
-  readonly #counters = new Map<string, Counter>();
+  readonly #counters = new Map<string, { readonly values: readonly string[]; readonly counter: Counter }>();
 
   constructor(labelNames: readonly string[]) {
     this.#labelNames = labelNames;
@@ -117,14 +118,19 @@ export class CounterFamily {
 
   /** The counter of these values; keep it where it is used often. */
   of(...values: readonly string[]): Counter {
-    const labels = formatLabels(labelsOf(this.#labelNames, values));
-    let counter = this.#counters.get(labels);
-    if (counter === undefined) this.#counters.set(labels, (counter = new Counter()));
-    return counter;
+    assert(values.length === this.#labelNames.length, 'a value for each label');
+    const key = values.join('\0');
+    let known = this.#counters.get(key);
+    if (known === undefined) this.#counters.set(key, (known = { values, counter: new Counter() }));
+    return known.counter;
   }
 
   samples(): readonly Sample[] {
-    return [...this.#counters].toSorted().map(([labels, { value }]) => ({ suffix: '', labels, value }));
+    return Array.from(this.#counters.values(), ({ values, counter: { value } }) => ({
+      suffix: '',
+      labels: formatLabels(labelsOf(this.#labelNames, values)),
+      value,
+    })).toSorted((a, b) => compareStrings(a.labels, b.labels));
   }
 }
 
