@@ -71,7 +71,8 @@ export async function readSegment(disk: Disk, directory: string, number: number)
     const frame = decodeFrame(bytes, end);
     if (frame === undefined) break;
     if (frame.previousCrc !== crc) throw damaged(path, end, 'this record does not follow the one before it');
-    records.push(...frame.records);
+    // Not spread: a follower that catches up may sync more at once than a function takes arguments.
+    for (const record of frame.records) records.push(record);
     lastFrame = end;
     ({ crc, end } = frame);
   }

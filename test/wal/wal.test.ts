@@ -52,6 +52,15 @@ async function filled(count: number): Promise<{ disk: MemoryDisk; wal: Wal }> {
 }
 
 describe('a log', () => {
+  it('gives back one sync of more records than a function takes arguments', async () => {
+    const disk = new MemoryDisk();
+    const wal = await Wal.create(disk, directory, { metadata });
+    wal.append(Array.from({ length: 200_000 }, (_, i) => entry(i + 1, '')));
+    await wal.sync();
+    await wal.close();
+    expect((await Wal.open(disk, directory)).records).toHaveLength(200_000);
+  });
+
   it('makes durable what it gives back of a process that died before its sync', async () => {
     const { disk, wal } = await filled(2);
     wal.append([entry(3)]);
