@@ -4,6 +4,7 @@ import type { JsonMap } from '../json.ts';
 import { checkLabelSelector } from '../label-selector.ts';
 import { pathSegmentProblems } from '../names.ts';
 import { eachAt } from '../pods/each.ts';
+import { isRepeatedAt } from '../repeats.ts';
 
 /**
  * admission/: what webhook configurations and admission policies have in common: which requests they are about, and the
@@ -43,7 +44,7 @@ export function checkMatchResources(match: JsonMap, path: string, errors: FieldE
       const names = listOf(rule['resourceNames']).map(textOf);
       for (const [index, one] of names.entries()) {
         errors.problems(`${field}.resourceNames[${index}]`, one, pathSegmentProblems(one));
-        if (names.indexOf(one) < index) errors.duplicate(`${field}.resourceNames[${index}]`, one);
+        if (isRepeatedAt(names, index)) errors.duplicate(`${field}.resourceNames[${index}]`, one);
       }
       checkRule(rule, field, errors);
     });

@@ -4,6 +4,7 @@ import type { JsonMap } from '../json.ts';
 import { checkLabelSelector } from '../label-selector.ts';
 import { dns1035LabelProblems, dnsSubdomainProblems } from '../names.ts';
 import { eachAt } from '../pods/each.ts';
+import { isRepeatedAt } from '../repeats.ts';
 import { parseUrl } from '../url.ts';
 import { ExpressionRules } from './expressions.ts';
 import { checkRule, failurePolicies, matchPolicies, withScopes } from './rules.ts';
@@ -95,7 +96,7 @@ function checkReviewVersions(versions: unknown, field: string, errors: FieldErro
   const known = reviewVersions.join(', ');
   if (given.length === 0) return errors.required(field, `must specify one of ${known}`);
   for (const [index, version] of given.entries()) {
-    if (given.indexOf(version) < index) errors.invalid(`${field}[${index}]`, 'duplicate version', version);
+    if (isRepeatedAt(given, index)) errors.invalid(`${field}[${index}]`, 'duplicate version', version);
     else errors.problems(`${field}[${index}]`, version, dns1035LabelProblems(version));
   }
   if (!given.some((version) => reviewVersions.includes(version)))

@@ -3,6 +3,7 @@ import { FieldErrors } from '../field-errors.ts';
 import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dns1035LabelProblems, dnsSubdomainProblems } from '../names.ts';
+import { isRepeatedAt } from '../repeats.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { parseUrl } from '../url.ts';
 import { hasCondition, internalSpec } from './definition.ts';
@@ -278,7 +279,7 @@ function checkConversion(conversion: unknown, errors: FieldErrors): void {
   const versionsPlace = `${field}.conversionReviewVersions`;
   if (versions.length === 0) errors.required(versionsPlace);
   for (const [index, version] of versions.entries()) {
-    if (versions.indexOf(version) < index)
+    if (isRepeatedAt(versions, index))
       errors.invalid(`${versionsPlace}[${index}]`, 'duplicate version', version);
     else errors.problems(`${versionsPlace}[${index}]`, version, dns1035LabelProblems(version));
   }

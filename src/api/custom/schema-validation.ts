@@ -4,6 +4,7 @@ import type { FieldError } from '../field-error.ts';
 import { FieldErrors } from '../field-errors.ts';
 import { isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { isRepeatedAt } from '../repeats.ts';
 import { validateDefaults } from './default-validation.ts';
 import { parseFieldPath } from './field-path.ts';
 import { compileRule } from './rule.ts';
@@ -315,7 +316,7 @@ function checkMapItems(items: JsonMap, keys: readonly string[], field: string, e
   const required = listOf(items['required']);
   for (const [index, key] of keys.entries()) {
     const property = properties[key];
-    if (keys.indexOf(key) < index) errors.invalid(place, 'must not contain duplicate entries', keys);
+    if (isRepeatedAt(keys, index)) errors.invalid(place, 'must not contain duplicate entries', keys);
     if (!isMap(property)) {
       errors.invalid(place, 'entries must all be names of item properties', keys);
       continue;

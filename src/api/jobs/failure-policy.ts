@@ -3,6 +3,7 @@ import { isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { qualifiedNameProblems } from '../names.ts';
 import { eachAt } from '../pods/each.ts';
+import { isRepeatedAt } from '../repeats.ts';
 
 /** What a Job makes of pods that fail: rules by their exit codes and conditions. */
 
@@ -48,7 +49,7 @@ function checkExitCodes(codes: JsonMap, spec: JsonMap, path: string, errors: Fie
   for (const [index, value] of values.entries()) {
     if (operator === 'In' && value === 0)
       errors.invalid(`${path}.values[${index}]`, 'must not be 0 for the In operator', value);
-    if (values.indexOf(value) < index) errors.duplicate(`${path}.values[${index}]`, value);
+    if (isRepeatedAt(values, index)) errors.duplicate(`${path}.values[${index}]`, value);
   }
   if (values.some((value, index) => value < (values[index - 1] ?? value)))
     errors.invalid(`${path}.values`, 'must be ordered', values);

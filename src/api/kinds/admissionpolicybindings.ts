@@ -4,6 +4,7 @@ import { FieldErrors } from '../field-errors.ts';
 import { listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems } from '../names.ts';
+import { isRepeatedAt } from '../repeats.ts';
 import type { Resource } from '../resource.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
@@ -53,7 +54,7 @@ function checkActions(given: readonly string[], errors: FieldErrors): void {
   const field = 'spec.validationActions';
   for (const [index, action] of given.entries()) {
     if (!actions.includes(action)) errors.notSupported(`${field}[${index}]`, action, actions);
-    if (given.indexOf(action) < index) errors.duplicate(`${field}[${index}]`, action);
+    if (isRepeatedAt(given, index)) errors.duplicate(`${field}[${index}]`, action);
   }
   if (given.includes('Deny') && given.includes('Warn')) {
     const detail =

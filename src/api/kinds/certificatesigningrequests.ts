@@ -7,6 +7,7 @@ import type { JsonMap } from '../json.ts';
 import { dnsLabelProblems, dnsSubdomainProblems, pathSegmentProblems } from '../names.ts';
 import { eachAt } from '../pods/each.ts';
 import { isDerSequence, pemBlocks } from '../pem.ts';
+import { isRepeatedAt } from '../repeats.ts';
 import type { Resource, WriteContext } from '../resource.ts';
 import { formatTime } from '../time.ts';
 import { ageOf, nameOf, none } from './cells.ts';
@@ -168,7 +169,7 @@ function requestProblems(object: JsonMap): FieldErrors {
     if (!usages.includes(usage)) errors.notSupported(`spec.usages[${index}]`, usage, usages);
   }
   for (const [index, usage] of list.entries()) {
-    if (list.indexOf(usage) < index) errors.duplicate(`spec.usages[${index}]`, usage);
+    if (isRepeatedAt(list, index)) errors.duplicate(`spec.usages[${index}]`, usage);
   }
   if (signerName === 'kubernetes.io/legacy-unknown') {
     errors.invalid(

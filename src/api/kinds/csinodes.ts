@@ -4,6 +4,7 @@ import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems, qualifiedNameProblems } from '../names.ts';
 import { eachAt } from '../pods/each.ts';
 import { checkDriverName } from '../pods/volume-sources.ts';
+import { isRepeatedAt } from '../repeats.ts';
 import type { Resource } from '../resource.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { ageOf, nameOf } from './cells.ts';
@@ -60,7 +61,7 @@ function checkDriver(driver: JsonMap, path: string, errors: FieldErrors): void {
 function checkTopologyKeys(keys: readonly string[], path: string, errors: FieldErrors): void {
   for (const [index, key] of keys.entries()) {
     if (key === '') errors.required(path);
-    if (keys.indexOf(key) < index) errors.duplicate(path, key);
+    if (isRepeatedAt(keys, index)) errors.duplicate(path, key);
     errors.problems(path, key, qualifiedNameProblems(key));
   }
 }

@@ -4,6 +4,7 @@ import { equalJson, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems, labelValueProblems, qualifiedNameProblems } from '../names.ts';
 import { eachAt } from '../pods/each.ts';
+import { isRepeatedAt } from '../repeats.ts';
 import type { Resource } from '../resource.ts';
 import { amountsOf, checkResourceAmount } from '../resource-names.ts';
 import { internalForm } from '../schema/internal-form.ts';
@@ -85,7 +86,7 @@ function checkPodCidrs(spec: JsonMap, errors: FieldErrors): void {
     errors.invalid('spec.podCIDRs', 'may specify no more than one CIDR for each IP family', cidrs);
   }
   for (const [index, cidr] of cidrs.entries()) {
-    if (cidrs.indexOf(cidr) < index) errors.duplicate(`spec.podCIDRs[${index}]`, cidr);
+    if (isRepeatedAt(cidrs, index)) errors.duplicate(`spec.podCIDRs[${index}]`, cidr);
   }
 }
 

@@ -7,6 +7,7 @@ import { checkLabels } from '../label-selector.ts';
 import { dnsLabelProblems, dnsSubdomainProblems, qualifiedNameProblems } from '../names.ts';
 import { eachAt } from '../pods/each.ts';
 import { checkPort } from '../pods/ports.ts';
+import { isRepeatedAt } from '../repeats.ts';
 import { internalForm } from '../schema/internal-form.ts';
 
 /** The rules for services. */
@@ -136,7 +137,7 @@ function checkFamilies(spec: JsonMap, configured: readonly IpFamily[], errors: F
   for (const [index, family] of families.entries()) {
     const field = `spec.ipFamilies[${index}]`;
     if (family !== 'IPv4' && family !== 'IPv6') errors.notSupported(field, family, ['IPv4', 'IPv6']);
-    if (families.indexOf(family) < index) errors.duplicate(field, family);
+    if (isRepeatedAt(families, index)) errors.duplicate(field, family);
   }
   errors.among('spec.ipFamilyPolicy', policy, familyPolicies);
   let areIps = true;

@@ -1,10 +1,12 @@
+import { compareStrings } from '../../base/order.ts';
 import { FieldErrors } from '../field-errors.ts';
-import { equalJson, isMap, listOf, mapOf, setOwn, textOf } from '../json.ts';
+import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems, qualifiedNameProblems } from '../names.ts';
 import { utf8Length } from '../object-meta.ts';
 import { eachAt } from '../pods/each.ts';
 import { oldNodeLabels } from '../pods/warnings.ts';
+import { isRepeatedAt } from '../repeats.ts';
 import type { Resource } from '../resource.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define, withParts } from './define.ts';
@@ -94,21 +96,22 @@ export function checkParameters(parameters: unknown, errors: FieldErrors): void 
 }
 
 function checkTopologies(topologies: unknown, errors: FieldErrors): void {
-  const seen: JsonMap[] = [];
+  const seen = new Set<string>();
   eachAt(topologies, 'allowedTopologies', (term, path) => {
-    const keys: Record<string, readonly string[]> = {};
+    const keys = new Map<string, readonly string[]>();
     eachAt(term['matchLabelExpressions'], `${path}.matchLabelExpressions`, (expression, field) => {
       const key = textOf(expression['key']);
       const values = listOf(expression['values']).map(textOf);
       if (values.length === 0) errors.required(`${field}.values`);
       for (const [index, value] of values.entries()) {
-        if (values.indexOf(value) < index) errors.duplicate(`${field}.values[${index}]`, value);
+        if (isRepeatedAt(values, index)) errors.duplicate(`${field}.values[${index}]`, value);
       }
       errors.problems(`${field}.key`, key, qualifiedNameProblems(key));
-      if (Object.hasOwn(keys, key)) errors.duplicate(`${field}.key`, key);
-      setOwn(keys, key, [...new Set(values)].toSorted());
+      if (keys.has(key)) errors.duplicate(`${field}.key`, key);
+      keys.set(key, [...new Set(values)].toSorted());
     });
-    if (seen.some((other) => equalJson(keys, other))) errors.duplicate(`${path}.matchLabelExpressions`, '');
-    else seen.push(keys);
+    const text = JSON.stringify([...keys].toSorted(([a], [b]) => compareStrings(a, b)));
+    if (seen.has(text)) errors.duplicate(`${path}.matchLabelExpressions`, '');
+    seen.add(text);
   });
 }

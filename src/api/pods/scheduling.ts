@@ -53,6 +53,10 @@ export function checkSchedulingGates(gates: unknown, path: string, errors: Field
 }
 
 export function checkSpreadConstraints(constraints: unknown, path: string, errors: FieldErrors): void {
+  const pairs = listOf(constraints)
+    .map(mapOf)
+    .map((one) => `{${textOf(one['topologyKey'])}, ${textOf(one['whenUnsatisfiable'])}}`);
+  const lastPlaces = new Map(pairs.map((pair, index) => [pair, index]));
   eachAt(constraints, path, (constraint, field, index) => {
     const { maxSkew, topologyKey, whenUnsatisfiable, minDomains, labelSelector } = constraint;
     if (Number(maxSkew) <= 0) errors.invalid(`${field}.maxSkew`, 'must be greater than zero', maxSkew);
@@ -62,15 +66,8 @@ export function checkSpreadConstraints(constraints: unknown, path: string, error
         'DoNotSchedule',
         'ScheduleAnyway',
       ]);
-    const isAgain = listOf(constraints)
-      .slice(index + 1)
-      .map(mapOf)
-      .some((one) => one['topologyKey'] === topologyKey && one['whenUnsatisfiable'] === whenUnsatisfiable);
-    if (isAgain)
-      errors.duplicate(
-        `${field}.{topologyKey, whenUnsatisfiable}`,
-        `{${textOf(topologyKey)}, ${textOf(whenUnsatisfiable)}}`,
-      );
+    if (lastPlaces.get(pairs[index]!)! > index)
+      errors.duplicate(`${field}.{topologyKey, whenUnsatisfiable}`, pairs[index]);
     if (typeof minDomains === 'number') {
       if (minDomains <= 0) errors.invalid(`${field}.minDomains`, 'must be greater than zero', minDomains);
       if (whenUnsatisfiable !== 'DoNotSchedule') {

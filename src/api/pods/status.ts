@@ -3,6 +3,7 @@ import { isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { isIpV4, legacyIpProblems } from '../ip.ts';
 import { dnsSubdomainProblems, qualifiedNameProblems } from '../names.ts';
+import { isRepeatedAt } from '../repeats.ts';
 import { checkDeviceStatuses } from './device-statuses.ts';
 import { eachAt } from './each.ts';
 import { restartsAfter } from './restarts.ts';
@@ -93,7 +94,7 @@ function checkIps(list: unknown, path: string, errors: FieldErrors): void {
   if (ips.length > 2 || isIpV4(ips[0]!) === isIpV4(ips[1]!))
     errors.invalid(path, 'may specify no more than one IP for each IP family', ips.map(shown));
   for (const [index, ip] of ips.entries())
-    if (ips.indexOf(ip) < index) errors.duplicate(`${path}[${index}]`, shown(ip));
+    if (isRepeatedAt(ips, index)) errors.duplicate(`${path}[${index}]`, shown(ip));
 }
 
 /** Addresses are printed as the server's own type. */

@@ -75,7 +75,8 @@ function checkDeadline(now: unknown, before: unknown, errors: FieldErrors): bool
 /** Tolerations may be added, and last longer or shorter. */
 function checkTolerations(now: readonly JsonMap[], old: readonly JsonMap[], errors: FieldErrors): void {
   const timeless = (toleration: JsonMap): JsonMap => ({ ...toleration, tolerationSeconds: 0 });
-  if (old.every((before) => now.some((after) => equalJson(timeless(after), timeless(before))))) return;
+  const kept = new Set(now.map((one) => JSON.stringify(timeless(one))));
+  if (old.every((one) => kept.has(JSON.stringify(timeless(one))))) return;
   const detail = 'existing toleration can not be modified except its tolerationSeconds';
   errors.forbidden('spec.tolerations', detail);
 }

@@ -204,7 +204,7 @@ function warnOfPorts(spec: JsonMap, path: string, warnings: string[]): void {
                 : undefined;
         if (how !== undefined) warnings.push(`${field}: ${how} port definition with ${other.field}`);
       }
-      seen.set(place, [...others, { field, hostIP, hostPort }]);
+      if (others.length < warningsMax) seen.set(place, [...others, { field, hostIP, hostPort }]);
       const name = textOf(port['name']);
       const first = names.get(name);
       if (name === '') return;
