@@ -55,6 +55,17 @@ const times = <T>(length: number, item: (index: number) => T): T[] =>
   Array.from({ length }, (_, index) => item(index));
 const manyKeys = (prefix: string): object => Object.fromEntries(times(many, (index) => [prefix + index, '']));
 
+it('refuses very many containers before it looks at each', async () => {
+  const pods = '/api/v1/namespaces/default/pods';
+  const spec = { containers: times(many, () => ({})) };
+  expect((await api.respond('POST', pods, { metadata: { name: 'a' }, spec })).status).toBe(413);
+  await api.must('POST', pods, {
+    metadata: { name: 'a' },
+    spec: { containers: [{ name: 'a', image: 'a' }] },
+  });
+  expect((await api.patch(`${pods}/a`, { spec })).status).toBe(413);
+});
+
 it('refuses very many wrong labels', async () => {
   expect((await api.respond('POST', configMaps, configMap('a', {}, { labels: manyKeys('-') }))).status).toBe(
     422,

@@ -13,6 +13,7 @@ import type { Admission, AdmissionRequest } from '../admission/admission.ts';
 import { Conversions } from './conversions.ts';
 import type { Kinds } from './conversions.ts';
 import type { Companions } from './companions.ts';
+import { checkListItems } from './list-items.ts';
 import { objectVersionOf } from './object-version.ts';
 import { uuid } from './uuid.ts';
 import { withoutRepeatedOwners } from './owner-references.ts';
@@ -78,7 +79,8 @@ export class Preparation {
     namespace: string | undefined,
     options: UpdateOptions,
   ): Promise<ApiObject> {
-    const { strategy } = this.#resource;
+    const { strategy, isCustom } = this.#resource;
+    if (isCustom !== true) checkListItems(body);
     const request: Omit<AdmissionRequest, 'object'> = {
       ...this.#requestOf('CREATE', options, namespace, name),
       old: undefined,
@@ -104,7 +106,8 @@ export class Preparation {
   async update(next: ApiObject, current: ApiObject, options: UpdateOptions): Promise<ApiObject> {
     this.#checkResourceVersion(next, current);
     const { subresource = '', view = itself } = options;
-    const { strategy } = this.#resource;
+    const { strategy, isCustom } = this.#resource;
+    if (isCustom !== true) checkListItems(next, current);
     const { namespace, name } = current.metadata;
     const request: Omit<AdmissionRequest, 'object'> = {
       ...this.#requestOf('UPDATE', options, namespace, name),
