@@ -61,9 +61,9 @@ export class Output {
     return this.#fullBytes + this.#end - this.#start;
   }
 
-  /** So many bytes are about to follow: what does not fit into the slab is to have a large one. */
+  /** So many bytes are about to follow: what does not fit into a small slab is to have a large one. */
   expect(count: number): void {
-    if (count > slabBytes && count > this.#slab.length - this.#end) this.#next(largeSlabs);
+    if (count > slabBytes && this.#slab.length < largeSlabBytes) this.#next(largeSlabs);
   }
 
   /** A frame's header. Its payload is to follow with `bytes`. */
@@ -154,20 +154,25 @@ export class Output {
   }
 
   #reserve(count: number): void {
-    if (this.#slab.length - this.#end < count) this.#next(this.#full.length > 0 ? largeSlabs : slabs);
+    if (this.#slab.length - this.#end < count) this.#next(this.length > slabBytes / 2 ? largeSlabs : slabs);
   }
 
+  /** What waits in a small slab moves along: a second write would cost more than the copy, and Node would copy both. */
   #next(pool: SlabPool): void {
-    if (this.#end > this.#start) {
-      this.#full.push(this.#slab.subarray(this.#start, this.#end));
-      this.#fullBytes += this.#end - this.#start;
-    } else {
-      this.#lend(this.#slab);
-    }
+    const before = this.#slab;
+    const waiting = before.subarray(this.#start, this.#end);
     this.reclaim();
     this.#slab = pool.take();
     this.#start = 0;
     this.#end = 0;
+    if (before.length < largeSlabBytes) {
+      this.#slab.set(waiting);
+      this.#end = waiting.length;
+      this.#lend(before);
+    } else {
+      this.#full.push(waiting);
+      this.#fullBytes += waiting.length;
+    }
   }
 }
 

@@ -45,6 +45,18 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 
 describe('Output', () => {
+  it('makes one write of a short head and the long pieces behind it', () => {
+    const lengths: number[] = [];
+    const output = new Output({ write: (bytes) => void lengths.push(bytes.length), isWrittenOut: true });
+    output.bytes(new Uint8Array(100));
+    for (const count of [150_000, 90_000]) {
+      output.expect(150_000);
+      output.bytes(new Uint8Array(count));
+    }
+    output.flush();
+    expect(lengths).toEqual([240_100]);
+  });
+
   it('hands over every byte in order, and writes into no slab that is still read', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
