@@ -80,8 +80,8 @@ function readServiceRanges(flags: ApiServerFlags): readonly string[] {
   throw usage('--service-cluster-ip-range: give one range, or two of different families: IPv4,IPv6');
 }
 
-/** What dies between two collections may take half as much as what lives: most objects are bytes beside the heap, so that they are cheap. */
-const heapGrowthPercent = 50;
+/** As Go does. With half of it a small heap was collected every 1,400 writes, at a tenth of their cost. */
+const heapGrowthPercent = 100;
 const inlinedBytesMax = 150;
 
 async function runApiServer(command: Command, version: string | false, signal: AbortSignal): Promise<void> {
