@@ -53,16 +53,25 @@ export const cases: readonly BenchCase[] = [
       },
       { id: 'event', title: '… each event', unit: 'µs' },
       { id: 'operations', title: '… of clients', unit: 'operations per simulated s' },
+      {
+        id: 'sweep',
+        title: '… in the next 150 seeds, as in a sweep',
+        unit: 'simulated s per CPU s',
+        atLeast: 300,
+      },
     ],
     async measure(quick) {
       const scenario = readScenario(storeOnly);
       const calls = new CallCounter();
       await playSeeds(quick ? 1 : 30, () => scenario);
       const played = await playSeeds(quick ? 1 : 30, () => scenario, { recorders: [calls] });
+      // A tenth of the first minute is the compiler's, and ten seconds are few on a machine that others use too.
+      const later = await playSeeds(quick ? 1 : 150, () => scenario, { after: 30 });
       return {
         speed: played.simulatedSeconds / played.cpuSeconds,
         event: (played.cpuSeconds * 1e6) / played.events,
         operations: calls.count / played.simulatedSeconds,
+        sweep: later.simulatedSeconds / later.cpuSeconds,
       };
     },
   },
