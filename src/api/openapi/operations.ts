@@ -3,8 +3,9 @@ import type { Json } from '../discovery.ts';
 import { listKindOf } from '../resource.ts';
 import type { ServedResource, Subresource, Verb } from '../resource.ts';
 import { typeName } from '../schema/schema.ts';
+import { refTo } from './dialect.ts';
 import type { Dialect } from './dialect.ts';
-import { capitalized, componentName, groupVersionPath, methodGroup, tagOf } from './names.ts';
+import { capitalized, groupVersionPath, methodGroup, tagOf } from './names.ts';
 
 interface Operation {
   readonly verb: Verb;
@@ -143,18 +144,20 @@ function pathItem(place: Place, dialect: Dialect): Json | undefined {
 function operationObject(place: Place, operation: Operation, dialect: Dialect): Json {
   const { group, version, kind } = place.subresource ?? place.resource;
   const { verb, method, action, parameters } = operation;
-  const refTo = (type: string): Json => ({ $ref: dialect.refPrefix + componentName(type) });
-  const object = refTo(typeName(group, version, kind));
+  const object = refTo(typeName(group, version, kind), dialect);
   const media = place.resource.isCustom === true ? customTypes : builtinTypes;
   const isPatch = method === 'patch';
   const body =
     method === 'post' || method === 'put' || isPatch
-      ? dialect.body(isPatch ? refTo('meta/v1.Patch') : object, isPatch ? media.patch : media.object)
+      ? dialect.body(isPatch ? refTo('meta/v1.Patch', dialect) : object, isPatch ? media.patch : media.object)
       : undefined;
   const [answer, types] =
     verb === 'list'
-      ? [refTo(typeName(group, version, listKindOf(place.resource))), media.list]
-      : [verb === 'delete' || verb === 'deletecollection' ? refTo('meta/v1.Status') : object, media.object];
+      ? [refTo(typeName(group, version, listKindOf(place.resource)), dialect), media.list]
+      : [
+          verb === 'delete' || verb === 'deletecollection' ? refTo('meta/v1.Status', dialect) : object,
+          media.object,
+        ];
   return {
     operationId: operationId(place, operation),
     tags: [tagOf(place.resource)],
