@@ -13,10 +13,13 @@ export function checkListItems(object: object, current?: object): void {
 function itemsIn(value: unknown): number {
   if (typeof value !== 'object' || value === null) return 0;
   let count = 0;
-  if (Array.isArray(value)) for (const item of value) count += 1 + itemsIn(item);
-  // Of who owns what there is much, and no list.
-  else
-    for (const key in value)
-      if (key !== 'fieldsV1') count += itemsIn((value as Record<string, unknown>)[key]);
+  if (Array.isArray(value)) {
+    for (const item of value) count += 1 + itemsIn(item);
+    return count;
+  }
+  for (const key in value) {
+    // Of who owns what there is much, and no list.
+    if (key !== 'fieldsV1') count += itemsIn((value as Record<string, unknown>)[key]);
+  }
   return count;
 }
