@@ -72,8 +72,8 @@ export interface MutationRound {
   readonly asked: Set<string>;
   /** Those of them that have not seen all changes. */
   readonly due: Set<string>;
-  /** The object after the last webhook. */
-  seen: ApiObject | undefined;
+  /** The object after the first round. */
+  readonly seen: ApiObject | undefined;
 }
 
 /** What plugins are made from. */
@@ -129,7 +129,7 @@ export class Admission {
     };
     const object = await this.#mutateOnce({ ...request, round });
     if (!round.isWanted) return object;
-    return this.#mutateOnce({ ...request, object, round: { ...round, isRepeated: true } });
+    return this.#mutateOnce({ ...request, object, round: { ...round, isRepeated: true, seen: object } });
   }
 
   async #mutateOnce(request: ObjectRequest): Promise<ApiObject> {

@@ -19,18 +19,27 @@ export class CachedObjects {
     this.#registries = registries;
   }
 
+  /** False when there are none for sure. Every write asks for a few kinds that most clusters have nothing of. */
+  mayHave(kind: KindPlace): boolean {
+    const cache = this.#registryOf(kind)?.cache;
+    return cache !== undefined && (!cache.ready || cache.size > 0);
+  }
+
   /** Those of a namespace, or all, in key order. Rejects with TooManyRequests while the cache is not filled. */
   async list<T extends ApiObject>(kind: KindPlace, namespace?: string): Promise<readonly T[]> {
     const registry = this.#registryOf(kind);
     if (registry === undefined) return [];
     if (!registry.cache.ready) await registry.waitUntilReady();
-    // Every write asks for a few kinds that most clusters have nothing of.
-    if (registry.cache.size === 0) return [];
     const { objects } = registry.cache.snapshot(registry.keyPrefixOf(namespace));
     return objects.map(({ object }) => object as T);
   }
 
-  async get<T extends ApiObject>(
+  /** What the cache has, at once; undefined also while it is not filled. */
+  peek<T extends ApiObject>(kind: KindPlace, namespace: string | undefined, name: string): T | undefined {
+    return this.#registryOf(kind)?.peek(namespace, name) as T | undefined;
+  }
+
+  get<T extends ApiObject>(
     kind: KindPlace,
     namespace: string | undefined,
     name: string,
@@ -44,11 +53,11 @@ export class CachedObjects {
     namespace: string | undefined,
     name: string,
   ): Promise<T | undefined> {
-    return (await this.get(kind, namespace, name)) ?? this.present(kind, namespace, name);
+    return this.peek<T>(kind, namespace, name) ?? (await this.present(kind, namespace, name));
   }
 
   /** As it is in the store now. */
-  async present<T extends ApiObject>(
+  present<T extends ApiObject>(
     kind: KindPlace,
     namespace: string | undefined,
     name: string,

@@ -20,7 +20,8 @@ export function limitRanger({ objects }: AdmissionContext): AdmissionPlugin {
       request.old?.metadata.deletionTimestamp === undefined &&
       (request.operation === 'CREATE' || request.operation === 'UPDATE') &&
       // Containers of a pod stay as they are, unless it is resized.
-      (isAbout(request, '', 'persistentvolumeclaims') || isPodWithLimits(request)),
+      (isAbout(request, '', 'persistentvolumeclaims') || isPodWithLimits(request)) &&
+      objects.mayHave(limitRanges),
     async mutate(request) {
       if (request.resource.resource !== 'pods') return request.object;
       let pod = request.object;

@@ -1,36 +1,26 @@
 import { namespaceTerminating, notFound } from '../../api/errors.ts';
-import { isApiError } from '../../api/status.ts';
-import type { Namespace } from '../../api/types.ts';
-import type { Registry } from '../registry/registry.ts';
-import type { AdmissionContext, AdmissionPlugin } from './admission.ts';
+import type { ApiObject, Namespace } from '../../api/types.ts';
+import type { AdmissionContext, AdmissionPlugin, ObjectRequest } from './admission.ts';
+
+const namespaces = { group: '', version: 'v1', resource: 'namespaces' } as const;
 
 /** Objects are made in namespaces that exist and stay. */
-export function namespaceLifecycle({ registries }: AdmissionContext): AdmissionPlugin {
+export function namespaceLifecycle({ objects }: AdmissionContext): AdmissionPlugin {
   return {
     handles: ({ operation, subresource, namespace }) =>
       operation === 'CREATE' && subresource === '' && namespace !== undefined,
-    async mutate({ resource, object, namespace = '' }) {
-      const namespaces = registries.core('namespaces');
-      let found = await lookUp(namespaces, namespace, 0);
+    mutate(request) {
+      const known = objects.peek<Namespace>(namespaces, undefined, request.namespace ?? '');
       // The cache may not have it yet, or may hold one that was deleted and made again.
-      if (found === undefined || isTerminating(found)) found = await lookUp(namespaces, namespace, undefined);
-      if (found === undefined) throw notFound(namespaces.resource, namespace);
-      if (isTerminating(found)) throw namespaceTerminating(resource, object.metadata.name, namespace);
-      return object;
+      return known === undefined || isTerminating(known) ? askStore(request) : request.object;
     },
   };
-}
 
-async function lookUp(
-  namespaces: Registry,
-  name: string,
-  resourceVersion: number | undefined,
-): Promise<Namespace | undefined> {
-  try {
-    return (await namespaces.get(undefined, name, resourceVersion)) as Namespace;
-  } catch (error) {
-    if (isApiError(error, 'NotFound')) return undefined;
-    throw error;
+  async function askStore({ resource, object, namespace = '' }: ObjectRequest): Promise<ApiObject> {
+    const found = await objects.present<Namespace>(namespaces, undefined, namespace);
+    if (found === undefined) throw notFound(namespaces, namespace);
+    if (isTerminating(found)) throw namespaceTerminating(resource, object.metadata.name, namespace);
+    return object;
   }
 }
 

@@ -32,6 +32,7 @@ export function resourceQuota({ objects, registries }: AdmissionContext): Admiss
     handles: (request) =>
       request.object !== undefined &&
       request.namespace !== undefined &&
+      objects.mayHave(quotas) &&
       evaluatorOf(request.resource).handles(request),
     async validate(request) {
       const { namespace = '', companions, dryRun } = request;

@@ -1,7 +1,7 @@
 import { equalJson } from '../../api/json.ts';
 import type { ApiObject, Pod, ResourceList, Toleration } from '../../api/types.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
-import { makesPod, refusal } from './requests.ts';
+import { makesPod, refusal, specOf } from './requests.ts';
 
 const runtimeClasses = { group: 'node.k8s.io', version: 'v1', resource: 'runtimeclasses' } as const;
 
@@ -16,7 +16,11 @@ interface RuntimeClass extends ApiObject {
 /** Writes on a pod what its runtime costs, and where there is one. */
 export function runtimeClass(context: AdmissionContext): AdmissionPlugin {
   return {
-    handles: makesPod,
+    handles(request) {
+      if (!makesPod(request)) return false;
+      const { runtimeClassName, overhead } = specOf(request.object);
+      return runtimeClassName !== undefined || overhead !== undefined;
+    },
     async mutate(request) {
       const found = await classOf(context, request);
       if (found === undefined) return request.object;

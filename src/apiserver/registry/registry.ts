@@ -102,7 +102,12 @@ export class Registry {
     return (await this.read(namespace, name, resourceVersion)).object;
   }
 
-  /** The same, encoded. */
+  /** What the cache has, at once; undefined also while it is not filled. */
+  peek(namespace: string | undefined, name: string): ApiObject | undefined {
+    return this.cache.get(this.#storage.keyOf(namespace, name))?.object;
+  }
+
+  /** The same as `get`, encoded. */
   async read(namespace: string | undefined, name: string, resourceVersion?: number): Promise<EncodedObject> {
     const key = this.#storage.keyOf(namespace, name);
     if (resourceVersion === 0 && this.cache.ready) {

@@ -4,13 +4,20 @@ import { matchesLabelSelector } from '../../../api/selector.ts';
 import type { ApiObject, LabelSelector } from '../../../api/types.ts';
 import type { Resource } from '../../../api/resource.ts';
 import type { AdmissionContext, AdmissionRequest } from '../admission.ts';
-import type { CachedObjects } from '../cached-objects.ts';
+import type { CachedObjects, KindPlace } from '../cached-objects.ts';
 
 const namespaces = { group: '', version: 'v1', resource: 'namespaces' } as const;
 
+const group = 'admissionregistration.k8s.io';
+
+/** Where webhooks, policies and their bindings are. */
+export function registrationPlace(resource: string): KindPlace {
+  return { group, version: 'v1', resource };
+}
+
 /** Nobody can lock himself out of what decides over requests. */
 export function isExempt({ resource }: AdmissionRequest): boolean {
-  return resource.group === 'admissionregistration.k8s.io';
+  return resource.group === group;
 }
 
 /** Policies cannot be down, so they may guard webhooks. */

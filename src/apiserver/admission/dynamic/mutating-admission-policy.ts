@@ -18,7 +18,7 @@ import type { Expressions } from './expressions.ts';
 import { environmentWith } from './expressions.ts';
 import { isExemptFromPolicies } from './matching.ts';
 import { mutatedObject } from './mutated-object.ts';
-import { boundPolicies, failsOpen } from './policies.ts';
+import { boundPolicies, failsOpen, policyKinds } from './policies.ts';
 import type { BoundPolicy } from './policies.ts';
 import { asRequested, inVersion } from './request-versions.ts';
 
@@ -50,7 +50,10 @@ const environment: Environment = environmentWith({
 /** Changes objects as the cluster's own policies say: by parts that are merged into them, or by JSON patches. */
 export function mutatingAdmissionPolicy(context: AdmissionContext): AdmissionPlugin {
   return {
-    handles: (request) => request.operation !== 'DELETE' && !isExemptFromPolicies(request),
+    handles: (request) =>
+      request.operation !== 'DELETE' &&
+      context.objects.mayHave(policyKinds.mutating) &&
+      !isExemptFromPolicies(request),
     async mutate(request) {
       let { object } = request;
       const { round } = request;

@@ -7,7 +7,7 @@ import { err, ok } from '../../../base/result.ts';
 import type { Result } from '../../../base/result.ts';
 import type { AdmissionContext, AdmissionRequest } from '../admission.ts';
 import { Expressions } from './expressions.ts';
-import { matchedVersion, namespaceOf } from './matching.ts';
+import { matchedVersion, namespaceOf, registrationPlace } from './matching.ts';
 import { inVersion } from './request-versions.ts';
 import { Verdicts } from './verdicts.ts';
 
@@ -25,6 +25,11 @@ export interface BoundPolicy {
   readonly expressions: Result<Expressions, string>;
 }
 
+export const policyKinds = {
+  mutating: registrationPlace('mutatingadmissionpolicies'),
+  validating: registrationPlace('validatingadmissionpolicies'),
+};
+
 /** Finds the policies of a kind, and what binds them, that a request concerns. In the order of their names. */
 export async function* boundPolicies(
   context: AdmissionContext,
@@ -32,10 +37,8 @@ export async function* boundPolicies(
   kind: 'validating' | 'mutating',
 ): AsyncGenerator<BoundPolicy> {
   const { objects } = context;
-  const place = { group: 'admissionregistration.k8s.io', version: 'v1' };
-  const policies = await objects.list({ ...place, resource: `${kind}admissionpolicies` });
-  if (policies.length === 0) return;
-  const bindings = await objects.list({ ...place, resource: `${kind}admissionpolicybindings` });
+  const policies = await objects.list(policyKinds[kind]);
+  const bindings = await objects.list(registrationPlace(`${kind}admissionpolicybindings`));
   const namespace = await namespaceOf(objects, request);
   const verdicts = new Verdicts(context.authorization, request.user);
   for (const policy of policies) {

@@ -6,7 +6,7 @@ import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from '../adm
 import { refusal } from '../requests.ts';
 import type { Expressions } from './expressions.ts';
 import { isExemptFromPolicies } from './matching.ts';
-import { actionsOf, boundPolicies, failsOpen } from './policies.ts';
+import { actionsOf, boundPolicies, failsOpen, policyKinds } from './policies.ts';
 import type { BoundPolicy } from './policies.ts';
 
 const codes: Readonly<Record<string, number>> = {
@@ -27,7 +27,7 @@ interface Violation {
 /** Asks the expressions that the cluster's own policies consist of. */
 export function validatingAdmissionPolicy(context: AdmissionContext): AdmissionPlugin {
   return {
-    handles: (request) => !isExemptFromPolicies(request),
+    handles: (request) => context.objects.mayHave(policyKinds.validating) && !isExemptFromPolicies(request),
     async validate(request) {
       let first: ApiError | undefined;
       const noted: JsonMap[] = [];

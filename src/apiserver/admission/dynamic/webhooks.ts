@@ -5,7 +5,7 @@ import { applyOperations } from '../../../api/json-patch.ts';
 import type { ApiObject } from '../../../api/types.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest, ObjectRequest } from '../admission.ts';
 import { Expressions } from './expressions.ts';
-import { isExempt, matchedVersion } from './matching.ts';
+import { isExempt, matchedVersion, registrationPlace } from './matching.ts';
 import { mutatedObject } from './mutated-object.ts';
 import { asRequested, inVersion } from './request-versions.ts';
 import { Verdicts } from './verdicts.ts';
@@ -14,10 +14,15 @@ import { callWebhook, warningsIn, webhookDenial, webhookFailure } from './webhoo
 /** What the audit log calls webhooks' doings. */
 const prefix = 'webhook.admission.k8s.io';
 
+const configurations = {
+  mutating: registrationPlace('mutatingwebhookconfigurations'),
+  validating: registrationPlace('validatingwebhookconfigurations'),
+};
+
 /** Asks servers of others to change an object, one after the other. */
 export function mutatingAdmissionWebhook(context: AdmissionContext): AdmissionPlugin {
   return {
-    handles: (request) => !isExempt(request),
+    handles: (request) => context.objects.mayHave(configurations.mutating) && !isExempt(request),
     // Of a deletion there is nothing to change, but they may refuse it.
     validate: (request) => (request.operation === 'DELETE' ? askAboutDeletion(context, request) : undefined),
     async mutate(request) {
@@ -51,7 +56,6 @@ export function mutatingAdmissionWebhook(context: AdmissionContext): AdmissionPl
         }
         if (response !== undefined && webhook['reinvocationPolicy'] === 'IfNeeded') round.asked.add(id);
       }
-      round.seen = object;
       return object;
     },
   };
@@ -65,7 +69,7 @@ async function askAboutDeletion(context: AdmissionContext, request: AdmissionReq
 /** Asks servers of others whether a request may be, all at once. */
 export function validatingAdmissionWebhook(context: AdmissionContext): AdmissionPlugin {
   return {
-    handles: (request) => !isExempt(request),
+    handles: (request) => context.objects.mayHave(configurations.validating) && !isExempt(request),
     async validate(request) {
       const webhooks = await webhooksOf(context, 'validating');
       const answers = await Promise.allSettled(
@@ -89,12 +93,7 @@ async function webhooksOf(
   { objects }: AdmissionContext,
   kind: 'validating' | 'mutating',
 ): Promise<readonly Webhook[]> {
-  const configurations = await objects.list({
-    group: 'admissionregistration.k8s.io',
-    version: 'v1',
-    resource: `${kind}webhookconfigurations`,
-  });
-  return configurations.flatMap((configuration) =>
+  return (await objects.list(configurations[kind])).flatMap((configuration) =>
     listOf((configuration as unknown as JsonMap)['webhooks']).map((item, index) => ({
       id: `${configuration.metadata.name}/${index}`,
       configuration: configuration.metadata.name,
