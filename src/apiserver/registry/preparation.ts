@@ -81,10 +81,6 @@ export class Preparation {
   ): Promise<ApiObject> {
     const { strategy, isCustom } = this.#resource;
     if (isCustom !== true) checkListItems(body);
-    const request: Omit<AdmissionRequest, 'object'> = {
-      ...this.#requestOf('CREATE', options, namespace, name),
-      old: undefined,
-    };
     const given = await this.#withOwners(
       undefined,
       strategy.applyDefaults(this.#asNew(body, name, namespace)),
@@ -92,13 +88,16 @@ export class Preparation {
     );
     const { name: givenName = '', generateName = '' } = body.metadata;
     const shownName = givenName === '' ? generateName : givenName;
-    const mutated = await this.#admission.mutate({ ...request, name: shownName || name, object: given });
+    const place = { operation: 'CREATE', subresource: '', namespace, name } as const;
+    const mutated = await this.#admission.mutate(
+      this.#requestOf({ ...place, name: shownName || name }, options, given),
+    );
     const object = strategy.prepareForCreate(
       this.#admitted(mutated, given, options),
       this.#contextOf(options),
     );
     this.#refuseInvalid(object, strategy.validate(object));
-    await this.#admission.validate({ ...request, object });
+    await this.#admission.validate(this.#requestOf(place, options, object));
     return object;
   }
 
@@ -109,29 +108,27 @@ export class Preparation {
     const { strategy, isCustom } = this.#resource;
     if (isCustom !== true) checkListItems(next, current);
     const { namespace, name } = current.metadata;
-    const request: Omit<AdmissionRequest, 'object'> = {
-      ...this.#requestOf('UPDATE', options, namespace, name),
-      subresource,
-      old: view.of(current),
-    };
+    const place = { operation: 'UPDATE', subresource, namespace, name } as const;
+    const old = view.of(current);
     const defaulted = strategy.applyDefaults(
       { ...next, metadata: keepSystemMetadata(next.metadata, current.metadata) },
       current,
     );
     const given = await this.#withOwners(current, defaulted, options);
     if (options.isAdmitted === true) return this.#prepareUpdate(given, current, options);
-    const mutated = view.into(given, await this.#admission.mutate({ ...request, object: view.of(given) }));
+    const mutated = view.into(
+      given,
+      await this.#admission.mutate(this.#requestOf(place, options, view.of(given), old)),
+    );
     const object = this.#prepareUpdate(this.#admitted(mutated, given, options), current, options);
-    await this.#admission.validate({ ...request, object: view.of(object) });
+    await this.#admission.validate(this.#requestOf(place, options, view.of(object), old));
     return object;
   }
 
   /** What plugins make of an object that is not stored: the body of a POST to a subresource, or the options of a connection. */
   async admit(sent: SentObject, options: WriteOptions): Promise<ApiObject> {
-    const { operation, subresource, namespace, name, object } = sent;
-    const request = { ...this.#requestOf(operation, options, namespace, name), subresource, old: undefined };
-    const mutated = await this.#admission.mutate({ ...request, object });
-    await this.#admission.validate({ ...request, object: mutated });
+    const mutated = await this.#admission.mutate(this.#requestOf(sent, options, sent.object));
+    await this.#admission.validate(this.#requestOf(sent, options, mutated));
     return mutated;
   }
 
@@ -145,23 +142,42 @@ export class Preparation {
   async admitDeletion(current: ApiObject, deletion: DeleteOptions, options: WriteOptions): Promise<void> {
     if (options.isAdmitted === true) return;
     const { namespace, name } = current.metadata;
-    const request = this.#requestOf('DELETE', options, namespace, name);
-    await this.#admission.validate({ ...request, object: undefined, old: current, deletion });
+    const place = { operation: 'DELETE', subresource: '', namespace, name } as const;
+    await this.#admission.validate({ ...this.#requestOf(place, options, undefined, current), deletion });
   }
 
   #contextOf({ user }: WriteOptions): WriteContext {
     return { nowMillis: this.#platform.clock.wallMillis(), user };
   }
 
-  #requestOf(
-    operation: AdmissionRequest['operation'],
+  #requestOf<T extends ApiObject | undefined>(
+    {
+      operation,
+      subresource,
+      namespace,
+      name,
+    }: Pick<AdmissionRequest, 'operation' | 'subresource' | 'namespace' | 'name'>,
     { dryRun, user, fieldManager, query, warn, annotate, companions }: UpdateOptions,
-    namespace: string | undefined,
-    name: string,
-  ): Omit<AdmissionRequest, 'object' | 'old'> {
+    object: T,
+    old?: ApiObject,
+  ): AdmissionRequest & { readonly object: T } {
     const resource = this.#resource;
-    const who = { dryRun, user, fieldManager, query, warn, annotate };
-    return { operation, resource, subresource: '', namespace, name, ...who, companions };
+    return {
+      operation,
+      resource,
+      subresource,
+      namespace,
+      name,
+      object,
+      old,
+      dryRun,
+      user,
+      fieldManager,
+      query,
+      warn,
+      annotate,
+      companions,
+    };
   }
 
   /** `next` with who owns what in it after the write. */

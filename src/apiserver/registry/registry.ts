@@ -148,7 +148,7 @@ export class Registry {
         ? generateName(base, (below) => random.integer(below))
         : (body.metadata.name ?? '');
       const result = await forgettingOwners(options, (owners) =>
-        this.#createOnce(body, name, namespace, { ...options, owners }),
+        this.#createOnce(body, name, namespace, options, owners),
       );
       if (result.type === 'created') return result.object;
       if (!generated) throw this.#existsError(result.object.object);
@@ -305,13 +305,14 @@ export class Registry {
     body: NewObject<ApiObject>,
     name: string,
     namespace: string | undefined,
-    options: UpdateOptions,
+    options: WriteOptions,
+    owners: Owners,
   ): Promise<{ readonly type: 'created' | 'exists'; readonly object: EncodedObject }> {
     const { dryRun, fence } = options;
     for (let attempt = 0; attempt < claimAttemptsMax; attempt++) {
       const companions = new Companions();
       try {
-        const how = { ...options, companions };
+        const how = { ...options, owners, companions };
         const prepared = await this.#preparation.create(body, name, namespace, how);
         if (!dryRun && Number(body.metadata.resourceVersion ?? 0) > 0) {
           throw unclassified('resourceVersion should not be set on objects to be created');

@@ -67,6 +67,7 @@ export class ResourceCall {
   readonly warnings = new Set<string>();
   readonly #annotate: Annotate;
   #made: Conversions | undefined;
+  #parameters: WriteParameters | undefined;
 
   constructor(
     parts: ServerParts,
@@ -110,7 +111,8 @@ export class ResourceCall {
   /** What the query of a POST, PUT or PATCH says. @throws ApiError Invalid */
   get parameters(): WriteParameters {
     const { query, verb } = this.info;
-    return writeParametersOf(query, verb === 'update' || verb === 'patch' ? verb : 'create', this.isApply);
+    const way = verb === 'update' || verb === 'patch' ? verb : 'create';
+    return (this.#parameters ??= writeParametersOf(query, way, this.isApply));
   }
 
   /** @throws ApiError Invalid */

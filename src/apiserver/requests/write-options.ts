@@ -1,6 +1,7 @@
 import { invalid } from '../../api/errors.ts';
 import type { FieldError } from '../../api/field-error.ts';
 import type { FieldValidation } from '../../api/schema/walker.ts';
+import { memoized } from '../../base/memo.ts';
 import { superuser } from '../authentication/user.ts';
 import type { User } from '../authentication/user.ts';
 import type { Fence } from '../storage/fence.ts';
@@ -113,10 +114,13 @@ export function dryRunProblems(values: readonly unknown[]): FieldError[] {
 
 /** Who writes when he does not say: the first word of his User-Agent, up to the slash (managerOrUserAgent). */
 export function managerOf(userAgent: string | undefined): string {
-  const [word = ''] = (userAgent ?? '').split('/', 1);
-  if (/^[!-~]{1,128}$/.test(word)) return word;
-  return [...word].filter(isPrintable).join('').slice(0, fieldManagerMax) || 'unknown';
+  return firstWordOf(userAgent ?? '');
 }
+
+const firstWordOf = memoized({ textsMax: 256, lengthMax: 256 }, (userAgent) => {
+  const [word = ''] = userAgent.split('/', 1);
+  return [...word].filter(isPrintable).join('').slice(0, fieldManagerMax) || 'unknown';
+});
 
 function isPrintable(character: string): boolean {
   return character === ' ' || !/[\p{C}\p{Z}]/u.test(character);

@@ -73,8 +73,12 @@ export function negotiateOrJson(request: HttpRequest, query: URLSearchParams): S
 
 /** The media type of a Content-Type header, without its parameters; '' when there is none. */
 export function mediaTypeOf(contentType: string | undefined): string {
-  return (contentType ?? '').split(';', 1)[0]!.trim().toLowerCase();
+  return withoutParameters(contentType ?? '');
 }
+
+const withoutParameters = memoized({ textsMax: 64, lengthMax: 256 }, (text) =>
+  text.split(';', 1)[0]!.trim().toLowerCase(),
+);
 
 /** Few are remembered: anybody may send one, and each comma in it makes a range. */
 export const rangesOf = memoized({ textsMax: 64, lengthMax: 256 }, (accept): readonly Range[] => {

@@ -38,7 +38,7 @@ export class VirtualHandler {
 
   find({ group, version, resource }: ResourceRequest): VirtualResource | undefined {
     return this.#resources.find(
-      (one) => isIn(one, group, version) && one.served.resource === resource && isThere(one),
+      (one) => one.served.resource === resource && isIn(one, group, version) && isThere(one),
     );
   }
 
