@@ -1,19 +1,11 @@
 import { memoized } from '../../base/memo.ts';
-import { equalJson, mapOf } from '../json.ts';
+import { equalJson, isMap } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import type { FieldType, Struct } from '../schema/schema.ts';
 import { isSorted } from '../schema/zero.ts';
 import type { FieldSet } from './field-set.ts';
 import { at, isEmptyValue, itemsByStep, shapeOf, structShape } from './shape.ts';
 import type { Shape } from './shape.ts';
-
-/** What is left out of a set. */
-interface Exceptions {
-  /** With all that is below. */
-  readonly whole: FieldSet | undefined;
-  /** Itself only. */
-  readonly single: FieldSet | undefined;
-}
 
 /**
  * FieldsV1 of all that a new object says and an empty one does not; undefined when that is nothing. The same as comparing the two
@@ -26,38 +18,38 @@ export function fieldsOfNew(
   whole: FieldSet,
   single: FieldSet,
 ): JsonMap | undefined {
-  return fieldsBelow(structShape(struct), object, empty, { whole, single }, false);
+  return fieldsBelow(structShape(struct), object, empty, whole, single, false);
 }
 
+/** Left out are the members of `whole` with all that is below them, and those of `single` by themselves. */
 function fieldsBelow(
   shape: Shape,
   value: unknown,
   empty: unknown,
-  except: Exceptions,
+  whole: FieldSet | undefined,
+  single: FieldSet | undefined,
   isMember: boolean,
 ): JsonMap | undefined {
-  const result: Record<string, unknown> = {};
-  let isFound = false;
-  const add = (type: FieldType | undefined, item: unknown, before: unknown, step: string): void => {
-    const fields = fieldsAt(type, item, before, step, except);
-    if (fields === undefined) return;
-    if (isMember && !isFound) result['.'] = leaf;
-    result[step] = fields;
-    isFound = true;
-  };
-  if (shape.kind === 'map') {
-    const [now, before] = [mapOf(value), mapOf(empty)];
-    const keys = Object.keys(now);
-    if (!isSorted(keys)) keys.sort();
-    for (const key of keys)
-      add(shape.child(key), now[key], empty === undefined ? undefined : at(before, key), stepOf(key));
+  let result: Record<string, unknown> | undefined;
+  if (shape.kind === 'map' && isMap(value)) {
+    for (const key of inOrder(Object.keys(value))) {
+      const step = stepOf(key);
+      const before = isMap(empty) ? at(empty, key) : undefined;
+      const fields = fieldsAt(shape.child(key), value[key], before, step, whole, single);
+      if (fields !== undefined) (result ??= isMember ? { '.': leaf } : {})[step] = fields;
+    }
   } else if (shape.kind === 'list') {
     const items = itemsByStep(shape, value);
-    const steps = [...items.keys()];
-    if (!isSorted(steps)) steps.sort();
-    for (const step of steps) add(shape.element, items.get(step), undefined, step);
+    for (const step of inOrder([...items.keys()])) {
+      const fields = fieldsAt(shape.element, items.get(step), undefined, step, whole, single);
+      if (fields !== undefined) (result ??= isMember ? { '.': leaf } : {})[step] = fields;
+    }
   }
-  return isFound ? result : isMember ? leaf : undefined;
+  return result ?? (isMember ? leaf : undefined);
+}
+
+function inOrder(texts: string[]): readonly string[] {
+  return isSorted(texts) ? texts : texts.toSorted();
 }
 
 /** A new text would be hashed and interned each time that it becomes a key. */
@@ -70,14 +62,14 @@ function fieldsAt(
   value: unknown,
   empty: unknown,
   step: string,
-  { whole, single }: Exceptions,
+  whole: FieldSet | undefined,
+  single: FieldSet | undefined,
 ): JsonMap | undefined {
   if (value === undefined || value === empty || whole?.members.has(step) === true) return undefined;
+  const isOwned = single?.members.has(step) !== true;
   const shape = shapeOf(type, value);
-  const isLeaf = shape.kind === 'leaf' || (isEmptyValue(value) && isEmptyValue(empty));
-  const isNew = empty === undefined || (isLeaf && !equalJson(empty, value));
-  const isMember = isNew && single?.members.has(step) !== true;
-  if (isLeaf) return isMember ? leaf : undefined;
-  const except = { whole: whole?.children.get(step), single: single?.children.get(step) };
-  return fieldsBelow(shape, value, empty, except, isMember);
+  if (shape.kind === 'leaf' || (isEmptyValue(value) && isEmptyValue(empty)))
+    return isOwned && (empty === undefined || !equalJson(empty, value)) ? leaf : undefined;
+  const isMember = isOwned && empty === undefined;
+  return fieldsBelow(shape, value, empty, whole?.children.get(step), single?.children.get(step), isMember);
 }

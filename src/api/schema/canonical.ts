@@ -91,16 +91,14 @@ class Walk {
 
   /** The document's order decides which problem is reported first and how unknown fields are listed. */
   #struct(struct: Struct, source: JsonMap, known?: unknown): unknown {
-    const { fields, byName } = struct;
     const like = isMap(known) ? known : emptyMap;
     const slots: unknown[] = [];
     let isSame = true;
     let last = -1;
     let always = 0;
-    for (const key of Object.keys(source)) {
-      // Whoever writes by the struct writes its fields in turn.
-      const next = fields[last + 1];
-      const field = next !== undefined && next.name === key ? next : byName.get(key);
+    // In such a loop V8 finds each value without looking for its key.
+    for (const key in source) {
+      const field = struct.byName.get(key);
       if (field === undefined) {
         this.#unknown(key);
         isSame = false;

@@ -12,14 +12,14 @@ import { isLeftOut } from './zero.ts';
  */
 export function withDefaults(object: JsonMap, struct: Struct, complete?: unknown): JsonMap {
   const like = isMap(complete) ? complete : undefined;
-  let changed: Map<string, unknown> | undefined;
+  let changed: unknown[] | undefined;
   for (const field of fieldsToVisit(struct)) {
     const value = object[field.name];
     if (like !== undefined && value === like[field.name]) continue;
     const next = isAbsent(field, value)
       ? defaultOf(field, value)
       : defaulted(field.type, value, like?.[field.name]);
-    if (next !== value) (changed ??= new Map()).set(field.name, next);
+    if (next !== value) (changed ??= [])[field.index] = next;
   }
   return changed === undefined ? object : inOrder(object, struct, changed);
 }
@@ -68,16 +68,18 @@ function defaulted(type: FieldType, value: unknown, complete?: unknown): unknown
   }
 }
 
-/** Fields in the struct's order, then what the struct does not know. */
-function inOrder(object: JsonMap, struct: Struct, changed: ReadonlyMap<string, unknown>): JsonMap {
+/** Fields in the struct's order, then what the struct does not know. `slots` has the new values by index, and takes the others. */
+function inOrder(object: JsonMap, struct: Struct, slots: unknown[]): JsonMap {
+  const unknown: string[] = [];
+  for (const key in object) {
+    const index = struct.byName.get(key)?.index;
+    if (index === undefined) unknown.push(key);
+    else if (slots[index] === undefined) slots[index] = object[key];
+  }
   const result: Record<string, unknown> = {};
-  for (const { name } of struct.fields) {
-    const value = changed.has(name) ? changed.get(name) : object[name];
-    if (value !== undefined) setOwn(result, name, value);
-  }
-  for (const key of Object.keys(object)) {
-    if (!struct.byName.has(key)) setOwn(result, key, object[key]);
-  }
+  for (let index = 0; index < slots.length; index++)
+    if (slots[index] !== undefined) setOwn(result, struct.fields[index]!.name, slots[index]);
+  for (const key of unknown) setOwn(result, key, object[key]);
   return result;
 }
 
