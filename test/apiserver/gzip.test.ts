@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
@@ -56,4 +57,21 @@ it('compresses little more than is read, and lets go when the client leaves', as
   expect(source.chunks).toBeLessThan(8);
   await reader.return?.();
   await vi.waitFor(() => expect(source.isClosed).toBe(true));
+});
+
+it('compresses a chunk once, wherever it stands in an answer', async () => {
+  const [shared, own] = [Buffer.from('shared'.repeat(30_000)), Buffer.from('own')];
+  const compressed = async (...chunks: readonly Buffer[]): Promise<readonly Uint8Array[]> => {
+    const whole = Buffer.concat(chunks);
+    const { body } = gzipIfLong(
+      { method: 'GET', path: '/', headers, body: emptyBytes },
+      { status: 200, headers: { 'content-length': String(whole.length) }, body: Readable.from(chunks) },
+    );
+    const pieces = (await Readable.from(body as AsyncIterable<Uint8Array>).toArray()) as Uint8Array[];
+    expect(gunzipSync(Buffer.concat(pieces)).equals(whole)).toBe(true);
+    return pieces;
+  };
+  const [, first] = await compressed(shared, own);
+  const [, , second] = await compressed(own, shared, Buffer.alloc(0));
+  expect(second).toBe(first);
 });

@@ -86,11 +86,15 @@ async function* chunksOf(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Arr
   for (const [index, piece] of pieces.entries()) {
     chunk.push(piece);
     length += piece.length;
-    // A long piece is not copied for the sake of a short one before it.
-    if (length < chunkBytes && (pieces[index + 1]?.length ?? 0) < chunkBytes) continue;
-    yield chunk.length === 1 ? piece : concatBytes(chunk);
+    if (length < chunkBytes && !isLong(piece) && !isLong(pieces[index + 1])) continue;
+    yield concatBytes(chunk);
     chunk = [];
     length = 0;
   }
   if (chunk.length > 0) yield concatBytes(chunk);
+}
+
+/** Such a piece is a chunk by itself: it is not copied, and what was made of it for an earlier answer can be found again. */
+function isLong(piece: Uint8Array | undefined): boolean {
+  return piece !== undefined && piece.length >= chunkBytes / 4;
 }

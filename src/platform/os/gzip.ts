@@ -1,5 +1,5 @@
-import { pipeline, Readable } from 'node:stream';
-import { constants, createGzip } from 'node:zlib';
+import { promisify } from 'node:util';
+import { constants, crc32, deflateRaw } from 'node:zlib';
 
 import type { HttpRequest, HttpResponse } from '../http.ts';
 
@@ -26,9 +26,40 @@ export function gzipIfLong(request: HttpRequest, response: HttpResponse): HttpRe
   };
 }
 
-/** zlib works in other threads, and only a little ahead of who reads. */
+/** RFC 1952 §2.3: deflate, no name, no time, the fastest level, any system. */
+const gzipHeader = new Uint8Array([0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 4, 0xff]);
+/** RFC 1951 §3.2.3: the last block, and empty. */
+const lastBlock = [3, 0];
+/** Blocks that refer to nothing before them and end on a byte: any others may follow. */
+const alone = { level: constants.Z_BEST_SPEED, finishFlush: constants.Z_SYNC_FLUSH };
+const deflate = promisify(deflateRaw);
+
+/** Lists share their chunks, so each is compressed once. It is kept as long as the chunk is. */
+const deflated = new WeakMap<Uint8Array, Promise<Uint8Array>>();
+
+/** zlib works in other threads, on one chunk at a time. Chunks must never change. */
 async function* gzipped(body: HttpResponse['body']): AsyncGenerator<Uint8Array, void> {
-  const source = Readable.from(body instanceof Uint8Array ? [body] : body);
-  // What fails is thrown by the iterator.
-  yield* pipeline(source, createGzip({ level: constants.Z_BEST_SPEED }), () => {});
+  let checksum = 0;
+  let length = 0;
+  let hasBegun = false;
+  for await (const chunk of body instanceof Uint8Array ? [body] : body) {
+    // Within the loop, which lets go of the body when the client leaves.
+    if (!hasBegun) yield gzipHeader;
+    hasBegun = true;
+    checksum = crc32(chunk, checksum);
+    length += chunk.length;
+    let blocks = deflated.get(chunk);
+    if (blocks === undefined) deflated.set(chunk, (blocks = deflate(chunk, alone).then(ownBytes)));
+    yield await blocks;
+  }
+  const end = new Uint8Array([...lastBlock, ...new Uint8Array(8)]);
+  const trailer = new DataView(end.buffer, lastBlock.length);
+  trailer.setUint32(0, checksum, true);
+  trailer.setUint32(4, length, true);
+  yield end;
+}
+
+/** zlib's answer is a part of a larger buffer. */
+function ownBytes(buffer: Buffer): Uint8Array {
+  return new Uint8Array(buffer);
 }
