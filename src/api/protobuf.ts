@@ -3,7 +3,7 @@ import type { Result } from '../base/result.ts';
 import { ProtoError, ProtoWriter } from '../base/protobuf.ts';
 import type { JsonMap } from './json.ts';
 import { structNamed } from './schema/library.ts';
-import { readUnknown, startsWithMagic, writeUnknown } from './schema/protobuf-envelope.ts';
+import { readUnknown, startsWithMagic, unknownAround, writeUnknown } from './schema/protobuf-envelope.ts';
 import { readMessage } from './schema/protobuf-reader.ts';
 import { writeStruct } from './schema/protobuf-writer.ts';
 import { kindOfType, unrecognized, wrongKind } from './schema/refusals.ts';
@@ -73,20 +73,21 @@ export function encodeProtobufMessage(object: ApiObject): Uint8Array {
   return writer.finish();
 }
 
-/** A list around `items`, each a message. */
+/** The pieces of a list around `items`, which are those of `protobufListItem`, joined or not. */
 export function encodeProtobufList(
   head: { readonly kind: string; readonly apiVersion: string; readonly metadata: object },
   items: readonly Uint8Array[],
-): Uint8Array {
-  let length = 256;
-  for (const item of items) length += item.length + 8;
-  const listWriter = new ProtoWriter(length);
-  return writeUnknown(listWriter, head.apiVersion, head.kind, () => {
-    listWriter.message(1, () =>
-      writeStruct(listWriter, structNamed('meta/v1.ListMeta'), head.metadata as JsonMap),
-    );
-    for (const item of items) listWriter.elementBytes(2, item);
-  });
+): readonly Uint8Array[] {
+  writer.clear();
+  writer.message(1, () => writeStruct(writer, structNamed('meta/v1.ListMeta'), head.metadata as JsonMap));
+  return unknownAround(head.apiVersion, head.kind, [writer.finish(), ...items]);
+}
+
+/** The pieces of a message as it stands in a list. */
+export function protobufListItem(message: Uint8Array): readonly Uint8Array[] {
+  writer.clear();
+  writer.announce(2, message.length);
+  return [writer.finish(), message];
 }
 
 /** The schema's name of an object's type. What belongs to no group has its types in `meta/v1`. */

@@ -62,6 +62,6 @@ function rowObject(
 }
 
 /** meta.k8s.io/v1 PartialObjectMetadata of an object. */
-function partialMetadata(object: ApiObject): Record<string, unknown> {
+export function partialMetadata(object: ApiObject): Record<string, unknown> {
   return { kind: 'PartialObjectMetadata', apiVersion: 'meta.k8s.io/v1', metadata: object.metadata };
 }

@@ -537,6 +537,12 @@ export class ProtoWriter {
     this.#at = 0;
   }
 
+  /** The start of a field of `length` bytes, which somebody else writes. */
+  announce(field: number, length: number): void {
+    this.#reserve(15);
+    this.#at = putVarint(this.#bytes, this.#tag(field, wire.bytes), length);
+  }
+
   /** The message, in an array of its own. */
   finish(): Uint8Array {
     const message = this.#bytes.slice(0, this.#at);

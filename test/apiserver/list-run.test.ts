@@ -3,8 +3,9 @@ import { expect, it } from 'vitest';
 
 import { EncodedObject } from '../../src/apiserver/serialization/encoded-object.ts';
 import { json } from '../../src/apiserver/serialization/json.ts';
+import { protobuf } from '../../src/apiserver/serialization/protobuf.ts';
 import { ValueCodec } from '../../src/apiserver/storage/stored-value.ts';
-import { concatBytes, decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
+import { concatBytes, decodeUtf8, encodeUtf8, equalBytes } from '../../src/base/bytes.ts';
 
 const codec = new ValueCodec({}, 'application/json');
 let revision = 0;
@@ -34,16 +35,20 @@ it('lists after every change what is there, in order, however earlier lists were
             metadata: { name: each.key.slice(1), resourceVersion: String(each.revision) },
           })),
         );
+        const whole = { ...head, items: objects.map(({ object }) => object) };
+        expect(equalBytes(concatBytes(protobuf.encodeList(head, objects)), protobuf.encode(whole))).toBe(
+          true,
+        );
       }
     }),
   );
 });
 
-it('does nothing for objects that did not change', () => {
+it.each([json, protobuf])('does nothing for objects that did not change: $contentType', (serializer) => {
   const objects = Array.from({ length: 300 }, configMap);
-  const before = json.encodeList(head, objects);
+  const before = serializer.encodeList(head, objects);
   objects[100] = configMap();
-  const after = json.encodeList(head, objects);
+  const after = serializer.encodeList(head, objects);
   expect(
     after.filter((piece) => !before.some((one) => one.buffer === piece.buffer)).length,
   ).toBeLessThanOrEqual(3);

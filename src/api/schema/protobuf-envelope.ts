@@ -41,20 +41,41 @@ export function readUnknown(bytes: Uint8Array): Unknown {
   return { apiVersion, kind, raw };
 }
 
-/** Writes an envelope around what `writeRaw` writes. Go writes the empty last fields, too. */
+/** Writes an envelope around what `writeRaw` writes. */
 export function writeUnknown(
   writer: ProtoWriter,
   apiVersion: string,
   kind: string,
   writeRaw: () => void,
 ): Uint8Array {
+  writeType(writer, apiVersion, kind);
+  writer.message(2, writeRaw);
+  writer.literal(emptyLastFields);
+  return writer.finish();
+}
+
+/** The same around the pieces of `raw`, which are not copied. */
+export function unknownAround(
+  apiVersion: string,
+  kind: string,
+  raw: readonly Uint8Array[],
+): readonly Uint8Array[] {
+  const writer = new ProtoWriter();
+  writeType(writer, apiVersion, kind);
+  writer.announce(
+    2,
+    raw.reduce((sum, { length }) => sum + length, 0),
+  );
+  return [writer.finish(), ...raw, emptyLastFields];
+}
+
+/** Go writes them. */
+const emptyLastFields = new Uint8Array([0x1a, 0, 0x22, 0]);
+
+function writeType(writer: ProtoWriter, apiVersion: string, kind: string): void {
   writer.literal(magic);
   writer.message(1, () => {
     writer.elementString(1, apiVersion);
     writer.elementString(2, kind);
   });
-  writer.message(2, writeRaw);
-  writer.elementString(3, '');
-  writer.elementString(4, '');
-  return writer.finish();
 }

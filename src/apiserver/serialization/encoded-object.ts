@@ -1,4 +1,5 @@
 import { encodeProtobufMessage } from '../../api/protobuf.ts';
+import { partialMetadata } from '../../api/table.ts';
 import type { ApiObject } from '../../api/types.ts';
 import { encodeUtf8, equalBytes } from '../../base/bytes.ts';
 import type { Key } from '../../etcd/client.ts';
@@ -15,13 +16,15 @@ export class EncodedObject {
   /** 0 = it was not written: a dry run. */
   readonly revision: number;
   /** With those that came after it in a list. */
-  run: ListRun | undefined;
+  jsonRun: ListRun | undefined;
+  protobufRun: ListRun | undefined;
   readonly #value: Uint8Array;
   readonly #codec: ValueCodec;
   readonly #written: ApiObject | undefined;
   #object: ApiObject | undefined;
   #json: Uint8Array | undefined;
   #message: Uint8Array | undefined;
+  #metadataJson: Uint8Array | undefined;
 
   /** `written`: what the value was made of, if that is known. */
   constructor(codec: ValueCodec, key: Key, value: Uint8Array, revision: number, written?: ApiObject) {
@@ -58,11 +61,17 @@ export class EncodedObject {
     return (this.#message ??= encodeProtobufMessage(this.object));
   }
 
+  /** The object as PartialObjectMetadata: most of its row in a Table. */
+  get metadataJson(): Uint8Array {
+    return (this.#metadataJson ??= encodeUtf8(JSON.stringify(partialMetadata(this.object))));
+  }
+
   /** Forgets what was made of the stored bytes. */
   shrink(): void {
     this.#object = undefined;
     this.#json = undefined;
     this.#message = undefined;
+    this.#metadataJson = undefined;
   }
 
   /** Whether the store has these very bytes. */

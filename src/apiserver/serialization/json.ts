@@ -1,4 +1,5 @@
 import type { JsonMap } from '../../api/json.ts';
+import type { ApiObject } from '../../api/types.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import type { EncodedObject } from './encoded-object.ts';
 import { itemsInRuns } from './list-run.ts';
@@ -40,9 +41,29 @@ function listPieces(head: ListHead, objects: readonly EncodedObject[]): readonly
   const start = encodeUtf8(`${JSON.stringify({ kind, apiVersion, metadata }).slice(0, -1)},"items":[`);
   const saidByList = `{"kind":"${kind.slice(0, -'List'.length)}","apiVersion":"${apiVersion}",`.length;
   const skipped = head.isCustom === true ? 1 : saidByList;
-  const items = itemsInRuns(objects, (object) => [itemStart, object.jsonForOnce.subarray(skipped, -1)]);
+  const items = itemsInRuns(objects, 'jsonRun', (object) => [
+    itemStart,
+    object.jsonForOnce.subarray(skipped, -1),
+  ]);
   // There is no comma before the first.
   return [start, ...items.map((item, index) => (index === 0 ? item.subarray(1) : item)), listEnd];
+}
+
+const rowEnd = encodeUtf8('}');
+
+/** `table`, which has no rows, with one for each object and its metadata in it. Cells tell ages, so they alone are written anew. */
+export function tablePieces(
+  table: JsonMap,
+  objects: readonly EncodedObject[],
+  cellsOf: (object: ApiObject) => readonly unknown[],
+): readonly Uint8Array[] {
+  const pieces = [encodeUtf8(JSON.stringify(table).slice(0, -']}'.length))];
+  for (const [index, { object, metadataJson }] of objects.entries()) {
+    const start = `${index === 0 ? '' : ','}{"cells":${JSON.stringify(cellsOf(object))},"object":`;
+    pieces.push(encodeUtf8(start), metadataJson, rowEnd);
+  }
+  pieces.push(listEnd);
+  return pieces;
 }
 
 /** A document a line. */

@@ -11,21 +11,25 @@ export interface ListRun {
   readonly bytes: Uint8Array;
 }
 
+/** Where it keeps it: each encoding has runs of its own. */
+type RunPlace = 'jsonRun' | 'protobufRun';
+
 /**
  * The items of a list in as few pieces as there are runs. Of those that an earlier list has made, all are used again whose objects still
  * follow each other: then nothing is done for each object but to see that.
  */
 export function itemsInRuns(
   objects: readonly EncodedObject[],
+  kept: RunPlace,
   encode: (object: EncodedObject) => readonly Uint8Array[],
 ): readonly Uint8Array[] {
   const pieces: Uint8Array[] = [];
   for (let from = 0; from < objects.length;) {
     const first = objects[from]!;
-    let { run } = first;
+    let run = first[kept];
     if (run === undefined || !followEachOther(run, objects, from)) {
-      run = makeRun(objects, from, encode);
-      first.run = run;
+      run = makeRun(objects, from, kept, encode);
+      first[kept] = run;
     }
     pieces.push(run.bytes);
     from += run.objects.length;
@@ -44,13 +48,14 @@ function followEachOther(run: ListRun, objects: readonly EncodedObject[], from: 
 function makeRun(
   objects: readonly EncodedObject[],
   from: number,
+  kept: RunPlace,
   encode: (object: EncodedObject) => readonly Uint8Array[],
 ): ListRun {
   const pieces: Uint8Array[] = [];
   const end = Math.min(from + runObjectsMax, objects.length);
   let to = from;
   for (let length = 0; to < end && length < runBytesMax; to++) {
-    if (to > from && objects[to]!.run !== undefined) break;
+    if (to > from && objects[to]![kept] !== undefined) break;
     for (const piece of encode(objects[to]!)) {
       pieces.push(piece);
       length += piece.length;

@@ -2,11 +2,12 @@ import { badRequest } from '../../api/errors.ts';
 import type { JsonMap } from '../../api/json.ts';
 import { apiVersionOf, listKindOf } from '../../api/resource.ts';
 import type { Resource } from '../../api/resource.ts';
-import { toTable } from '../../api/table.ts';
+import { partialMetadata, toTable } from '../../api/table.ts';
 import type { TableOptions, Tabular } from '../../api/table.ts';
 import type { ApiObject, ListMeta } from '../../api/types.ts';
 import type { SeenEvent } from '../watch/cache-event.ts';
 import type { EncodedObject } from './encoded-object.ts';
+import { json, tablePieces } from './json.ts';
 import type { Form } from './negotiation.ts';
 import type { Serializer } from './serializer.ts';
 
@@ -70,26 +71,20 @@ function wholeObjects(serializer: Serializer, kind: Kind): Presentation {
 }
 
 function metadataOnly(serializer: Serializer): Presentation {
-  const apiVersion = 'meta.k8s.io/v1';
-  const partial = ({ metadata }: ApiObject): JsonMap => ({
-    kind: 'PartialObjectMetadata',
-    apiVersion,
-    metadata,
-  });
   return {
     serializer,
-    object: ({ object }) => serializer.encode(partial(object)),
-    value: (object) => serializer.encode(partial(object)),
+    object: ({ object }) => serializer.encode(partialMetadata(object)),
+    value: (object) => serializer.encode(partialMetadata(object)),
     list: (objects, metadata) => [
       serializer.encode({
         kind: 'PartialObjectMetadataList',
-        apiVersion,
+        apiVersion: 'meta.k8s.io/v1',
         metadata,
-        items: objects.map(({ object }) => partial(object)),
+        items: objects.map(({ object }) => partialMetadata(object)),
       }),
     ],
-    event: ({ type, object }) => frameOf(serializer, type, partial(object.object)),
-    bookmark: (object) => frameOf(serializer, 'BOOKMARK', partial(object)),
+    event: ({ type, object }) => frameOf(serializer, type, partialMetadata(object.object)),
+    bookmark: (object) => frameOf(serializer, 'BOOKMARK', partialMetadata(object)),
   };
 }
 
@@ -118,14 +113,19 @@ function tables(
     serializer,
     object: ({ object }) => serializer.encode(one(object)),
     value: (object) => serializer.encode(one(object)),
-    list: (objects, metadata) => [
-      serializer.encode(
-        tableOf(
-          objects.map(({ object }) => object),
-          metadata,
-        ),
-      ),
-    ],
+    list(objects, metadata) {
+      if (serializer !== json || includeObject !== 'Metadata')
+        return [
+          serializer.encode(
+            tableOf(
+              objects.map(({ object }) => object),
+              metadata,
+            ),
+          ),
+        ];
+      const now = nowMillis();
+      return tablePieces(tableOf([], metadata), objects, (object) => kind.cellsOf(object, now));
+    },
     event: ({ type, object }) => next(type, object.object),
     bookmark: (object) => next('BOOKMARK', object),
   };

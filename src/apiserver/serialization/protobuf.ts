@@ -1,6 +1,12 @@
 import type { JsonMap } from '../../api/json.ts';
-import { encodeProtobuf, encodeProtobufList, schemaTypeOfObject } from '../../api/protobuf.ts';
+import {
+  encodeProtobuf,
+  encodeProtobufList,
+  protobufListItem,
+  schemaTypeOfObject,
+} from '../../api/protobuf.ts';
 import { ProtoWriter } from '../../base/protobuf.ts';
+import { itemsInRuns } from './list-run.ts';
 import type { Serializer } from './serializer.ts';
 
 const contentType = 'application/vnd.kubernetes.protobuf';
@@ -11,12 +17,11 @@ export const protobuf: Serializer = {
   streamType: `${contentType};stream=watch`,
   encode: (value) => encodeProtobuf(value, schemaTypeOfObject(value)),
   encodeObject: ({ object }) => encodeProtobuf(object as unknown as JsonMap, schemaTypeOfObject(object)),
-  encodeList: (head, objects) => [
+  encodeList: (head, objects) =>
     encodeProtobufList(
       head,
-      objects.map(({ message }) => message),
+      itemsInRuns(objects, 'protobufRun', ({ message }) => protobufListItem(message)),
     ),
-  ],
   frame(type, encoded) {
     // The length in four bytes, then WatchEvent { 1: type, 2: RawExtension { 1: raw } }, bare.
     const writer = new ProtoWriter(encoded.length + 64);
