@@ -8,8 +8,8 @@ export interface Figure {
   readonly value: number;
   /** Of a real kube-apiserver 1.36.2 on a quiet machine with two cores: TLS, JSON, etcd with fsync. */
   readonly real?: number;
-  /** At most. */
-  readonly target: number;
+  /** At most. Absent: it is only told. */
+  readonly target?: number;
 }
 
 /** What the cases work with. `pods` are there before all but the first. */

@@ -16,6 +16,7 @@ export const cases: Readonly<Record<string, Case>> = {
   heartbeats,
   flood,
   memory,
+  'go-lists': goLists,
   'create-later': createLater,
 };
 
@@ -166,6 +167,20 @@ async function* watch(context: Context): AsyncGenerator<Figure, void> {
 async function* memory({ server }: Context): AsyncGenerator<Figure, void> {
   const value = server.residentBytes() / 1e6;
   yield { title: 'memory after all that', unit: 'MB', value, real: 527, target: 264 };
+}
+
+/** Go's clients all ask for gzip: `kubectl get -o json`, the components, and `kubectl get`. Of these there are no figures of 1.36.2. */
+async function* goLists({ server, client, scale, pods: count }: Context): AsyncGenerator<Figure, void> {
+  for (const [form, accept] of [
+    ['JSON', 'application/json'],
+    ['protobuf', 'application/vnd.kubernetes.protobuf'],
+    ['a Table', 'application/json;as=Table;v=v1;g=meta.k8s.io'],
+  ] as const) {
+    const ask = (): ReturnType<LoadClient['ask']> => client.read(pods, { accept, 'accept-encoding': 'gzip' });
+    await microsEach(server, Math.ceil(10 * scale), ask, 200);
+    const micros = await microsEach(server, Math.ceil(50 * scale), ask, 200);
+    yield { title: `list ${count} pods as ${form}, gzipped`, unit: 'ms CPU', value: micros / 1000 };
+  }
 }
 
 /** What a create costs a server whose compiler is done with it. Last, for it makes three times as many pods. */

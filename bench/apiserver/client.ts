@@ -14,9 +14,13 @@ export interface Answer {
   readonly body: Uint8Array;
 }
 
+type Headers = Readonly<Record<string, string>>;
+
 /** What the load is made with: whole answers, and streams that tell how many lines came. */
 export interface LoadClient {
   ask(method: string, path: string, body?: Uint8Array, contentType?: string): Promise<Answer>;
+  /** A GET with these headers. */
+  read(path: string, headers: Headers): Promise<Answer>;
   /** Resolves when the stream is open; `onBytes` hears its chunks. */
   watch(path: string, onBytes: (chunk: Uint8Array) => void): Promise<void>;
   close(): void;
@@ -35,9 +39,20 @@ export class Http1Client implements LoadClient {
   }
 
   ask(method: string, path: string, body?: Uint8Array, contentType = 'application/json'): Promise<Answer> {
+    return this.#exchange(
+      method,
+      path,
+      body === undefined ? {} : { 'content-type': contentType, 'content-length': String(body.length) },
+      body,
+    );
+  }
+
+  read(path: string, headers: Headers): Promise<Answer> {
+    return this.#exchange('GET', path, headers);
+  }
+
+  #exchange(method: string, path: string, headers: Headers, body?: Uint8Array): Promise<Answer> {
     return new Promise((resolve, reject) => {
-      const headers =
-        body === undefined ? {} : { 'content-type': contentType, 'content-length': body.length };
       const asked = request(this.#options(method, path, headers), (response) => {
         const chunks: Uint8Array[] = [];
         response.on('data', (chunk: Uint8Array) => chunks.push(chunk));
@@ -86,10 +101,17 @@ export class Http2Client implements LoadClient {
   }
 
   ask(method: string, path: string, body?: Uint8Array, contentType = 'application/json'): Promise<Answer> {
+    return this.#exchange(method, path, body === undefined ? {} : { 'content-type': contentType }, body);
+  }
+
+  read(path: string, headers: Headers): Promise<Answer> {
+    return this.#exchange('GET', path, headers);
+  }
+
+  #exchange(method: string, path: string, headers: Headers, body?: Uint8Array): Promise<Answer> {
     return new Promise((resolve, reject) => {
-      const more = body === undefined ? {} : { 'content-type': contentType };
       const stream = this.#session.request(
-        { ':method': method, ':path': path, accept: 'application/json', ...more },
+        { ':method': method, ':path': path, accept: 'application/json', ...headers },
         { endStream: body === undefined },
       );
       let status = 0;

@@ -57,9 +57,12 @@ function renderTable(figures: readonly Figure[]): string {
   });
   const rounded = (value: number): string => value.toFixed(value < 100 ? 1 : 0);
   for (const { title, unit, value, real, target } of figures) {
-    const mark = value <= target ? colors.green('✔') : colors.red('✘');
+    const judged =
+      target === undefined
+        ? ['', '']
+        : [`≤ ${rounded(target)}`, value <= target ? colors.green('✔') : colors.red('✘')];
     const beside = real === undefined ? ['', ''] : [rounded(real), (value / real).toFixed(2)];
-    table.push([title, unit, beside[0], rounded(value), beside[1], `≤ ${rounded(target)}`, mark]);
+    table.push([title, unit, beside[0], rounded(value), beside[1], ...judged]);
   }
   return table.toString();
 }
@@ -80,8 +83,9 @@ async function figuresOf(run: Case, context: Context): Promise<readonly Figure[]
 function beside(figure: Figure, theirs: readonly Figure[]): Figure {
   const real = theirs.find(({ title }) => title === figure.title)?.value;
   if (real === undefined) return figure;
-  const isRatio = figure.title !== 'ready' && figure.real !== undefined;
-  return { ...figure, real, target: isRatio ? (figure.target * real) / figure.real : figure.target };
+  if (figure.title === 'ready' || figure.real === undefined || figure.target === undefined)
+    return { ...figure, real };
+  return { ...figure, real, target: (figure.target * real) / figure.real };
 }
 
 function progress(text: string): void {
