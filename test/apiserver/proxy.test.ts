@@ -1,6 +1,8 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
-import type { HttpRequest } from '../../src/platform/http.ts';
+import { relinkedPage } from '../../src/apiserver/subresources/html-links.ts';
+import { encodeUtf8 } from '../../src/base/bytes.ts';
+import type { HttpRequest, HttpResponse } from '../../src/platform/http.ts';
 import { Harness, pod, pods } from './harness.ts';
 import { testPlatform } from './test-platform.ts';
 
@@ -58,4 +60,77 @@ it('hands on HEAD and OPTIONS, which nothing else answers', async () => {
     expect((await h.call(method, `${pods}/web`)).status).toBe(405);
   }
   expect(seen).toEqual(['HEAD', 'OPTIONS']);
+});
+
+describe('links lead through the proxy again', () => {
+  const prefix = `${pods}/web:8080/proxy`;
+  const html = { 'content-type': 'text/html; charset=utf-8' };
+
+  async function before(answer: (request: HttpRequest) => Partial<HttpResponse>): Promise<Harness> {
+    const empty = { status: 200, headers: {}, body: new Uint8Array(0) };
+    const platform = testPlatform(1, async (_, request) => ({ ...empty, ...answer(request) }));
+    const h = await Harness.start({ platform });
+    await h.must('POST', pods, pod('web'));
+    await h.patch(`${pods}/web/status`, { status: { podIP: '10.1.0.9' } });
+    return h;
+  }
+
+  async function* inPieces(page: string, size: number): AsyncGenerator<Uint8Array> {
+    const bytes = encodeUtf8(page);
+    for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
+  }
+
+  it('in Location', async () => {
+    const h = await before(({ headers }) => ({ status: 302, headers: { location: headers['to']! } }));
+    for (const [to, location = to] of [
+      ['/login/?next=a#b', `${prefix}/login/?next=a#b`],
+      ['http://10.1.0.9:8080/a', `${prefix}/a`],
+      ['https://api.test/a', `https://api.test${prefix}/a`],
+      [`${prefix}/a`],
+      ['../a'],
+      ['//elsewhere/a'],
+      ['http://10.1.0.9/a'],
+    ] as const) {
+      expect((await h.get(`${prefix}/`, { to, host: 'api.test' })).headers).toMatchObject({ location });
+    }
+    const { headers } = await h.get(`${pods}/web/proxy/`, { to: 'http://10.1.0.9/a' });
+    expect(headers).toMatchObject({ location: `${pods}/web/proxy/a` });
+  });
+
+  it('in pages, but not in their comments, scripts and other attributes', async () => {
+    const page = (to: string): string =>
+      `<A title='> href="/no"' HREF = '${to}/é'>é</A><img src=${to}/i><!-- <a href="/no"> -->` +
+      `<script src="${to}/s">'<a href="/no">'</script><p href="/no"><form action="${to}/"><a href="b">`;
+    const h = await before(({ path, headers }) => {
+      expect(headers).not.toHaveProperty('accept-encoding');
+      return { headers: path === '/' ? html : {}, body: inPieces(page(''), 7) };
+    });
+    const browser = { accept: 'text/html,*/*', 'accept-encoding': 'gzip' };
+    expect((await h.get(`${prefix}/`, browser)).text).toBe(page(prefix));
+    expect((await h.get(`${prefix}/text`, browser)).text).toBe(page(''));
+    expect((await h.get(`${pods}/web:'>/proxy/`, browser)).text).toBe(page(`${pods}/web:%27%3e/proxy`));
+  });
+
+  it('but not in a page that is too long, or would become so', async () => {
+    const pages = [`<a href="/">${'a'.repeat(1_300_000)}`, '<a href=/>'.repeat(30_000)];
+    const h = await before(({ path }) => ({
+      headers: html,
+      body: inPieces(pages[Number(path[1])]!, 65_536),
+    }));
+    for (const [index, page] of pages.entries())
+      expect((await h.get(`${prefix}/${index}`)).text === page).toBe(true);
+  });
+
+  it('and a page that stalls is let go of when the client leaves', async () => {
+    let hasLeft = false;
+    const stalled: AsyncIterator<Uint8Array> = {
+      next: () => new Promise(() => {}),
+      return: async () => ({ done: (hasLeft = true), value: undefined }),
+    };
+    const body = relinkedPage({ [Symbol.asyncIterator]: () => stalled }, (link) => link);
+    const pieces = (body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
+    void pieces.next();
+    await pieces.return?.();
+    expect(hasLeft).toBe(true);
+  });
 });

@@ -9,6 +9,7 @@ import type { Address } from '../../platform/network.ts';
 import { handOn, upgradeOf, type Send } from '../handing-on.ts';
 import type { ResourceRequest } from '../requests/request-info.ts';
 import type { ResourceCall } from '../requests/resource-call.ts';
+import { withProxiedLinks } from './proxied-links.ts';
 import { requireCreate } from './streams.ts';
 import type { SubresourceHandler } from './subresources.ts';
 
@@ -32,8 +33,11 @@ export const proxy: SubresourceHandler = async (call, { kind }) => {
   if (rest === '' && !isUpgrade && (method === 'GET' || method === 'HEAD'))
     return { status: 301, headers: { location: `${info.path}/${query}` }, body: emptyBytes };
   const forwarded = { 'x-forwarded-for': request.remoteHost, 'x-forwarded-uri': info.path };
+  // The links of a compressed page could not be rewritten.
+  const { 'accept-encoding': _, ...plain } = request.headers;
+  const wantsPage = request.headers['accept']?.includes('text/html') === true;
   try {
-    return await handOn(request.headers, (headers, accept) =>
+    const response = await handOn(wantsPage ? plain : request.headers, (headers, accept) =>
       send(
         call,
         target,
@@ -41,6 +45,11 @@ export const proxy: SubresourceHandler = async (call, { kind }) => {
         accept,
       ),
     );
+    return withProxiedLinks(response, {
+      prefix: info.path.slice(0, info.path.length - rest.length),
+      address: 'metadata' in target ? call.parts.kubelets.addressOf(target) : target.address,
+      outerHost: request.headers['host'],
+    });
   } catch (error) {
     if (!(error instanceof NetworkError)) throw error;
     throw serviceUnavailable(`error trying to reach service: ${error.message}`);
