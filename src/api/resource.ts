@@ -47,6 +47,8 @@ export interface ServedResource {
   readonly listKind?: string;
   /** The schema of a custom resource as its definition publishes it; absent = anything goes. */
   readonly publishedSchema?: JsonMap;
+  /** Of a custom resource: the fields that select, for OpenAPI to tell. */
+  readonly selectableFields?: readonly string[];
 }
 
 export function listKindOf({

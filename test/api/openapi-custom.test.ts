@@ -67,6 +67,37 @@ describe('the components of a custom resource', () => {
     expect(box).toHaveProperty('properties.part.items.properties.metadata');
   });
 
+  it('have no examples and links, but may have fields of those names', () => {
+    const told = { example: 'a', externalDocs: { url: 'https://example.com' } };
+    const schema = (more: JsonMap): JsonMap => ({
+      ...more,
+      properties: { example: { type: 'string', ...more, oneOf: [{ pattern: 'a', ...more }] } },
+    });
+    expect(mapOf(boxOf(holding(schema(told)), v3)['properties'])['part']).toEqual(schema({}));
+  });
+
+  it('spell an int-or-string out in v3, once', () => {
+    const either = { 'x-kubernetes-int-or-string': true };
+    const both = { anyOf: [{ type: 'integer' }, { type: 'string' }] };
+    const own = { ...either, anyOf: [{ minimum: 1 }] };
+    const shown = (part: JsonMap, dialect = v3): unknown =>
+      mapOf(boxOf(holding(part), dialect)['properties'])['part'];
+    expect(shown(either)).toEqual({ ...either, ...both });
+    expect(shown(own)).toEqual({ ...own, allOf: [both] });
+    expect(shown({ ...either, allOf: [both] })).toEqual({ ...either, allOf: [both] });
+    expect(shown(either, v2)).toEqual(either);
+  });
+
+  it.each([v2, v3])('name the fields that select', (dialect) => {
+    const versions = [{ name: 'v1', selectableFields: [{ jsonPath: '.spec.size' }] }];
+    const spec = { group: 'example.com', names: { plural: 'boxes', kind: 'Box' }, versions };
+    const fields = { 'x-kubernetes-selectable-fields': [{ fieldPath: 'spec.size' }] };
+    expect(schemasOf([resourceOf({ spec }, 'v1')], dialect)).toMatchObject({
+      'com.example.v1.Box': fields,
+      'com.example.v1.BoxList': fields,
+    });
+  });
+
   it('include the scale of a kind that is called Scale itself', () => {
     expect(componentsOf({ type: 'object' }, v3, 'Scale')).toHaveProperty(['io.k8s.api.autoscaling.v1.Scale']);
   });

@@ -1,4 +1,4 @@
-import { isMap, listOf, mapOf } from '../json.ts';
+import { equalJson, isMap, listOf, mapOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { listKindOf } from '../resource.ts';
 import type { ServedResource } from '../resource.ts';
@@ -13,13 +13,16 @@ export function customKinds(
   resource: ServedResource,
   dialect: Dialect,
 ): readonly (readonly [string, JsonMap])[] {
-  const { group, version, kind, publishedSchema = {} } = resource;
+  const { group, version, kind, publishedSchema = {}, selectableFields = [] } = resource;
   const name = typeName(group, version, kind);
   const listKind = listKindOf(resource);
+  const fields = selectableFields.map((fieldPath) => ({ fieldPath }));
+  const selectable = fields.length > 0 && { 'x-kubernetes-selectable-fields': fields };
   const object = {
     type: 'object',
     ...dialect.custom(withProperties(completed(publishedSchema, dialect), metaOf('ObjectMeta', dialect))),
     'x-kubernetes-group-version-kind': [{ group, kind, version }],
+    ...selectable,
   };
   const list = {
     type: 'object',
@@ -29,6 +32,7 @@ export function customKinds(
       items: { ...about('.items'), type: 'array', items: refTo(name, dialect) },
     },
     'x-kubernetes-group-version-kind': [{ group, kind: listKind, version }],
+    ...selectable,
   };
   return [
     [componentName(name), object],
@@ -36,24 +40,39 @@ export function customKinds(
   ];
 }
 
-/** With what embedded resources have without saying so: clients that validate would refuse it. */
-function completed(schema: JsonMap, dialect: Dialect): JsonMap {
-  const { properties, items, additionalProperties, required } = schema;
+/** Without examples and links, and with what extensions mean without saying so: clients that validate would refuse it. */
+function completed(given: JsonMap, dialect: Dialect): JsonMap {
+  const { example: _example, externalDocs: _link, ...schema } = given;
+  const { properties, required } = schema;
   const complete = (part: unknown): JsonMap => completed(mapOf(part), dialect);
-  const own = {
-    ...schema,
-    ...(isMap(properties) && {
-      properties: Object.fromEntries(
-        Object.entries(properties).map(([name, part]) => [name, complete(part)]),
-      ),
-    }),
-    ...(isMap(items) && { items: complete(items) }),
-    ...(isMap(additionalProperties) && { additionalProperties: complete(additionalProperties) }),
-  };
+  const own: Record<string, unknown> =
+    schema['x-kubernetes-int-or-string'] === true ? withBothTypes(schema) : schema;
+  if (isMap(properties)) {
+    own['properties'] = Object.fromEntries(
+      Object.entries(properties).map(([name, part]) => [name, complete(part)]),
+    );
+  }
+  for (const key of ['items', 'additionalProperties', 'not', 'allOf', 'anyOf', 'oneOf']) {
+    const part = own[key];
+    if (isMap(part)) own[key] = complete(part);
+    else if (Array.isArray(part)) own[key] = part.map(complete);
+  }
   if (schema['x-kubernetes-embedded-resource'] !== true) return own;
   return {
     ...withProperties(own, metaOf('ObjectMeta', dialect)),
     required: [...new Set([...listOf(required), 'kind', 'apiVersion'])],
+  };
+}
+
+const bothTypes = [{ type: 'integer' }, { type: 'string' }];
+
+/** An int-or-string in words that every client knows: in `anyOf`, or first in `allOf` where that is taken. */
+function withBothTypes(schema: JsonMap): JsonMap {
+  const [anyOf, allOf] = [listOf(schema['anyOf']), listOf(schema['allOf'])];
+  if (equalJson(anyOf, bothTypes) || equalJson(mapOf(allOf[0])['anyOf'], bothTypes)) return schema;
+  return {
+    ...schema,
+    ...(anyOf.length === 0 ? { anyOf: bothTypes } : { allOf: [{ anyOf: bothTypes }, ...allOf] }),
   };
 }
 
