@@ -10,7 +10,8 @@ export type FieldErrorType =
   | 'TooLong'
   | 'TooMany'
   | 'NotFound'
-  | 'TypeInvalid';
+  | 'TypeInvalid'
+  | 'Internal';
 
 /** One broken rule, with the path of the field that broke it: `spec.containers[0].name`. */
 export interface FieldError {
@@ -36,6 +37,7 @@ const words: Readonly<
   TooMany: { reason: 'FieldValueTooMany', text: 'Too many', showsValue: true },
   NotFound: { reason: 'FieldValueNotFound', text: 'Not found', showsValue: true },
   TypeInvalid: { reason: 'FieldValueTypeInvalid', text: 'Invalid value', showsValue: true },
+  Internal: { reason: 'InternalError', text: 'Internal error', showsValue: false },
 };
 
 /** The `reason` of the Status cause. */

@@ -189,7 +189,11 @@ class SchemaWalk {
     const isResource = place.isRoot || schema['x-kubernetes-embedded-resource'] === true;
     const declaration = declarationOf(schema, isResource);
     const errors = this.ruleErrors;
-    if (declaration === undefined) return;
+    if (declaration === undefined) {
+      const detail =
+        'internal error: failed to construct type information for x-kubernetes-validations rules: unable to convert structural schema to CEL declarations';
+      return errors.add('Internal', `${place.field}.x-kubernetes-validations`, undefined, detail);
+    }
     const { cardinality } = place;
     const count = Number.isFinite(cardinality) ? cardinality : maxCountOf(schema, isResource);
     for (const [index, source] of rules.entries()) {

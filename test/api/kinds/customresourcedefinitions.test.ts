@@ -143,3 +143,15 @@ describe('customresourcedefinitions', () => {
     ],
   });
 });
+
+describe('rules on what has no type', () => {
+  const anything = { 'x-kubernetes-preserve-unknown-fields': true };
+  const refusal = `${schema}.properties[a].x-kubernetes-validations: Internal error: internal error: failed to construct type information...`;
+  behaves(customResourceDefinitions, {
+    takes: [withA({ type: 'object', ...anything, ...rule('true') })],
+    refuses: [
+      [withA({ ...anything, ...rule('true') }), refusal],
+      [withA({ type: 'array', items: anything, ...rule('true') }), refusal],
+    ],
+  });
+});
