@@ -8,6 +8,7 @@ import { internalForm } from '../schema/internal-form.ts';
 import { parseUrl } from '../url.ts';
 import { hasCondition, internalSpec } from './definition.ts';
 import { parseFieldPath } from './field-path.ts';
+import { runRulesOnDefaults } from './rules.ts';
 import { validateSchema } from './schema-validation.ts';
 
 /** The rules for a CustomResourceDefinition beyond its metadata; `old` is what an update changes. */
@@ -65,6 +66,20 @@ function checkSpec(spec: JsonMap, old: JsonMap | undefined, errors: FieldErrors)
   checkSchemaOf(spec['validation'], old?.['validation'], 'spec.validation', hasAnyStatus(spec), errors);
   checkVersionParts(spec, 'spec', mapOf(spec['validation']), errors);
   checkConversion(spec['conversion'], errors);
+  // Only rules that have been found sound are run.
+  if (errors.list.length > 0) return;
+  const before = schemasOf(old ?? {});
+  const changed = [...schemasOf(spec)].filter(([field, schema]) => !equalJson(schema, before.get(field)));
+  errors.addAll(runRulesOnDefaults(new Map(changed)));
+}
+
+/** By their fields. */
+function schemasOf(spec: JsonMap): ReadonlyMap<string, JsonMap> {
+  const schemaIn = (part: unknown): JsonMap => mapOf(mapOf(part)['openAPIV3Schema']);
+  const schemas = new Map([['spec.validation.openAPIV3Schema', schemaIn(spec['validation'])]]);
+  for (const [index, version] of listOf(spec['versions']).entries())
+    schemas.set(`spec.versions[${index}].schema.openAPIV3Schema`, schemaIn(mapOf(version)['schema']));
+  return schemas;
 }
 
 function hasAnyStatus(spec: JsonMap): boolean {

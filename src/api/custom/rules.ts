@@ -78,6 +78,34 @@ export function runRules(tree: RuleTree, value: unknown, old?: unknown): Verdict
   return { errors: run.errors.list, warnings: run.warnings.list };
 }
 
+/** What rules say of the defaults in these schemas, by their fields. One budget is for all: a definition may have thousands. */
+export function runRulesOnDefaults(schemas: ReadonlyMap<string, JsonMap>): readonly FieldError[] {
+  const run = new RulesRun();
+  const checkAll = (tree: RuleTree, field: string): void => {
+    const value = tree.schema['default'];
+    const errorsBefore = run.errors.list.length;
+    // As in a new object, and as in an update that leaves it alone.
+    for (const old of [undefined, value]) {
+      if (run.errors.list.length === errorsBefore)
+        run.check(tree, `${field}.default`, value, old, () => false);
+    }
+    if (tree.items !== undefined) checkAll(tree.items, `${field}.items`);
+    for (const [name, property] of tree.properties) checkAll(property, `${field}.properties[${name}]`);
+  };
+  // Rules above all defaults need not be compiled.
+  const search = (schema: JsonMap, field: string, isRoot = false): void => {
+    if (schema['default'] !== undefined) {
+      const tree = compileRules(schema, isRoot || schema['x-kubernetes-embedded-resource'] === true);
+      return tree && checkAll(tree, field);
+    }
+    if (isMap(schema['items'])) search(schema['items'], `${field}.items`);
+    for (const [name, property] of Object.entries(mapOf(schema['properties'])))
+      search(mapOf(property), `${field}.properties[${name}]`);
+  };
+  for (const [field, schema] of schemas) search(schema, field, true);
+  return run.errors.list;
+}
+
 const outOfBudget =
   'validation failed due to running out of cost budget, no further validation rules will be run';
 
