@@ -15,6 +15,8 @@ const properties = {
     format: 'duration',
     'x-kubernetes-validations': [{ rule: 'self == duration("48h")' }],
   },
+  open: { type: 'object', additionalProperties: true, properties: { filled } },
+  untyped: { 'x-kubernetes-preserve-unknown-fields': true, properties: { filled } },
   closed: { type: 'object', additionalProperties: false },
   listed: { type: 'string', nullable: true, enum: ['a', null] },
   combined: { type: 'string', nullable: true, anyOf: [{ enum: ['a'] }], not: { maxLength: 3 } },
@@ -74,4 +76,17 @@ it('reads durations as the real server does, in rules too', async () => {
     expect(await outcomeOf({ time })).toContain('must be of type duration');
   for (const twoDays of ['2d', '2 days', '1d24h']) expect(await outcomeOf({ twoDays })).toEqual({ twoDays });
   expect(await outcomeOf({ twoDays: '1w' })).toContain('failed rule');
+});
+
+it.each(['open', 'untyped'])(
+  'prunes and defaults the properties of what is %s, and keeps the rest',
+  async (name) => {
+    expect(await outcomeOf({ [name]: { filled: { stray: 1 }, other: 1 } })).toEqual({
+      [name]: { filled: { a: 'd' }, other: 1 },
+    });
+  },
+);
+
+it('lets what has properties but no type be something else than an object', async () => {
+  expect(await outcomeOf({ untyped: 5 })).toEqual({ untyped: 5 });
 });

@@ -79,7 +79,7 @@ export interface MapType {
 export interface VariantType {
   readonly kind: 'variant';
   readonly name: string;
-  readonly form: 'object|bool' | 'object|array' | 'object|[]string';
+  readonly form: 'object|bool' | 'object|array' | 'object|[]string' | 'object|any';
   /** The object. */
   readonly object: StructType;
 }

@@ -31,7 +31,8 @@ function objectStruct(schema: JsonMap, name: string, isKind: boolean): Struct {
     {
       parts: [],
       structType: schema['x-kubernetes-map-type'] === 'atomic' ? 'atomic' : undefined,
-      keepsUnknown: schema['x-kubernetes-preserve-unknown-fields'] === true,
+      keepsUnknown:
+        schema['x-kubernetes-preserve-unknown-fields'] === true || schema['additionalProperties'] === true,
       embedded: isKind,
     },
   );
@@ -58,6 +59,12 @@ function fieldOf(name: string, schema: JsonMap, required: boolean, path: string)
 
 function typeOf(schema: JsonMap, path: string): FieldType {
   if (schema['x-kubernetes-int-or-string'] === true) return { kind: 'scalar', scalar: 'IntOrString' };
+  const hasProperties = Object.keys(mapOf(schema['properties'])).length > 0;
+  if (hasProperties && textOf(schema['type']) === '') {
+    // The properties are for when it is an object; walkers pass over a variant that is anything else.
+    const object = { kind: 'struct', name: path, struct: objectStruct(schema, path, false) } as const;
+    return { kind: 'variant', name: path, form: 'object|any', object };
+  }
   switch (schema['type']) {
     case 'array':
       return {
@@ -71,7 +78,7 @@ function typeOf(schema: JsonMap, path: string): FieldType {
     case 'object': {
       const additional = schema['additionalProperties'];
       // What `false` forbids is not pruned: validation refuses it.
-      if (isMap(additional) || typeof additional === 'boolean') {
+      if (!hasProperties && (isMap(additional) || typeof additional === 'boolean')) {
         return {
           kind: 'map',
           element: isMap(additional) ? typeOf(additional, `${path}{}`) : { kind: 'scalar', scalar: 'any' },
