@@ -204,3 +204,16 @@ describe('a custom object', () => {
     );
   });
 });
+
+it('has no scale of an object without replicas, until somebody says how many', async () => {
+  const scale = { specReplicasPath: '.spec.count', statusReplicasPath: '.status.count' };
+  const h = await defining(undefined, { subresources: { scale } });
+  await h.must('POST', things, thing({}));
+  const path = `${things}/a/scale`;
+  const field = 'the spec replicas field ".spec.count"';
+  expect((await h.get(path)).json['message']).toBe(`Internal error occurred: ${field} does not exist`);
+  expect((await h.patch(path, {})).json['message']).toBe(`${field} cannot be empty`);
+  await h.patch(path, { spec: { replicas: 0 } });
+  expect((await h.must('GET', `${things}/a`))['spec']).toEqual({ count: 0 });
+  expect((await h.must('GET', path))['spec']).toEqual({});
+});

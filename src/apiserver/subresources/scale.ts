@@ -1,5 +1,5 @@
 import { columnDescription } from '../../api/schema/column-descriptions.ts';
-import { invalid } from '../../api/errors.ts';
+import { badRequest, internal, invalid } from '../../api/errors.ts';
 import { mapOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
 import { sinceText } from '../../api/kinds/cells.ts';
@@ -12,19 +12,31 @@ import { must } from '../../base/assert.ts';
 import type { View } from '../registry/preparation.ts';
 import type { SubresourceHandler } from './subresources.ts';
 
+/** Stands for replicas that a custom resource does not have, so that a patch that says none is told from one that says 0. */
+const unset = -(2 ** 31);
+
 /** How many there should be, apart from everything else (autoscaling/v1 Scale). */
 export const scale: SubresourceHandler = async (call, kind) => {
   const { info, registry } = call;
   const scaling = must(registry.resource.scaling, () => `${registry.resource.resource} do not scale`);
-  if (info.verb === 'get')
-    return call.answerWith(scaleOf(await registry.get(info.namespace, call.name), scaling));
+  const lacksReplicas = (object: ApiObject): boolean =>
+    registry.resource.isCustom === true && numberAt(object, scaling.specReplicas) === undefined;
+  const field = `the spec replicas field ".${scaling.specReplicas.join('.')}"`;
+  if (info.verb === 'get') {
+    const object = await registry.get(info.namespace, call.name);
+    if (lacksReplicas(object)) throw internal(`${field} does not exist`);
+    return call.answerWith(scaleOf(object, scaling));
+  }
   const change = call.ownedChangeOf(kind);
   const { object } = await registry.update(
     info.namespace,
     call.name,
     (current) => {
       const scaled = must(current, () => 'only what exists is scaled');
-      const shown = scaleOf(scaled, scaling);
+      const shown = {
+        ...scaleOf(scaled, scaling),
+        ...(lacksReplicas(scaled) && { spec: { replicas: unset } }),
+      };
       const owners = scaled.metadata.managedFields ?? [];
       const wanted = change({
         ...shown,
@@ -32,6 +44,7 @@ export const scale: SubresourceHandler = async (call, kind) => {
       }) as Scale;
       // Absent is 0, as Go's decoder has it.
       const replicas = (wanted as Partial<Scale>).spec?.replicas ?? 0;
+      if (replicas === unset && lacksReplicas(scaled)) throw badRequest(`${field} cannot be empty`);
       if (replicas < 0) {
         const detail = 'must be greater than or equal to 0';
         throw invalid(kind, call.name, [
@@ -86,7 +99,7 @@ function scaleOf(object: ApiObject, scaling: Scaling): Scale {
       resourceVersion,
       creationTimestamp,
     },
-    spec: replicas === undefined ? {} : { replicas },
+    spec: replicas === undefined || replicas === 0 ? {} : { replicas },
     status: {
       replicas: numberAt(object, scaling.statusReplicas) ?? 0,
       ...(selector !== '' && { selector }),
