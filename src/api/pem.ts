@@ -7,11 +7,14 @@ export interface PemBlock {
   readonly bytes: Uint8Array;
 }
 
-const block = /^-----BEGIN ([^\n]*)-----[ \t]*\r?\n(.*?)^-----END \1-----[ \t]*\r?$/gms;
+const block = /^-----BEGIN ([^\n]*)-----[ \t]*\r?\n(.*?)^-----END \1-----[ \t]*\r?$/ms;
 
 /** The blocks in `text`, in order; what is between them means nothing. */
 export function pemBlocks(text: string): readonly PemBlock[] {
-  return [...text.matchAll(block)].flatMap(([, type = '', content = '']) => {
+  // Each beginning that has no end would be read to the end of all.
+  return text.split(/^(?=-----BEGIN )/m).flatMap((part) => {
+    const [, type, content = ''] = block.exec(part) ?? [];
+    if (type === undefined) return [];
     const [, headers = '', body = ''] = /^((?:[^\n]*:[^\n]*\n)*)(.*)$/s.exec(content) ?? [];
     const bytes = decodeBase64(body.replaceAll(/\s/g, ''));
     return bytes === undefined ? [] : [{ type, hasHeaders: headers !== '', bytes }];
