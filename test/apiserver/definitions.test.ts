@@ -217,3 +217,32 @@ it('has no scale of an object without replicas, until somebody says how many', a
   expect((await h.must('GET', `${things}/a`))['spec']).toEqual({ count: 0 });
   expect((await h.must('GET', path))['spec']).toEqual({});
 });
+
+it('serves a definition when its conversion webhook has a bundle that can be read, and lets it keep one', async () => {
+  const h = await Harness.start();
+  const path = `${definitions}/things.example.com`;
+  const trusting = (pem: string): Json => {
+    const webhook = {
+      conversionReviewVersions: ['v1'],
+      clientConfig: { url: 'https://a/b', caBundle: btoa(pem) },
+    };
+    return {
+      ...definition(),
+      spec: { ...definition()['spec'], conversion: { strategy: 'Webhook', webhook } },
+    };
+  };
+  await h.must('POST', definitions, trusting('\n'));
+  await settle();
+  expect((await h.must('GET', path))['status'].conditions[1]).toMatchObject({
+    type: 'Established',
+    status: 'False',
+    reason: 'InvalidCABundle',
+  });
+  expect((await h.get(things)).status).toBe(404);
+  await h.patch(path, trusting('-----BEGIN CERTIFICATE-----\nMAA=\n-----END CERTIFICATE-----\n'));
+  await settle();
+  expect((await h.get(things)).status).toBe(200);
+  expect((await h.patch(path, trusting('\n'))).json['message']).toContain(
+    'caBundle: Invalid value: "Cg==": unable to load root certificates: unable to parse bytes as PEM block',
+  );
+});

@@ -2,6 +2,7 @@ import { withCondition } from '../conditions.ts';
 import type { Condition } from '../conditions.ts';
 import { equalJson, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { bundleProblem, conversionBundleOf } from './conversion-bundle.ts';
 import { approvalOf } from './definition-validation.ts';
 
 /** The finalizer that keeps a definition until all of its objects are gone. */
@@ -23,9 +24,10 @@ export function statusOf(definition: JsonMap, others: readonly JsonMap[], now: s
     .map(mapOf)
     .some((one) => one['type'] === 'Established' && one['status'] === 'True');
   if (!isEstablished) {
+    const named = bundleProblem(conversionBundleOf(definition)) === undefined ? established : invalidBundle;
     next = withCondition(
       next,
-      { type: 'Established', ...(conflict === undefined ? established : notAccepted) },
+      { type: 'Established', ...(conflict === undefined ? named : notAccepted) },
       now,
     );
   }
@@ -46,6 +48,11 @@ const notAccepted = {
   status: 'False',
   reason: 'NotAccepted',
   message: 'not all names are accepted',
+} as const;
+const invalidBundle = {
+  status: 'False',
+  reason: 'InvalidCABundle',
+  message: 'The conversion webhook CABundle is invalid',
 } as const;
 
 const approvals = {

@@ -6,6 +6,7 @@ import { dns1035LabelProblems, dnsSubdomainProblems } from '../names.ts';
 import { isRepeatedAt } from '../repeats.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { parseUrl } from '../url.ts';
+import { bundleProblem, conversionBundleOf } from './conversion-bundle.ts';
 import { hasCondition, internalSpec } from './definition.ts';
 import { parseFieldPath } from './field-path.ts';
 import { runRulesOnDefaults } from './rules.ts';
@@ -16,6 +17,7 @@ export function validateDefinition(definition: JsonMap, old?: JsonMap): readonly
   const errors = new FieldErrors();
   const spec = mapOf(definition['spec']);
   checkSpec(internalSpec(spec), old === undefined ? undefined : internalSpec(mapOf(old['spec'])), errors);
+  if (old !== undefined) checkBundle(definition, old, errors);
   if (old !== undefined) checkImmutable(spec, old, errors);
   const status = mapOf(definition['status']);
   checkNames(mapOf(status['acceptedNames']), 'status.acceptedNames', errors);
@@ -331,6 +333,19 @@ function checkUrl(url: string, field: string, errors: FieldErrors): void {
   else if (parsed.value.scheme !== 'https') {
     errors.invalid(field, `'https' is the only allowed URL scheme${form}`, parsed.value.scheme);
   } else if (parsed.value.host === '') errors.invalid(field, `host must be specified${form}`, '');
+}
+
+/** A definition that is served does not lose a sound bundle. One that is not yet served waits for it. */
+function checkBundle(definition: JsonMap, old: JsonMap, errors: FieldErrors): void {
+  if (!hasCondition(old, 'Established') || bundleProblem(conversionBundleOf(old)) !== undefined) return;
+  const bundle = conversionBundleOf(definition);
+  const problem = bundleProblem(bundle);
+  if (problem === undefined) return;
+  errors.invalid(
+    'spec.conversion.webhookClientConfig.caBundle',
+    `unable to load root certificates: ${problem}`,
+    bundle,
+  );
 }
 
 /** What the keys and the kind of stored objects depend on. */

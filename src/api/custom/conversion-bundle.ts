@@ -1,0 +1,23 @@
+import { decodeBase64 } from '../../base/base64.ts';
+import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
+import { mapOf, textOf } from '../json.ts';
+import type { JsonMap } from '../json.ts';
+import { isDerSequence, pemBlocks } from '../pem.ts';
+
+/** The `caBundle` of a definition's conversion webhook, in base64; '' = none. */
+export function conversionBundleOf(definition: JsonMap): string {
+  const { webhook } = mapOf(mapOf(definition['spec'])['conversion']);
+  return textOf(mapOf(mapOf(webhook)['clientConfig'])['caBundle']);
+}
+
+/** Why no authority can be read from it, as client-go says it. Manifests often hold a line break until somebody fills it in. */
+export function bundleProblem(bundle: string): string | undefined {
+  if (bundle === '') return undefined;
+  const blocks = pemBlocks(decodeUtf8(decodeBase64(bundle) ?? emptyBytes));
+  const certificates = blocks.filter(({ type, hasHeaders }) => type === 'CERTIFICATE' && !hasHeaders);
+  if (certificates.some(({ bytes }) => isDerSequence(bytes))) return undefined;
+  if (blocks.length === 0) return 'unable to parse bytes as PEM block';
+  return certificates.length === 0
+    ? 'no valid certificate authority data seen'
+    : 'failed to parse certificate: x509: malformed certificate';
+}
