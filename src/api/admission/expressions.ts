@@ -5,6 +5,7 @@ import {
   bool,
   dyn,
   int,
+  isSameType,
   listOf as listType,
   mapOf as mapType,
   string,
@@ -99,10 +100,9 @@ export class ExpressionRules {
       return undefined;
     }
     const { type } = program.value;
-    const names = results.map(typeText);
-    if (results.length > 0 && !names.includes(typeText(type))) {
-      const wanted = names.length === 1 ? names[0]! : `one of [${names.join(' ')}]`;
-      this.#errors.invalid(field, `must evaluate to ${wanted}`, source);
+    if (results.length > 0 && !results.some((result) => isSameType(result, type))) {
+      const wanted = results.length === 1 ? nameOf(results[0]!) : `one of [${results.map(nameOf).join(' ')}]`;
+      this.#errors.invalid(field, `must evaluate to ${wanted} but got ${nameOf(type)}`, source);
     }
     return type;
   }
@@ -135,6 +135,10 @@ export class ExpressionRules {
       names.add(name);
     });
   }
+}
+
+function nameOf(type: Type): string {
+  return type.kind === 'null' ? 'null_type' : typeText(type);
 }
 
 const reserved: ReadonlySet<string> = new Set(

@@ -61,7 +61,7 @@ describe('webhooks', () => {
             { name: 'a', expression: 'nobody.x' },
           ],
         }),
-        'webhooks[0].matchConditions[0].expression: Invalid value: "1": must evaluate to bool',
+        'webhooks[0].matchConditions[0].expression: Invalid value: "1": must evaluate to bool but got int',
         'webhooks[0].matchConditions[1].expression: Invalid value: "nobody.x": compilation failed: ERROR: <input>:1:1: undeclared reference...',
         'webhooks[0].matchConditions[1].name: Duplicate value: "a"',
       ],
