@@ -17,6 +17,7 @@ import type { FieldErrors } from '../field-errors.ts';
 import { listOf, textOf } from '../json.ts';
 import { qualifiedNameProblems } from '../names.ts';
 import { eachAt } from '../pods/each.ts';
+import { mutationAdditions } from './mutation-types.ts';
 
 const conditionsMax = 64;
 
@@ -94,7 +95,21 @@ export class ExpressionRules {
 
   /** `results` are the types that it may give; none = any. Returns the type, if it has one. */
   check(source: string, field: string, results: readonly Type[]): Type | undefined {
-    const program = compile(source, this.#environment);
+    return this.#check(source, field, results, this.#environment);
+  }
+
+  /** Only mutations may make objects. */
+  checkMutation(source: string, field: string, result: Type): void {
+    this.#check(source, field, [result], environmentOf(this.#environment.variables, mutationAdditions));
+  }
+
+  #check(
+    source: string,
+    field: string,
+    results: readonly Type[],
+    environment: Environment,
+  ): Type | undefined {
+    const program = compile(source, environment);
     if (!program.ok) {
       this.#errors.invalid(field, `compilation failed: ${program.error}`, source);
       return undefined;

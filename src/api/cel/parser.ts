@@ -200,7 +200,7 @@ class Parser {
           this.#list(')', () => this.#expression()),
         ),
       );
-    const struct = this.#structExpression(at, text);
+    const struct = this.#structExpression(text);
     if (struct !== undefined) return struct;
     if (reserved.has(text)) throw new SyntaxIssue(at, `reserved identifier: ${text}`);
     return { kind: 'identifier', at, name: text };
@@ -254,7 +254,7 @@ class Parser {
   }
 
   /** `Name{` or `A.b.Name{`, if that is what comes. */
-  #structExpression(at: number, first: string): StructExpression | undefined {
+  #structExpression(first: string): StructExpression | undefined {
     let end = this.#at;
     let name = first;
     while (this.#tokens[end]!.text === '.' && this.#tokens[end + 1]!.kind === 'identifier') {
@@ -270,7 +270,7 @@ class Parser {
       const colon = this.#expect(':');
       return { at: colon.at, name: text, value: this.#expression(), isOptional };
     };
-    return { kind: 'struct', at, name, fields: this.#list('}', field, true) };
+    return { kind: 'struct', at: open.at, name, fields: this.#list('}', field, true) };
   }
 }
 

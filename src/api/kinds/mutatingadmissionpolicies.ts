@@ -1,5 +1,6 @@
 import { dictionary } from '../../base/dictionary.ts';
 import { ExpressionRules } from '../admission/expressions.ts';
+import { applyConfigurationType, jsonPatchType } from '../admission/mutation-types.ts';
 import { checkPolicySpec, paramKindText, withPolicyDefaults } from '../admission/policies.ts';
 import { checkMutableOperations } from '../admission/rules.ts';
 import { FieldErrors } from '../field-errors.ts';
@@ -38,7 +39,9 @@ export const mutatingPolicies: Resource = define(
       if (listOf(spec['mutations']).length === 0) {
         errors.required('spec.mutations', 'mutations must contain at least one item');
       }
-      eachAt(spec['mutations'], 'spec.mutations', (one, path) => checkMutation(one, path, errors));
+      eachAt(spec['mutations'], 'spec.mutations', (one, path) =>
+        checkMutation(one, path, expressions, errors),
+      );
       errors.oneOf('spec.reinvocationPolicy', spec['reinvocationPolicy'], ['IfNeeded', 'Never']);
       return errors.list;
     },
@@ -51,13 +54,21 @@ const ways = dictionary<string>({
   JSONPatch: 'jsonPatch',
 });
 
-function checkMutation(mutation: JsonMap, path: string, errors: FieldErrors): void {
+function checkMutation(
+  mutation: JsonMap,
+  path: string,
+  expressions: ExpressionRules,
+  errors: FieldErrors,
+): void {
   const type = textOf(mutation['patchType']);
   const field = ways[type];
   if (field === undefined) return errors.oneOf(`${path}.patchType`, type, Object.keys(ways));
   const way = mutation[field];
+  const source = textOf(mapOf(way)['expression']).trim();
+  const result = type === 'JSONPatch' ? jsonPatchType : applyConfigurationType;
   if (!isMap(way)) errors.required(`${path}.${field}`, `must be specified when patchType is ${type}`);
-  else if (textOf(way['expression']).trim() === '') errors.required(`${path}.${field}.expression`);
+  else if (source === '') errors.required(`${path}.${field}.expression`);
+  else expressions.checkMutation(source, `${path}.${field}.expression`, result);
   for (const other of Object.values(ways)) {
     if (other === field || mutation[other] === undefined) continue;
     errors.invalid(`${path}.${other}`, `must not be specified when patchType is ${type}`, `{${other}}`);

@@ -127,7 +127,36 @@ describe('policies', () => {
     ],
     rows: [[policy({ paramKind: { apiVersion: 'v1', kind: 'ConfigMap' } }), ['x', 1, 'v1/ConfigMap', '60s']]],
   });
-  const mutation = { patchType: 'JSONPatch', jsonPatch: { expression: '[]' } };
+  const mutation = {
+    patchType: 'JSONPatch',
+    jsonPatch: { expression: "[JSONPatch{op: 'remove', path: '/a'}]" },
+  };
+  const mutating = (change: Snippet): Snippet => policy({ reinvocationPolicy: 'Never', mutations: [change] });
+  const patching = (expression: string): Snippet =>
+    mutating({ patchType: 'JSONPatch', jsonPatch: { expression } });
+  const applying = (expression: string): Snippet =>
+    mutating({ patchType: 'ApplyConfiguration', applyConfiguration: { expression } });
+  behaves(mutatingPolicies, {
+    takes: [applying("Object{spec: Object.spec{a: jsonpatch.escapeKey('/')}}")],
+    refuses: [
+      [
+        patching('[]'),
+        'spec.mutations[0].jsonPatch.expression: Invalid value: "[]": must evaluate to list(JSONPatch) but got list(dyn)',
+      ],
+      [
+        patching('[JSONPatch{op: 1}]'),
+        `spec.mutations[0].jsonPatch.expression: Invalid value: "[JSONPatch{op: 1}]": compilation failed: ERROR: <input>:1:14: expected type of field 'op' is 'string'...`,
+      ],
+      [
+        applying('object'),
+        'spec.mutations[0].applyConfiguration.expression: Invalid value: "object": must evaluate to Object but got dyn',
+      ],
+      [
+        applying('Foo{}'),
+        `spec.mutations[0].applyConfiguration.expression: Invalid value: "Foo{}": compilation failed: ERROR: <input>:1:4: undeclared reference to 'Foo'...`,
+      ],
+    ],
+  });
   behaves(mutatingPolicies, {
     takes: [policy({ reinvocationPolicy: 'Never', mutations: [mutation] })],
     refuses: [

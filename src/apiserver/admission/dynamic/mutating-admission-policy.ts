@@ -1,9 +1,5 @@
+import { mutationAdditions } from '../../../api/admission/mutation-types.ts';
 import { jsonOfResult } from '../../../api/cel/cel.ts';
-import { traversal } from '../../../api/cel/cost.ts';
-import type { Environment } from '../../../api/cel/environment.ts';
-import { global } from '../../../api/cel/functions.ts';
-import { dyn, string } from '../../../api/cel/types.ts';
-import type { ObjectType, Type } from '../../../api/cel/types.ts';
 import { tryOperations } from '../../../api/json-patch.ts';
 import { equalJson, listOf, mapOf, textOf } from '../../../api/json.ts';
 import type { JsonMap } from '../../../api/json.ts';
@@ -22,30 +18,7 @@ import { boundPolicies, failsOpen, policyKinds } from './policies.ts';
 import type { BoundPolicy } from './policies.ts';
 import { asRequested, inVersion } from './request-versions.ts';
 
-/** Types whose fields are not declared have any. */
-class AnyFields extends Map<string, Type> {
-  override get(): Type {
-    return dyn;
-  }
-  override has(): boolean {
-    return true;
-  }
-}
-
-/** `Object{spec: Object.spec{…}}` is a part of the object, `JSONPatch{op: …}` one operation on it. */
-function findStruct(name: string): ObjectType | undefined {
-  if (name !== 'JSONPatch' && name !== 'Object' && !name.startsWith('Object.')) return undefined;
-  return { kind: 'object', name, fields: new AnyFields() };
-}
-
-const environment: Environment = environmentWith({
-  findStruct,
-  functions: {
-    'jsonpatch.escapeKey': [
-      global([string], string, (key) => key.replaceAll('~', '~0').replaceAll('/', '~1'), traversal(0)),
-    ],
-  },
-});
+const environment = environmentWith(mutationAdditions);
 
 /** Changes objects as the cluster's own policies say: by parts that are merged into them, or by JSON patches. */
 export function mutatingAdmissionPolicy(context: AdmissionContext): AdmissionPlugin {
