@@ -109,7 +109,7 @@ export class ExpressionRules {
     results: readonly Type[],
     environment: Environment,
   ): Type | undefined {
-    const program = compile(source, environment);
+    const program = compile(source, { ...environment, isStrict: true });
     if (!program.ok) {
       this.#errors.invalid(field, `compilation failed: ${program.error}`, source);
       return undefined;

@@ -8,6 +8,7 @@ import { kubernetesLibrary } from './environment.ts';
 import type { Declaration, Environment } from './environment.ts';
 import { estimateCost } from './estimator.ts';
 import { EvaluationError, CostExceeded } from './failure.ts';
+import { formatIssues } from './format-issues.ts';
 import { issueText, SyntaxIssue, tooComplex } from './issues.ts';
 import type { Issue } from './issues.ts';
 import { jsonOfValue } from './json-values.ts';
@@ -71,7 +72,7 @@ const sourceLengthMax = 100_000;
 /** Kubernetes' functions, these variables, and whatever functions and types a use of its own adds. */
 export function environmentOf(
   variables: Readonly<Record<string, Declaration>>,
-  additions: Partial<Pick<Environment, 'functions' | 'findStruct' | 'untraced'>> = {},
+  additions: Partial<Pick<Environment, 'functions' | 'findStruct' | 'untraced' | 'isStrict'>> = {},
 ): Environment {
   const { functions = {}, ...rest } = additions;
   return { variables, functions: { ...kubernetesLibrary, ...functions }, ...rest };
@@ -100,6 +101,7 @@ function programOf(source: string, environment: Environment): Result<Program, st
   const issues: Issue[] = [];
   const checked = check(root, environment, issues);
   if (issues.length === 0) issues.push(...metered(effortMax, () => literalIssues(checked)).value);
+  if (issues.length === 0 && environment.isStrict === true) issues.push(...formatIssues(checked));
   if (issues.length > 0) return err(issueText(source, issues));
   const { run, slotCount } = plan(checked);
   return ok({

@@ -39,6 +39,11 @@ export interface Environment {
    * It is `self`, and wrong; but rules that people ship are within their budget only so.
    */
   readonly untraced?: Declaration;
+  /**
+   * The source is being written: what Kubernetes refuses then is refused, though it could run. Not for what is stored, which
+   * may be run with less known of its variables' types.
+   */
+  readonly isStrict?: boolean;
   /** Types of which a source may make objects: `Object.spec{…}`. */
   findStruct?(name: string): ObjectType | undefined;
 }

@@ -22,11 +22,16 @@ export interface Rule {
   readonly fieldPath: string;
 }
 
-/** Compiles the rule `source` on values of the schema that `declaration` was made of. */
-export function compileRule(source: JsonMap, declaration: Declaration, schema: JsonMap): Rule {
+/** Compiles the rule `source` on values of the schema that `declaration` was made of. `isStrict`: it is being written. */
+export function compileRule(
+  source: JsonMap,
+  declaration: Declaration,
+  schema: JsonMap,
+  isStrict = false,
+): Rule {
   const hasOptionalOldSelf = source['optionalOldSelf'] === true;
   const oldSelf = hasOptionalOldSelf ? { ...declaration, type: optionalOf(declaration.type) } : declaration;
-  const environment = environmentOf({ self: declaration, oldSelf }, { untraced: declaration });
+  const environment = environmentOf({ self: declaration, oldSelf }, { untraced: declaration, isStrict });
   const program = compile(textOf(source['rule']), environment);
   const path = parseFieldPath(textOf(source['fieldPath']).trim(), schema);
   return {

@@ -198,7 +198,7 @@ class SchemaWalk {
     const count = Number.isFinite(cardinality) ? cardinality : maxCountOf(schema, isResource);
     for (const [index, source] of rules.entries()) {
       const field = `${place.field}.x-kubernetes-validations[${index}]`;
-      const rule = compileRule(source, declaration, schema);
+      const rule = compileRule(source, declaration, schema, true);
       const shown = inGo(source);
       this.#checkCost('estimated rule cost', `${field}.rule`, times(rule.program?.maxCost ?? 0, count));
       if (rule.problem !== undefined) errors.invalid(`${field}.rule`, rule.problem, shown);

@@ -24,8 +24,8 @@ const self = declarationOf(
 )!;
 
 /** What is wrong, with line and column. */
-function complaint(source: string): string {
-  const program = compile(source, environmentOf({ self }));
+function complaint(source: string, isStrict = false): string {
+  const program = compile(source, environmentOf({ self }, { isStrict }));
   return program.ok ? '' : program.error.split('\n')[0]!.replace('ERROR: <input>:', '');
 }
 
@@ -110,4 +110,24 @@ it('takes the names of a resource as its schema declares them, if it declares al
     declarationOf({ type: 'object', properties }, true)?.fields?.get('kind')?.maxSize;
   expect(kindSize({ kind: text, apiVersion: text, metadata })).toBe(40);
   expect(kindSize({ kind: text, metadata })).toBeGreaterThan(3_000_000);
+});
+
+describe('what is wrong only with a source that is being written', () => {
+  it.each([
+    [
+      "'%d'.format([self.name])",
+      '1:18: error during formatting: decimal clause can only be used on integers, was given string',
+    ],
+    [
+      "'%s'.format([[url('/a')]])",
+      expect.stringMatching(/^1:18: .* string clause .*, was given kubernetes.URL$/),
+    ],
+    ["'%d %d'.format([1])", '1:15: index 1 out of range'],
+    ["'%d'.format([1, 2])", '1:12: too many arguments supplied to string.format (expected 1, got 2)'],
+    ["'%5d'.format([1])", '1:13: could not parse formatting clause: unrecognized formatting clause "5"'],
+    ["'%'.format([1])", '1:11: unexpected end of string'],
+    ["'%% %d %.1f %s'.format([self.port, 1.0, [1, self.port]])", ''],
+  ])('%s', (source, expected) => {
+    expect([complaint(source, true), complaint(source)]).toEqual([expected, '']);
+  });
 });

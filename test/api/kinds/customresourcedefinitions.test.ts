@@ -177,3 +177,10 @@ describe('defaults are held to the rules', () => {
     ],
   });
 });
+
+describe('rules that are being written', () => {
+  const refusal = `${schema}.properties[a].x-kubernetes-validations[0].rule: Invalid value: ...`;
+  behaves(customResourceDefinitions, {
+    refuses: [[withA({ ...text, maxLength: 9, ...rule("'%d'.format([self]) != ''") }), refusal]],
+  });
+});

@@ -1,4 +1,5 @@
 import { decodeUtf8, encodeUtf8, toHex } from '../../../base/bytes.ts';
+import { dictionary } from '../../../base/dictionary.ts';
 import { compareStrings } from '../../../base/order.ts';
 import { spendOn } from '../effort.ts';
 import { EvaluationError } from '../failure.ts';
@@ -8,6 +9,23 @@ import { convertedText } from './conversions.ts';
 
 /** JavaScript writes no more digits. */
 const precisionMax = 100;
+
+const hexadecimalSentence = 'only integers, byte buffers, and strings can be formatted as hex';
+
+/** By its verb: the kinds of types that a clause takes, and what it says to others. */
+export const clauses = dictionary<readonly [kinds: string, sentence: string]>({
+  s: [
+    'string bool bytes int uint double map list type duration timestamp null',
+    'string clause can only be used on strings, bools, bytes, ints, doubles, maps, lists, types, durations, and timestamps',
+  ],
+  d: ['int uint', 'decimal clause can only be used on integers'],
+  f: ['double string', 'fixed-point clause can only be used on doubles'],
+  e: ['double string', 'scientific clause can only be used on doubles'],
+  b: ['int uint bool', 'only integers and bools can be formatted as binary'],
+  o: ['int uint', 'octal clause can only be used on integers'],
+  x: ['int uint string bytes', hexadecimalSentence],
+  X: ['int uint string bytes', hexadecimalSentence],
+});
 
 /** `'%s has %d'.format([name, count])` */
 export function formatText(format: string, values: List): string {
@@ -27,18 +45,18 @@ function formatOne(value: Value, verb: string, precision: number): string {
     case 'd':
       if (typeof value === 'bigint') return String(value);
       if (value instanceof Uint) return String(value.value);
-      throw unfit('decimal clause can only be used on integers', value);
+      throw unfit(verb, value);
     case 'f':
-      return real(value, 'fixed-point clause can only be used on doubles').toFixed(precision);
+      return real(value, verb).toFixed(precision);
     case 'e':
-      return real(value, 'scientific clause can only be used on doubles')
+      return real(value, verb)
         .toExponential(precision)
         .replace(/e([+-])(\d)$/, 'e$10$2');
     case 'b':
       if (typeof value === 'boolean') return value ? '1' : '0';
-      return based(value, 2, 'only integers and bools can be formatted as binary');
+      return based(value, 2, verb);
     case 'o':
-      return based(value, 8, 'octal clause can only be used on integers');
+      return based(value, 8, verb);
     case 'x':
     case 'X': {
       const text =
@@ -46,7 +64,7 @@ function formatOne(value: Value, verb: string, precision: number): string {
           ? toHex(encodeUtf8(value))
           : value instanceof Uint8Array
             ? toHex(value)
-            : based(value, 16, 'only integers, byte buffers, and strings can be formatted as hex');
+            : based(value, 16, verb);
       return verb === 'X' ? text.toUpperCase() : text;
     }
     default:
@@ -56,19 +74,19 @@ function formatOne(value: Value, verb: string, precision: number): string {
   }
 }
 
-function unfit(sentence: string, value: Value): EvaluationError {
-  return new EvaluationError(`error during formatting: ${sentence}, was given ${typeNameOf(value)}`);
+function unfit(verb: string, value: Value): EvaluationError {
+  return new EvaluationError(`error during formatting: ${clauses[verb]![1]}, was given ${typeNameOf(value)}`);
 }
 
-function real(value: Value, sentence: string): number {
-  if (!isNumber(value)) throw unfit(sentence, value);
+function real(value: Value, verb: string): number {
+  if (!isNumber(value)) throw unfit(verb, value);
   return Number(value instanceof Uint ? value.value : value);
 }
 
-function based(value: Value, base: number, sentence: string): string {
+function based(value: Value, base: number, verb: string): string {
   if (typeof value === 'bigint') return value.toString(base);
   if (value instanceof Uint) return value.value.toString(base);
-  throw unfit(sentence, value);
+  throw unfit(verb, value);
 }
 
 function shown(value: Value, isInside: boolean): string {
