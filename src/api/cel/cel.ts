@@ -12,6 +12,7 @@ import { formatIssues } from './format-issues.ts';
 import { issueText, SyntaxIssue, tooComplex } from './issues.ts';
 import type { Issue } from './issues.ts';
 import { jsonOfValue } from './json-values.ts';
+import { mixtureIssues } from './mixture-issues.ts';
 import { parse } from './parser.ts';
 import { plan } from './planner.ts';
 import type { Type } from './types.ts';
@@ -101,7 +102,8 @@ function programOf(source: string, environment: Environment): Result<Program, st
   const issues: Issue[] = [];
   const checked = check(root, environment, issues);
   if (issues.length === 0) issues.push(...metered(effortMax, () => literalIssues(checked)).value);
-  if (issues.length === 0 && environment.isStrict === true) issues.push(...formatIssues(checked));
+  if (issues.length === 0 && environment.isStrict === true)
+    issues.push(...mixtureIssues(checked), ...formatIssues(checked));
   if (issues.length > 0) return err(issueText(source, issues));
   const { run, slotCount } = plan(checked);
   return ok({

@@ -48,6 +48,8 @@ export interface Checked {
   readonly constants: ReadonlyMap<Expression, TypeValue>;
   /** The variables of the environment that it reads. */
   readonly variables: ReadonlySet<string>;
+  /** Lists and maps that are written out, but for those that format() is given: they may hold anything. */
+  readonly aggregates: readonly (ListExpression | MapExpression)[];
 }
 
 const namedTypes: ReadonlyMap<string, Type> = new Map(
@@ -80,6 +82,7 @@ class Checker {
   readonly #namespaced = new Set<Expression>();
   readonly #constants = new Map<Expression, TypeValue>();
   readonly #variables = new Set<string>();
+  readonly #aggregates: (ListExpression | MapExpression)[] = [];
   /** Of comprehensions, the innermost last. */
   readonly #scopes: ReadonlyMap<string, Type>[] = [];
   /** How many calls of format() are around: their lists may hold anything. */
@@ -101,6 +104,7 @@ class Checker {
       namespaced: this.#namespaced,
       constants: this.#constants,
       variables: this.#variables,
+      aggregates: this.#aggregates,
     };
   }
 
@@ -108,6 +112,8 @@ class Checker {
     this.#substitution.grant(stepsPerExpressionMax);
     const type = this.#typeOf(expression);
     this.#types.set(expression, type);
+    const isAggregate = expression.kind === 'list' || expression.kind === 'map';
+    if (isAggregate && this.#formatDepth === 0) this.#aggregates.push(expression);
     return type;
   }
 
@@ -373,7 +379,8 @@ class Checker {
   }
 }
 
-function unwrapped(type: Type): Type | undefined {
+/** What an optional value has in it; undefined for other types. */
+export function unwrapped(type: Type): Type | undefined {
   return type.kind === 'opaque' && type.name === 'optional_type' ? type.parameters[0] : undefined;
 }
 

@@ -1,0 +1,29 @@
+import type { Expression } from './ast.ts';
+import { unwrapped } from './checker.ts';
+import type { Checked } from './checker.ts';
+import type { Issue } from './issues.ts';
+import { isSameType, typeText } from './types.ts';
+
+interface Part {
+  readonly value: Expression;
+  readonly isOptional?: boolean;
+}
+
+/** Lists and maps whose parts go together but are not of the very same type: `['a', object.name]`, where one is dyn. */
+export function mixtureIssues({ aggregates, types }: Checked): readonly Issue[] {
+  const typeOf = ({ value, isOptional }: Part) => {
+    const type = types.get(value)!;
+    return isOptional === true ? (unwrapped(type) ?? type) : type;
+  };
+  const issuesOf = (parts: readonly Part[]): readonly Issue[] => {
+    const stranger = parts.find((part) => !isSameType(typeOf(parts[0]!), typeOf(part)));
+    if (stranger === undefined) return [];
+    const [wanted, found] = [parts[0]!, stranger].map(typeOf).map(typeText);
+    return [{ at: stranger.value.at, message: `expected type '${wanted}' but found '${found}'` }];
+  };
+  return aggregates.flatMap((aggregate) =>
+    aggregate.kind === 'list'
+      ? issuesOf(aggregate.elements)
+      : [aggregate.entries.map(({ key }) => ({ value: key })), aggregate.entries].flatMap(issuesOf),
+  );
+}
