@@ -3,6 +3,7 @@ import type { Result } from '../../base/result.ts';
 import { isTooDeep } from '../nesting.ts';
 import { check } from './checker.ts';
 import type { Checked } from './checker.ts';
+import { constantProblem } from './constant-problem.ts';
 import { effortPerCost, metered } from './effort.ts';
 import { kubernetesLibrary } from './environment.ts';
 import type { Declaration, Environment } from './environment.ts';
@@ -46,6 +47,8 @@ export interface Program {
   readonly variables: ReadonlySet<string>;
   /** What a run costs at most; Infinity when nothing bounds it. */
   readonly maxCost: number;
+  /** Why the real server would not take it though it compiles: a constant cannot be read. Only in a strict environment. */
+  readonly problem: string | undefined;
   run(variable: (name: string) => Value | undefined, costMax?: number): Run;
 }
 
@@ -110,6 +113,8 @@ function programOf(source: string, environment: Environment): Result<Program, st
     type: checked.types.get(root)!,
     variables: checked.variables,
     maxCost: estimateCost(checked, environment).max,
+    problem:
+      environment.isStrict === true ? metered(effortMax, () => constantProblem(checked)).value : undefined,
     run(variable, costMax = callCostMax) {
       const frame = { variable, locals: Array.from({ length: slotCount }, () => null), cost: 0, costMax };
       const { value: result, effort } = metered(costMax * effortPerCost, () => outcomeOf(() => run(frame)));

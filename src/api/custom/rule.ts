@@ -62,5 +62,8 @@ function checked(
   prefix: string,
 ): Pick<Rule, 'program' | 'problem'> {
   if (!program.ok) return { problem: `${prefix}compilation failed: ${program.error}` };
-  return program.value.type.kind === kind ? { program: program.value } : { problem: wrongKind };
+  const { type, problem } = program.value;
+  if (type.kind !== kind) return { problem: wrongKind };
+  if (problem !== undefined) return { problem: `${prefix || 'program '}instantiation failed: ${problem}` };
+  return { program: program.value };
 }

@@ -134,3 +134,15 @@ describe('what is wrong only with a source that is being written', () => {
     expect([complaint(source, true), complaint(source)]).toEqual([expected, '']);
   });
 });
+
+it.each([
+  ["int(string('a'))", "type conversion error from 'string' to 'int'"],
+  ["object.name.find('(')", 'error parsing regexp: missing closing ): `(`'],
+  ["matches('a', '(')", 'error parsing regexp: missing closing ): `(`'],
+])('reads the constant in %s when a policy is written', (source, problem) => {
+  const errors = new FieldErrors();
+  new ExpressionRules(false, errors).check(source, 'a', []);
+  expect(errors.list).toMatchObject([
+    { type: 'Internal', detail: `program instantiation failed: ${problem}` },
+  ]);
+});

@@ -181,6 +181,9 @@ describe('defaults are held to the rules', () => {
 describe('rules that are being written', () => {
   const refusal = `${schema}.properties[a].x-kubernetes-validations[0].rule: Invalid value: ...`;
   behaves(customResourceDefinitions, {
-    refuses: [[withA({ ...text, maxLength: 9, ...rule("'%d'.format([self]) != ''") }), refusal]],
+    refuses: [
+      [withA({ ...text, maxLength: 9, ...rule("'%d'.format([self]) != ''") }), refusal],
+      [withA({ ...text, ...rule("int('a') > 0") }), refusal],
+    ],
   });
 });
