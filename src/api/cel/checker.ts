@@ -306,7 +306,7 @@ class Checker {
     if (previous === undefined) return next;
     if (this.#substitution.accepts([previous], [next])) return isDynamic(next) ? next : previous;
     if (this.#formatDepth > 0) return dyn;
-    const [wanted, found] = [this.#resolved(previous), this.#resolved(next)].map(typeText);
+    const [wanted, found] = [previous, next].map((type) => typeText(this.#substitution.resolve(type, true)));
     this.#say(at, `expected type '${wanted}' but found '${found}'`);
     return previous;
   }

@@ -40,6 +40,7 @@ describe('what is wrong with a source', () => {
       'self.name.all(x, x)',
       "1:5: expression of type 'string' cannot be range of a comprehension (must be list, map, or dynamic)",
     ],
+    ['[1, []]', "1:5: expected type 'int' but found 'list(dyn)'"],
     ['self.size.foo', "1:10: type 'int' does not support field selection"],
     [
       'self.name.startsWith(1)',
