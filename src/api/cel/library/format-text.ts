@@ -3,7 +3,7 @@ import { dictionary } from '../../../base/dictionary.ts';
 import { compareStrings } from '../../../base/order.ts';
 import { spendOn } from '../effort.ts';
 import { EvaluationError } from '../failure.ts';
-import { Duration, isNumber, List, Mapping, Timestamp, typeNameOf, Uint } from '../values.ts';
+import { Duration, List, Mapping, Timestamp, typeNameOf, Uint } from '../values.ts';
 import type { Value } from '../values.ts';
 import { convertedText } from './conversions.ts';
 
@@ -47,11 +47,10 @@ function formatOne(value: Value, verb: string, precision: number): string {
       if (value instanceof Uint) return String(value.value);
       throw unfit(verb, value);
     case 'f':
-      return real(value, verb).toFixed(precision);
     case 'e':
-      return real(value, verb)
-        .toExponential(precision)
-        .replace(/e([+-])(\d)$/, 'e$10$2');
+      if (typeof value !== 'number') throw unfit(verb, value);
+      if (!Number.isFinite(value)) return String(value).replace('Infinity', '∞');
+      return verb === 'f' ? fixedPoint(value, precision) : scientific(value);
     case 'b':
       if (typeof value === 'boolean') return value ? '1' : '0';
       return based(value, 2, verb);
@@ -78,9 +77,25 @@ function unfit(verb: string, value: Value): EvaluationError {
   return new EvaluationError(`error during formatting: ${clauses[verb]![1]}, was given ${typeNameOf(value)}`);
 }
 
-function real(value: Value, verb: string): number {
-  if (!isNumber(value)) throw unfit(verb, value);
-  return Number(value instanceof Uint ? value.value : value);
+/** As Go's printer for American English has it: `1,234.50`. */
+function fixedPoint(value: number, precision: number): string {
+  // From there on toFixed() writes an exponent.
+  const text =
+    Math.abs(value) < 1e21 ? value.toFixed(precision) : BigInt(value) + (0).toFixed(precision).slice(1);
+  return text.replace(/\d+/, (whole) => {
+    const first = whole.length % 3 || 3;
+    return whole.slice(0, first) + whole.slice(first).replaceAll(/.../g, ',$&');
+  });
+}
+
+/** `1.234500×10⁰³`, whatever precision is asked for. */
+function scientific(value: number): string {
+  const [digits, exponent = ''] = value.toExponential(6).split('e');
+  const raised = exponent
+    .slice(1)
+    .padStart(2, '0')
+    .replaceAll(/\d/g, (digit) => '⁰¹²³⁴⁵⁶⁷⁸⁹'[Number(digit)]!);
+  return `${digits}×10${exponent.startsWith('-') ? '⁻' : ''}${raised}`;
 }
 
 function based(value: Value, base: number, verb: string): string {
