@@ -6,7 +6,7 @@ import { structNamed } from './schema/library.ts';
 import { readUnknown, startsWithMagic, unknownAround, writeUnknown } from './schema/protobuf-envelope.ts';
 import { readMessage } from './schema/protobuf-reader.ts';
 import { writeStruct } from './schema/protobuf-writer.ts';
-import { kindOfType, unrecognized, wrongKind } from './schema/refusals.ts';
+import { isReadAs, kindOfType, unrecognized, wrongKind } from './schema/refusals.ts';
 import type { Decoded } from './schema/walker.ts';
 import type { ApiError } from './status.ts';
 import type { ApiObject } from './types.ts';
@@ -23,11 +23,15 @@ export function decodeProtobuf(bytes: Uint8Array, type: string): Result<Decoded,
   try {
     const { apiVersion, kind, raw } = readUnknown(bytes);
     const isVersioned = !type.startsWith('meta/');
-    if (kind !== wanted.kind || (isVersioned && apiVersion !== wanted.apiVersion)) {
+    if (kind !== wanted.kind || (isVersioned && !isReadAs(apiVersion, wanted))) {
       return err(wrongKind(apiVersion, kind, wanted));
     }
     return ok({
-      object: withKind(readMessage(structNamed(type), raw, true), kind, apiVersion),
+      object: withKind(
+        readMessage(structNamed(type), raw, true),
+        kind,
+        isVersioned ? wanted.apiVersion : apiVersion,
+      ),
       warnings: [],
     });
   } catch (problem) {

@@ -50,3 +50,10 @@ it('the last eviction that a budget allows says so, and the evictor owns nothing
   expect(evicted.text).toContain('EvictionByEvictionAPI');
   expect(budget.text + evicted.text).not.toContain('evictor');
 });
+
+it('takes an eviction of policy/v1beta1, and of no other version', async () => {
+  const status = async (apiVersion: string): Promise<number> =>
+    (await h.call('POST', `${pods}/p/eviction`, { apiVersion, kind: 'Eviction', metadata: { name: 'p' } }))
+      .status;
+  expect([await status('policy/v2'), await status('policy/v1beta1')]).toEqual([400, 201]);
+});

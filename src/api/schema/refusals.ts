@@ -25,6 +25,12 @@ export function kindOfType(type: TypeReference): Kind {
   return { apiVersion: apiVersion === 'meta/v1' ? 'v1' : apiVersion, kind: name.slice(dot + 1) };
 }
 
+/** Whether a body in `apiVersion` is read as `wanted`. Evictions of policy/v1beta1 have the same fields, and old clients drain with them. */
+export function isReadAs(apiVersion: string, wanted: Kind): boolean {
+  if (apiVersion === wanted.apiVersion) return true;
+  return apiVersion === 'policy/v1beta1' && wanted.apiVersion === 'policy/v1' && wanted.kind === 'Eviction';
+}
+
 /** The bytes are not an object of any kind. */
 export function unrecognized(why: string, bytes: Uint8Array, type: TypeReference): ApiError {
   // Options are read without the sentence about objects around the problem.

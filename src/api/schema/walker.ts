@@ -9,6 +9,7 @@ import { readJson } from './json-reader.ts';
 import type { JsonText } from './json-reader.ts';
 import {
   cannotBeHandled,
+  isReadAs,
   kindOfType,
   missingKind,
   unrecognized,
@@ -89,10 +90,13 @@ function decodeValue(
   const apiVersion = textOr(source['apiVersion'], wanted.apiVersion);
   const kind = textOr(source['kind'], wanted.kind);
   const isOptions = typeNameOf(type).startsWith('meta/');
-  if (kind !== wanted.kind || (apiVersion !== wanted.apiVersion && !isOptions)) {
+  if (kind !== wanted.kind || (!isReadAs(apiVersion, wanted) && !isOptions)) {
     return err(wrongKind(apiVersion, kind, wanted));
   }
-  const canonical = canonicalizeAs({ ...source, kind, apiVersion }, type);
+  const canonical = canonicalizeAs(
+    { ...source, kind, apiVersion: isOptions ? apiVersion : wanted.apiVersion },
+    type,
+  );
   if (!canonical.ok) return err(cannotBeHandled(withNumberAsSent(canonical.error, bytes), wanted));
   const loss = roundingProblem(rounded, kind);
   if (loss !== undefined) return err(cannotBeHandled(loss, wanted));
