@@ -3,7 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { nodes } from '../../src/api/kinds/nodes.ts';
 import { pods } from '../../src/api/kinds/pods.ts';
 import type { ApiObject } from '../../src/api/types.ts';
-import type { AdmissionContext, AdmissionRequest } from '../../src/apiserver/admission/admission.ts';
+import type {
+  AdmissionContext,
+  AdmissionRequest,
+  ObjectRequest,
+} from '../../src/apiserver/admission/admission.ts';
 import { nodeRestriction } from '../../src/apiserver/admission/node-restriction.ts';
 import { userOf } from '../../src/apiserver/authentication/user.ts';
 
@@ -23,6 +27,7 @@ async function judge(request: Partial<AdmissionRequest>): Promise<string> {
   const plugin = nodeRestriction({ objects: { find: async () => undefined } } as unknown as AdmissionContext);
   if (!plugin.handles(whole as AdmissionRequest)) return 'not its affair';
   try {
+    if (request.object !== undefined) await plugin.mutate!(whole as ObjectRequest);
     await plugin.validate!(whole as AdmissionRequest);
     return '';
   } catch (error) {
@@ -43,6 +48,13 @@ describe('NodeRestriction', () => {
     expect(await judge({ object: node({}, [{ key: 'k', effect: 'NoSchedule' }]), old })).toContain(
       'is not allowed to modify taints',
     );
+  });
+
+  it('lets no kubelet name a source for its configuration', async () => {
+    const object = { ...node({}), spec: { configSource: { configMap: { name: 'c' } } } } as ApiObject;
+    expect(await judge({ operation: 'CREATE', object })).toContain('create pods with a non-nil configSource');
+    expect(await judge({ object, old: node({}) })).toContain('update configSource to a new non-nil');
+    expect(await judge({ object, old: object })).toBe('');
   });
 
   it('tells a kubelet that the pod which it evicts is gone', async () => {

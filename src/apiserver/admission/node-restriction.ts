@@ -37,6 +37,16 @@ const kubeletLabels: ReadonlySet<string> = new Set([
 export function nodeRestriction(context: AdmissionContext): AdmissionPlugin {
   return {
     handles: ({ user }) => isNode(user),
+    // The field is dropped before anything is validated.
+    mutate(request) {
+      const { resource, object, old, name, user } = request;
+      const source = specOf(object)['configSource'];
+      const isOwn = resource.group === '' && resource.resource === 'nodes' && user.name === userPrefix + name;
+      if (!isOwn || source === undefined || equalJson(source, specOf(old)['configSource'])) return object;
+      // Kubernetes' words, pods and all.
+      const what = old === undefined ? 'create pods with a' : 'update configSource to a new';
+      throw refusal(request, `node "${name}" is not allowed to ${what} non-nil configSource`);
+    },
     async validate(request) {
       const node = request.user.name.slice(userPrefix.length);
       if (node === '')
