@@ -48,8 +48,7 @@ export function roleEscalation({ authorization }: AdmissionContext): AdmissionPl
   const checkRole = async (request: ObjectRequest): Promise<void> => {
     const { resource, name, namespace = '', user } = request;
     const place = { user, resource: resource.resource, subresource: '', namespace };
-    // `name` may be only what a name is made of.
-    if (await isAllowed({ verb: 'escalate', ...place, name: request.object.metadata.name })) return;
+    if (await isAllowed({ verb: 'escalate', ...place, name: request.pathName ?? '' })) return;
     const object = request.object as unknown as JsonMap;
     // Not validated yet. A rule without verbs gives nothing.
     const rules = listOf(object['rules']).filter((rule) => listOf(mapOf(rule)['verbs']).length > 0);

@@ -157,7 +157,7 @@ export class Preparation {
       namespace,
       name,
     }: Pick<AdmissionRequest, 'operation' | 'subresource' | 'namespace' | 'name'>,
-    { dryRun, user, fieldManager, query, warn, annotate, companions }: UpdateOptions,
+    { dryRun, user, fieldManager, query, pathName, warn, annotate, companions }: UpdateOptions,
     object: T,
     old?: ApiObject,
   ): AdmissionRequest & { readonly object: T } {
@@ -174,6 +174,7 @@ export class Preparation {
       user,
       fieldManager,
       query,
+      pathName,
       warn,
       annotate,
       companions,

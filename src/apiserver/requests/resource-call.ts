@@ -133,6 +133,7 @@ export class ResourceCall {
       user: this.user,
       fieldManager: fieldManager || managerOf(this.request.headers['user-agent']),
       query: this.info.query,
+      pathName: this.info.name,
       warn: (sentence) => void this.warnings.add(sentence),
       annotate: this.#annotate,
       fence: turn === undefined ? undefined : fenceOf(turn),

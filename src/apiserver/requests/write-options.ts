@@ -16,6 +16,8 @@ export interface WriteOptions {
   readonly fieldManager: string;
   /** Of the request, for those who are told what it said. */
   readonly query?: URLSearchParams | undefined;
+  /** The name in the request's path, by which it was authorized. A POST has none. */
+  readonly pathName?: string | undefined;
   /** Takes a sentence for a Warning header. */
   readonly warn: (sentence: string) => void;
   readonly annotate: Annotate;

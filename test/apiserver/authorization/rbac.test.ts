@@ -283,6 +283,14 @@ it('lets who may escalate one role escalate no other that begins like it', async
   expect((await h.call('POST', roles, wanted, as('vera'))).status).toBe(403);
 });
 
+it('lets who may escalate one role do so only where the path names it', async () => {
+  const h = await withRules(writeRoles, { ...writeRoles, verbs: ['escalate'], resourceNames: ['e'] });
+  const wanted = { apiVersion: 'rbac.authorization.k8s.io/v1', kind: 'Role', ...role('e', [everything]) };
+  expect((await h.call('POST', roles, wanted, as('vera'))).status).toBe(403);
+  const options = { ...as('vera'), headers: { 'content-type': 'application/apply-patch+yaml' } };
+  expect((await h.call('PATCH', `${roles}/e?fieldManager=a`, wanted, options)).status).toBe(201);
+});
+
 it('remembers what a user has, but not for a namespace as long as a review can name', () => {
   const resolver = new RuleResolver();
   const user = { name: 'u', uid: '', groups: [], extra: {} };
