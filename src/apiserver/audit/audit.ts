@@ -4,7 +4,7 @@ import type { JsonMap } from '../../api/json.ts';
 import { isTooDeep } from '../../api/nesting.ts';
 import { decodeProtobufObject } from '../../api/protobuf.ts';
 import { formatMicroTime } from '../../api/time.ts';
-import { decodeUtf8 } from '../../base/bytes.ts';
+import { concatBytes, decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import type { Counter, CounterFamily } from '../../base/metrics.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
@@ -48,6 +48,9 @@ export interface AuditTrail {
   /** The response, whose body may tell when it ends. A promise when it has to wait until it is written down. */
   answered(response: HttpResponse): HttpResponse | Promise<HttpResponse>;
 }
+
+/** A list is read and written again for its event while everybody waits; a longer one is left out of it. */
+const listBytesMax = 16 * 1024 * 1024;
 
 export class Audit {
   readonly #clock: Clock;
@@ -114,6 +117,21 @@ export class Audit {
     };
     const isReceived = isTurnedAway ? undefined : tell('RequestReceived');
     const isObject = attributes.type === 'resource';
+    const complete = (response: HttpResponse, body: Uint8Array): HttpResponse | Promise<HttpResponse> => {
+      const { status } = response;
+      const wantsBody = status >= 400 || level === 'RequestResponse';
+      const answer = wantsBody && isObject ? objectIn(body, response) : undefined;
+      const responseStatus =
+        isMap(answer) && answer['kind'] === 'Status'
+          ? { metadata: {}, ...statusOf(answer), code: status }
+          : { metadata: {}, code: status };
+      const responseObject =
+        level === 'RequestResponse' && answer !== undefined
+          ? { responseObject: shown(answer, decision) }
+          : {};
+      const stage = isTurnedAway ? 'ResponseStarted' : 'ResponseComplete';
+      return after(tell(stage, { responseStatus, ...responseObject }), response);
+    };
     return {
       received: isReceived,
       impersonated: (user) => void (event = { ...event, impersonatedUser: userInfo(user) }),
@@ -134,25 +152,18 @@ export class Audit {
         event = { ...event, annotations: { [key]: value, ...mapOf(event['annotations']) } };
       },
       answered(response) {
-        const { status, body } = response;
-        if (!(body instanceof Uint8Array)) {
-          const responseStatus = { metadata: {}, code: status };
-          const told = tell('ResponseStarted', { responseStatus });
-          const end = (): void => void tell('ResponseComplete', { responseStatus });
-          return after(told, { ...response, body: withEnd(body, end) });
+        const { status, headers, body } = response;
+        if (body instanceof Uint8Array) return complete(response, body);
+        // A long list comes in pieces, but is all there.
+        if (attributes.verb === 'list' && headers['content-length'] !== undefined) {
+          const isWanted = level === 'RequestResponse' && Number(headers['content-length']) <= listBytesMax;
+          if (!isWanted) return complete(response, emptyBytes);
+          return wholeOf(body).then((whole) => complete({ ...response, body: whole }, whole));
         }
-        const wantsBody = status >= 400 || level === 'RequestResponse';
-        const answer = wantsBody && isObject ? objectIn(body, response) : undefined;
-        const responseStatus =
-          isMap(answer) && answer['kind'] === 'Status'
-            ? { metadata: {}, ...statusOf(answer), code: status }
-            : { metadata: {}, code: status };
-        const responseObject =
-          level === 'RequestResponse' && answer !== undefined
-            ? { responseObject: shown(answer, decision) }
-            : {};
-        const stage = isTurnedAway ? 'ResponseStarted' : 'ResponseComplete';
-        return after(tell(stage, { responseStatus, ...responseObject }), response);
+        const responseStatus = { metadata: {}, code: status };
+        const told = tell('ResponseStarted', { responseStatus });
+        const end = (): void => void tell('ResponseComplete', { responseStatus });
+        return after(told, { ...response, body: withEnd(body, end) });
       },
     };
   }
@@ -176,6 +187,12 @@ function sourcesOf({ headers, remoteHost }: HttpServerRequest): readonly string[
     one.trim(),
   );
   return [...new Set(said.filter((one) => one !== remoteHost && ipOf(one) !== undefined)), remoteHost];
+}
+
+async function wholeOf(body: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+  const pieces: Uint8Array[] = [];
+  for await (const piece of body) pieces.push(piece);
+  return concatBytes(pieces);
 }
 
 function after<T>(told: Promise<unknown> | undefined, value: T): T | Promise<T> {

@@ -101,6 +101,17 @@ describe('the audit log', () => {
     expect(events.at(-1)).toMatchObject({ stage: 'ResponseComplete' });
   });
 
+  it('has a long list like a short one', async () => {
+    const policy = policyOf([{ level: 'RequestResponse', verbs: ['list'] }], { omitManagedFields: true });
+    const { h, events } = await serverWith(policy);
+    await h.must('POST', configMaps, configMap('long', { a: 'b'.repeat(100_000) }));
+    expect((await h.must('GET', configMaps))['items']).toHaveLength(1);
+    expect(events).toMatchObject([
+      { stage: 'RequestReceived' },
+      { stage: 'ResponseComplete', responseObject: { items: [{ metadata: { name: 'long' } }] } },
+    ]);
+  });
+
   it('is refused a policy that says nothing', () => {
     expect(() => policyOf([])).toThrow('it has no rules');
     expect(() => policyOf([{ level: 'All' }])).toThrow('rules[0].level');
