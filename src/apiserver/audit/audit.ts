@@ -254,6 +254,12 @@ function objectIn(
 
 function shown(object: unknown, { omitManagedFields }: AuditDecision): unknown {
   if (!omitManagedFields || !isMap(object)) return object;
+  const { kind, items } = object;
+  const isList = textOf(kind).endsWith('List') && Array.isArray(items);
+  return isList ? { ...object, items: items.map(mapOf).map(withoutOwners) } : withoutOwners(object);
+}
+
+function withoutOwners(object: JsonMap): JsonMap {
   const { managedFields: _fields, ...metadata } = mapOf(object['metadata']);
   return { ...object, metadata };
 }

@@ -110,6 +110,7 @@ describe('the audit log', () => {
       { stage: 'RequestReceived' },
       { stage: 'ResponseComplete', responseObject: { items: [{ metadata: { name: 'long' } }] } },
     ]);
+    expect(JSON.stringify(events).includes('managedFields')).toBe(false);
   });
 
   it('is refused a policy that says nothing', () => {
