@@ -1,5 +1,7 @@
 import { compile, environmentOf } from '../cel/cel.ts';
-import { dyn, typeText } from '../cel/types.ts';
+import { quantityType } from '../cel/library/quantity.ts';
+import { bool, dyn, mapOf as mapType, string, typeText } from '../cel/types.ts';
+import type { ObjectType } from '../cel/types.ts';
 import type { FieldErrors } from '../field-errors.ts';
 import { isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
@@ -22,7 +24,19 @@ const expressionMaxBytes = 10 * 1024;
 export const parametersMaxBytes = 10 * 1024;
 const allocationModes = ['All', 'ExactCount'];
 export const taintEffects = ['NoExecute', 'NoSchedule', 'None'];
-const environment = environmentOf({ device: { type: dyn } });
+const deviceType: ObjectType = {
+  kind: 'object',
+  name: 'kubernetes.DRADevice',
+  fields: new Map(
+    Object.entries({
+      driver: string,
+      allowMultipleAllocations: bool,
+      attributes: mapType(string, mapType(string, dyn)),
+      capacity: mapType(string, mapType(string, quantityType)),
+    }),
+  ),
+};
+const environment = environmentOf({ device: { type: deviceType } }, { isStrict: true });
 
 /** `claim` (`{requests, constraints, config}`) with what clients leave out. */
 export function withClaimDefaults(claim: JsonMap): JsonMap {
@@ -130,8 +144,14 @@ export function checkSelectors(selectors: unknown, path: string, errors: FieldEr
     if (!isMap(cel)) return errors.required(`${at}.cel`);
     if (utf8Length(source) > expressionMaxBytes) return errors.tooLong(field, expressionMaxBytes);
     const program = compile(source, environment);
-    if (!program.ok) errors.invalid(field, `compilation failed: ${program.error}`, source);
-    else if (typeText(program.value.type) !== 'bool') errors.invalid(field, 'must evaluate to bool', source);
+    if (!program.ok) return errors.invalid(field, `compilation failed: ${program.error}`, source);
+    const { type, problem } = program.value;
+    // An attribute may be of any type.
+    if (type.kind !== 'bool' && type.kind !== 'dyn') {
+      errors.invalid(field, `must evaluate to bool or the unknown type, not ${typeText(type)}`, source);
+    } else if (problem !== undefined) {
+      errors.add('Internal', field, undefined, `program instantiation failed: ${problem}`);
+    }
   });
 }
 

@@ -24,11 +24,20 @@ describe('claims', () => {
       claim({ firstAvailable: [{ name: 'a', ...exactly }] }, { config: [{ requests: ['r/a'], opaque }] }),
     ],
     refuses: [
+      [
+        claim({
+          exactly: {
+            ...exactly,
+            selectors: [selector('device.attributes["d.io"].fast'), selector('device.nope')],
+          },
+        }),
+        `${at}.exactly.selectors[1].cel.expression: Invalid value: "device.nope": compilation failed: ERROR: <input>:1:7: undefined field 'nope'...`,
+      ],
       [claim({}), `${at}: Required value: exactly one of \`exactly\` or \`firstAvailable\` is required`],
       [
         claim({ exactly: { allocationMode: 'All', count: 2, selectors: [selector('1'), selector('x')] } }),
         `${at}.exactly.deviceClassName: Required value`,
-        `${at}.exactly.selectors[0].cel.expression: Invalid value: "1": must evaluate to bool`,
+        `${at}.exactly.selectors[0].cel.expression: Invalid value: "1": must evaluate to bool or the unknown type, not int`,
         `${at}.exactly.selectors[1].cel.expression: Invalid value: "x": compilation failed: ...`,
         `${at}.exactly.count: Invalid value: 2: must not be specified when allocationMode is 'All'`,
       ],
