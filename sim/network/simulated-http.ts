@@ -27,6 +27,7 @@ type ServerItem =
       readonly type: 'head';
       readonly status: number;
       readonly headers: HttpResponse['headers'];
+      readonly cookies: HttpResponse['cookies'];
       readonly body?: Uint8Array;
       /** What follows is a stream of bytes, both ways. */
       readonly isUpgrade?: true;
@@ -198,16 +199,16 @@ class ServerExchange implements EndEvents {
   }
 
   async #respond(response: HttpResponse, caller: Caller): Promise<void> {
-    const { status, headers, body, upgrade } = response;
+    const { status, headers, cookies, body, upgrade } = response;
     if (upgrade !== undefined) {
-      this.#send({ type: 'head', status, headers, isUpgrade: true });
+      this.#send({ type: 'head', status, headers, cookies, isUpgrade: true });
       const stream = new SimulatedStream(this.#end, caller.remoteHost, this.#creditBytes, caller.identity);
       this.#upgraded = stream;
       stream.events = upgrade(stream);
       return;
     }
     if (body instanceof Uint8Array) {
-      this.#send({ type: 'head', status, headers, body });
+      this.#send({ type: 'head', status, headers, cookies, body });
       this.#answered = true;
       this.#end.close();
       return;
@@ -218,7 +219,7 @@ class ServerExchange implements EndEvents {
       return;
     }
     this.#iterator = iterator;
-    this.#send({ type: 'head', status, headers });
+    this.#send({ type: 'head', status, headers, cookies });
     for (;;) {
       const next = await iterator.next();
       if (this.#gone) return;
@@ -281,17 +282,17 @@ class ClientExchange implements EndEvents, AsyncIterableIterator<Uint8Array> {
         this.#fail(message.code, message.reason);
         return;
       case 'head': {
-        const { status, headers, body, isUpgrade } = message;
+        const { status, headers, cookies, body, isUpgrade } = message;
         this.onHead();
         if (isUpgrade === true) {
           this.#state = 'ended';
           this.onEnd();
-          this.#upgraded = this.#upgrade({ status, headers, body: emptyBytes });
+          this.#upgraded = this.#upgrade({ status, headers, cookies, body: emptyBytes });
           return;
         }
         this.#state = body === undefined ? 'body' : 'ended';
         if (body !== undefined) this.onEnd();
-        this.#resolve({ status, headers, body: body ?? this });
+        this.#resolve({ status, headers, cookies, body: body ?? this });
         return;
       }
       case 'chunk': {

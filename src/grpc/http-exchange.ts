@@ -41,7 +41,7 @@ export class HttpExchange implements StreamOwner {
       this.#bytes -= bytes.length;
       this.#leave();
       const message = `request bodies may have at most ${requestBodyBytesMax} bytes\n`;
-      this.#writeHead(413, { 'content-type': 'text/plain' });
+      this.#writeHead({ status: 413, headers: { 'content-type': 'text/plain' } });
       this.#stream.sendData(emptyBytes, encodeUtf8(message), true);
       this.#stream.stopReceiving();
       return;
@@ -100,7 +100,7 @@ export class HttpExchange implements StreamOwner {
     });
     if (response.body instanceof Uint8Array) {
       if (this.#over) return;
-      this.#writeHead(response.status, response.headers, response.body.length);
+      this.#writeHead(response, response.body.length);
       this.#stream.sendData(emptyBytes, response.body, true);
     } else {
       await this.#sendBody(response, response.body);
@@ -114,7 +114,7 @@ export class HttpExchange implements StreamOwner {
       return;
     }
     this.#iterator = iterator;
-    this.#writeHead(response.status, response.headers);
+    this.#writeHead(response);
     for (;;) {
       let next: IteratorResult<Uint8Array>;
       try {
@@ -139,7 +139,7 @@ export class HttpExchange implements StreamOwner {
   }
 
   /** `length`: of a body that is all there. */
-  #writeHead(status: number, headers: HttpResponse['headers'], length?: number): void {
+  #writeHead({ status, headers, cookies }: Omit<HttpResponse, 'body'>, length?: number): void {
     const fields = [':status', String(status)];
     for (const name in headers) {
       const lower = name.toLowerCase();
@@ -147,6 +147,7 @@ export class HttpExchange implements StreamOwner {
       if (lower === 'connection' || lower === 'transfer-encoding') continue;
       if (lower !== 'content-length' || length === undefined) fields.push(lower, headers[name]!);
     }
+    if (cookies !== undefined) for (const cookie of cookies) fields.push('set-cookie', cookie);
     if (length !== undefined) fields.push('content-length', String(length));
     this.#stream.sendHeaders(encodeHeaders(fields), false);
   }

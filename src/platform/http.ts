@@ -105,6 +105,8 @@ export interface HttpServerRequest extends HttpRequest {
 export interface HttpResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
+  /** The values of `Set-Cookie`, which is not among `headers`: they cannot be joined (RFC 9110 §5.3). */
+  readonly cookies?: readonly string[] | undefined;
   readonly body: Uint8Array | AsyncIterable<Uint8Array>;
   /** With status 101, to a request that asked for it: takes the connection over once the head is out. */
   readonly upgrade?: (stream: ByteStream) => StreamEvents;

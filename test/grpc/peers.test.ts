@@ -1,4 +1,5 @@
 import { execFile, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
 import { tmpdir } from 'node:os';
@@ -26,6 +27,7 @@ let secure: Listener;
 let strict: Listener;
 let ca = '';
 const cancelled: string[] = [];
+const cookies = ['a=1; Expires=Wed, 21 Oct 2026 07:28:00 GMT', 'b=2'];
 
 const bulk = Array.from({ length: 10_000 }, (_, i) => new Uint8Array(300).fill(i));
 
@@ -69,6 +71,7 @@ beforeAll(async () => {
   const http = async (request: { path: string }) => ({
     status: 200,
     headers: { 'content-type': 'text/plain' },
+    cookies,
     body: encodeUtf8(`http ${request.path}`),
   });
   server = new GrpcServer(platform, { methods, http });
@@ -168,6 +171,17 @@ describe('node:http2', () => {
     for await (const chunk of request) text += String(chunk);
     expect(text).toBe('http /health');
     session.close();
+  });
+
+  it('is told each cookie by itself, as a client of HTTP/1.1 is', async () => {
+    const session = connectHttp2(`http://127.0.0.1:${plain.address.port}`);
+    const [headers] = await once(session.request({ ':path': '/health' }).resume(), 'response');
+    expect(headers).toMatchObject({ 'set-cookie': cookies });
+    session.close();
+    const asked = { method: 'HEAD', path: '/health', headers: {}, body: new Uint8Array() };
+    expect(await platform.network.http.request(plain.address, asked, { tls: 'none' })).toMatchObject({
+      cookies,
+    });
   });
 
   it.each(['constructor', '__proto__'])('may send a header named %s', async (name) => {

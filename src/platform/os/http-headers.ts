@@ -1,6 +1,8 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 
+import { must } from '../../base/assert.ts';
 import { appended } from '../../base/lists.ts';
+import type { HttpResponse } from '../http.ts';
 
 /** Headers as one string per name. */
 export function flatHeaders(headers: IncomingHttpHeaders): Readonly<Record<string, string>> {
@@ -9,6 +11,16 @@ export function flatHeaders(headers: IncomingHttpHeaders): Readonly<Record<strin
   return (cookies === undefined ? headers : { ...headers, 'set-cookie': cookies.join(', ') }) as Readonly<
     Record<string, string>
   >;
+}
+
+/** An answer's head. */
+export function headOf(message: IncomingMessage): Omit<HttpResponse, 'body'> {
+  const { 'set-cookie': cookies, ...headers } = message.headers;
+  return {
+    status: must(message.statusCode),
+    headers: flatHeaders(headers),
+    ...(cookies !== undefined && { cookies }),
+  };
 }
 
 /** The values of the headers that came more than once; undefined = none did. */

@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { ConnectionOptions } from 'node:tls';
 
-import { assert, must } from '../../base/assert.ts';
+import { assert } from '../../base/assert.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import { deferred } from '../../base/deferred.ts';
 
@@ -25,7 +25,7 @@ import type {
 import type { Address, Listener } from '../network.ts';
 import type { ByteStream, Dial, StreamEvents } from '../streams.ts';
 import { DialledSocket } from './dialled-socket.ts';
-import { flatHeaders } from './http-headers.ts';
+import { headOf } from './http-headers.ts';
 import { listenOn } from './listening.ts';
 import { answerMalformed } from './malformed-request.ts';
 import { serveRequest, serveUpgrade } from './served-request.ts';
@@ -149,19 +149,14 @@ export class OsHttp implements Http {
       clearTimeout(timer);
       // Nobody reads a body that cannot be there, and the connection is not free before its end.
       if (request.method === 'HEAD') incoming.resume();
-      head.resolve({
-        status: must(incoming.statusCode),
-        headers: flatHeaders(incoming.headers),
-        body: bodyOf(incoming, address, signal),
-      });
+      head.resolve({ ...headOf(incoming), body: bodyOf(incoming, address, signal) });
     });
     // Also where none was asked for: Node would hang up, and tell neither of an answer nor of an error.
     outgoing.once('upgrade', (incoming: IncomingMessage, socket: Socket, rest: Buffer) => {
       clearTimeout(timer);
       if (accept === undefined) socket.destroy();
       else takeOver(socket, rest, accept);
-      const headers = flatHeaders(incoming.headers);
-      head.resolve({ status: must(incoming.statusCode), headers, body: emptyBytes });
+      head.resolve({ ...headOf(incoming), body: emptyBytes });
     });
     outgoing.on('error', (error) => head.reject(connectError(error, address)));
     outgoing.once('close', () => {

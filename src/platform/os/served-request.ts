@@ -87,6 +87,7 @@ export async function serveUpgrade(
   }
   response.detachSocket(socket);
   const lines = Object.entries(given.headers).map(([name, value]) => `${name}: ${value}\r\n`);
+  for (const cookie of given.cookies ?? []) lines.push(`set-cookie: ${cookie}\r\n`);
   socket.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('')}\r\n`);
   takeOver(socket, rest, given.upgrade);
   socket.off('error', ignoreLoss);
@@ -134,7 +135,9 @@ function leavingOf(response: ServerResponse): AbortSignal {
   return leaving.signal;
 }
 
-async function write(response: ServerResponse, { status, headers, body }: HttpResponse): Promise<void> {
+async function write(response: ServerResponse, given: HttpResponse): Promise<void> {
+  const { status, cookies, body } = given;
+  const headers = cookies === undefined ? given.headers : { ...given.headers, 'set-cookie': [...cookies] };
   response.on('error', destroy);
   if (body instanceof Uint8Array) {
     writeHead(response, status, { ...headers, 'content-length': body.length });
