@@ -1,4 +1,4 @@
-import { RE2JS, RE2JSSyntaxException } from 're2js';
+import { RE2JS, RE2JSSyntaxException, RE2Set } from 're2js';
 
 import { spend } from './effort.ts';
 import { EvaluationError } from './failure.ts';
@@ -29,15 +29,16 @@ export function compileRegex(pattern: string): Regex {
   const known = kept.get(pattern);
   if (known !== undefined) return known;
   const steps = stepsOf(pattern);
-  if (steps > stepsMax) throw new EvaluationError('error parsing regexp: expression too large');
-  spend(steps * compileEffortPerStep);
+  const weight = steps + classStepsOf(pattern);
+  if (weight > stepsMax) throw new EvaluationError('error parsing regexp: expression too large');
+  spend(weight * compileEffortPerStep);
   const regex = regexOf(pattern, steps);
   if (keptSteps > keptStepsMax) {
     kept.clear();
     keptSteps = 0;
   }
   kept.set(pattern, regex);
-  keptSteps += keptStepsMin + steps + pattern.length;
+  keptSteps += keptStepsMin + weight + pattern.length;
   return regex;
 }
 
@@ -77,7 +78,10 @@ function regexOf(pattern: string, steps: number): Regex {
 
 function programOf(pattern: string): RE2JS {
   try {
-    return RE2JS.compile(pattern);
+    // Read by itself first: its mistakes are told in its own words, and `*a` is one.
+    new RE2Set().add(pattern);
+    // For what begins with ^ the library tries a faster program, and that takes the cube of the pattern's length.
+    return RE2JS.compile(`()${pattern}`);
   } catch (error) {
     throw error instanceof RE2JSSyntaxException ? new EvaluationError(error.message) : error;
   }
@@ -91,13 +95,28 @@ const noOperand = /^(?:[*+?]|\(\?.*|\\Q\\E)$/;
 /** Where case is ignored, the compiler visits each character of a range, and one beyond Latin-1 may have 100,000. */
 const wideRange = /-(?:\\x\{|[\u0100-\uffff])/g;
 const wideRangeSteps = 1000;
+const ignoringCase = /\(\?[msU]*i/;
+const foldedRangeSteps = 5;
+/** `\pL` has hundreds of ranges. */
+const unicodeClassSteps = 60;
+const readStepsPerCharacter = 0.25;
+const searchStepsPerCharacter = 0.001;
 /** Larger counts are refused by the compiler, in better words. */
 const countMax = 1000;
+
+/** A class is one step of the program, however long it takes to read: so many steps could be compiled in that time. */
+function classStepsOf(pattern: string): number {
+  const count = (part: RegExp): number => pattern.match(part)?.length ?? 0;
+  const folded = ignoringCase.test(pattern) ? count(/[-\\]/g) * foldedRangeSteps : 0;
+  // The end of each `[:alpha:]` is looked for in all the rest.
+  const searched = count(/\[:/g) * pattern.length * searchStepsPerCharacter;
+  return count(/\\p/gi) * unicodeClassSteps + folded + searched + pattern.length * readStepsPerCharacter;
+}
 
 /** About how large the program will be: known before the time to compile it is spent. */
 function stepsOf(pattern: string): number {
   if (pattern.length > stepsMax) return pattern.length;
-  const ignoresCase = /\(\?[msU]*i/.test(pattern);
+  const ignoresCase = ignoringCase.test(pattern);
   const groupStarts: number[] = [];
   let steps = 0;
   /** Where what a count would repeat begins. */

@@ -4,7 +4,7 @@ import { compile, environmentOf, jsonOfResult } from '../../../src/api/cel/cel.t
 import type { Run } from '../../../src/api/cel/cel.ts';
 import { declarationOf } from '../../../src/api/cel/declarations.ts';
 import { valueOfJson } from '../../../src/api/cel/json-values.ts';
-import { regexProblem } from '../../../src/api/cel/regex.ts';
+import { compileRegex, regexProblem } from '../../../src/api/cel/regex.ts';
 import { dyn } from '../../../src/api/cel/types.ts';
 
 const environment = environmentOf({ x: { type: dyn } });
@@ -110,6 +110,22 @@ describe('long input to ordinary rules', () => {
     const program = compile(source, environment);
     expect(program.ok && program.value.run(() => valueOfJson(x)).result).toEqual({ ok: true, value: true });
   });
+});
+
+it.each([
+  ['many Unicode classes in one', `[${String.raw`\pL`.repeat(1000)}]`],
+  ['many ranges whose case is folded', `(?i)[${'B-ÿ'.repeat(12_000)}]`],
+  ['many named classes that never end', `[${'[:'.repeat(6000)}`],
+])('refuses a short program that is slow to compile: %s', (_, pattern) => {
+  expect(regexProblem(pattern)).toBe('error parsing regexp: expression too large');
+});
+
+it('compiles an anchored chain of choices before a large class', () => {
+  const characters = (from: number, length: number): string[] =>
+    Array.from({ length }, (_, i) => String.fromCodePoint(from + 2 * i));
+  const regex = compileRegex(`^${characters(0x100, 490).join('?')}[${characters(0x1000, 20_000).join('')}]$`);
+  expect([regex.test('\u04d2\u1000'), regex.test('a\u04d2\u1000')]).toEqual([true, false]);
+  expect(regexProblem('*a')).toBe('error parsing regexp: missing argument to repetition operator: `*`');
 });
 
 it('refuses a pattern whose program would be huge, before it is compiled', () => {
