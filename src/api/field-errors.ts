@@ -1,6 +1,11 @@
 import { unshown } from './field-error.ts';
 import type { FieldError, FieldErrorType } from './field-error.ts';
 import { equalJson } from './json.ts';
+import { charge } from './work-budget.ts';
+
+/** Where a check has a budget. Errors repeat paths and lists of values, however long these are. */
+const workPerError = 5;
+const workPerCharacter = 0.05;
 
 /**
  * Collects the rules that an object breaks, in the order in which they are checked. Valid objects cost nothing here:
@@ -10,20 +15,21 @@ export class FieldErrors {
   readonly list: FieldError[] = [];
 
   add(type: FieldErrorType, field: string, value: unknown, detail: string): void {
-    this.list.push({ type, field, value, detail });
+    this.#push({ type, field, value, detail });
   }
 
   /** What was found elsewhere. */
   addAll(errors: readonly FieldError[]): void {
+    charge(errors.length * workPerCharacter);
     for (const error of errors) this.list.push(error);
   }
 
   required(field: string, detail = ''): void {
-    this.list.push({ type: 'Required', field, detail });
+    this.#push({ type: 'Required', field, detail });
   }
 
   forbidden(field: string, detail: string): void {
-    this.list.push({ type: 'Forbidden', field, detail });
+    this.#push({ type: 'Forbidden', field, detail });
   }
 
   /** Without a value nothing is shown of it. */
@@ -79,5 +85,10 @@ export class FieldErrors {
   /** `value` is shown as `shown` where Go would print another form of it. */
   immutable(field: string, value: unknown, old: unknown, shown: unknown = value): void {
     if (!equalJson(value, old)) this.invalid(field, 'field is immutable', shown ?? null);
+  }
+
+  #push(error: FieldError): void {
+    charge(workPerError + (error.field.length + error.detail.length) * workPerCharacter);
+    this.list.push(error);
   }
 }

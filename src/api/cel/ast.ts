@@ -113,10 +113,13 @@ export const operators = {
   insert: 'cel.@mapInsert',
 } as const;
 
+/** Each link of a chain is asked for its name, and nothing has a name of so many parts. */
+const namePartsMax = 16;
+
 /** `a.b.c` as a name, when it is nothing but names. */
-export function qualifiedName(expression: Expression): string | undefined {
+export function qualifiedName(expression: Expression, partsMax = namePartsMax): string | undefined {
   if (expression.kind === 'identifier') return expression.name;
-  if (expression.kind !== 'select' || expression.isTest) return undefined;
-  const outer = qualifiedName(expression.operand);
+  if (expression.kind !== 'select' || expression.isTest || partsMax === 1) return undefined;
+  const outer = qualifiedName(expression.operand, partsMax - 1);
   return outer === undefined ? undefined : `${outer}.${expression.field}`;
 }

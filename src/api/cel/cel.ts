@@ -1,6 +1,7 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { isTooDeep } from '../nesting.ts';
+import { charge } from '../work-budget.ts';
 import { check } from './checker.ts';
 import type { Checked } from './checker.ts';
 import { constantProblem } from './constant-problem.ts';
@@ -72,6 +73,8 @@ export const callCostMax = 1_000_000;
 
 const effortMax = callCostMax * effortPerCost;
 const sourceLengthMax = 100_000;
+/** For the budget of an object's check; each character is one more. */
+const workPerProgram = 20;
 
 /** Kubernetes' functions, these variables, and whatever functions and types a use of its own adds. */
 export function environmentOf(
@@ -90,6 +93,7 @@ export function compile(source: string, environment: Environment): Result<Progra
       `ERROR: <input>:-1:0: expression code point size exceeds limit: size: ${size}, limit ${sourceLengthMax}`,
     );
   }
+  charge(workPerProgram + size);
   try {
     return programOf(source, environment);
   } catch (error) {

@@ -1,3 +1,4 @@
+import { charge } from '../work-budget.ts';
 import { operators, qualifiedName } from './ast.ts';
 import type {
   Call,
@@ -65,6 +66,8 @@ const namedTypes: ReadonlyMap<string, Type> = new Map(
 
 /** Ordinary expressions take a few dozen. */
 const stepsPerExpressionMax = 500;
+/** For the budget of an object's check: its plan and its estimate too. */
+const workPerExpression = 2;
 
 /** Finds the types of all expressions; what is wrong is in `issues`. @throws SyntaxIssue */
 export function check(root: Expression, environment: Environment, issues: Issue[]): Checked {
@@ -109,6 +112,7 @@ class Checker {
   }
 
   check(expression: Expression): Type {
+    charge(workPerExpression);
     this.#substitution.grant(stepsPerExpressionMax);
     const type = this.#typeOf(expression);
     this.#types.set(expression, type);

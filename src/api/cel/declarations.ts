@@ -1,11 +1,17 @@
 import { isMap, listOf as jsonListOf, mapOf as jsonMapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { charge } from '../work-budget.ts';
 import type { Declaration } from './environment.ts';
 import { bool, bytes, double, duration, dyn, int, listOf, mapOf, string, timestamp } from './types.ts';
 import type { Type } from './types.ts';
 
 /** The largest request: nothing in it can be larger. */
 const requestBytesMax = 3 * 1024 * 1024;
+
+/** For the budget of a definition's check. */
+const workPerSchema = 4;
+const workPerListed = 0.2;
+const workPerCharacter = 0.01;
 
 /** A declaration and the fewest bytes that JSON of it takes: what bounds how many there can be. */
 interface Sized {
@@ -31,6 +37,12 @@ export function maxCountOf(schema: JsonMap, isResource: boolean): number {
 }
 
 function sizedOf(schema: JsonMap, isResource: boolean, name: string): Sized | undefined {
+  // Each rule around it asks anew.
+  charge(
+    workPerSchema +
+      workPerListed * (jsonListOf(schema['enum']).length + jsonListOf(schema['required']).length) +
+      name.length * workPerCharacter,
+  );
   if (schema['x-kubernetes-int-or-string'] === true)
     return scalar(dyn, 1, textBytesOf(schema) ?? requestBytesMax - 2);
   switch (schema['type']) {

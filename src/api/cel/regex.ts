@@ -1,5 +1,6 @@
 import { RE2JS, RE2JSSyntaxException, RE2Set } from 're2js';
 
+import { charge, chargeOnce } from '../work-budget.ts';
 import { spend } from './effort.ts';
 import { EvaluationError } from './failure.ts';
 
@@ -16,28 +17,37 @@ const stepsMax = 50_000;
 const keptStepsMax = 500_000;
 /** A pattern that is kept weighs so much more than its steps. */
 const keptStepsMin = 200;
+const emptyPatternSteps = 5;
 const compileEffortPerStep = 30;
 /** At worst every step is under way at every character. */
 const matchEffortPerStep = 0.02;
+/** For the budget of an object's check. Seldom more than a few steps are under way at once. */
+const compileWorkPerStep = 8;
+const matchWorkPerStep = 0.005;
 
 /** Patterns stand in schemas and rules and come again with every object. */
-const kept = new Map<string, Regex>();
+const kept = new Map<string, { readonly regex: Regex; readonly work: number }>();
 let keptSteps = 0;
 
 /** @throws EvaluationError with Go's sentence when the pattern is none */
 export function compileRegex(pattern: string): Regex {
   const known = kept.get(pattern);
-  if (known !== undefined) return known;
+  if (known !== undefined) {
+    chargeOnce(pattern, known.work);
+    return known.regex;
+  }
   const steps = stepsOf(pattern);
   const weight = steps + classStepsOf(pattern);
   if (weight > stepsMax) throw new EvaluationError('error parsing regexp: expression too large');
+  const work = (weight + emptyPatternSteps) * compileWorkPerStep;
+  chargeOnce(pattern, work);
   spend(weight * compileEffortPerStep);
   const regex = regexOf(pattern, steps);
   if (keptSteps > keptStepsMax) {
     kept.clear();
     keptSteps = 0;
   }
-  kept.set(pattern, regex);
+  kept.set(pattern, { regex, work });
   keptSteps += keptStepsMin + weight + pattern.length;
   return regex;
 }
@@ -59,6 +69,7 @@ function regexOf(pattern: string, steps: number): Regex {
   return {
     test(text) {
       spend(text.length * effort);
+      charge(text.length * (steps + emptyPatternSteps) * matchWorkPerStep);
       return compiled.matcher(text).find();
     },
     findAll(text, max) {

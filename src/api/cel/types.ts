@@ -1,3 +1,4 @@
+import { charge } from '../work-budget.ts';
 import { tooComplex } from './issues.ts';
 import type { Duration, List, Mapping, Optional, Timestamp, TypeValue, Uint, Value } from './values.ts';
 
@@ -113,6 +114,9 @@ export function isDynamic(type: Type): boolean {
   return type.kind === 'dyn' || type.kind === 'error';
 }
 
+/** For the budget of an object's check. */
+const workPerStep = 0.1;
+
 /** What type parameters have been found to stand for. Throws SyntaxIssue when it has taken more steps than it was granted. */
 export class Substitution {
   readonly #bound = new Map<string, Type>();
@@ -168,6 +172,7 @@ export class Substitution {
   }
 
   #step(): void {
+    charge(workPerStep);
     if (--this.#stepsLeft < 0) throw tooComplex();
   }
 

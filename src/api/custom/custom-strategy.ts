@@ -9,6 +9,7 @@ import { withDefaults } from '../schema/defaults.ts';
 import { prune } from '../schema/prune.ts';
 import type { Struct } from '../schema/schema.ts';
 import type { ApiObject } from '../types.ts';
+import { budgeted } from '../work-budget.ts';
 import { withoutNulls } from './nulls.ts';
 import { compileRules, runRules } from './rules.ts';
 import type { RuleTree } from './rules.ts';
@@ -80,7 +81,7 @@ export class CustomStrategy implements Strategy {
 
   validate(object: ApiObject): readonly FieldError[] {
     const value = inner(object);
-    return this.#withRules(value, undefined, [
+    return this.#withRules(value, undefined, () => [
       ...validateObjectMeta(value, this.#metaRules),
       ...validateValue(this.#kind.schema, value),
       ...this.#scaleErrors(value),
@@ -91,7 +92,7 @@ export class CustomStrategy implements Strategy {
   validateUpdate(object: ApiObject, old: ApiObject): readonly FieldError[] {
     const { schema } = this.#kind;
     const [value, before] = [inner(object), inner(old)];
-    return this.#withRules(value, before, [
+    return this.#withRules(value, before, () => [
       ...validateObjectMetaUpdate(value, before, this.#metaRules),
       ...validateValue(schema, value, '', before),
       ...this.#scaleErrors(value),
@@ -103,7 +104,7 @@ export class CustomStrategy implements Strategy {
     const [value, before] = [inner(object), inner(old)];
     const schema = mapOf(this.#kind.schema['properties'])['status'];
     const { status } = value;
-    return this.#withRules(value, before, [
+    return this.#withRules(value, before, () => [
       ...validateObjectMetaUpdate(value, before, this.#metaRules),
       ...(isMap(schema) && status !== undefined
         ? validateValue(schema, status, 'status', before['status'])
@@ -119,7 +120,13 @@ export class CustomStrategy implements Strategy {
     return errors.length === 0 || validateStructure(this.#kind.schema, old).length > 0 ? [] : errors;
   }
 
-  #withRules(value: JsonMap, old: JsonMap | undefined, errors: readonly FieldError[]): readonly FieldError[] {
+  #withRules(
+    value: JsonMap,
+    old: JsonMap | undefined,
+    check: () => readonly FieldError[],
+  ): readonly FieldError[] {
+    // Rules have a budget of their own.
+    const errors = budgeted('<nil>', check)();
     // Most versions that are served are never written to: their rules wait for the first who does.
     this.#rules ??= compileRules(this.#kind.schema, true) ?? 'none';
     if (this.#rules === 'none') return errors;

@@ -317,7 +317,7 @@ function checkMapItems(items: JsonMap, keys: readonly string[], field: string, e
     return;
   }
   const properties = mapOf(items['properties']);
-  const required = listOf(items['required']);
+  const required = new Set(listOf(items['required']));
   for (const [index, key] of keys.entries()) {
     const property = properties[key];
     if (isRepeatedAt(keys, index)) errors.invalid(place, 'must not contain duplicate entries', keys);
@@ -331,7 +331,7 @@ function checkMapItems(items: JsonMap, keys: readonly string[], field: string, e
       errors.invalid(`${at}.type`, detail, items['type']);
     }
     const isKey = 'this property is in x-kubernetes-list-map-keys, so it';
-    if (!required.includes(key) && property['default'] === undefined) {
+    if (!required.has(key) && property['default'] === undefined) {
       errors.required(`${at}.default`, `${isKey} must have a default or be a required property`);
     }
     if (property['nullable'] === true) errors.forbidden(`${at}.nullable`, `${isKey} cannot be nullable`);

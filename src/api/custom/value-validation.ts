@@ -6,6 +6,7 @@ import { FieldErrors } from '../field-errors.ts';
 import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { hasStringFormat } from '../string-formats.ts';
+import { charge } from '../work-budget.ts';
 import { oldItems } from './correlation.ts';
 
 /** Stands for an old value that there is none of, or that nothing says is the same as the new one. */
@@ -33,6 +34,7 @@ class Validation {
   }
 
   check(schema: JsonMap, value: unknown, name: string, old: unknown): readonly FieldError[] {
+    charge(workOf(schema, value) + name.length * workPerCharacter);
     if (old !== nothing && equalJson(old, value)) return [];
     const errors = new FieldErrors();
     const wrongType = typeProblem(schema, value);
@@ -190,6 +192,18 @@ class Validation {
       if (!Object.hasOwn(value, key)) errors.required(this.#place(name === '' ? key : `${name}.${key}`));
     }
   }
+}
+
+const workPerCharacter = 0.005;
+const workPerComparison = 0.05;
+
+/** What it takes to hold a value to a schema, apart from their parts and the pattern. */
+function workOf(schema: JsonMap, value: unknown): number {
+  const keyCount = isMap(value) ? Object.keys(value).length : 0;
+  const comparisons = listOf(schema['enum']).length * (1 + keyCount) + listOf(schema['required']).length;
+  const characters =
+    textOf(value).length + textOf(schema['pattern']).length + textOf(schema['format']).length;
+  return 1 + keyCount + comparisons * workPerComparison + characters * workPerCharacter;
 }
 
 /** Of alternatives that all fail the one that fails least is explained. */

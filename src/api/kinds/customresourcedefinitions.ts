@@ -7,6 +7,7 @@ import { dnsSubdomainProblems } from '../names.ts';
 import type { Resource } from '../resource.ts';
 import { formatTime } from '../time.ts';
 import type { ApiObject } from '../types.ts';
+import { budgeted } from '../work-budget.ts';
 import { define } from './define.ts';
 
 export const customResourceDefinitions: Resource = define(
@@ -41,8 +42,8 @@ export const customResourceDefinitions: Resource = define(
       status: withStoredVersion(definition, mapOf(definition['status'])),
     }),
     validate: (definition) => nameErrors(definition),
-    validateCreate: (definition) => validateDefinition(definition),
-    validateUpdate: validateDefinition,
+    validateCreate: budgeted('spec', (definition) => validateDefinition(definition)),
+    validateUpdate: budgeted('spec', validateDefinition),
     validateStatusUpdate: (definition) => validateDefinitionStatus(definition),
     warnings: formatWarnings,
   },

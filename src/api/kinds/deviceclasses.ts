@@ -5,6 +5,7 @@ import { mapOf, textOf } from '../json.ts';
 import { dnsSubdomainProblems } from '../names.ts';
 import type { Resource } from '../resource.ts';
 import { isExtendedResource } from '../resource-names.ts';
+import { budgeted } from '../work-budget.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
 
@@ -15,7 +16,7 @@ export const deviceClasses: Resource = define('resource.k8s.io/v1', 'deviceclass
   cells: (object, nowMillis) => [nameOf(object), ageOf(object, nowMillis)],
   nameProblems: dnsSubdomainProblems,
   countsGenerations: true,
-  validate(object) {
+  validate: budgeted('spec', (object) => {
     const errors = new FieldErrors();
     const { selectors, config, extendedResourceName: name } = mapOf(object['spec']);
     checkSelectors(selectors, 'spec.selectors', errors);
@@ -26,5 +27,5 @@ export const deviceClasses: Resource = define('resource.k8s.io/v1', 'deviceclass
       errors.invalid('spec.extendedResourceName', 'must be a valid extended resource name', name);
     }
     return errors.list;
-  },
+  }),
 });

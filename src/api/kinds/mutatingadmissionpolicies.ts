@@ -9,6 +9,7 @@ import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems } from '../names.ts';
 import { eachAt } from '../pods/each.ts';
 import type { Resource } from '../resource.ts';
+import { budgeted } from '../work-budget.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
 
@@ -28,7 +29,7 @@ export const mutatingPolicies: Resource = define(
     allowUnconditionalUpdate: false,
     countsGenerations: true,
     defaults: withPolicyDefaults,
-    validate(object) {
+    validate: budgeted('spec', (object) => {
       const errors = new FieldErrors();
       const spec = mapOf(object['spec']);
       checkPolicySpec(spec, errors);
@@ -44,7 +45,7 @@ export const mutatingPolicies: Resource = define(
       );
       errors.oneOf('spec.reinvocationPolicy', spec['reinvocationPolicy'], ['IfNeeded', 'Never']);
       return errors.list;
-    },
+    }),
   },
 );
 

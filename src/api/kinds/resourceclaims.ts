@@ -7,6 +7,7 @@ import { dnsSubdomainProblems } from '../names.ts';
 import { checkTemplateMeta, withMetadataOf } from '../object-meta.ts';
 import type { Resource } from '../resource.ts';
 import { internalForm } from '../schema/internal-form.ts';
+import { budgeted } from '../work-budget.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define, withParts } from './define.ts';
 
@@ -20,11 +21,11 @@ export const resourceClaims: Resource = define(group, 'resourceclaims', {
   nameProblems: dnsSubdomainProblems,
   newStatus: () => ({}),
   defaults: (claim) => withParts(claim, { spec: withSpecDefaults(mapOf(claim['spec'])) }),
-  validateCreate(claim) {
+  validateCreate: budgeted('spec', (claim) => {
     const errors = new FieldErrors();
     checkDeviceClaim(mapOf(mapOf(claim['spec'])['devices']), 'spec.devices', errors);
     return errors.list;
-  },
+  }),
   validateUpdate: (claim, old) => specChange(claim, old, 'ResourceClaimSpec').list,
   validateStatusUpdate(claim, old) {
     const errors = new FieldErrors();
@@ -41,13 +42,13 @@ export const resourceClaimTemplates: Resource = define(group, 'resourceclaimtemp
     const spec = mapOf(template['spec']);
     return withParts(template, { spec: { ...spec, spec: withSpecDefaults(mapOf(spec['spec'])) } });
   },
-  validateCreate(template) {
+  validateCreate: budgeted('spec', (template) => {
     const errors = new FieldErrors();
     const { metadata, spec } = mapOf(template['spec']);
     checkTemplateMeta(mapOf(metadata), 'spec.metadata', errors);
     checkDeviceClaim(mapOf(mapOf(spec)['devices']), 'spec.spec.devices', errors);
     return errors.list;
-  },
+  }),
   validateUpdate: (template, old) => specChange(template, old, 'ResourceClaimTemplateSpec').list,
 });
 

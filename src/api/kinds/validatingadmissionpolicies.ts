@@ -9,6 +9,7 @@ import { dnsSubdomainProblems, qualifiedNameProblems } from '../names.ts';
 import { withMetadataOf } from '../object-meta.ts';
 import { eachAt } from '../pods/each.ts';
 import type { Resource } from '../resource.ts';
+import { budgeted } from '../work-budget.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
 
@@ -35,7 +36,7 @@ export const validatingPolicies: Resource = define(
     countsGenerations: true,
     newStatus: () => ({}),
     defaults: withPolicyDefaults,
-    validate(object) {
+    validate: budgeted('spec', (object) => {
       const errors = new FieldErrors();
       const spec = mapOf(object['spec']);
       checkPolicySpec(spec, errors);
@@ -52,7 +53,7 @@ export const validatingPolicies: Resource = define(
       eachAt(validations, 'spec.validations', (one, path) => checkValidation(one, path, expressions, errors));
       checkAnnotations(nameOf(object), auditAnnotations, expressions, errors);
       return errors.list;
-    },
+    }),
     validateStatusUpdate(object) {
       const errors = new FieldErrors();
       const { typeChecking, conditions } = mapOf(object['status']);

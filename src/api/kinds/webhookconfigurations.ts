@@ -3,6 +3,7 @@ import { listOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems } from '../names.ts';
 import type { Resource } from '../resource.ts';
+import { budgeted } from '../work-budget.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
 
@@ -25,15 +26,18 @@ const common = {
 export const validatingWebhooks: Resource = define(group, 'validatingwebhookconfigurations', {
   ...common,
   defaults: (object) => withWebhookDefaults(object, {}),
-  validate: (object) => webhookProblems(object).list,
+  validate: budgeted('webhooks', (object) => webhookProblems(object).list),
 });
 
 /** Who may change what is written. */
 export const mutatingWebhooks: Resource = define(group, 'mutatingwebhookconfigurations', {
   ...common,
   defaults: (object) => withWebhookDefaults(object, { reinvocationPolicy: 'Never' }),
-  validate: (object) =>
-    webhookProblems(object, (hook, path, errors) =>
-      checkChoice(hook['reinvocationPolicy'], `${path}.reinvocationPolicy`, reinvocations, errors),
-    ).list,
+  validate: budgeted(
+    'webhooks',
+    (object) =>
+      webhookProblems(object, (hook, path, errors) =>
+        checkChoice(hook['reinvocationPolicy'], `${path}.reinvocationPolicy`, reinvocations, errors),
+      ).list,
+  ),
 });

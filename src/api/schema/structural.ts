@@ -1,5 +1,6 @@
 import { isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { charge } from '../work-budget.ts';
 import { structNamed } from './library.ts';
 import { makeStruct } from './schema.ts';
 import type { Field, FieldType, Scalar, Struct } from './schema.ts';
@@ -18,12 +19,14 @@ function objectStruct(schema: JsonMap, name: string, isKind: boolean): Struct {
   const own = Object.entries(mapOf(schema['properties'])).filter(
     ([key]) => !isKind || !typeMetaFields.has(key),
   );
-  const required = listOf(schema['required']);
+  const required = new Set(listOf(schema['required']));
+  // A definition's check asks anew for each default around it.
+  charge((own.length + required.size) * workPerField);
   const fields: Omit<Field, 'index'>[] = isKind
     ? structNamed('meta/v1.PartialObjectMetadata').fields.filter((field) => typeMetaFields.has(field.name))
     : [];
   for (const [key, value] of own) {
-    fields.push(fieldOf(key, mapOf(value), required.includes(key), `${name}.${key}`));
+    fields.push(fieldOf(key, mapOf(value), required.has(key), `${name}.${key}`));
   }
   return makeStruct(
     name,
@@ -38,6 +41,7 @@ function objectStruct(schema: JsonMap, name: string, isKind: boolean): Struct {
   );
 }
 
+const workPerField = 2;
 const typeMetaFields: ReadonlySet<string> = new Set(['apiVersion', 'kind', 'metadata']);
 
 function fieldOf(name: string, schema: JsonMap, required: boolean, path: string): Omit<Field, 'index'> {

@@ -1,0 +1,98 @@
+import { beforeEach, expect, it } from 'vitest';
+
+import { Harness } from './harness.ts';
+import type { Answer, Json } from './harness.ts';
+import { settle } from './test-platform.ts';
+
+const tooMuch = 'Too long: takes too much work to check';
+const text = { type: 'string' };
+
+let h: Harness;
+beforeEach(async () => {
+  h = await Harness.start();
+});
+
+function many<T>(length: number, make: (index: number) => T): T[] {
+  return Array.from({ length }, (_, index) => make(index));
+}
+
+function objectOf(schemas: readonly Json[], more: Json = {}): Json {
+  return { type: 'object', properties: Object.fromEntries(schemas.map((one, i) => [`p${i}`, one])), ...more };
+}
+
+/** With one version for each schema. */
+async function define(...specs: readonly Json[]): Promise<Answer> {
+  const versions = specs.map((spec, index) => ({
+    name: `v${index + 1}`,
+    served: true,
+    storage: index === 0,
+    schema: { openAPIV3Schema: { type: 'object', properties: { spec } } },
+  }));
+  const answer = await h.call('POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
+    metadata: { name: 'odds.example.com' },
+    spec: { group: 'example.com', scope: 'Cluster', names: { plural: 'odds', kind: 'Odd' }, versions },
+  });
+  await settle();
+  return answer;
+}
+
+function create(spec: unknown): Promise<Answer> {
+  return h.call('POST', '/apis/example.com/v1/odds', { kind: 'Odd', metadata: { name: 'a' }, spec });
+}
+
+/** It counts as large, and is compiled at once. */
+const largePattern = (index: number): string => `(?:(?:${'a'.repeat(45)}){1000}){0}${index}`;
+const matching = (index: number): string => `'a'.matches('${largePattern(index)}')`;
+
+it('refuses large patterns of all versions together, also when they are compiled already', async () => {
+  const specs = many(3, (index) => ({ ...text, pattern: largePattern(index) }));
+  expect((await define(...specs)).text).toContain(`spec: ${tooMuch}`);
+  expect((await define(...specs)).text).toContain(`spec: ${tooMuch}`);
+});
+
+it('counts a pattern once, however often it stands there', async () => {
+  expect((await define(objectOf(many(500, () => ({ ...text, pattern: largePattern(0) }))))).status).toBe(201);
+});
+
+it('takes hundreds of ordinary patterns and rules', async () => {
+  const rule = "!has(self.p0) || self.p0 == 'Exact' || self.p0.startsWith('/') && !self.p0.contains('//')";
+  const field = (index: number): Json =>
+    objectOf([{ ...text, maxLength: 253, pattern: `^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?/${index}$` }], {
+      'x-kubernetes-validations': [{ rule }],
+    });
+  expect((await define(objectOf(many(300, field)))).status).toBe(201);
+});
+
+it('refuses a megabyte of rules', async () => {
+  const rules = many(12, () => ({ rule: `self${' '.repeat(90_000)}` }));
+  expect((await define({ type: 'boolean', 'x-kubernetes-validations': rules })).text).toContain(tooMuch);
+});
+
+const admission = 'admissionregistration.k8s.io/v1';
+const matchConditions = many(3, (index) => ({ name: `c${index}`, expression: matching(index) }));
+const selectors = many(3, (index) => ({ cel: { expression: matching(index) } }));
+const claim = { devices: { requests: [{ name: 'r', exactly: { deviceClassName: 'c', selectors } }] } };
+
+it.each([
+  [`${admission}/validatingadmissionpolicies`, { spec: { matchConditions } }],
+  [`${admission}/mutatingadmissionpolicies`, { spec: { matchConditions } }],
+  [`${admission}/validatingwebhookconfigurations`, { webhooks: [{ matchConditions }] }],
+  [`${admission}/mutatingwebhookconfigurations`, { webhooks: [{ matchConditions }] }],
+  ['resource.k8s.io/v1/deviceclasses', { spec: { selectors } }],
+  ['resource.k8s.io/v1/namespaces/default/resourceclaims', { spec: claim }],
+  ['resource.k8s.io/v1/namespaces/default/resourceclaimtemplates', { spec: { spec: claim } }],
+])('refuses many large patterns in %s', async (path, body) => {
+  const answer = await h.call('POST', `/apis/${path}`, { metadata: { name: 'a' }, ...body });
+  expect(answer.text).toContain(tooMuch);
+});
+
+it('does not repeat a long enum for each item of a list', async () => {
+  await define({ type: 'array', items: { ...text, enum: many(100, (index) => 'a'.repeat(1000) + index) } });
+  expect((await create(many(1000, () => 'b'))).text).toContain(tooMuch);
+});
+
+it('does not match a long text with a long program', async () => {
+  await define({ ...text, pattern: '^b[a-z]{1,1000}' });
+  expect((await create('a'.repeat(500_000))).text).toContain(tooMuch);
+  expect((await create('ba')).status).toBe(201);
+});
