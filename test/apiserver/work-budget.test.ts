@@ -96,3 +96,17 @@ it('does not match a long text with a long program', async () => {
   expect((await create('a'.repeat(500_000))).text).toContain(tooMuch);
   expect((await create('ba')).status).toBe(201);
 });
+
+it('refuses an object that its defaults would make huge', async () => {
+  await define({ type: 'array', items: objectOf([{ ...text, default: 'a'.repeat(10_000) }]) });
+  expect((await create(many(400, () => ({})))).status).toBe(413);
+  expect((await create(many(400, () => ({ p0: 'given' })))).status).toBe(201);
+});
+
+it('refuses an object whose defaults have defaults without end', async () => {
+  let schema: Json = text;
+  for (let level = 0; level < 6; level++)
+    schema = { type: 'array', items: objectOf([schema]), default: many(100, () => ({})) };
+  expect((await define(schema)).status).toBe(201);
+  expect((await create(undefined)).status).toBe(413);
+});

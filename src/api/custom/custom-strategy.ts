@@ -1,3 +1,4 @@
+import { requestEntityTooLargeBecause } from '../errors.ts';
 import type { FieldError, FieldErrorType } from '../field-error.ts';
 import { FieldErrors } from '../field-errors.ts';
 import { equalJson, isMap, mapOf, textOf } from '../json.ts';
@@ -10,6 +11,8 @@ import { prune } from '../schema/prune.ts';
 import type { Struct } from '../schema/schema.ts';
 import type { ApiObject } from '../types.ts';
 import { budgeted } from '../work-budget.ts';
+import { growthOf } from './growth.ts';
+import type { Growth } from './growth.ts';
 import { withoutNulls } from './nulls.ts';
 import { compileRules, runRules } from './rules.ts';
 import type { RuleTree } from './rules.ts';
@@ -35,28 +38,45 @@ const blocking: ReadonlySet<FieldErrorType> = new Set([
   'TypeInvalid',
 ]);
 
+/** As much as a request may have. Each `{},` of a list may get kilobytes of defaults. */
+const growthMax = 3 * 1024 * 1024;
+
 /** How all custom resources behave, by what their schema says. */
 export class CustomStrategy implements Strategy {
   readonly allowCreateOnUpdate = false;
   readonly allowUnconditionalUpdate = false;
   readonly #kind: CustomKind;
   readonly #metaRules: Parameters<typeof validateObjectMeta>[1];
+  readonly #growth: Growth | undefined;
   #rules: RuleTree | 'none' | undefined;
 
   constructor(kind: CustomKind) {
     this.#kind = kind;
+    this.#growth = growthOf(kind.schema);
     const { namespaced } = kind;
     this.#metaRules = { namespaced, nameProblems: dnsSubdomainProblems, plainFinalizers: true };
   }
 
   /** A stored object as this version has it: another may have stored it, or this one before its schema changed. */
   read(object: ApiObject): ApiObject {
-    return this.applyDefaults(outer(prune(inner(object), this.#kind.struct).value));
+    const pruned = prune(inner(object), this.#kind.struct).value;
+    // Defaults that came later must not keep it from being read and deleted.
+    return outer(this.#defaulted(pruned) ?? pruned);
   }
 
+  /** @throws ApiError RequestEntityTooLarge */
   applyDefaults(object: ApiObject): ApiObject {
+    const defaulted = this.#defaulted(inner(object));
+    if (defaulted === undefined)
+      throw requestEntityTooLargeBecause(`defaults may add ${growthMax} bytes to one object`);
+    return outer(defaulted);
+  }
+
+  /** Undefined: it would become too large. */
+  #defaulted(object: JsonMap): JsonMap | undefined {
     const { schema, struct } = this.#kind;
-    return outer(withDefaults(withoutNulls(inner(object), schema), struct));
+    if ((this.#growth?.(object) ?? 0) > growthMax) return undefined;
+    return withDefaults(withoutNulls(object, schema), struct);
   }
 
   prepareForCreate(object: ApiObject): ApiObject {

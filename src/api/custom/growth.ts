@@ -1,0 +1,42 @@
+import { isMap, mapOf } from '../json.ts';
+import type { JsonMap } from '../json.ts';
+
+/** About how many characters of JSON the defaults of a schema add to a value, known before they are filled in. */
+export type Growth = (value: unknown) => number;
+
+/** Undefined where there are no defaults. */
+export function growthOf(schema: unknown): Growth | undefined {
+  if (!isMap(schema)) return undefined;
+  const within = growthWithin(schema);
+  const given = schema['default'];
+  if (given === undefined) return within;
+  // A default gets defaults too.
+  const whole = JSON.stringify(given).length + (within?.(given) ?? 0);
+  const isNullable = schema['nullable'] === true;
+  return (value) => (value === undefined || (value === null && !isNullable) ? whole : (within?.(value) ?? 0));
+}
+
+function growthWithin(schema: JsonMap): Growth | undefined {
+  const each = growthOf(schema['items']) ?? growthOf(schema['additionalProperties']);
+  if (each !== undefined) {
+    return (value) => {
+      const parts: readonly unknown[] = Array.isArray(value) ? value : Object.values(mapOf(value));
+      return parts.reduce<number>((sum, part) => sum + each(part), 0);
+    };
+  }
+  const properties = Object.entries(mapOf(schema['properties'])).flatMap(([name, property]) => {
+    const growth = growthOf(property);
+    return growth === undefined ? [] : [{ name, growth }];
+  });
+  if (properties.length === 0) return undefined;
+  return (value) => {
+    if (!isMap(value)) return 0;
+    let sum = 0;
+    for (const { name, growth } of properties) {
+      const isGiven = Object.hasOwn(value, name);
+      const added = growth(isGiven ? value[name] : undefined);
+      sum += isGiven || added === 0 ? added : added + name.length + '"":,'.length;
+    }
+    return sum;
+  };
+}
