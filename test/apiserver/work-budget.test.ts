@@ -110,3 +110,7 @@ it('refuses an object whose defaults have defaults without end', async () => {
   expect((await define(schema)).status).toBe(201);
   expect((await create(undefined)).status).toBe(413);
 });
+
+it('refuses a definition with very many versions', async () => {
+  expect((await define(...many(101, () => text))).text).toContain('spec.versions: Too many: 101');
+});

@@ -12,10 +12,18 @@ import { parseFieldPath } from './field-path.ts';
 import { runRulesOnDefaults } from './rules.ts';
 import { validateSchema } from './schema-validation.ts';
 
+/** Each is served with a cache and a watch of its own. One that is stored with more may keep them. */
+const versionsMax = 100;
+
 /** The rules for a CustomResourceDefinition beyond its metadata; `old` is what an update changes. */
 export function validateDefinition(definition: JsonMap, old?: JsonMap): readonly FieldError[] {
   const errors = new FieldErrors();
   const spec = mapOf(definition['spec']);
+  const versionCount = listOf(spec['versions']).length;
+  if (versionCount > Math.max(versionsMax, listOf(mapOf(old?.['spec'])['versions']).length)) {
+    errors.tooMany('spec.versions', versionCount, versionsMax);
+    return errors.list;
+  }
   checkSpec(internalSpec(spec), old === undefined ? undefined : internalSpec(mapOf(old['spec'])), errors);
   if (old !== undefined) checkBundle(definition, old, errors);
   if (old !== undefined) checkImmutable(spec, old, errors);
