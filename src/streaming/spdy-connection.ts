@@ -2,6 +2,7 @@ import { concatBytes, emptyBytes } from '../base/bytes.ts';
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
 import { HeaderReader, HeaderWriter } from './spdy-headers.ts';
 import type { SpdyHeaders } from './spdy-headers.ts';
+import { UnreadAnswers } from './unread-answers.ts';
 
 const version = 3;
 const types = { synStream: 1, synReply: 2, rstStream: 3, ping: 6, goAway: 7 } as const;
@@ -68,6 +69,7 @@ export class SpdyConnection implements StreamEvents {
   readonly #streams = new Map<number, StreamState>();
   readonly #headerWriter = new HeaderWriter();
   readonly #headerReader = new HeaderReader();
+  readonly #unread: UnreadAnswers;
   #nextId: number;
   #isClosing = false;
   #received: Uint8Array = emptyBytes;
@@ -75,6 +77,7 @@ export class SpdyConnection implements StreamEvents {
   constructor(stream: ByteStream, side: 'client' | 'server', events: SpdyConnectionEvents) {
     this.#stream = stream;
     this.#events = events;
+    this.#unread = new UnreadAnswers(stream);
     this.#nextId = side === 'client' ? 1 : 2;
   }
 
@@ -140,6 +143,7 @@ export class SpdyConnection implements StreamEvents {
   }
 
   drained(): void {
+    this.#unread.drained();
     this.#events.drained();
   }
 
@@ -185,7 +189,7 @@ export class SpdyConnection implements StreamEvents {
           endedThere: false,
         };
         this.#streams.set(id, state as StreamState);
-        this.#writeControl(types.synReply, 0, uint32(id), this.#headerWriter.write({}));
+        this.#unread.written(this.#writeControl(types.synReply, 0, uint32(id), this.#headerWriter.write({})));
         state.events = this.#events.opened(new SpdyStream(this, id, headers));
         if (isLast) this.#endThere(id, state as StreamState);
         return true;
@@ -202,8 +206,9 @@ export class SpdyConnection implements StreamEvents {
         return true;
       }
       case types.ping: {
+        if (payload.length !== 4) return false;
         // Ours are never sent: each that comes is a question.
-        this.#writeControl(types.ping, 0, payload.slice());
+        this.#unread.written(this.#writeControl(types.ping, 0, payload));
         return true;
       }
       default:
@@ -212,13 +217,13 @@ export class SpdyConnection implements StreamEvents {
     }
   }
 
-  #writeControl(type: number, flags: number, ...parts: readonly Uint8Array[]): void {
+  #writeControl(type: number, flags: number, ...parts: readonly Uint8Array[]): boolean {
     const payload = concatBytes(parts);
     const head = concatBytes([
       Uint8Array.of(0x80, version, 0, type),
       uint32(payload.length + flags * 2 ** 24),
     ]);
-    this.#stream.write(concatBytes([head, payload]));
+    return this.#stream.write(concatBytes([head, payload]));
   }
 }
 

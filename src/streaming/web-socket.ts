@@ -3,6 +3,7 @@ import { sha1 } from '@noble/hashes/legacy.js';
 import { encodeBase64 } from '../base/base64.ts';
 import { concatBytes, emptyBytes, encodeUtf8 } from '../base/bytes.ts';
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
+import { UnreadAnswers } from './unread-answers.ts';
 
 /**
  * streaming/: what is spoken on connections that began as HTTP and were taken over: WebSocket (the server's side) and SPDY/3.1,
@@ -19,6 +20,8 @@ const acceptSuffix = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
 const messageBytesMax = 16 * 1024 * 1024;
 /** Of one message: the longest, in the pieces of 4 KiB that Go's clients make. */
 const fragmentsMax = 4096;
+/** RFC 6455, section 5.5. */
+const pingBytesMax = 125;
 
 const opcodes = { continuation: 0, text: 1, binary: 2, close: 8, ping: 9, pong: 10 } as const;
 const normalClosure = 1000;
@@ -69,12 +72,14 @@ export interface WebSocketEvents {
 export class WebSocket implements StreamEvents {
   readonly #stream: ByteStream;
   readonly #events: WebSocketEvents;
+  readonly #unread: UnreadAnswers;
   #received: Uint8Array = emptyBytes;
   #parts: Uint8Array[] = [];
   #isClosing = false;
 
   constructor(stream: ByteStream, events: (socket: WebSocket) => WebSocketEvents) {
     this.#stream = stream;
+    this.#unread = new UnreadAnswers(stream);
     this.#events = events(this);
   }
 
@@ -113,6 +118,7 @@ export class WebSocket implements StreamEvents {
   }
 
   drained(): void {
+    this.#unread.drained();
     this.#events.drained();
   }
 
@@ -155,7 +161,8 @@ export class WebSocket implements StreamEvents {
   #take(opcode: number, isLast: boolean, payload: Uint8Array): boolean {
     switch (opcode) {
       case opcodes.ping:
-        this.#write(opcodes.pong, payload);
+        if (payload.length > pingBytesMax) return this.#refuse(protocolError);
+        this.#unread.written(this.#write(opcodes.pong, payload));
         return true;
       case opcodes.pong:
         return true;

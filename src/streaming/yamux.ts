@@ -3,6 +3,7 @@ import type { Clock, Timer } from '../platform/clock.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Identity } from '../platform/network.ts';
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
+import { UnreadAnswers } from './unread-answers.ts';
 import { moreWindowBytes, YamuxStream } from './yamux-stream.ts';
 import type { YamuxSession } from './yamux-stream.ts';
 
@@ -31,6 +32,7 @@ export class Yamux implements StreamEvents, YamuxSession {
   readonly #transport: ByteStream;
   readonly #clock: Clock;
   readonly #events: YamuxEvents;
+  readonly #unread: UnreadAnswers;
   readonly #streams = new Map<number, YamuxStream>();
   /** Those that have something to send, whose turn is next first. */
   readonly #line = new Set<YamuxStream>();
@@ -52,6 +54,7 @@ export class Yamux implements StreamEvents, YamuxSession {
     this.#transport = transport;
     this.#clock = clock;
     this.#events = events;
+    this.#unread = new UnreadAnswers(transport);
     this.#nextId = side === 'client' ? 1 : 2;
     this.#heartbeat = clock.setTimer(heartbeatMillis, () => this.#beat());
   }
@@ -104,6 +107,7 @@ export class Yamux implements StreamEvents, YamuxSession {
 
   drained(): void {
     this.#isFull = false;
+    this.#unread.drained();
     this.#send();
   }
 
@@ -125,7 +129,7 @@ export class Yamux implements StreamEvents, YamuxSession {
     const [flag, id, length] = [view.getUint16(2), view.getUint32(4), view.getUint32(8)];
     if (version !== 0) return false;
     if (type === types.ping) {
-      if ((flag & flags.syn) !== 0) this.#write(types.ping, flags.ack, 0, length);
+      if ((flag & flags.syn) !== 0) this.#answer(types.ping, flags.ack, 0, length);
       return true;
     }
     if (type === types.goAway) {
@@ -151,12 +155,12 @@ export class Yamux implements StreamEvents, YamuxSession {
   #accept(id: number): boolean {
     if (id === 0 || id % 2 === this.#nextId % 2 || this.#streams.has(id)) return false;
     if (this.#streams.size >= streamsMax) {
-      this.#write(types.window, flags.rst, id, 0);
+      this.#answer(types.window, flags.rst, id, 0);
       return true;
     }
     const stream = new YamuxStream(this, id);
     this.#streams.set(id, stream);
-    this.#write(types.window, flags.ack, id, moreWindowBytes);
+    this.#answer(types.window, flags.ack, id, moreWindowBytes);
     stream.events = this.#events.opened(stream);
     return true;
   }
@@ -194,6 +198,11 @@ export class Yamux implements StreamEvents, YamuxSession {
       this.#line.add(stream);
       stream.settled();
     }
+  }
+
+  #answer(type: number, flag: number, id: number, length: number): void {
+    this.#write(type, flag, id, length);
+    this.#unread.written(!this.#isFull);
   }
 
   #write(type: number, flag: number, id: number, length: number, payload?: Uint8Array): void {

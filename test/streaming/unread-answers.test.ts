@@ -1,0 +1,61 @@
+import { describe, expect, it, vi } from 'vitest';
+
+import type { ByteStream, StreamEvents } from '../../src/platform/streams.ts';
+import { SpdyConnection } from '../../src/streaming/spdy-connection.ts';
+import { WebSocket } from '../../src/streaming/web-socket.ts';
+import { Yamux } from '../../src/streaming/yamux.ts';
+import { ManualClock } from '../apiserver/test-platform.ts';
+
+/** One whose reader is behind. */
+function slowStream() {
+  return {
+    remoteHost: 'there',
+    isWrittenOut: false,
+    write: () => false,
+    end: vi.fn(),
+    pause() {},
+    resume() {},
+    destroy: vi.fn(),
+  };
+}
+
+const ignore = (): void => {};
+const events = {
+  opened: () => ({ data: ignore, ended: ignore, broken: ignore, drained: ignore, closed: ignore }),
+  message: ignore,
+  drained: ignore,
+  closed: ignore,
+};
+const webSocket = (stream: ByteStream): StreamEvents => new WebSocket(stream, () => events);
+const spdy = (stream: ByteStream): StreamEvents => new SpdyConnection(stream, 'server', events);
+const yamux = (stream: ByteStream): StreamEvents => new Yamux(stream, 'server', new ManualClock(), events);
+const yamuxStream = (flag: number): number[] => [0, 1, 0, flag, 0, 0, 0, 1, 0, 0, 0, 0];
+
+describe.each([
+  ['pings of WebSocket', webSocket, [0x89, 0x80, 0, 0, 0, 0]],
+  ['pings of SPDY', spdy, [0x80, 3, 0, 6, 0, 0, 0, 4, 0, 0, 0, 1]],
+  ['pings of yamux', yamux, [0, 2, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0]],
+  ['streams of yamux that open and break', yamux, [...yamuxStream(1), ...yamuxStream(8)]],
+])('%s', (_, connect, question) => {
+  it('end the connection of one who never reads the answers, and not of one who is slow', () => {
+    const stream = slowStream();
+    const connection = connect(stream);
+    const ask = (): void => {
+      for (let i = 0; i < 6000; i++) connection.data(Uint8Array.from(question));
+    };
+    ask();
+    connection.drained();
+    ask();
+    expect(stream.destroy).not.toHaveBeenCalled();
+    ask();
+    expect(stream.destroy).toHaveBeenCalled();
+  });
+});
+
+it('a ping that is longer than its protocol allows ends the connection', () => {
+  const [first, second] = [slowStream(), slowStream()];
+  webSocket(first).data(Uint8Array.of(0x89, 0x80 | 126, 0, 126, ...new Uint8Array(4 + 126)));
+  expect(first.end).toHaveBeenCalled();
+  spdy(second).data(Uint8Array.of(0x80, 3, 0, 6, 0, 0, 0, 5, 0, 0, 0, 0, 1));
+  expect(second.destroy).toHaveBeenCalled();
+});
