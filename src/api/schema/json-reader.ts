@@ -18,7 +18,8 @@ export interface JsonText {
 }
 
 /** Reads `text`; the error is Go's sentence. */
-export function readJson(text: string): Result<JsonText, string> {
+export function readJson(given: string): Result<JsonText, string> {
+  const text = withoutLoneSurrogates(given);
   try {
     const value: unknown = JSON.parse(text);
     if (countKeysInText(text) === countKeysInValue(value, 0))
@@ -27,6 +28,16 @@ export function readJson(text: string): Result<JsonText, string> {
     // Syntax errors are described by the reader below.
   }
   return new Reader(text).read();
+}
+
+/** A surrogate pair, half of one, or another escape: the `u` after `\\` is none. */
+const escape =
+  /\\u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2}|(\\u[dD][89a-fA-F][\da-fA-F]{2})|\\./g;
+
+/** Go reads half a pair as U+FFFD. Only escapes can make one: UTF-8 has none. */
+function withoutLoneSurrogates(text: string): string {
+  if (!text.includes('\\') || !/\\u[dD]/.test(text)) return text;
+  return text.replace(escape, (whole, half?: string) => (half === undefined ? whole : '\\ufffd'));
 }
 
 /** Colons outside of strings: in valid JSON there is one behind each key. */

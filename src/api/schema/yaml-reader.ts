@@ -29,6 +29,9 @@ export function readYaml(text: string): Result<YamlText, string> {
   const [problem] = document.errors;
   if (problem !== undefined) return err(sentenceOf(problem, text, lines.linePos(problem.pos[0]).line - 1));
   if (second !== undefined) return err('yaml: more than one document');
+  const half = /\\(?:u|U0000)[dD]/.test(text) ? loneSurrogateIn(document) : undefined;
+  if (half !== undefined)
+    return err(scannerSentence('found invalid Unicode character escape code', lines.linePos(half).line - 1));
   let value: unknown;
   try {
     value = document.toJS({ maxAliasCount: aliasesMax });
@@ -54,7 +57,7 @@ function tokensOf(text: string, lines: LineCounter): CST.Token[] | undefined {
 
 /** Go counts lines from 0 where its parser complains, from 1 where its scanner does, and names no first line. */
 function sentenceOf({ code, message, pos }: YAMLError, text: string, line: number): string {
-  const scanner = (what: string): string => `yaml: ${line === 0 ? '' : `line ${line + 1}: `}${what}`;
+  const scanner = (what: string): string => scannerSentence(what, line);
   const parser = (what: string): string => `yaml: ${line === 0 ? '' : `line ${line}: `}${what}`;
   switch (code) {
     case 'TAB_AS_INDENT':
@@ -73,6 +76,21 @@ function sentenceOf({ code, message, pos }: YAMLError, text: string, line: numbe
       return parser(`did not find expected ${isOpen ? 'node content' : `',' or '${close}'`}`);
     }
   }
+}
+
+function scannerSentence(what: string, line: number): string {
+  return `yaml: ${line === 0 ? '' : `line ${line + 1}: `}${what}`;
+}
+
+/** Where a text begins whose escapes make half a surrogate pair. */
+function loneSurrogateIn(document: Document.Parsed): number | undefined {
+  let at: number | undefined;
+  visit(document, {
+    Scalar(_, { value, range }) {
+      if (typeof value === 'string' && /\p{Surrogate}/u.test(value)) at ??= range?.[0];
+    },
+  });
+  return at;
 }
 
 function repeatedKeys(document: Document.Parsed, lines: LineCounter): string[] {
