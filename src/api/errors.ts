@@ -1,3 +1,4 @@
+import { complaintsLengthMax } from './complaints.ts';
 import type { Resource, Verb } from './resource.ts';
 import type { FieldError } from './field-error.ts';
 import { fieldErrorBody, fieldErrorReason, fieldErrorText } from './field-error.ts';
@@ -48,24 +49,27 @@ export function conflict(resource: ResourceName, name: string, why: string = sta
 
 /** 409: applying would change fields that others own. */
 export function applyConflict(conflicts: readonly Conflict[]): ApiError {
-  const causes = conflicts.flatMap(({ entry, fields }) =>
-    [...fields.paths()].map((path) => ({
-      reason: 'FieldManagerConflict',
-      message: `conflict with ${managerText(entry)}`,
-      field: pathText(path),
-    })),
-  );
+  const causes: StatusCause[] = [];
+  const lines: string[] = [];
+  let [count, length] = [0, 0];
+  for (const { entry, fields } of conflicts) {
+    count += fields.size;
+    if (length > complaintsLengthMax) continue;
+    const manager = managerText(entry);
+    lines.push(`conflicts with ${manager}:`);
+    for (const path of fields.paths()) {
+      const field = pathText(path);
+      causes.push({ reason: 'FieldManagerConflict', message: `conflict with ${manager}`, field });
+      lines.push(`- ${field}`);
+      length += manager.length + field.length;
+      if (length > complaintsLengthMax) break;
+    }
+  }
   const [only] = causes;
-  const list = conflicts.map(({ entry, fields }) =>
-    [
-      `conflicts with ${managerText(entry)}:`,
-      ...[...fields.paths()].map((path) => `- ${pathText(path)}`),
-    ].join('\n'),
-  );
   const message =
-    causes.length === 1
+    count === 1
       ? `Apply failed with 1 conflict: ${only!.message}: ${only!.field}`
-      : `Apply failed with ${causes.length} conflicts: ${list.join('\n')}`;
+      : `Apply failed with ${count} conflicts: ${lines.join('\n')}`;
   return failure(409, 'Conflict', message, { causes });
 }
 
@@ -99,9 +103,6 @@ export function invalid(
     causes,
   });
 }
-
-/** In characters. One body can be wrong in more words than a string holds. */
-const complaintsLengthMax = 1_000_000;
 
 /** The first of them, until the bound is reached. */
 function toldOf(errors: readonly FieldError[]): readonly FieldError[] {

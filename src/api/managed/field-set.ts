@@ -62,6 +62,13 @@ export class FieldSet {
     return this.members.size === 0 && this.children.size === 0;
   }
 
+  /** How many paths it has. */
+  get size(): number {
+    let size = this.members.size;
+    for (const child of this.children.values()) size += child.size;
+    return size;
+  }
+
   has(path: readonly string[]): boolean {
     const [step, ...rest] = path;
     if (step === undefined) return false;

@@ -1,3 +1,4 @@
+import { Complaints } from '../complaints.ts';
 import { isMap } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import type { FieldType, ListType, ScalarType, Struct } from '../schema/schema.ts';
@@ -10,33 +11,34 @@ import { shapeOf } from './shape.ts';
  * nothing wrong. Stricter than decoding: what the schema does not have is refused, and so are items named twice.
  */
 export function typedProblemOf(object: JsonMap, struct: Struct): string | undefined {
-  const problems: string[] = [];
-  checkStruct(object, struct, [], problems);
+  const complaints = new Complaints();
+  checkStruct(object, struct, [], complaints);
+  const problems = complaints.list;
   const [only] = problems;
   return problems.length < 2 ? only : ['errors:', ...problems.map((one) => `  ${one}`)].join('\n');
 }
 
 type Path = readonly string[];
 
-function checkStruct(value: unknown, struct: Struct, path: Path, problems: string[]): void {
+function checkStruct(value: unknown, struct: Struct, path: Path, problems: Complaints): void {
   if (!isMap(value)) {
-    problems.push(at(path, `expected map, got &{${goText(value)}}`));
+    tell(problems, path, `expected map, got &{${goText(value)}}`);
     return;
   }
   for (const [key, item] of Object.entries(value)) {
     const field = struct.byName.get(key);
     const below = [...path, `f:${key}`];
     if (field !== undefined) checkValue(item, field.type, below, problems);
-    else if (!struct.keepsUnknown) problems.push(at(below, 'field not declared in schema'));
+    else if (!struct.keepsUnknown) tell(problems, below, 'field not declared in schema');
   }
 }
 
-function checkValue(value: unknown, type: FieldType, path: Path, problems: string[]): void {
+function checkValue(value: unknown, type: FieldType, path: Path, problems: Complaints): void {
   if (value === null) return;
   switch (type.kind) {
     case 'scalar': {
       const problem = scalarProblem(value, type);
-      if (problem !== undefined) problems.push(at(path, problem));
+      if (problem !== undefined) tell(problems, path, problem);
       return;
     }
     case 'struct':
@@ -45,7 +47,7 @@ function checkValue(value: unknown, type: FieldType, path: Path, problems: strin
       if (isMap(value)) checkStruct(value, type.object.struct, path, problems);
       return;
     case 'map':
-      if (!isMap(value)) problems.push(at(path, `expected map, got &{${goText(value)}}`));
+      if (!isMap(value)) tell(problems, path, `expected map, got &{${goText(value)}}`);
       else for (const key in value) checkValue(value[key], type.element, [...path, `f:${key}`], problems);
       return;
     case 'list':
@@ -53,9 +55,9 @@ function checkValue(value: unknown, type: FieldType, path: Path, problems: strin
   }
 }
 
-function checkList(value: unknown, type: ListType, path: Path, problems: string[]): void {
+function checkList(value: unknown, type: ListType, path: Path, problems: Complaints): void {
   if (!Array.isArray(value)) {
-    problems.push(at(path, `expected list, got &{${goText(value)}}`));
+    tell(problems, path, `expected list, got &{${goText(value)}}`);
     return;
   }
   const shape = shapeOf(type, value);
@@ -63,11 +65,11 @@ function checkList(value: unknown, type: ListType, path: Path, problems: string[
   for (const [index, item] of (value as readonly unknown[]).entries()) {
     const problem = shape.kind === 'list' ? itemProblem(item, type) : undefined;
     if (problem !== undefined) {
-      problems.push(at(path, `element ${index}: ${problem}`));
+      tell(problems, path, `element ${index}: ${problem}`);
       continue;
     }
     const step = shape.kind === 'list' ? (shape.step(item) ?? `i:${index}`) : `i:${index}`;
-    if (seen.has(step)) problems.push(at(path, `duplicate entries for key ${pathText([step])}`));
+    if (seen.has(step)) tell(problems, path, `duplicate entries for key ${pathText([step])}`);
     seen.add(step);
     checkValue(item, type.element, [...path, step], problems);
   }
@@ -120,8 +122,8 @@ function scalarProblem(value: unknown, { scalar }: ScalarType): string | undefin
   }
 }
 
-function at(path: Path, problem: string): string {
-  return path.length === 0 ? problem : `${pathText(path)}: ${problem}`;
+function tell(problems: Complaints, path: Path, problem: string): void {
+  if (!problems.isFull) problems.add(path.length === 0 ? problem : `${pathText(path)}: ${problem}`);
 }
 
 function goTypeOf(value: unknown): string {

@@ -1,6 +1,7 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { base64Problem } from '../base64.ts';
+import { Complaints } from '../complaints.ts';
 import { isMap, setOwn } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { canonicalQuantityText, parseQuantity, quantityShapeMessage } from '../quantity.ts';
@@ -33,7 +34,7 @@ export function canonicalize(
   const walk = new Walk();
   const result = walk.root(typeof type === 'string' ? structNamed(type) : type, value, known);
   return walk.problem === undefined
-    ? ok({ value: result as JsonMap, unknownFields: walk.unknownFields })
+    ? ok({ value: result as JsonMap, unknownFields: walk.unknownFields.list })
     : err(walk.problem);
 }
 
@@ -67,7 +68,7 @@ function isPlainText(type: FieldType, value: unknown): boolean {
 }
 
 class Walk {
-  readonly unknownFields: string[] = [];
+  readonly unknownFields = new Complaints();
   /** The first thing that was wrong. */
   problem: string | undefined;
   problemPath: readonly (string | number)[] | undefined;
@@ -130,7 +131,7 @@ class Walk {
 
   #unknown(key: string): void {
     this.#path.push(key);
-    this.unknownFields.push(this.#pathText());
+    if (!this.unknownFields.isFull) this.unknownFields.add(this.#pathText());
     this.unknownPath ??= [...this.#path];
     this.#path.pop();
   }

@@ -1,5 +1,6 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
+import { Complaints } from '../complaints.ts';
 import { nestingMax } from '../nesting.ts';
 import { isRounded } from '../rounded-integers.ts';
 import type { RoundedInteger } from '../rounded-integers.ts';
@@ -77,7 +78,7 @@ function isSpace(code: number): boolean {
 
 class Reader {
   readonly #text: string;
-  readonly #duplicates: string[] = [];
+  readonly #duplicates = new Complaints();
   readonly #rounded: RoundedInteger[] = [];
   #at = 0;
   #problem = '';
@@ -87,13 +88,13 @@ class Reader {
   }
 
   read(): Result<JsonText, string> {
-    const value = this.#value('', 0);
+    const value = this.#value('', '', 0);
     if (this.#problem === '') {
       this.#skipSpace();
       if (this.#at < this.#text.length) this.#fail('after top-level value');
     }
     return this.#problem === ''
-      ? ok({ value, duplicates: this.#duplicates, rounded: this.#rounded })
+      ? ok({ value, duplicates: this.#duplicates.list, rounded: this.#rounded })
       : err(this.#problem);
   }
 
@@ -111,7 +112,8 @@ class Reader {
     while (isSpace(this.#text.charCodeAt(this.#at))) this.#at++;
   }
 
-  #value(path: string, depth: number): unknown {
+  /** `key`: of the field that it is the value of. */
+  #value(path: string, key: string, depth: number): unknown {
     this.#skipSpace();
     const character = this.#text[this.#at];
     if ((character === '{' || character === '[') && depth >= nestingMax)
@@ -122,7 +124,7 @@ class Reader {
     if (character === 't') return this.#literal('true', true);
     if (character === 'f') return this.#literal('false', false);
     if (character === 'n') return this.#literal('null', null);
-    return this.#number(path);
+    return this.#number(key);
   }
 
   #object(path: string, depth: number): unknown {
@@ -142,8 +144,8 @@ class Reader {
       if (this.#text[this.#at] !== ':') return this.#fail('after object key');
       this.#at++;
       const here = path === '' ? key : `${path}.${key}`;
-      if (Object.hasOwn(result, key)) this.#duplicates.push(here);
-      const value = this.#value(here, depth + 1);
+      if (Object.hasOwn(result, key)) this.#duplicates.add(here);
+      const value = this.#value(here, key, depth + 1);
       if (this.#problem !== '') return undefined;
       Object.defineProperty(result, key, { value, enumerable: true, writable: true, configurable: true });
       this.#skipSpace();
@@ -163,7 +165,7 @@ class Reader {
       return result;
     }
     for (;;) {
-      result.push(this.#value(`${path}[${result.length}]`, depth + 1));
+      result.push(this.#value(`${path}[${result.length}]`, '', depth + 1));
       if (this.#problem !== '') return undefined;
       this.#skipSpace();
       const next = this.#text[this.#at];
@@ -204,7 +206,7 @@ class Reader {
     return value;
   }
 
-  #number(path: string): unknown {
+  #number(key: string): unknown {
     const match = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?/.exec(this.#text.slice(this.#at, this.#at + 400));
     if (match === null) {
       if (this.#text[this.#at] === '-') {
@@ -215,7 +217,7 @@ class Reader {
     }
     const [text] = match;
     this.#at += text.length;
-    if (isRounded(text)) this.#rounded.push({ text, key: path.slice(path.lastIndexOf('.') + 1) });
+    if (isRounded(text)) this.#rounded.push({ text, key });
     return Number(text);
   }
 }

@@ -1,3 +1,4 @@
+import { Complaints } from '../complaints.ts';
 import { isMap, setOwn } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import type { FieldType, Struct } from './schema.ts';
@@ -13,18 +14,18 @@ export interface Pruned {
 }
 
 export function prune(object: JsonMap, struct: Struct): Pruned {
-  const unknownFields: string[] = [];
-  return { value: pruneStruct(object, struct, '', unknownFields), unknownFields };
+  const unknown = new Complaints();
+  return { value: pruneStruct(object, struct, '', unknown), unknownFields: unknown.list };
 }
 
-function pruneStruct(object: JsonMap, struct: Struct, path: string, unknown: string[]): JsonMap {
+function pruneStruct(object: JsonMap, struct: Struct, path: string, unknown: Complaints): JsonMap {
   const result: Record<string, unknown> = {};
   let isSame = true;
   for (const [key, value] of Object.entries(object)) {
     const here = path === '' ? key : `${path}.${key}`;
     const field = struct.byName.get(key);
     if (field === undefined && !struct.keepsUnknown) {
-      unknown.push(here);
+      unknown.add(here);
       isSame = false;
       continue;
     }
@@ -35,7 +36,7 @@ function pruneStruct(object: JsonMap, struct: Struct, path: string, unknown: str
   return isSame ? object : result;
 }
 
-function pruneValue(value: unknown, type: FieldType, path: string, unknown: string[]): unknown {
+function pruneValue(value: unknown, type: FieldType, path: string, unknown: Complaints): unknown {
   switch (type.kind) {
     case 'scalar':
       return value;
