@@ -7,6 +7,7 @@ import type { Result } from '../../base/result.ts';
 import { isTooDeep, nestingMax } from '../nesting.ts';
 import type { RoundedInteger } from '../rounded-integers.ts';
 import { roundedIn } from '../yaml-places.ts';
+import { readJson } from './json-reader.ts';
 
 export interface YamlText {
   readonly value: unknown;
@@ -17,10 +18,13 @@ export interface YamlText {
 
 /** An anchor may be used so often before the document counts as an attack. */
 const aliasesMax = 100;
+const surrogateEscape = /\\(?:u|U0000)[dD]/;
 const tooDeep = `yaml: exceeded max depth of ${nestingMax}`;
 
 /** Reads one document; the error is the sentence of Go's reader, as far as it can be told. */
 export function readYaml(text: string): Result<YamlText, string> {
+  const json = asJson(text);
+  if (json !== undefined) return ok(json);
   const lines = new LineCounter();
   const tokens = tokensOf(text, lines);
   if (tokens === undefined) return err(tooDeep);
@@ -29,7 +33,7 @@ export function readYaml(text: string): Result<YamlText, string> {
   const [problem] = document.errors;
   if (problem !== undefined) return err(sentenceOf(problem, text, lines.linePos(problem.pos[0]).line - 1));
   if (second !== undefined) return err('yaml: more than one document');
-  const half = /\\(?:u|U0000)[dD]/.test(text) ? loneSurrogateIn(document) : undefined;
+  const half = surrogateEscape.test(text) ? loneSurrogateIn(document) : undefined;
   if (half !== undefined)
     return err(scannerSentence('found invalid Unicode character escape code', lines.linePos(half).line - 1));
   let value: unknown;
@@ -41,6 +45,13 @@ export function readYaml(text: string): Result<YamlText, string> {
   }
   if (isTooDeep(value)) return err(tooDeep);
   return ok({ value, duplicates: repeatedKeys(document, lines), rounded: roundedIn(document) });
+}
+
+/** Go's clients apply in JSON, which is read many times faster. What there is something to say of is left to the words of YAML. */
+function asJson(text: string): YamlText | undefined {
+  if (!text.startsWith('{') || surrogateEscape.test(text)) return undefined;
+  const read = readJson(text);
+  return read.ok && read.value.duplicates.length === 0 ? read.value : undefined;
 }
 
 /** Undefined for what is too deep. The composer recurses, and V8 aborts when it has to compile a pattern at the end of its stack. */
