@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 
+import { readYaml } from '../../src/api/schema/yaml-reader.ts';
 import { yaml } from '../../src/apiserver/serialization/yaml.ts';
 import { decodeUtf8 } from '../../src/base/bytes.ts';
 
@@ -9,4 +10,19 @@ it('writes twice what is there twice', () => {
   expect(decodeUtf8(yaml.encode(node))).toBe(
     'status:\n  allocatable:\n    cpu: "4"\n  capacity:\n    cpu: "4"\n',
   );
+});
+
+it.each([
+  ['very many lines', '\n'.repeat(400_001), 'more than 400000 tokens'],
+  ['very many aliases', `[${'&a 1, *a, '.repeat(1001)}]`, 'excessive aliasing'],
+  ['a long text many times', `[&a ${'a'.repeat(100_000)}${', *a'.repeat(90)}]`, 'excessive aliasing'],
+  ['a key that is a map', '{{a: 1}: 1}', 'invalid map key'],
+])('refuses to read %s', (_, text, words) => {
+  const read = readYaml(text);
+  expect(read.ok ? 'read' : read.error).toContain(words);
+});
+
+it('reads tagged values as what JSON has', () => {
+  const read = readYaml('[!!omap [a: 1], !!set {a}, !!binary aGk=, !!timestamp 2001-01-01, {<<: {a: 1}}]');
+  expect(read.ok && read.value.value).toEqual([[{ a: 1 }], { a: null }, 'hi', '2001-01-01', { a: 1 }]);
 });

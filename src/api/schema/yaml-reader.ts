@@ -1,7 +1,19 @@
-import { Composer, Lexer, LineCounter, Parser, isMap as isYamlMap, isScalar, visit } from 'yaml';
-import type { CST, Document, YAMLError } from 'yaml';
+import {
+  CST,
+  Composer,
+  Lexer,
+  LineCounter,
+  Parser,
+  isCollection,
+  isMap as isYamlMap,
+  isScalar,
+  visit,
+} from 'yaml';
+import type { Document, ScalarTag, YAMLError } from 'yaml';
 
 import { must } from '../../base/assert.ts';
+import { decodeBase64 } from '../../base/base64.ts';
+import { decodeUtf8 } from '../../base/bytes.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { isTooDeep, nestingMax } from '../nesting.ts';
@@ -18,8 +30,26 @@ export interface YamlText {
 
 /** An anchor may be used so often before the document counts as an attack. */
 const aliasesMax = 100;
+/** Each alias is looked for among all anchors and aliases. */
+const marksMax = 2000;
+/** Words, signs, spaces and line ends: each takes microseconds. A line of a manifest has about eight. */
+const lexemesMax = 400_000;
+/** In characters, of a document with all its aliases written out: twice what a request may have. */
+const expandedLengthMax = 6 * 1024 * 1024;
+const excessiveAliasing = 'yaml: document contains excessive aliasing';
 const surrogateEscape = /\\(?:u|U0000)[dD]/;
 const tooDeep = `yaml: exceeded max depth of ${nestingMax}`;
+
+const binary: ScalarTag = {
+  tag: 'tag:yaml.org,2002:binary',
+  resolve(text, onError) {
+    const bytes = decodeBase64(text.replaceAll(/\s/g, ''));
+    return bytes === undefined ? onError('no base64') : decodeUtf8(bytes);
+  },
+};
+
+/** As for Go, `!!set` is a map, `!!omap` a list and `!!binary` a text: the library would make of them what JSON has not. */
+const options = { uniqueKeys: false, merge: true, resolveKnownTags: false, customTags: [binary] };
 
 /** Reads one document; the error is the sentence of Go's reader, as far as it can be told. */
 export function readYaml(text: string): Result<YamlText, string> {
@@ -27,8 +57,8 @@ export function readYaml(text: string): Result<YamlText, string> {
   if (json !== undefined) return ok(json);
   const lines = new LineCounter();
   const tokens = tokensOf(text, lines);
-  if (tokens === undefined) return err(tooDeep);
-  const [first, second] = new Composer({ uniqueKeys: false, merge: true }).compose(tokens, true, text.length);
+  if (!tokens.ok) return tokens;
+  const [first, second] = new Composer(options).compose(tokens.value, true, text.length);
   const document = must(first);
   const [problem] = document.errors;
   if (problem !== undefined) return err(sentenceOf(problem, text, lines.linePos(problem.pos[0]).line - 1));
@@ -36,6 +66,7 @@ export function readYaml(text: string): Result<YamlText, string> {
   const half = surrogateEscape.test(text) ? loneSurrogateIn(document) : undefined;
   if (half !== undefined)
     return err(scannerSentence('found invalid Unicode character escape code', lines.linePos(half).line - 1));
+  if (hasCollectionKey(document)) return err('yaml: invalid map key');
   let value: unknown;
   try {
     value = document.toJS({ maxAliasCount: aliasesMax });
@@ -44,6 +75,8 @@ export function readYaml(text: string): Result<YamlText, string> {
     return err(`yaml: ${(error as Error).message}`);
   }
   if (isTooDeep(value)) return err(tooDeep);
+  if (text.includes('*') && roomAfter(value, expandedLengthMax + text.length) < 0)
+    return err(excessiveAliasing);
   return ok({ value, duplicates: repeatedKeys(document, lines), rounded: roundedIn(document) });
 }
 
@@ -54,16 +87,31 @@ function asJson(text: string): YamlText | undefined {
   return read.ok && read.value.duplicates.length === 0 ? read.value : undefined;
 }
 
-/** Undefined for what is too deep. The composer recurses, and V8 aborts when it has to compile a pattern at the end of its stack. */
-function tokensOf(text: string, lines: LineCounter): CST.Token[] | undefined {
+/** What is too deep or too long is refused before the composer sees it. That one recurses, and V8 aborts when it has to compile a pattern at the end of its stack. */
+function tokensOf(text: string, lines: LineCounter): Result<CST.Token[], string> {
   const parser = new Parser(lines.addNewLine);
   const tokens: CST.Token[] = [];
   lines.addNewLine(0);
+  let [lexemes, marks] = [0, 0];
   for (const lexeme of new Lexer().lex(text)) {
+    if (++lexemes > lexemesMax) return err(`yaml: more than ${lexemesMax} tokens; send JSON`);
+    const type = CST.tokenType(lexeme);
+    if ((type === 'anchor' || type === 'alias') && ++marks > marksMax) return err(excessiveAliasing);
     tokens.push(...parser.next(lexeme));
-    if (parser.stack.length > nestingMax) return undefined;
+    if (parser.stack.length > nestingMax) return err(tooDeep);
   }
-  return [...tokens, ...parser.end()];
+  return ok([...tokens, ...parser.end()]);
+}
+
+/** What is left of `room` when `value` is written out; it is not looked at further than that. */
+function roomAfter(value: unknown, room: number): number {
+  if (typeof value !== 'object' || value === null) return room - String(value).length - 1;
+  let left = room - 1;
+  for (const [key, inner] of Object.entries(value)) {
+    if (left < 0) break;
+    left = roomAfter(inner, Array.isArray(value) ? left : left - key.length);
+  }
+  return left;
 }
 
 /** Go counts lines from 0 where its parser complains, from 1 where its scanner does, and names no first line. */
@@ -102,6 +150,17 @@ function loneSurrogateIn(document: Document.Parsed): number | undefined {
     },
   });
   return at;
+}
+
+/** The library would write each out as a text, and again for each such key around it. */
+function hasCollectionKey(document: Document.Parsed): boolean {
+  let isFound = false;
+  visit(document, {
+    Pair(_, { key }) {
+      isFound ||= isCollection(key);
+    },
+  });
+  return isFound;
 }
 
 function repeatedKeys(document: Document.Parsed, lines: LineCounter): string[] {
