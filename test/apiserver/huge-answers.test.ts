@@ -73,3 +73,14 @@ describe('a long key above many mistakes is not told for each', () => {
     expect(message.length).toBeLessThan(1_100_000);
   });
 });
+
+it('answers in compact JSON where indents would multiply the answer', async () => {
+  let deep: unknown = Array.from({ length: 100_000 }, () => 1);
+  for (let level = 0; level < 200; level++) deep = [deep];
+  await h.must('POST', odds, odd('deep', { open: { deep } }));
+  for (const path of [`${odds}/deep?`, `${odds}?fieldSelector=metadata.name=deep&`]) {
+    const { text } = await h.get(path);
+    expect((await h.get(`${path}pretty=true`)).text.length).toBe(text.length);
+    expect((await h.get(path, { accept: 'application/yaml' })).text.length).toBe(text.length);
+  }
+});

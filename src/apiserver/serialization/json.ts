@@ -2,6 +2,7 @@ import type { JsonMap } from '../../api/json.ts';
 import type { ApiObject } from '../../api/types.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import type { EncodedObject } from './encoded-object.ts';
+import { canLayOut, isShortEnough } from './layout.ts';
 import { itemsInRuns } from './list-run.ts';
 import type { ListHead, Serializer } from './serializer.ts';
 
@@ -17,19 +18,28 @@ export const json: Serializer = {
   frame,
 };
 
+const prettyLineWeight = 4;
+
 /** For people: lines, indented by two spaces, without a newline at the end. */
 export const prettyJson: Serializer = {
   contentType,
   streamType: contentType,
-  encode: (value) => encodeUtf8(JSON.stringify(value, null, 2)),
+  encode: (value) =>
+    canLayOut(value, prettyLineWeight) ? encodeUtf8(JSON.stringify(value, null, 2)) : json.encode(value),
   encodeObject: (object) => prettyJson.encode(object.object as unknown as JsonMap),
-  encodeList: (head, objects) => [prettyJson.encode(listValue(head, objects))],
+  encodeList: (head, objects) => laidOutList(prettyJson, head, objects),
   frame,
 };
 
-/** A list as a value, for media types that have no shorter way. */
-export function listValue(head: ListHead, objects: readonly EncodedObject[]): JsonMap {
-  return JSON.parse(decodeUtf8(concatBytes(listPieces(head, objects)))) as JsonMap;
+/** A list by way of its value, for media types that have no shorter way. */
+export function laidOutList(
+  serializer: Serializer,
+  head: ListHead,
+  objects: readonly EncodedObject[],
+): readonly Uint8Array[] {
+  const pieces = listPieces(head, objects);
+  if (!isShortEnough(pieces)) return pieces;
+  return [serializer.encode(JSON.parse(decodeUtf8(concatBytes(pieces))) as JsonMap)];
 }
 
 const itemStart = encodeUtf8(',{');

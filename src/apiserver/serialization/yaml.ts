@@ -3,7 +3,8 @@ import { stringify } from 'yaml';
 import type { JsonMap } from '../../api/json.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import { AssertionError } from '../../base/assert.ts';
-import { listValue } from './json.ts';
+import { json, laidOutList } from './json.ts';
+import { canLayOut } from './layout.ts';
 import type { Serializer } from './serializer.ts';
 
 /** One document, keys in order, as Go writes it: for readers of YAML 1.1, to whom `y` is a boolean. What is there twice is written twice. */
@@ -15,12 +16,16 @@ const options = {
   aliasDuplicateObjects: false,
 } as const;
 
+/** A line takes some ten microseconds. */
+const lineWeight = 200;
+
 export const yaml: Serializer = {
   contentType: 'application/yaml',
   streamType: undefined,
-  encode: (value) => encodeUtf8(stringify(value, options)),
+  encode: (value) =>
+    canLayOut(value, lineWeight) ? encodeUtf8(stringify(value, options)) : json.encode(value),
   encodeObject: (object) => yaml.encode(object.object as unknown as JsonMap),
-  encodeList: (head, objects) => [yaml.encode(listValue(head, objects))],
+  encodeList: (head, objects) => laidOutList(yaml, head, objects),
   frame() {
     throw new AssertionError('YAML is not streamed');
   },
