@@ -3,6 +3,7 @@ import type { Result } from '../base/result.ts';
 import { isMap, mapOf } from './json.ts';
 import type { JsonMap } from './json.ts';
 import type { FieldType, Struct } from './schema/schema.ts';
+import { charge, withinBudget } from './work-budget.ts';
 
 /**
  * Kubernetes' strategic merge patch (apimachinery/pkg/util/strategicpatch): a merge patch that knows from the
@@ -19,6 +20,8 @@ const patchDirective = '$patch';
 const retainKeysDirective = '$retainKeys';
 const orderPrefix = '$setElementOrder/';
 const deletePrefix = '$deleteFromPrimitiveList/';
+
+const workPerCharacter = 0.01;
 
 /** How a value is merged: what the schema says of it, as far as it says anything. */
 interface Shape {
@@ -57,7 +60,9 @@ export function strategicMerge(
   struct: Struct,
 ): Result<JsonMap, PatchProblem> {
   try {
-    return ok(mergeMap(original, patch, struct));
+    // A list of the patch may name one item again and again, and each time all of that item is merged.
+    const merged = withinBudget(() => mergeMap(original, patch, struct));
+    return ok(merged ?? fail('the patch takes too much work to merge', true));
   } catch (problem) {
     if (problem instanceof PatchProblem) return err(problem);
     throw problem;
@@ -81,6 +86,7 @@ function mergeMap(original: JsonMap, patch: JsonMap, struct: Struct | undefined)
   const result = new Map<string, unknown>(
     Object.entries(original).filter(([key]) => retained?.has(key) ?? true),
   );
+  charge(result.size);
   for (const [key, value] of Object.entries(patch)) {
     if (key === patchDirective || key === retainKeysDirective || key.startsWith(orderPrefix)) continue;
     if (key.startsWith(deletePrefix)) {
@@ -229,7 +235,10 @@ function ordered(
 
 /** What tells the items of a list apart. */
 function identityOf(item: unknown, mergeKey: string | undefined): string {
-  return mergeKey !== undefined && isMap(item) ? `k${JSON.stringify(item[mergeKey])}` : JSON.stringify(item);
+  const identity =
+    mergeKey !== undefined && isMap(item) ? `k${JSON.stringify(item[mergeKey])}` : JSON.stringify(item);
+  charge(1 + identity.length * workPerCharacter);
+  return identity;
 }
 
 /** Where each identity first stands. */

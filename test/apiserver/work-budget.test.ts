@@ -1,6 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
 
-import { Harness } from './harness.ts';
+import { Harness, pod, pods } from './harness.ts';
 import type { Answer, Json } from './harness.ts';
 import { settle } from './test-platform.ts';
 
@@ -113,4 +113,12 @@ it('refuses an object whose defaults have defaults without end', async () => {
 
 it('refuses a definition with very many versions', async () => {
   expect((await define(...many(101, () => text))).text).toContain('spec.versions: Too many: 101');
+});
+
+it('refuses a strategic merge patch that merges into one large item again and again', async () => {
+  const env = many(10, (index) => ({ name: 'a'.repeat(50_000) + index }));
+  await h.must('POST', pods, pod('a', { spec: { containers: [{ name: 'c', image: 'i', env }] } }));
+  const containers = many(100, () => ({ name: 'c', env: [] }));
+  const answer = await h.patch(`${pods}/a`, { spec: { containers } }, 'strategic-merge-patch');
+  expect(answer.json).toMatchObject({ code: 400, message: 'the patch takes too much work to merge' });
 });
