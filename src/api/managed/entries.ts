@@ -69,28 +69,25 @@ export function capped(entries: readonly ManagedFieldsEntry[]): readonly Managed
   let surplus = updaters.length - updatersMax;
   if (surplus <= 0) return entries;
   const result = new Set(entries);
-  const firstOf = new Map<string, ManagedFieldsEntry>();
+  const oldestOf = new Map<string, ManagedFieldsEntry[]>();
   for (const entry of updaters.toSorted(
     (a, b) => compareTimes(a, b) || compareStrings(identityOf(a), identityOf(b)),
   )) {
     if (surplus <= 0) break;
-    const first = firstOf.get(entry.apiVersion);
-    if (first === undefined) {
-      firstOf.set(entry.apiVersion, entry);
-      continue;
+    const oldest = oldestOf.get(entry.apiVersion);
+    if (oldest === undefined) oldestOf.set(entry.apiVersion, [entry]);
+    else {
+      oldest.push(entry);
+      surplus--;
     }
-    const { time: _, subresource: _subresource, ...rest } = first;
-    const folded: ManagedFieldsEntry = {
-      ...rest,
-      manager: foldedManager,
-      ...(entry.time !== undefined && { time: entry.time }),
-      fieldsV1: fieldsOf(first).union(fieldsOf(entry)).toFieldsV1(),
-    };
-    result.delete(first);
-    result.delete(entry);
-    result.add(folded);
-    firstOf.set(entry.apiVersion, folded);
-    surplus--;
+  }
+  for (const oldest of oldestOf.values()) {
+    if (oldest.length === 1) continue;
+    const { time: _, subresource: _subresource, ...rest } = oldest[0]!;
+    const { time } = oldest.at(-1)!;
+    const fieldsV1 = FieldSet.unionOf(oldest.map(fieldsOf)).toFieldsV1();
+    for (const entry of oldest) result.delete(entry);
+    result.add({ ...rest, manager: foldedManager, ...(time !== undefined && { time }), fieldsV1 });
   }
   return [...result];
 }

@@ -46,16 +46,16 @@ export class FieldSet {
   }
 
   /** For whoever is building the set. */
-  insert(path: readonly string[]): void {
-    const [step, ...rest] = path;
+  insert(path: readonly string[], from = 0): void {
+    const step = path[from];
     if (step === undefined) return;
-    if (rest.length === 0) {
+    if (from === path.length - 1) {
       this.add(step);
       return;
     }
     let child = this.children.get(step);
     if (child === undefined) this.addBelow(step, (child = new FieldSet()));
-    child.insert(rest);
+    child.insert(path, from + 1);
   }
 
   get isEmpty(): boolean {
@@ -87,6 +87,22 @@ export class FieldSet {
     return result;
   }
 
+  /** In one pass: `union` again and again would copy the growing set each time. */
+  static unionOf(sets: readonly FieldSet[]): FieldSet {
+    if (sets.length === 1) return sets[0]!;
+    const result = new FieldSet();
+    const below = new Map<string, FieldSet[]>();
+    for (const set of sets) {
+      for (const step of set.members) result.add(step);
+      for (const [step, child] of set.children) {
+        if (!below.has(step)) below.set(step, []);
+        below.get(step)!.push(child);
+      }
+    }
+    for (const [step, children] of below) result.addBelow(step, FieldSet.unionOf(children));
+    return result;
+  }
+
   intersection(other: FieldSet): FieldSet {
     const result = new FieldSet();
     for (const step of this.members) if (other.members.has(step)) result.add(step);
@@ -111,14 +127,18 @@ export class FieldSet {
   /** Mostly there is little to take out: what stays as it is is shared. */
   #without(other: FieldSet, isRecursive: boolean): FieldSet {
     let result: FieldSet | undefined;
-    for (const step of other.members) {
+    // Each of thousands of small sets may lose one large set.
+    const isSmaller = this.members.size + this.children.size < other.members.size + other.children.size;
+    for (const step of isSmaller ? [...this.members, ...this.children.keys()] : other.members) {
+      if (!other.members.has(step)) continue;
       if (this.members.has(step)) (result ??= this.#copy()).#members?.delete(step);
       if (isRecursive && this.children.has(step)) (result ??= this.#copy()).#children?.delete(step);
     }
-    for (const [step, child] of other.children) {
-      const own = (result ?? this).children.get(step);
-      const rest = own === undefined ? own : own.#without(child, isRecursive);
-      if (rest === undefined || rest === own) continue;
+    for (const step of (isSmaller ? this : other).children.keys()) {
+      const [own, child] = [(result ?? this).children.get(step), other.children.get(step)];
+      if (own === undefined || child === undefined) continue;
+      const rest = own.#without(child, isRecursive);
+      if (rest === own) continue;
       result ??= this.#copy();
       if (rest.isEmpty) result.#children?.delete(step);
       else result.addBelow(step, rest);
@@ -191,8 +211,17 @@ export function fieldSetFromV1(fields: unknown, depth = 0): FieldSet | undefined
   return set;
 }
 
+/** Beyond this it is the fields that are gone through: thousands of managers may be asked about one large set. */
+const lookedUpStepsMax = 32;
+
 /** Whether FieldsV1 holds any path of `set`. What this denies need not be read. */
 export function holdsAny(fields: JsonMap, set: FieldSet): boolean {
+  if (set.members.size + set.children.size > lookedUpStepsMax) {
+    return Object.entries(fields as Record<string, JsonMap>).some(([step, below]) => {
+      const child = set.children.get(step);
+      return (set.members.has(step) && isMember(below)) || (child !== undefined && holdsAny(below, child));
+    });
+  }
   for (const step of set.members) {
     if (Object.hasOwn(fields, step) && isMember(fields[step] as JsonMap)) return true;
   }

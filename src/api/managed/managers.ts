@@ -122,15 +122,17 @@ function prune(merged: Versioned, managers: Managers, last: Owned, inVersion: In
   const before = inVersion(merged, last.apiVersion);
   if (before === undefined) return merged;
   const { struct } = before;
-  const ownedIn = new Map<string, FieldSet>([[last.apiVersion, new FieldSet()]]);
-  for (const { apiVersion, fields } of managers.values())
-    ownedIn.set(apiVersion, (ownedIn.get(apiVersion) ?? new FieldSet()).union(fields));
+  const ownedIn = new Map<string, FieldSet[]>([[last.apiVersion, []]]);
+  for (const { apiVersion, fields } of managers.values()) {
+    if (!ownedIn.has(apiVersion)) ownedIn.set(apiVersion, []);
+    ownedIn.get(apiVersion)!.push(fields);
+  }
   const lastFields = withNamedFields(last.fields, struct);
   let pruned: Versioned = { ...before, object: removeFields(before.object, lastFields, struct) };
   for (const [version, owned] of ownedIn) {
     const [whole, part] = [inVersion(before, version), inVersion(pruned, version)];
     if (whole === undefined || part === undefined) continue;
-    const gone = goneFrom(whole, part).difference(withNamedFields(owned, whole.struct));
+    const gone = goneFrom(whole, part).difference(withNamedFields(FieldSet.unionOf(owned), whole.struct));
     pruned = { ...whole, object: removeFields(whole.object, gone, whole.struct) };
   }
   const part = inVersion(pruned, last.apiVersion);
