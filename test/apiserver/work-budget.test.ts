@@ -91,10 +91,10 @@ it('does not repeat a long enum for each item of a list', async () => {
   expect((await create(many(1000, () => 'b'))).text).toContain(tooMuch);
 });
 
-it('does not match a long text with a long program', async () => {
-  await define({ ...text, pattern: '^b[a-z]{1,1000}' });
-  expect((await create('a'.repeat(500_000))).text).toContain(tooMuch);
-  expect((await create('ba')).status).toBe(201);
+it('ends a match by what it does, not by what it might', async () => {
+  await define({ ...text, pattern: '[a-z]{1,1000}!' });
+  expect((await create('a'.repeat(50_000))).text).toContain(tooMuch);
+  expect((await create(`${'1'.repeat(500_000)}a!`)).status).toBe(201);
 });
 
 it('refuses an object that its defaults would make huge', async () => {

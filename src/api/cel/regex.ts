@@ -1,8 +1,9 @@
-import { RE2JS, RE2JSSyntaxException, RE2Set } from 're2js';
+import { RE2JS, RE2JSException, RE2Set } from 're2js';
 
-import { charge, chargeOnce } from '../work-budget.ts';
+import { chargeOnce } from '../work-budget.ts';
 import { spend } from './effort.ts';
 import { EvaluationError } from './failure.ts';
+import { RegexSearch } from './regex-search.ts';
 
 /** A compiled expression of RE2's syntax: time grows with the text only, whatever pattern a client sends. */
 export interface Regex {
@@ -21,9 +22,8 @@ const emptyPatternSteps = 5;
 const compileEffortPerStep = 30;
 /** At worst every step is under way at every character. */
 const matchEffortPerStep = 0.02;
-/** For the budget of an object's check. Seldom more than a few steps are under way at once. */
+/** For the budget of an object's check. */
 const compileWorkPerStep = 8;
-const matchWorkPerStep = 0.005;
 
 /** Patterns stand in schemas and rules and come again with every object. */
 const kept = new Map<string, { readonly regex: Regex; readonly work: number }>();
@@ -64,15 +64,15 @@ export function regexProblem(pattern: string): string | undefined {
 }
 
 function regexOf(pattern: string, steps: number): Regex {
-  const compiled = programOf(pattern);
+  const search = compiling(() => searchOf(pattern));
+  let compiled: RE2JS | undefined;
   const effort = steps * matchEffortPerStep;
   return {
-    test(text) {
-      spend(text.length * effort);
-      charge(text.length * (steps + emptyPatternSteps) * matchWorkPerStep);
-      return compiled.matcher(text).find();
-    },
+    test: (text) => search.finds(text),
     findAll(text, max) {
+      if (!search.finds(text)) return [];
+      // For what begins with ^ the library would try a faster program, and that takes the cube of the pattern's length.
+      compiled ??= compiling(() => RE2JS.compile(`()${pattern}`));
       const matcher = compiled.matcher(text);
       const found: string[] = [];
       for (let end = 0; found.length < max; end = matcher.end()) {
@@ -87,14 +87,18 @@ function regexOf(pattern: string, steps: number): Regex {
   };
 }
 
-function programOf(pattern: string): RE2JS {
+function searchOf(pattern: string): RegexSearch {
+  const set = new RE2Set();
+  set.add(pattern);
+  set.compile();
+  return new RegexSearch(set.prog);
+}
+
+function compiling<T>(compile: () => T): T {
   try {
-    // Read by itself first: its mistakes are told in its own words, and `*a` is one.
-    new RE2Set().add(pattern);
-    // For what begins with ^ the library tries a faster program, and that takes the cube of the pattern's length.
-    return RE2JS.compile(`()${pattern}`);
+    return compile();
   } catch (error) {
-    throw error instanceof RE2JSSyntaxException ? new EvaluationError(error.message) : error;
+    throw error instanceof RE2JSException ? new EvaluationError(error.message) : error;
   }
 }
 

@@ -1,0 +1,109 @@
+import type { RE2Set } from 're2js';
+
+import { charge } from '../work-budget.ts';
+import { spend } from './effort.ts';
+
+/**
+ * Runs a program that re2js has compiled, all its paths in step (https://swtch.com/~rsc/regexp/regexp2.html). Why not its own search:
+ * that cannot be stopped, and whether three steps are under way at a character or three thousand shows only as it runs.
+ */
+type Program = RE2Set['prog'];
+
+interface Step {
+  readonly op: number;
+  readonly out: number;
+  /** The other way of a choice, or what a condition asks of its place. */
+  readonly arg: number;
+  readonly runes: ArrayLike<number>;
+  matchRune(character: number): boolean;
+}
+
+/** The library's numbers. */
+const ops = {
+  choice: 1,
+  capture: 3,
+  condition: 4,
+  match: 6,
+  nothing: 7,
+  among: 8,
+  one: 9,
+  any: 10,
+  anyInLine: 11,
+} as const;
+const places = { lineStart: 1, lineEnd: 2, start: 4, end: 8, wordEdge: 16, noWordEdge: 32 } as const;
+
+const newline = 10;
+/** Before the first character, and behind the last. */
+const none = -1;
+const effortPerVisit = 0.15;
+const workPerVisit = 0.03;
+
+export class RegexSearch {
+  readonly #steps: readonly Step[];
+  readonly #start: number;
+  /** For each step the last round that came by. Rounds count on from search to search, so nothing has to be cleared. */
+  readonly #seen: Float64Array;
+  #round = 0;
+
+  constructor(program: Program) {
+    this.#steps = program.inst as readonly Step[];
+    this.#start = program.start;
+    this.#seen = new Float64Array(this.#steps.length);
+  }
+
+  /** Whether it is found anywhere in `text`. */
+  finds(text: string): boolean {
+    let [due, next]: [number[], number[]] = [[], []];
+    for (let at = 0, before = none; ; at += before > 0xff_ff ? 2 : 1) {
+      const character = text.codePointAt(at) ?? none;
+      due.push(this.#start);
+      if (this.#advance(due, next, before, character)) return true;
+      if (character === none) return false;
+      [due, next] = [next, due];
+      before = character;
+    }
+  }
+
+  /** Takes all steps that are `due`; those behind `character` go into `next`. True for a match. */
+  #advance(due: number[], next: number[], before: number, character: number): boolean {
+    const round = ++this.#round;
+    let visits = 0;
+    let isFound = false;
+    for (let index = due.pop(); index !== undefined; index = due.pop()) {
+      visits++;
+      if (this.#seen[index] === round) continue;
+      this.#seen[index] = round;
+      const step = this.#steps[index]!;
+      if (step.op === ops.match) isFound = true;
+      else if (step.op === ops.choice) due.push(step.out, step.arg);
+      else if (step.op === ops.capture || step.op === ops.nothing) due.push(step.out);
+      else if (step.op === ops.condition) {
+        if ((step.arg & ~placeBetween(before, character)) === 0) due.push(step.out);
+      } else if (character !== none && takes(step, character)) next.push(step.out);
+    }
+    spend(visits * effortPerVisit);
+    charge(visits * workPerVisit);
+    return isFound;
+  }
+}
+
+function takes(step: Step, character: number): boolean {
+  if (step.op === ops.among) return step.matchRune(character);
+  if (step.op === ops.one) return character === step.runes[0];
+  return step.op === ops.any || (step.op === ops.anyInLine && character !== newline);
+}
+
+function placeBetween(before: number, after: number): number {
+  let place: number = isOfWord(before) === isOfWord(after) ? places.noWordEdge : places.wordEdge;
+  if (before === none) place |= places.start;
+  if (before === none || before === newline) place |= places.lineStart;
+  if (after === none) place |= places.end;
+  if (after === none || after === newline) place |= places.lineEnd;
+  return place;
+}
+
+const wordCharacters = Array.from({ length: 128 }, (_, code) => /\w/.test(String.fromCharCode(code)));
+
+function isOfWord(character: number): boolean {
+  return character !== none && character < wordCharacters.length && wordCharacters[character]!;
+}
