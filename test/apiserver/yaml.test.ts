@@ -16,6 +16,11 @@ it.each([
   ['very many lines', '\n'.repeat(400_001), 'more than 400000 tokens'],
   ['very many aliases', `[${'&a 1, *a, '.repeat(1001)}]`, 'excessive aliasing'],
   ['a long text many times', `[&a ${'a'.repeat(100_000)}${', *a'.repeat(90)}]`, 'excessive aliasing'],
+  [
+    'a long map merged many times',
+    `[&a {a: 1 ${' '.repeat(100_000)}}${', {<<: *a}'.repeat(90)}]`,
+    'alias count',
+  ],
   ['a key that is a map', '{{a: 1}: 1}', 'invalid map key'],
 ])('refuses to read %s', (_, text, words) => {
   const read = readYaml(text);

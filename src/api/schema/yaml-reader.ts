@@ -30,6 +30,8 @@ export interface YamlText {
 
 /** An anchor may be used so often before the document counts as an attack. */
 const aliasesMax = 100;
+/** In characters: what is merged (`<<: *a`) is made anew for each use, and may be all of the text. */
+const mergedLengthMax = 4_000_000;
 /** Each alias is looked for among all anchors and aliases. */
 const marksMax = 2000;
 /** Words, signs, spaces and line ends: each takes microseconds. A line of a manifest has about eight. */
@@ -58,7 +60,7 @@ export function readYaml(text: string): Result<YamlText, string> {
   const lines = new LineCounter();
   const tokens = tokensOf(text, lines);
   if (!tokens.ok) return tokens;
-  const [first, second] = new Composer(options).compose(tokens.value, true, text.length);
+  const [first, second] = documentsOf(tokens.value, text.length);
   const document = must(first);
   const [problem] = document.errors;
   if (problem !== undefined) return err(sentenceOf(problem, text, lines.linePos(problem.pos[0]).line - 1));
@@ -69,7 +71,7 @@ export function readYaml(text: string): Result<YamlText, string> {
   if (hasCollectionKey(document)) return err('yaml: invalid map key');
   let value: unknown;
   try {
-    value = document.toJS({ maxAliasCount: aliasesMax });
+    value = document.toJS({ maxAliasCount: aliasesAllowedIn(text) });
   } catch (error) {
     // Aliases that are unknown, too many, or merge what is no map.
     return err(`yaml: ${(error as Error).message}`);
@@ -87,7 +89,10 @@ function asJson(text: string): YamlText | undefined {
   return read.ok && read.value.duplicates.length === 0 ? read.value : undefined;
 }
 
-/** What is too deep or too long is refused before the composer sees it. That one recurses, and V8 aborts when it has to compile a pattern at the end of its stack. */
+/**
+ * What is too deep or too long is refused before the composer sees it. That one recurses, and
+ * V8 aborts when it has to compile a pattern at the end of its stack.
+ */
 function tokensOf(text: string, lines: LineCounter): Result<CST.Token[], string> {
   const parser = new Parser(lines.addNewLine);
   const tokens: CST.Token[] = [];
@@ -101,6 +106,23 @@ function tokensOf(text: string, lines: LineCounter): Result<CST.Token[], string>
     if (parser.stack.length > nestingMax) return err(tooDeep);
   }
   return ok([...tokens, ...parser.end()]);
+}
+
+/** The first two. The composer makes an Error of each mistake, and nearly all the time that takes goes into its stack trace. */
+function documentsOf(tokens: readonly CST.Token[], length: number): readonly (Document.Parsed | undefined)[] {
+  const errors = Error as { stackTraceLimit?: number | undefined };
+  const { stackTraceLimit } = errors;
+  errors.stackTraceLimit = undefined;
+  try {
+    const [first, second] = new Composer(options).compose(tokens, true, length);
+    return [first, second];
+  } finally {
+    errors.stackTraceLimit = stackTraceLimit;
+  }
+}
+
+function aliasesAllowedIn(text: string): number {
+  return text.includes('<<') ? Math.min(aliasesMax, Math.ceil(mergedLengthMax / text.length)) : aliasesMax;
 }
 
 /** What is left of `room` when `value` is written out; it is not looked at further than that. */
