@@ -183,7 +183,8 @@ export class SpdyConnection implements StreamEvents {
         if (payload.length < 10 || this.#streams.size >= streamsMax) return false;
         const id = view.getUint32(0) & 0x7fffffff;
         const headers = this.#headerReader.read(payload.subarray(10));
-        if (headers === undefined) return false;
+        // A second stream of one id would take the place of the first, and nobody would count or end that.
+        if (headers === undefined || this.#streams.has(id)) return false;
         const state: { endedHere: boolean; endedThere: boolean; events?: SpdyStreamEvents } = {
           endedHere: false,
           endedThere: false,

@@ -2,6 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 
 import type { ByteStream, StreamEvents } from '../../src/platform/streams.ts';
 import { SpdyConnection } from '../../src/streaming/spdy-connection.ts';
+import { HeaderWriter } from '../../src/streaming/spdy-headers.ts';
 import { WebSocket } from '../../src/streaming/web-socket.ts';
 import { Yamux } from '../../src/streaming/yamux.ts';
 import { ManualClock } from '../apiserver/test-platform.ts';
@@ -58,4 +59,17 @@ it('a ping that is longer than its protocol allows ends the connection', () => {
   expect(first.end).toHaveBeenCalled();
   spdy(second).data(Uint8Array.of(0x80, 3, 0, 6, 0, 0, 0, 5, 0, 0, 0, 0, 1));
   expect(second.destroy).toHaveBeenCalled();
+});
+
+it('a second SPDY stream of one id ends the connection', () => {
+  const [stream, headers] = [slowStream(), new HeaderWriter()];
+  const connection = spdy(stream);
+  const open = (): void => {
+    const payload = [0, 0, 0, 1, 0, 0, 0, 0, 0, 0, ...headers.write({})];
+    connection.data(Uint8Array.of(0x80, 3, 0, 1, 0, 0, 0, payload.length, ...payload));
+  };
+  open();
+  expect(stream.destroy).not.toHaveBeenCalled();
+  open();
+  expect(stream.destroy).toHaveBeenCalled();
 });

@@ -20,6 +20,8 @@ const earlyBytesMax = 256 * 1024;
 
 /** What streams are called by those who open them. */
 const streamTypes = { input: 'stdin', output: 'stdout', error: 'stderr' } as const;
+/** No others are kept: a client can make up types without end. */
+const knownTypes: ReadonlySet<string> = new Set([...Object.values(streamTypes), 'error', 'resize']);
 
 /** A program and the streams by which somebody talks to it. It starts when all are there, and ends when he leaves. */
 export class CommandSession {
@@ -56,7 +58,7 @@ export class CommandSession {
 
   #open(stream: SpdyStream): SpdyStreamEvents {
     const type = stream.headers['streamtype'] ?? '';
-    this.#streams.set(type, stream);
+    if (knownTypes.has(type)) this.#streams.set(type, stream);
     if (this.#missing.delete(type) && this.#missing.size === 0) void this.#run();
     const isInput = type === 'stdin';
     return {

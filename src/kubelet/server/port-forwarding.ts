@@ -37,7 +37,8 @@ export class PortForwarding {
     const { streamtype, requestid = '', port } = stream.headers;
     if (streamtype === 'error') {
       this.#errorStreams.set(requestid, stream);
-      return ignored;
+      // Only streams that stand are counted by the connection.
+      return { ...ignored, broken: () => void this.#errorStreams.delete(requestid) };
     }
     const errors = this.#errorStreams.get(requestid);
     this.#errorStreams.delete(requestid);
