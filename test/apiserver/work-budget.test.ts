@@ -122,3 +122,8 @@ it('refuses a strategic merge patch that merges into one large item again and ag
   const answer = await h.patch(`${pods}/a`, { spec: { containers } }, 'strategic-merge-patch');
   expect(answer.json).toMatchObject({ code: 400, message: 'the patch takes too much work to merge' });
 });
+
+it('does not look for a thousand defaults in each of very many items', async () => {
+  await define({ type: 'array', items: objectOf(many(1000, () => objectOf([{ ...text, default: 'a' }]))) });
+  expect((await create(many(7000, () => ({})))).status).toBe(413);
+});

@@ -11,7 +11,7 @@ import { prune } from '../schema/prune.ts';
 import type { Struct } from '../schema/schema.ts';
 import type { ApiObject } from '../types.ts';
 import { budgeted } from '../work-budget.ts';
-import { growthOf } from './growth.ts';
+import { growthMax, growthOf } from './growth.ts';
 import type { Growth } from './growth.ts';
 import { withoutNulls } from './nulls.ts';
 import { compileRules, runRules } from './rules.ts';
@@ -37,9 +37,6 @@ const blocking: ReadonlySet<FieldErrorType> = new Set([
   'TooMany',
   'TypeInvalid',
 ]);
-
-/** As much as a request may have. Each `{},` of a list may get kilobytes of defaults. */
-const growthMax = 3 * 1024 * 1024;
 
 /** How all custom resources behave, by what their schema says. */
 export class CustomStrategy implements Strategy {

@@ -1,7 +1,12 @@
 import { isMap, mapOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 
-/** About how many characters of JSON the defaults of a schema add to a value, known before they are filled in. */
+/** As much as a request may have. Each `{},` of a list may get kilobytes of defaults. */
+export const growthMax = 3 * 1024 * 1024;
+/** To look for a field that may hold defaults takes its time too. */
+const growthPerLook = 0.5;
+
+/** About how many characters of JSON the defaults of a schema add to a value, known before they are filled in. Beyond the bound it counts no further. */
 export type Growth = (value: unknown) => number;
 
 /** Undefined where there are no defaults. */
@@ -21,7 +26,7 @@ function growthWithin(schema: JsonMap): Growth | undefined {
   if (each !== undefined) {
     return (value) => {
       const parts: readonly unknown[] = Array.isArray(value) ? value : Object.values(mapOf(value));
-      return parts.reduce<number>((sum, part) => sum + each(part), 0);
+      return parts.reduce<number>((sum, part) => (sum > growthMax ? sum : sum + each(part)), 0);
     };
   }
   const properties = Object.entries(mapOf(schema['properties'])).flatMap(([name, property]) => {
@@ -31,7 +36,7 @@ function growthWithin(schema: JsonMap): Growth | undefined {
   if (properties.length === 0) return undefined;
   return (value) => {
     if (!isMap(value)) return 0;
-    let sum = 0;
+    let sum = properties.length * growthPerLook;
     for (const { name, growth } of properties) {
       const isGiven = Object.hasOwn(value, name);
       const added = growth(isGiven ? value[name] : undefined);
