@@ -1,5 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 
+import { columnsOf } from '../../src/api/custom/columns.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { Harness } from './harness.ts';
 import type { Answer, Json } from './harness.ts';
@@ -83,4 +84,10 @@ it('answers in compact JSON where indents would multiply the answer', async () =
     expect((await h.get(`${path}pretty=true`)).text.length).toBe(text.length);
     expect((await h.get(path, { accept: 'application/yaml' })).text.length).toBe(text.length);
   }
+});
+
+it('does not show a long value in each of very many columns', () => {
+  const { cellsOf } = columnsOf(Array.from({ length: 1000 }, () => ({ type: 'string', jsonPath: '.a' })));
+  const [, ...cells] = cellsOf({ a: 'a'.repeat(20_000) }, 0);
+  expect(cells.map((cell) => String(cell).length)).toEqual(Array.from({ length: 100 }, () => 16_384));
 });

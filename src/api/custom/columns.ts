@@ -17,6 +17,10 @@ const nameDescription =
 const ageDescription =
   'CreationTimestamp is a timestamp representing the server time when this object was created. It is not guaranteed to be set in happens-before order across separate operations. Clients may not set this value. It is represented in RFC3339 form and is in UTC.\n\nPopulated by the system. Read-only. Null for lists. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#metadata';
 
+/** Each column may show the whole object once more, and a table is one text. */
+const columnsMax = 100;
+const cellLengthMax = 16_384;
+
 /** When a definition has no columns, the age is shown. */
 const ageColumn: JsonMap = {
   name: 'Age',
@@ -26,7 +30,7 @@ const ageColumn: JsonMap = {
 };
 
 export function columnsOf(definitions: readonly JsonMap[]): Columns {
-  const own = definitions.length === 0 ? [ageColumn] : definitions;
+  const own = definitions.length === 0 ? [ageColumn] : definitions.slice(0, columnsMax);
   const readers = own.map((column) => ({
     type: textOf(column['type']),
     read: parseJsonPath(textOf(column['jsonPath'])) ?? (() => []),
@@ -61,7 +65,7 @@ function cellOf(type: string, read: JsonPath, object: JsonMap, nowMillis: number
   if (value === undefined || value === null) return null;
   switch (type) {
     case 'string':
-      return shown(value);
+      return shown(value).slice(0, cellLengthMax);
     case 'integer':
       return typeof value === 'number' ? Math.trunc(value) : null;
     case 'number':
