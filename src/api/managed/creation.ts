@@ -1,8 +1,8 @@
 import { memoized } from '../../base/memo.ts';
+import { sortTexts } from '../../base/order.ts';
 import { equalJson, isMap } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import type { FieldType, Struct } from '../schema/schema.ts';
-import { isSorted } from '../schema/zero.ts';
 import type { FieldSet } from './field-set.ts';
 import { at, isEmptyValue, itemsByStep, shapeOf, structShape } from './shape.ts';
 import type { Shape } from './shape.ts';
@@ -32,7 +32,7 @@ function fieldsBelow(
 ): JsonMap | undefined {
   let result: Record<string, unknown> | undefined;
   if (shape.kind === 'map' && isMap(value)) {
-    for (const key of inOrder(Object.keys(value))) {
+    for (const key of sortTexts(Object.keys(value))) {
       const step = stepOf(key);
       const before = isMap(empty) ? at(empty, key) : undefined;
       const fields = fieldsAt(shape.child(key), value[key], before, step, whole, single);
@@ -40,16 +40,12 @@ function fieldsBelow(
     }
   } else if (shape.kind === 'list') {
     const items = itemsByStep(shape, value);
-    for (const step of inOrder([...items.keys()])) {
+    for (const step of sortTexts([...items.keys()])) {
       const fields = fieldsAt(shape.element, items.get(step), undefined, step, whole, single);
       if (fields !== undefined) (result ??= isMember ? { '.': leaf } : {})[step] = fields;
     }
   }
   return result ?? (isMember ? leaf : undefined);
-}
-
-function inOrder(texts: string[]): readonly string[] {
-  return isSorted(texts) ? texts : texts.toSorted();
 }
 
 /** A new text would be hashed and interned each time that it becomes a key. */

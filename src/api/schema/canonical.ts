@@ -1,3 +1,4 @@
+import { sortTexts } from '../../base/order.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { base64Problem } from '../base64.ts';
@@ -93,7 +94,8 @@ class Walk {
   /** The document's order decides which problem is reported first and how unknown fields are listed. */
   #struct(struct: Struct, source: JsonMap, known?: unknown): unknown {
     const like = isMap(known) ? known : emptyMap;
-    const slots: unknown[] = [];
+    // eslint-disable-next-line unicorn/no-new-array -- one that grows is copied several times
+    const slots = new Array<unknown>(struct.fields.length);
     let isSame = true;
     let last = -1;
     let always = 0;
@@ -172,7 +174,7 @@ class Walk {
     const like = isMap(known) ? known : emptyMap;
     const keys = Object.keys(value);
     let isSame = isSortedMap(keys);
-    if (!isSame) keys.sort();
+    if (!isSame) sortTexts(keys);
     const elements: unknown[] = [];
     for (const key of keys) {
       const element = this.#element(type.element, value[key], `\0${key}`, owner, like[key]);
