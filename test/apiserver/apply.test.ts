@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { requestTooLargeError } from '../../src/etcd/errors.ts';
+import { EtcdError, requestTooLargeError } from '../../src/etcd/errors.ts';
 import { Harness } from './harness.ts';
 import type { Answer, Json } from './harness.ts';
 import { settle } from './test-platform.ts';
@@ -266,13 +266,16 @@ describe('managed fields', () => {
     ]);
   });
 
-  it('are left out where the object would be too large with them', async () => {
+  it.each([
+    requestTooLargeError(),
+    new EtcdError('resource-exhausted', 'grpc: received message larger than max (2304490 vs. 2097152)'),
+  ])('are left out where the object would be too large with them: $message', async (refusal) => {
     let isRefused = false;
     h.etcd.beforeTxn = ({ success }) => {
       const [put] = success;
       if (put?.type !== 'put' || !new TextDecoder().decode(put.request.value).includes('f:x')) return;
       isRefused = true;
-      throw requestTooLargeError();
+      throw refusal;
     };
     const made = await h.call('POST', configMaps, configMap('large', { x: '1' }));
     expect([made.status, isRefused, ownersOf(made)]).toEqual([201, true, []]);

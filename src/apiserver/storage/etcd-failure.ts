@@ -19,8 +19,9 @@ export function isFutureRevision(error: EtcdError): boolean {
   return error.code === 'out-of-range' && error.message.includes('future');
 }
 
+/** What is larger than that by half a MiB does not get as far as etcd: its gRPC refuses it. */
 export function isTooLarge(error: unknown): boolean {
-  return error instanceof EtcdError && error.message.includes('request is too large');
+  return error instanceof EtcdError && /request is too large|message larger than max/.test(error.message);
 }
 
 /**
