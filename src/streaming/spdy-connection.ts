@@ -3,6 +3,7 @@ import type { ByteStream, StreamEvents } from '../platform/streams.ts';
 import { HeaderReader, HeaderWriter } from './spdy-headers.ts';
 import type { SpdyHeaders } from './spdy-headers.ts';
 import { UnreadAnswers } from './unread-answers.ts';
+import { UnreadBytes } from './unread-bytes.ts';
 
 const version = 3;
 const types = { synStream: 1, synReply: 2, rstStream: 3, ping: 6, goAway: 7 } as const;
@@ -72,7 +73,7 @@ export class SpdyConnection implements StreamEvents {
   readonly #unread: UnreadAnswers;
   #nextId: number;
   #isClosing = false;
-  #received: Uint8Array = emptyBytes;
+  readonly #received = new UnreadBytes();
 
   constructor(stream: ByteStream, side: 'client' | 'server', events: SpdyConnectionEvents) {
     this.#stream = stream;
@@ -127,15 +128,15 @@ export class SpdyConnection implements StreamEvents {
   }
 
   data(bytes: Uint8Array): void {
-    this.#received = this.#received.length === 0 ? bytes : concatBytes([this.#received, bytes]);
-    while (this.#received.length >= 8) {
-      const view = new DataView(this.#received.buffer, this.#received.byteOffset, this.#received.byteLength);
+    this.#received.add(bytes);
+    while (this.#received.bytes.length >= 8) {
+      const unread = this.#received.bytes;
+      const view = new DataView(unread.buffer, unread.byteOffset, unread.byteLength);
       const [first, second] = [view.getUint32(0), view.getUint32(4)];
       const length = second & 0xffffff;
       if (length > frameBytesMax) return this.#stream.destroy();
-      if (this.#received.length < 8 + length) return;
-      const payload = this.#received.subarray(8, 8 + length);
-      this.#received = this.#received.subarray(8 + length);
+      if (unread.length < 8 + length) return;
+      const payload = this.#received.take(8 + length).subarray(8);
       const isLast = ((second >>> 24) & finFlag) !== 0;
       if (first < 2 ** 31) this.#takeData(first, payload, isLast);
       else if (!this.#takeControl(first & 0xffff, payload, isLast)) return this.#stream.destroy();

@@ -1,9 +1,10 @@
 import { sha1 } from '@noble/hashes/legacy.js';
 
 import { encodeBase64 } from '../base/base64.ts';
-import { concatBytes, emptyBytes, encodeUtf8 } from '../base/bytes.ts';
+import { concatBytes, encodeUtf8 } from '../base/bytes.ts';
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
 import { UnreadAnswers } from './unread-answers.ts';
+import { UnreadBytes } from './unread-bytes.ts';
 
 /**
  * streaming/: what is spoken on connections that began as HTTP and were taken over: WebSocket (the server's side) and SPDY/3.1,
@@ -73,7 +74,7 @@ export class WebSocket implements StreamEvents {
   readonly #stream: ByteStream;
   readonly #events: WebSocketEvents;
   readonly #unread: UnreadAnswers;
-  #received: Uint8Array = emptyBytes;
+  readonly #received = new UnreadBytes();
   #parts: Uint8Array[] = [];
   #isClosing = false;
 
@@ -113,7 +114,7 @@ export class WebSocket implements StreamEvents {
 
   data(bytes: Uint8Array): void {
     if (this.#isClosing) return;
-    this.#received = this.#received.length === 0 ? bytes : concatBytes([this.#received, bytes]);
+    this.#received.add(bytes);
     while (!this.#isClosing && this.#readFrame());
   }
 
@@ -132,7 +133,7 @@ export class WebSocket implements StreamEvents {
 
   /** Whether there was a whole one. */
   #readFrame(): boolean {
-    const bytes = this.#received;
+    const { bytes } = this.#received;
     if (bytes.length < 2) return false;
     const [first, second] = [bytes[0]!, bytes[1]!];
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -154,7 +155,7 @@ export class WebSocket implements StreamEvents {
     const mask = bytes.subarray(at, at + 4);
     const payload = bytes.slice(at + 4, at + 4 + length);
     for (let i = 0; i < length; i++) payload[i]! ^= mask[i & 3]!;
-    this.#received = bytes.subarray(at + 4 + length);
+    this.#received.take(at + 4 + length);
     return this.#take(first & 0x0f, (first & 0x80) !== 0, payload);
   }
 
