@@ -7,7 +7,7 @@ import { AddressRange } from '../apiserver/services/address-range.ts';
 import { ApiServer, defaultVersion } from '../apiserver/api-server.ts';
 import { NetworkError } from '../platform/errors.ts';
 import { checkCertificateRequest } from '../platform/os/os-certificate-request.ts';
-import { limitHeapGrowth, limitInlining } from '../platform/os/engine-limits.ts';
+import { collectAloneOnFewCores, limitHeapGrowth, limitInlining } from '../platform/os/engine-limits.ts';
 import { gzipIfLong } from '../platform/os/gzip.ts';
 import { createOsPlatform } from '../platform/os/os-platform.ts';
 import type { PortRange } from '../apiserver/services/port-range.ts';
@@ -87,6 +87,7 @@ const inlinedBytesMax = 150;
 async function runApiServer(command: Command, version: string | false, signal: AbortSignal): Promise<void> {
   limitHeapGrowth(heapGrowthPercent);
   limitInlining(inlinedBytesMax);
+  collectAloneOnFewCores();
   const warnings: string[] = [];
   const flags = flagSet.values(flagSet.givenTo(command), (warning) => warnings.push(warning));
   const logger = componentLogger(flags);

@@ -1,3 +1,4 @@
+import { availableParallelism } from 'node:os';
 import { setFlagsFromString } from 'node:v8';
 
 /**
@@ -15,4 +16,12 @@ export function limitHeapGrowth(percent: number): void {
  */
 export function limitInlining(bytecodeBytes: number): void {
   setFlagsFromString(`--max-inlined-bytecode-size-cumulative=${bytecodeBytes}`);
+}
+
+/** V8 gives a collection of young objects to as many threads as Node has for it, whatever the machine has. */
+const collectorThreads = 4;
+
+/** Where there are fewer cores than that, has each thread collect its young objects alone: helpers would only wait for each other. */
+export function collectAloneOnFewCores(): void {
+  if (availableParallelism() < collectorThreads) setFlagsFromString('--no-parallel-scavenge');
 }
