@@ -73,11 +73,11 @@ export const expiry: readonly Step[] = [
   { open: 'w', method: 'Watch.Watch' },
   { send: 'w', request: { create_request: { ...all, prev_kv: true } } },
   { settle: true },
-  grant(1, 21),
+  // Long enough for four puts on a busy machine.
+  grant(4, 21),
   ...['c', 'a', 'b\0', 'b'].map((key) => put(key, 21)),
-  // By now: a lease of a second is over after two at most, and revoked within half of one. Whether it still lives before that
-  // is not asked: on a busy machine, the second may pass between two steps.
-  { sleepMillis: 3200 },
+  // By now it is over, and revoked within half a second. Whether it still lives before that is not asked: seconds may pass between two steps.
+  { sleepMillis: 5500 },
   { settle: true },
   timeToLive(21),
   { call: 'KV.Range', request: all },
