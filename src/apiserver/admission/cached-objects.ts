@@ -8,6 +8,8 @@ import type { Registry } from '../registry/registry.ts';
 /** Where objects of a kind are, in the version that plugins read. */
 export type KindPlace = Pick<Resource, 'group' | 'version' | 'resource'>;
 
+export const namespaces = { group: '', version: 'v1', resource: 'namespaces' } as const;
+
 /**
  * Objects of other kinds as plugins see them: from the caches, so a moment old. Of a kind that is not served there
  * are none.

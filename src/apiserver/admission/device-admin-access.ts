@@ -1,8 +1,8 @@
 import { invalid } from '../../api/errors.ts';
 import { listOf, mapOf } from '../../api/json.ts';
 import type { AdmissionContext, AdmissionPlugin } from './admission.ts';
+import { namespaces } from './cached-objects.ts';
 
-const namespaces = { group: '', version: 'v1', resource: 'namespaces' } as const;
 const label = 'resource.kubernetes.io/admin-access';
 
 /** By operation and resource: the list whose items can ask for it. A spec never changes, and neither does an allocation. */

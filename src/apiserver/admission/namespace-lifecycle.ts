@@ -1,8 +1,7 @@
 import { namespaceTerminating, notFound } from '../../api/errors.ts';
 import type { ApiObject, Namespace } from '../../api/types.ts';
 import type { AdmissionContext, AdmissionPlugin, ObjectRequest } from './admission.ts';
-
-const namespaces = { group: '', version: 'v1', resource: 'namespaces' } as const;
+import { namespaces } from './cached-objects.ts';
 
 /** Objects are made in namespaces that exist and stay. */
 export function namespaceLifecycle({ objects }: AdmissionContext): AdmissionPlugin {

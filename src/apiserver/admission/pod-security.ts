@@ -16,9 +16,9 @@ import type { JudgedPod } from '../../api/pod-security/violations.ts';
 import { templatePlace } from '../../api/pods/template-place.ts';
 import type { ApiObject } from '../../api/types.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
+import { namespaces } from './cached-objects.ts';
 import { isAbout, refusal } from './requests.ts';
 
-const namespaces = { group: '', version: 'v1', resource: 'namespaces' } as const;
 const pods = { group: '', version: 'v1', resource: 'pods' } as const;
 
 /** What hangs below pods and changes nothing that they may do. */

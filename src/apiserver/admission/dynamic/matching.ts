@@ -4,9 +4,8 @@ import { matchesLabelSelector } from '../../../api/selector.ts';
 import type { ApiObject, LabelSelector } from '../../../api/types.ts';
 import type { Resource } from '../../../api/resource.ts';
 import type { AdmissionContext, AdmissionRequest } from '../admission.ts';
+import { namespaces } from '../cached-objects.ts';
 import type { CachedObjects, KindPlace } from '../cached-objects.ts';
-
-const namespaces = { group: '', version: 'v1', resource: 'namespaces' } as const;
 
 const group = 'admissionregistration.k8s.io';
 
