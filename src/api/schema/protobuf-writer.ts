@@ -1,3 +1,4 @@
+import { sortTexts } from '../../base/order.ts';
 import { must } from '../../base/assert.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
@@ -7,7 +8,6 @@ import type { JsonMap } from '../json.ts';
 import { parseTime } from '../time.ts';
 import { variantNumbers } from './protobuf-reader.ts';
 import type { Field, FieldType, ScalarType, Struct, VariantType } from './schema.ts';
-import { isSorted } from './zero.ts';
 
 /**
  * Canonical objects as the protobuf messages that Go writes, byte for byte: parts by number, maps by key; what is no
@@ -68,8 +68,7 @@ function writeZero(writer: ProtoWriter, number: number, type: FieldType): void {
 }
 
 function writeMap(writer: ProtoWriter, number: number, element: FieldType, map: JsonMap): void {
-  const keys = Object.keys(map);
-  if (!isSorted(keys)) keys.sort();
+  const keys = sortTexts(Object.keys(map));
   for (const key of keys) {
     const start = writer.begin(number);
     writer.elementString(1, key);

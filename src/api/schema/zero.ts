@@ -70,7 +70,7 @@ function isEmpty(map: object): boolean {
 }
 
 /** Whether keys stand in code-unit order, as Go writes maps. */
-export function isSorted(keys: readonly string[], from = 1): boolean {
+function isSorted(keys: readonly string[], from: number): boolean {
   for (let i = from; i < keys.length; i++) if (keys[i - 1]! > keys[i]!) return false;
   return true;
 }
