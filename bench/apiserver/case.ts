@@ -1,3 +1,5 @@
+import { inParallel } from '../../src/base/parallel.ts';
+import type { Slots } from '../../src/base/slots.ts';
 import type { LoadClient } from './client.ts';
 import type { Server } from './server.ts';
 
@@ -19,27 +21,36 @@ export interface Context {
   /** A share of the work, to see that it runs. */
   readonly scale: number;
   readonly pods: number;
+  /** One slot for all servers that are compared: they are under load in turn. */
+  readonly turn: Slots;
 }
 
 export type Case = (context: Context) => AsyncGenerator<Figure, void>;
 
-const inFlight = 32;
+type Call = (index: number) => ReturnType<LoadClient['ask']>;
 
-/** Runs `count` calls, `inFlight` at a time, and tells the server's CPU time for each, in microseconds. */
+const inFlight = 32;
+/** A machine's speed changes by a quarter within seconds. Servers that take so many turns have had the same machine. */
+const turnsEach = 8;
+
+/** Runs `count` calls, `inFlight` at a time. */
+export function callAll(count: number, call: Call, expected: number): Promise<void> {
+  return inParallel([...Array(count).keys()], inFlight, async (index) => {
+    const { status } = await call(index);
+    if (status !== expected) throw new Error(`answered with ${status} instead of ${expected}`);
+  });
+}
+
+/** The same in turns. Tells the server's CPU time for each call, in microseconds, with what it does between its turns. */
 export async function microsEach(
-  server: Server,
+  { server, turn }: Context,
   count: number,
-  call: (index: number) => ReturnType<LoadClient['ask']>,
+  call: Call,
   expected: number,
 ): Promise<number> {
   const before = server.cpuMillis();
-  let next = 0;
-  const work = async (): Promise<void> => {
-    while (next < count) {
-      const { status } = await call(next++);
-      if (status !== expected) throw new Error(`answered with ${status} instead of ${expected}`);
-    }
-  };
-  await Promise.all(Array.from({ length: inFlight }, work));
+  const atOnce = Math.max(inFlight, Math.ceil(count / turnsEach));
+  for (let from = 0; from < count; from += atOnce)
+    await turn.run(() => callAll(Math.min(atOnce, count - from), (index) => call(from + index), expected));
   return ((server.cpuMillis() - before) * 1000) / count;
 }

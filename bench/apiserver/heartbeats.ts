@@ -1,6 +1,6 @@
 import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
 import { quantile } from '../replay/metrics.ts';
-import { microsEach, type Context, type Figure } from './case.ts';
+import { callAll, type Context, type Figure } from './case.ts';
 
 /**
  * What nodes do while nothing happens: each renews its Lease every 10 s and reports its status every 5 min. Requests leave when
@@ -55,7 +55,7 @@ function conditions(): readonly object[] {
 
 export async function* heartbeats({ server, client, scale }: Context): AsyncGenerator<Figure, void> {
   const count = Math.ceil(nodeCount * scale);
-  await microsEach(server, count, (index) => client.ask('POST', nodes, nodeOf(index)), 201);
+  await callAll(count, (index) => client.ask('POST', nodes, nodeOf(index)), 201);
   const versions: string[] = [];
   const known = async (
     index: number,
@@ -65,7 +65,7 @@ export async function* heartbeats({ server, client, scale }: Context): AsyncGene
     versions[index] = /"resourceVersion":"(\d+)"/.exec(decodeUtf8(answer.body))?.[1] ?? '';
     return answer;
   };
-  await microsEach(server, count, (index) => known(index, client.ask('POST', leases, leaseOf(index))), 201);
+  await callAll(count, (index) => known(index, client.ask('POST', leases, leaseOf(index))), 201);
 
   const renew = (index: number): ReturnType<typeof client.ask> =>
     known(index, client.ask('PUT', `${leases}/${nameOf(index)}`, leaseOf(index, versions[index])));

@@ -4,11 +4,12 @@ import { join } from 'node:path';
 import Table from 'cli-table3';
 import { Command, Option } from 'commander';
 
+import { Slots } from '../../src/base/slots.ts';
 import { stdoutColors as colors } from '../../src/cli/colors.ts';
 import { Workplace } from '../etcd/processes.ts';
 import { machine } from '../machine.ts';
 import type { Case, Context, Figure } from './case.ts';
-import { cases, contextOf } from './cases.ts';
+import { cases, contextOf, pacedCases } from './cases.ts';
 import { Http1Client, Http2Client } from './client.ts';
 import { Server } from './server.ts';
 
@@ -27,6 +28,7 @@ interface Options {
 
 const results = join(process.cwd(), 'bench/results');
 const drydock = join(import.meta.dirname, '../../program/cli/drydock.js');
+const turn = new Slots(1);
 const realFlags = [
   '--advertise-address=127.0.0.1',
   '--endpoint-reconciler-type=none',
@@ -70,7 +72,7 @@ function renderTable(figures: readonly Figure[]): string {
 async function start(workplace: Workplace, command: readonly [string, ...string[]]): Promise<Context> {
   const server = await Server.start(workplace, drydock, command);
   const client = new (options.http1 === true ? Http1Client : Http2Client)(server.port, server.credentials);
-  return contextOf(server, client, options.quick === true ? 0.1 : 1);
+  return contextOf(server, client, options.quick === true ? 0.1 : 1, turn);
 }
 
 async function figuresOf(run: Case, context: Context): Promise<readonly Figure[]> {
@@ -100,12 +102,13 @@ async function main(): Promise<void> {
   const ours = await start(workplace, [process.execPath, ...nodeFlags, drydock, 'apiserver']);
   const real = options.real === undefined ? undefined : await start(workplace, [options.real, ...realFlags]);
   const figures: Figure[] = [];
-  // Case by case in turn: a machine's speed changes within minutes.
   for (const [name, run] of Object.entries(cases)) {
     if (name !== 'create' && !only.includes(name)) continue;
     progress(name);
-    const own = await figuresOf(run, ours);
-    const theirs = real === undefined || name === 'heartbeats' ? [] : await figuresOf(run, real);
+    const measuring = figuresOf(run, ours);
+    if (pacedCases.has(run)) await measuring;
+    const isAlone = real === undefined || name === 'heartbeats';
+    const [own, theirs] = await Promise.all([measuring, isAlone ? [] : figuresOf(run, real)]);
     figures.push(...own.map((figure) => beside(figure, theirs)));
   }
   progress('');
