@@ -38,7 +38,16 @@ const program = {
   platform: 'node',
   external,
   plugins: [sharedShapes],
-  output: { dir: 'dist/program/cli', cleanDir: true, chunkFileNames: '[name].js', sourcemap: true, minify: false },
+  output: {
+    dir: 'dist/program/cli',
+    cleanDir: true,
+    chunkFileNames: '[name].js',
+    sourcemap: true,
+    minify: false,
+    // Less to read at each start: one character beyond ASCII makes all of a script twice as long in memory.
+    charset: 'ascii',
+    comments: { legal: true, jsdoc: false, annotation: false },
+  },
 };
 
 /** The dock is measured as `drydock sim` runs it. */
