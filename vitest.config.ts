@@ -10,6 +10,11 @@ export default defineConfig({
     pool: 'forks',
     maxWorkers: '100%',
     isolate: false,
+    // Node itself loads what is tested. As vitest rewrites a module, each use of an import is a call, which cost simulations a fifth of their time.
+    server: { deps: { external: ['src', 'sim', 'bench'].map((name) => new RegExp(`^${import.meta.dirname}/${name}/`)) } },
+    execArgv: ['--import', './test/strip-types.js'],
+    // No test dials a host of others. Node reads these authorities at each start, which takes a tenth of a second, of a thousand processes.
+    env: { NODE_EXTRA_CA_CERTS: '' },
     testTimeout: 30_000,
     hookTimeout: 30_000,
   },
