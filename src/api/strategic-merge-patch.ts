@@ -113,7 +113,10 @@ function mergeMap(original: JsonMap, patch: JsonMap, struct: Struct | undefined)
       result.set(key, mergeMap(from, value, shape.struct));
     } else if (Array.isArray(value)) {
       const order = patch[orderPrefix + key];
-      result.set(key, mergeList(Array.isArray(before) ? before : [], value, shape, order));
+      result.set(
+        key,
+        Array.isArray(before) ? mergeList(before, value, shape, order) : newList(value, shape, order),
+      );
     } else {
       result.set(key, value);
     }
@@ -149,6 +152,14 @@ function retainedKeys(patch: JsonMap): ReadonlySet<unknown> | undefined {
     Object.entries(patch).every(([key, value]) => isDirective(key) || value === null || keys.has(key));
   if (!isWhole) fail('invalid patch format of retainKeys', true);
   return keys;
+}
+
+/** Where there was none, nothing is merged: a port may come for TCP and for UDP, though its number is the key. */
+function newList(patch: readonly unknown[], { merges, mergeKey }: Shape, order: unknown): unknown[] {
+  const items = patch.filter((item) => mapOf(item)[patchDirective] === undefined).map(withoutDirectives);
+  if (order === undefined || !merges) return items;
+  checkOrder(items, listIn(order, orderPrefix), mergeKey);
+  return items;
 }
 
 function mergeList(

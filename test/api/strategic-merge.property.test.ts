@@ -150,3 +150,11 @@ function hasListOrDirective(value: unknown): boolean {
     isMap(value) && Object.entries(value).some(([key, one]) => key.startsWith('$') || hasListOrDirective(one))
   );
 }
+
+it('takes a list that was not there as it comes: a port for two protocols', () => {
+  const dns = { name: 'dns', ports: ['TCP', 'UDP'].map((protocol) => ({ containerPort: 53, protocol })) };
+  for (const containers of [[], [{ name: 'dns' }]]) {
+    const merged = strategicMerge({ containers }, { containers: [dns] }, structNamed('v1.PodSpec'));
+    expect(merged).toEqual({ ok: true, value: { containers: [dns] } });
+  }
+});
