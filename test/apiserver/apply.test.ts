@@ -111,13 +111,22 @@ describe('server-side apply', () => {
   });
 
   it('refuses items that are named twice or not at all', async () => {
-    const containers = [{ name: 'a', image: 'i' }, { name: 'a', image: 'j' }, { image: 'k' }];
-    const answer = await apply(`${deployments}/web`, deployment({ template: template(containers) }));
+    const secrets = [{ name: 'a' }, { name: 'a' }, { kind: 'Secret' }];
+    const account = { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'a' }, secrets };
+    const answer = await apply('/api/v1/namespaces/default/serviceaccounts/a', account);
     expect(answer.json['message']).toBe(
-      'failed to create typed patch object (/web; apps/v1, Kind=Deployment): errors:\n' +
-        '  .spec.template.spec.containers: duplicate entries for key [name="a"]\n' +
-        '  .spec.template.spec.containers: element 2: associative list with keys has an element that omits key field "name" (and doesn\'t have default value)',
+      'failed to create typed patch object (/a; /v1, Kind=ServiceAccount): errors:\n' +
+        '  .secrets: duplicate entries for key [name="a"]\n' +
+        '  .secrets: element 2: associative list with keys has an element that omits all key fields ["name"] (and doesn\'t have default values for any key fields)',
     );
+  });
+
+  it('takes the empty text for a key that Go always writes, and leaves the item to the rules of its kind', async () => {
+    const answer = await apply(`${deployments}/web`, deployment({ template: template([{ image: 'k' }]) }));
+    expect([answer.status, answer.json['message']]).toEqual([
+      422,
+      expect.stringContaining('spec.template.spec.containers[0].name: Required value'),
+    ]);
   });
 
   it('needs a manager, and knows no force but its own', async () => {

@@ -1,6 +1,7 @@
 import { isMap } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import type { FieldType, ListType, Struct } from '../schema/schema.ts';
+import { publishedDefault } from '../schema/zero.ts';
 
 /**
  * How a value is owned: as a whole (leaf), key by key (map), or item by item (list). Where the schema says nothing the
@@ -61,12 +62,11 @@ function granular(struct: Struct): Shape {
 const anyMap: Shape = { kind: 'map', child: () => undefined, isField: () => false };
 
 /** How the items of a list of kind set or map are called: with their keys in order, those with defaults even when left out. */
-function stepper({ listType, listMapKeys, element }: ListType): (item: unknown) => string | undefined {
-  if (listType === 'set') return (item) => `v:${JSON.stringify(item)}`;
-  const fields = element.kind === 'struct' ? element.struct.byName : undefined;
-  const keys = listMapKeys
+function stepper(type: ListType): (item: unknown) => string | undefined {
+  if (type.listType === 'set') return (item) => `v:${JSON.stringify(item)}`;
+  const keys = type.listMapKeys
     .toSorted()
-    .map((name) => ({ name, text: `${JSON.stringify(name)}:`, otherwise: fields?.get(name)?.default }));
+    .map((name) => ({ name, text: `${JSON.stringify(name)}:`, otherwise: defaultKey(type, name) }));
   return (item) => {
     if (!isMap(item)) return undefined;
     let text = '';
@@ -76,6 +76,12 @@ function stepper({ listType, listMapKeys, element }: ListType): (item: unknown) 
     }
     return text === '' ? undefined : `k:{${text}}`;
   };
+}
+
+/** What an item has for that key of its list when it says nothing. */
+export function defaultKey({ element }: ListType, name: string): unknown {
+  const field = element.kind === 'struct' ? element.struct.byName.get(name) : undefined;
+  return field && publishedDefault(field);
 }
 
 /** Items of a list that have the same step, as updates may leave them. They are owned together, as one value. */

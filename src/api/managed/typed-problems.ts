@@ -4,7 +4,7 @@ import type { JsonMap } from '../json.ts';
 import type { FieldType, ListType, ScalarType, Struct } from '../schema/schema.ts';
 import { goText } from '../strategic-merge-patch.ts';
 import { pathText } from './field-set.ts';
-import { shapeOf } from './shape.ts';
+import { defaultKey, shapeOf } from './shape.ts';
 
 /**
  * Why nobody can own the fields of an applied object, in the words of structured-merge-diff; undefined when there is
@@ -84,15 +84,12 @@ function itemProblem(item: unknown, type: ListType): string | undefined {
   }
   if (item === null) return 'associative list with keys may not have a null element';
   if (!isMap(item)) return 'associative list with keys may not have non-map elements';
-  const struct = type.element.kind === 'struct' ? type.element.struct : undefined;
   const missing = type.listMapKeys.filter(
-    (key) => item[key] === undefined && struct?.byName.get(key)?.default === undefined,
+    (key) => item[key] === undefined && defaultKey(type, key) === undefined,
   );
   if (missing.length < type.listMapKeys.length) return undefined;
-  const [only] = missing;
-  return missing.length === 1
-    ? `associative list with keys has an element that omits key field ${JSON.stringify(only)} (and doesn't have default value)`
-    : `associative list with keys has an element that omits all key fields ${goStrings(missing)} (and doesn't have default values for any key fields)`;
+  const names = missing.map((key) => JSON.stringify(key)).join(' ');
+  return `associative list with keys has an element that omits all key fields [${names}] (and doesn't have default values for any key fields)`;
 }
 
 function scalarProblem(value: unknown, { scalar }: ScalarType): string | undefined {
@@ -141,8 +138,4 @@ function goSyntax(value: unknown): string {
     .toSorted()
     .map((key) => `${JSON.stringify(key)}:${goSyntax(value[key])}`);
   return `map[string]interface {}{${parts.join(', ')}}`;
-}
-
-function goStrings(values: readonly string[]): string {
-  return `[]string{${values.map((value) => JSON.stringify(value)).join(', ')}}`;
 }

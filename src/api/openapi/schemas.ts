@@ -4,6 +4,7 @@ import type { ServedResource } from '../resource.ts';
 import { reachableStructs } from '../schema/library.ts';
 import { typeName } from '../schema/schema.ts';
 import type { Field, FieldType, Scalar, Struct } from '../schema/schema.ts';
+import { publishedDefault, publishedZero } from '../schema/zero.ts';
 import { customKinds } from './custom-kinds.ts';
 import { descriptionOf } from './descriptions.ts';
 import { refTo } from './dialect.ts';
@@ -88,7 +89,7 @@ function described(path: string): Json {
 function fieldSchema(struct: Struct, field: Field, dialect: Dialect): Json {
   const more = {
     ...described(`${struct.name}.${field.name}`),
-    ...(dialect.hasDefaults ? defaultOf(field) : {}),
+    ...(dialect.hasDefaults ? asDefault(publishedDefault(field)) : {}),
     ...(field.patchStrategies.length === 0
       ? {}
       : { 'x-kubernetes-patch-strategy': field.patchStrategies.join(',') }),
@@ -103,29 +104,8 @@ function withMore(schema: Json, more: Json, dialect: Dialect): Json {
   return Object.hasOwn(schema, '$ref') ? dialect.annotated(schema, more) : { ...schema, ...more };
 }
 
-/** What the value is when nobody says one: as declared, or Go's zero value where there is always a value. */
-function defaultOf({ type, pointer, omitEmpty, default: declared }: Field): Json {
-  if (declared !== undefined) return { default: declared };
-  if (pointer) return {};
-  if (type.kind === 'struct') return { default: {} };
-  return omitEmpty ? {} : elementDefault(type);
-}
-
-function elementDefault(type: FieldType): Json {
-  if (type.kind === 'struct') return { default: {} };
-  if (type.kind !== 'scalar') return {};
-  switch (type.scalar) {
-    case 'string':
-      return { default: '' };
-    case 'bool':
-      return { default: false };
-    case 'int32':
-    case 'int64':
-    case 'float64':
-      return { default: 0 };
-    default:
-      return {};
-  }
+function asDefault(value: unknown): Json {
+  return value === undefined ? {} : { default: value };
 }
 
 /** How a value merges, where it does not merge as its form does. */
@@ -153,7 +133,7 @@ function typeSchema(type: FieldType, dialect: Dialect): Json {
       return refTo(type.name, dialect);
     case 'list': {
       const items = typeSchema(type.element, dialect);
-      const more = dialect.hasDefaults ? elementDefault(type.element) : {};
+      const more = dialect.hasDefaults ? asDefault(publishedZero(type.element)) : {};
       return { type: 'array', items: withMore(items, more, dialect) };
     }
     case 'map':

@@ -32,6 +32,20 @@ export function zeroOf(type: FieldType): unknown {
   }
 }
 
+/** What OpenAPI says that a field is when nobody says: as declared, or Go's zero value where there is always a value. */
+export function publishedDefault({ type, pointer, omitEmpty, default: declared }: Field): unknown {
+  if (declared !== undefined || pointer) return declared;
+  return omitEmpty && type.kind !== 'struct' ? undefined : publishedZero(type);
+}
+
+/** The same of an element of a list or a map. */
+export function publishedZero(type: FieldType): unknown {
+  if (type.kind === 'struct') return {};
+  return type.kind === 'scalar' && plainScalars.has(type.scalar) ? zeroOf(type) : undefined;
+}
+
+const plainScalars: ReadonlySet<string> = new Set(['string', 'bool', 'int32', 'int64', 'float64']);
+
 /** An object in canonical form from the values of its fields by index; undefined = absent. */
 export function fromSlots(struct: Struct, slots: readonly unknown[]): Record<string, unknown> {
   const result: Record<string, unknown> = {};
