@@ -77,7 +77,16 @@ export interface Resource extends ServedResource {
   fieldReader(label: string): ((object: ApiObject) => string) | undefined;
   /** One row's cells, in the order of `columns`. `nowMillis` is what ages are measured against. */
   cellsOf(object: ApiObject, nowMillis: number): readonly unknown[];
+  readonly rowConditionsOf?: (object: ApiObject) => readonly RowCondition[] | undefined;
   readonly strategy: Strategy;
+}
+
+/** What a row of a table says besides its cells: that its object has come to an end. */
+export interface RowCondition {
+  readonly type: 'Completed';
+  readonly status: 'True';
+  readonly reason: string;
+  readonly message: string;
 }
 
 export interface Conversion {

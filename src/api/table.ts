@@ -1,9 +1,12 @@
 import { apiVersionOf } from './resource.ts';
-import type { Column, Resource } from './resource.ts';
+import type { Column, Resource, RowCondition } from './resource.ts';
 import type { ApiObject, ListMeta } from './types.ts';
 
 /** What a kind must say to be shown as a Table. */
-export type Tabular = Pick<Resource, 'group' | 'version' | 'kind' | 'columns' | 'cellsOf'>;
+export type Tabular = Pick<
+  Resource,
+  'group' | 'version' | 'kind' | 'columns' | 'cellsOf' | 'rowConditionsOf'
+>;
 
 export interface TableOptions {
   readonly includeObject: 'None' | 'Metadata' | 'Object';
@@ -24,6 +27,7 @@ export interface Table {
 
 export interface TableRow {
   readonly cells: readonly unknown[];
+  readonly conditions?: readonly RowCondition[];
   readonly object?: unknown;
 }
 
@@ -40,10 +44,17 @@ export function toTable(
     metadata: listMeta,
     columnDefinitions: options.columnDefinitions === false ? null : resource.columns,
     rows: objects.map((object) => ({
-      cells: resource.cellsOf(object, options.now),
+      ...rowOf(resource, object, options.now),
       ...rowObject(resource, object, options.includeObject),
     })),
   };
+}
+
+/** An object's row, but for the object itself. */
+export function rowOf(resource: Tabular, object: ApiObject, nowMillis: number): TableRow {
+  const cells = resource.cellsOf(object, nowMillis);
+  const conditions = resource.rowConditionsOf?.(object);
+  return conditions === undefined ? { cells } : { cells, conditions };
 }
 
 function rowObject(

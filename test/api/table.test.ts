@@ -82,6 +82,17 @@ describe('the status of a pod', () => {
     );
   });
 
+  it('tells of a pod that has come to its end', () => {
+    const conditionsIn = (phase: string): unknown => {
+      const pod = { metadata: { name: 'p' }, status: { phase } } as unknown as ApiObject;
+      return toTable(pods, [pod], { includeObject: 'None', now }).rows[0]!.conditions;
+    };
+    expect(conditionsIn('Running')).toBeUndefined();
+    expect(conditionsIn('Failed')).toEqual([
+      { type: 'Completed', status: 'True', reason: 'Failed', message: 'The pod failed.' },
+    ]);
+  });
+
   it('carries the object as asked', () => {
     const pod = {
       apiVersion: 'v1',

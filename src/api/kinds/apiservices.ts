@@ -6,6 +6,7 @@ import { dns1035LabelProblems, dnsSubdomainProblems, pathSegmentProblems } from 
 import { withMetadataOf } from '../object-meta.ts';
 import type { Resource } from '../resource.ts';
 import { formatTime } from '../time.ts';
+import { ageOf, nameOf } from './cells.ts';
 import { define, textAt } from './define.ts';
 
 /** Who serves a version of a group: this server, or a service that it passes the requests on to. */
@@ -22,13 +23,13 @@ export const apiServices: Resource = define('apiregistration.k8s.io/v1', 'apiser
   },
   newStatus: (object, { nowMillis }) =>
     isLocal(object) ? withCondition({}, alwaysAvailable, formatTime(nowMillis)) : {},
-  cells(object) {
+  cells(object, nowMillis) {
     const [namespace, name] = [textAt(object, 'spec.service.namespace'), textAt(object, 'spec.service.name')];
     return [
-      textAt(object, 'metadata.name'),
+      nameOf(object),
       isLocal(object) ? 'Local' : `${namespace}/${name}`,
       availability(object),
-      object['metadata'] && textAt(object, 'metadata.creationTimestamp'),
+      ageOf(object, nowMillis),
     ];
   },
   validate(object) {

@@ -5,16 +5,10 @@ import { dnsSubdomainProblems } from '../names.ts';
 import { eachAt } from '../pods/each.ts';
 import { oldNodeLabels } from '../pods/warnings.ts';
 import type { Resource } from '../resource.ts';
-import { nameOf } from './cells.ts';
 import { define } from './define.ts';
 
 /** How much room a class of storage has for the nodes of a topology. */
 export const csiStorageCapacities: Resource = define('storage.k8s.io/v1', 'csistoragecapacities', {
-  cells: (object) => [
-    nameOf(object),
-    textOf(object['storageClassName']),
-    textOf(object['capacity']) || '<unset>',
-  ],
   nameProblems: dnsSubdomainProblems,
   allowUnconditionalUpdate: false,
   validate(object) {

@@ -26,6 +26,7 @@ export interface KindDefinition {
   readonly deprecation?: string;
   /** A row of the kind's table; absent = it has no columns of its own, and shows its name and when it was made. */
   cells?(object: JsonMap, nowMillis: number): readonly unknown[];
+  readonly rowConditionsOf?: Resource['rowConditionsOf'];
   /** The values of selectable fields that are not simply the text at the path that is their label. */
   readonly fields?: Readonly<Record<string, (object: JsonMap) => string>>;
   nameProblems(name: string): string[];
@@ -122,6 +123,7 @@ export function define(groupVersion: string, resource: string, definition: KindD
     storagePrefix: must(view.storagePrefix, () => `${resource} are not stored`),
     subresources: view.subresources.filter(({ name }) => served.includes(name)),
     ...(served.includes('scale') ? { scaling: scalingOf(definition) } : {}),
+    ...(definition.rowConditionsOf && { rowConditionsOf: definition.rowConditionsOf }),
     strategy: strategyOf(definition, namespaced, schema),
   };
 }

@@ -34,7 +34,7 @@ export const endpointSlices: Resource = define('discovery.k8s.io/v1', 'endpoints
     return [
       nameOf(object),
       textOf(object['addressType']),
-      someOf(ports, '<unset>'),
+      someOf(ports, '') || '<unset>',
       someOf(addresses, '<unset>'),
       ageOf(object, nowMillis),
     ];

@@ -145,7 +145,7 @@ function eventCells(event: JsonMap, nowMillis: number): readonly unknown[] {
   const source = mapOf(event['source']);
   const series = event['series'];
   const first = event['firstTimestamp'] ?? event['eventTime'];
-  const last = event['lastTimestamp'] ?? mapOf(series)['lastObservedTime'] ?? first;
+  const last = isMap(series) ? series['lastObservedTime'] : (event['lastTimestamp'] ?? first);
   const component = textOf(source['component']) || textOf(event['reportingComponent']);
   const host = textOf(source['host']) || textOf(event['reportingInstance']);
   const kind = textOf(involved['kind']).toLowerCase();
@@ -159,7 +159,7 @@ function eventCells(event: JsonMap, nowMillis: number): readonly unknown[] {
     host === '' ? component : `${component}, ${host}`,
     textOf(event['message']).trim(),
     sinceText(first, nowMillis),
-    Number(mapOf(series)['count'] ?? event['count'] ?? 1),
+    Number(isMap(series) ? (series['count'] ?? 0) : (event['count'] ?? 1)),
     nameOf(event),
   ];
 }

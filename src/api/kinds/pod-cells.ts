@@ -1,7 +1,9 @@
 import { humanDuration } from '../duration.ts';
 import { isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import type { RowCondition } from '../resource.ts';
 import { parseTime } from '../time.ts';
+import type { ApiObject, Pod } from '../types.ts';
 import { ageOf, nameOf, none } from './cells.ts';
 
 /** How a pod that cannot be reached is marked; then its state is unknown, not Terminating. */
@@ -29,6 +31,13 @@ export function podCells(pod: JsonMap, nowMillis: number): readonly unknown[] {
     orNone(status['nominatedNodeName']),
     readinessGates(spec, status),
   ];
+}
+
+export function podRowConditions(pod: ApiObject): readonly RowCondition[] | undefined {
+  const reason = (pod as Pod).status?.phase;
+  if (reason !== 'Succeeded' && reason !== 'Failed') return undefined;
+  const message = reason === 'Failed' ? 'The pod failed.' : 'The pod has completed successfully.';
+  return [{ type: 'Completed', status: 'True', reason, message }];
 }
 
 interface Summary {

@@ -21,7 +21,7 @@ import type { Resource, WriteContext } from '../resource.ts';
 import { formatTime } from '../time.ts';
 import type { ApiObject, Pod } from '../types.ts';
 import { define, withParts } from './define.ts';
-import { podCells } from './pod-cells.ts';
+import { podCells, podRowConditions } from './pod-cells.ts';
 
 /** How long a pod gets to stop when nobody says. */
 const gracePeriodSecondsDefault = 30;
@@ -48,6 +48,7 @@ export const pods: Resource = define('v1', 'pods', {
         .join(','),
   },
   cells: podCells,
+  rowConditionsOf: podRowConditions,
   nameProblems: dnsSubdomainProblems,
   countsGenerations: true,
   gracefulDeletion: podGracePeriodSeconds,

@@ -1,4 +1,5 @@
 import type { JsonMap } from '../../api/json.ts';
+import type { TableRow } from '../../api/table.ts';
 import type { ApiObject } from '../../api/types.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import type { EncodedObject } from './encoded-object.ts';
@@ -65,11 +66,11 @@ const rowEnd = encodeUtf8('}');
 export function tablePieces(
   table: JsonMap,
   objects: readonly EncodedObject[],
-  cellsOf: (object: ApiObject) => readonly unknown[],
+  rowOf: (object: ApiObject) => TableRow,
 ): readonly Uint8Array[] {
   const pieces = [encodeUtf8(JSON.stringify(table).slice(0, -']}'.length))];
   for (const [index, { object, metadataJson }] of objects.entries()) {
-    const start = `${index === 0 ? '' : ','}{"cells":${JSON.stringify(cellsOf(object))},"object":`;
+    const start = `${index === 0 ? '' : ','}${JSON.stringify(rowOf(object)).slice(0, -1)},"object":`;
     pieces.push(encodeUtf8(start), metadataJson, rowEnd);
   }
   pieces.push(listEnd);

@@ -2,7 +2,7 @@ import { badRequest } from '../../api/errors.ts';
 import type { JsonMap } from '../../api/json.ts';
 import { apiVersionOf, listKindOf } from '../../api/resource.ts';
 import type { Resource } from '../../api/resource.ts';
-import { partialMetadata, toTable } from '../../api/table.ts';
+import { partialMetadata, rowOf, toTable } from '../../api/table.ts';
 import type { TableOptions, Tabular } from '../../api/table.ts';
 import type { ApiObject, ListMeta } from '../../api/types.ts';
 import type { SeenEvent } from '../watch/cache-event.ts';
@@ -124,7 +124,7 @@ function tables(
           ),
         ];
       const now = nowMillis();
-      return tablePieces(tableOf([], metadata), objects, (object) => kind.cellsOf(object, now));
+      return tablePieces(tableOf([], metadata), objects, (object) => rowOf(kind, object, now));
     },
     event: ({ type, object }) => next(type, object.object),
     bookmark: (object) => next('BOOKMARK', object),

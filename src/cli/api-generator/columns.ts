@@ -34,7 +34,6 @@ const known: Readonly<Record<string, string>> = {
     'Name; AttachRequired boolean; PodInfoOnMount boolean; StorageCapacity boolean; TokenRequests; ' +
     'RequiresRepublish boolean; Modes; Age',
   'storage.k8s.io/v1/CSINode': 'Name; Drivers integer; Age',
-  'storage.k8s.io/v1/CSIStorageCapacity': 'Name; StorageClassName; Capacity',
   'storage.k8s.io/v1/VolumeAttachment': 'Name; Attacher; PV; Node; Attached boolean; Age',
   'storage.k8s.io/v1/VolumeAttributesClass': 'Name; DriverName; Age',
   'v1/ComponentStatus': 'Name; Status; Message; Error',

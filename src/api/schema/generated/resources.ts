@@ -438,9 +438,6 @@ storage.k8s.io/v1 csinodes csinode CSINode cluster /registry/csinodes
   column 0 string Age
 storage.k8s.io/v1 csistoragecapacities csistoragecapacity CSIStorageCapacity namespaced /registry/csistoragecapacities
   verbs create,delete,deletecollection,get,list,patch,update,watch
-  column 0 string Name
-  column 0 string StorageClassName
-  column 0 string Capacity
 storage.k8s.io/v1 storageclasses storageclass StorageClass cluster /registry/storageclasses
   verbs create,delete,deletecollection,get,list,patch,update,watch
   short sc
