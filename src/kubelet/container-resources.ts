@@ -14,21 +14,22 @@ const oomScore = { guaranteed: -997, bestEffort: 1000, burstableMin: 3, burstabl
 /** Pods from this priority on are the node's own (system-node-critical). */
 const nodeCriticalPriority = 2_000_001_000;
 
-/** What the container's cgroup gets for its requests and limits. */
+/** What the container's cgroup gets for its requests and limits; where it has none, for its pod's. */
 export function containerResourcesOf(
   pod: Pod,
   { resources = {} }: Pick<Container, 'resources'>,
   capacity: ResourceList,
 ): ContainerResources {
-  const { requests = {}, limits = {} } = resources;
-  const cpuMillis = milliOf(requests['cpu'] ?? limits['cpu']) ?? 0;
+  const { requests = {}, limits: own = {} } = resources;
+  const limits = { ...pod.spec.resources?.limits, ...own };
+  const cpuMillis = milliOf(requests['cpu'] ?? own['cpu'] ?? pod.spec.resources?.requests?.['cpu']) ?? 0;
   const limitMillis = milliOf(limits['cpu']) ?? 0;
   const memoryLimitBytes = bytesOf(limits['memory']) ?? 0;
   return {
     cpuShares: Math.min(sharesMax, Math.max(sharesMin, Math.floor((cpuMillis * sharesPerCore) / 1000))),
     ...(limitMillis > 0 && { cpuQuotaMicros: Math.max(quotaMicrosMin, limitMillis * quotaMicrosPerMilli) }),
     ...(memoryLimitBytes > 0 && { memoryLimitBytes }),
-    oomScoreAdjust: oomScoreOf(pod, bytesOf(requests['memory'] ?? limits['memory']) ?? 0, capacity),
+    oomScoreAdjust: oomScoreOf(pod, bytesOf(requests['memory'] ?? own['memory']) ?? 0, capacity),
   };
 }
 

@@ -1,16 +1,9 @@
 import { isIpV4, isIpV6 } from '../api/ip.ts';
-import { allContainers, allContainerStatuses, isSidecar } from '../api/pods/all-containers.ts';
-import { canonicalQuantity } from '../api/quantity.ts';
+import { allContainerStatuses, isSidecar } from '../api/pods/all-containers.ts';
+import type { JsonMap } from '../api/json.ts';
+import { qosClassOf as qosClassOfSpec } from '../api/pods/qos-class.ts';
 import { formatTime } from '../api/time.ts';
-import type {
-  Condition,
-  Container,
-  ContainerState,
-  ContainerStatus,
-  Pod,
-  PodStatus,
-  ResourceList,
-} from '../api/types.ts';
+import type { Condition, Container, ContainerState, ContainerStatus, Pod, PodStatus } from '../api/types.ts';
 import type { Resizing } from './container-resizer.ts';
 import { isInitialized, latestAttempts, wantsRestart } from './pod-actions.ts';
 import type { PodSandbox, RuntimeContainer } from './runtime/runtime.ts';
@@ -289,26 +282,7 @@ function gates({ spec, status }: Pod): Verdict {
   return { status: 'False', reason: 'ReadinessGatesNotReady', message: messages.join(', ') };
 }
 
-/**
- * Guaranteed: every container limits cpu and memory and requests as much. BestEffort: none asks for
- * anything. Otherwise Burstable. Set once: a class that the API has is kept.
- */
-export function qosClassOf(pod: Pod): NonNullable<PodStatus['qosClass']> {
-  if (pod.status?.qosClass !== undefined) return pod.status.qosClass;
-  let bestEffort = true;
-  let guaranteed = true;
-  for (const { resources } of allContainers(pod.spec)) {
-    for (const name of ['cpu', 'memory']) {
-      const limit = amountOf(resources?.limits, name);
-      const request = amountOf(resources?.requests, name) ?? limit;
-      if (request !== undefined) bestEffort = false;
-      if (limit === undefined || limit !== request) guaranteed = false;
-    }
-  }
-  return bestEffort ? 'BestEffort' : guaranteed ? 'Guaranteed' : 'Burstable';
-}
-
-function amountOf(list: ResourceList | undefined, name: string): string | undefined {
-  const amount = list?.[name];
-  return amount === undefined ? undefined : canonicalQuantity(amount);
+/** Set once: a class that the API has is kept. */
+export function qosClassOf({ spec, status }: Pod): NonNullable<PodStatus['qosClass']> {
+  return status?.qosClass ?? qosClassOfSpec(spec as unknown as JsonMap);
 }

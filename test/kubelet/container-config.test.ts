@@ -29,6 +29,11 @@ describe('limits', () => {
     expect(of({})).toEqual({ cpuShares: 2, oomScoreAdjust: 1000, parent: '/kubepods/besteffort/podu1' });
   });
 
+  it('of who leaves it to its pod: the limits of that', () => {
+    const limits = { cpu: '500m', memory: '64Mi' };
+    expect(of({}, { resources: { limits, requests: limits } })).toEqual(of({ limits, requests: limits }));
+  });
+
   it('of who gets what it asks for: last to be killed', () => {
     const limits = { cpu: '500m', memory: '64Mi' };
     expect(of({ limits, requests: limits })).toEqual({

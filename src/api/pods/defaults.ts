@@ -1,7 +1,7 @@
 import { isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { formatQuantity } from '../quantity.ts';
-import { requestsOfContainers } from './resources.ts';
+import { containerTotals } from './totals.ts';
 
 /** What Kubernetes documents as defaults for pods and pod templates (pkg/apis/core/v1 `SetDefaults_*`). */
 
@@ -54,16 +54,23 @@ function withHostPorts(container: JsonMap): JsonMap {
   return withValues(container, { ports });
 }
 
-/** A pod that is limited as a whole requests what its containers do or, where they say nothing, what it may have. */
+/**
+ * A pod that is limited as a whole requests what its containers do or, where they say nothing, what it may have. Of huge pages it may have
+ * what they may.
+ */
 function defaultBudget(resources: JsonMap, spec: JsonMap): JsonMap {
-  const limits = mapOf(resources['limits']);
-  if (Object.keys(limits).length === 0) return resources;
+  const limits: Record<string, unknown> = { ...mapOf(resources['limits']) };
   const requests: Record<string, unknown> = { ...mapOf(resources['requests']) };
-  for (const [name, amount] of requestsOfContainers(spec))
+  if (Object.keys({ ...limits, ...requests }).length === 0) return resources;
+  for (const [name, amount] of containerTotals(spec, 'limits'))
+    if (name.startsWith('hugepages-') && requests[name] === undefined)
+      limits[name] ??= formatQuantity(amount);
+  if (Object.keys(limits).length === 0) return resources;
+  for (const [name, amount] of containerTotals(spec, 'requests'))
     if (name === 'cpu' || name === 'memory') requests[name] ??= formatQuantity(amount);
   for (const [name, limit] of Object.entries(limits))
     if (name === 'cpu' || name === 'memory' || name.startsWith('hugepages-')) requests[name] ??= limit;
-  return { ...resources, requests };
+  return { ...resources, limits, requests };
 }
 
 /** The spec of a pod template. */

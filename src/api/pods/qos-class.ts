@@ -2,22 +2,30 @@ import { listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { parseQuantity } from '../quantity.ts';
 
-/** Guaranteed, Burstable or BestEffort, by what the containers request and are limited to. */
-export function qosClassOf(spec: JsonMap): string {
+/**
+ * Guaranteed: every container limits cpu and memory and requests as much. BestEffort: none asks for any of them. A pod with a budget of its
+ * own is judged by that alone (`ComputePodQOS`).
+ */
+export function qosClassOf(spec: JsonMap): 'Guaranteed' | 'Burstable' | 'BestEffort' {
+  const askers = hasBudget(spec)
+    ? [spec]
+    : [...listOf(spec['containers']), ...listOf(spec['initContainers'])];
   let requested = false;
   let guaranteed = true;
-  for (const list of ['containers', 'initContainers']) {
-    for (const container of listOf(spec[list]).map(mapOf)) {
-      const resources = mapOf(container['resources']);
-      for (const name of ['cpu', 'memory']) {
-        const request = positiveNanos(mapOf(resources['requests'])[name]);
-        const limit = positiveNanos(mapOf(resources['limits'])[name]);
-        requested ||= request !== undefined || limit !== undefined;
-        guaranteed &&= limit !== undefined && (request ?? limit) === limit;
-      }
+  for (const asker of askers) {
+    const { requests, limits } = mapOf(mapOf(asker)['resources']);
+    for (const name of ['cpu', 'memory']) {
+      const limit = mapOf(limits)[name];
+      const [least, most] = [positiveNanos(mapOf(requests)[name] ?? limit), positiveNanos(limit)];
+      requested ||= least !== undefined || most !== undefined;
+      guaranteed &&= most !== undefined && least === most;
     }
   }
   return !requested ? 'BestEffort' : guaranteed ? 'Guaranteed' : 'Burstable';
+}
+
+function hasBudget({ resources }: JsonMap): boolean {
+  return ['requests', 'limits'].some((part) => mapOf(resources)[part] !== undefined);
 }
 
 function positiveNanos(value: unknown): bigint | undefined {

@@ -1,17 +1,11 @@
 import type { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
+import { isMap, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsLabelProblems, qualifiedNameProblems } from '../names.ts';
-import {
-  addQuantities,
-  compareQuantities,
-  formatQuantity,
-  mustParseQuantity,
-  parseQuantity,
-} from '../quantity.ts';
-import type { Quantity } from '../quantity.ts';
+import { compareQuantities, formatQuantity, mustParseQuantity, parseQuantity } from '../quantity.ts';
 import { checkResourceName, isExtendedResource, isStandardResource } from '../resource-names.ts';
 import { eachAt } from './each.ts';
+import { containerTotals } from './totals.ts';
 
 /** The rules for what containers, and pods as a whole, request and are limited to. */
 
@@ -141,12 +135,14 @@ export function checkPodResources(
 ): void {
   const { resources } = spec;
   if (!isMap(resources)) return;
+  if (mapOf(spec['os'])['name'] === 'windows')
+    return errors.forbidden(path, 'may not be set for a windows pod');
   if (resources['claims'] !== undefined)
     errors.forbidden(`${path}.claims`, 'claims may not be set for Resources at pod-level');
   checkAmounts(resources, path, checkPodResource, errors);
   if (resources['claims'] !== undefined) checkClaims(resources['claims'], `${path}.claims`, claims, errors);
   const requests = mapOf(resources['requests']);
-  for (const [name, total] of requestsOfContainers(spec)) {
+  for (const [name, total] of containerTotals(spec, 'requests')) {
     const given = textOf(requests[name]);
     if (given === '' || compareQuantities(total, mustParseQuantity(given)) <= 0) continue;
     const detail = `must be greater than or equal to aggregate container requests of ${formatQuantity(total)}`;
@@ -175,39 +171,4 @@ function checkPodResource(name: string, field: string, errors: FieldErrors): voi
   if (errors.list.length > countBefore) return;
   if (name !== 'cpu' && name !== 'memory' && !name.startsWith(hugePagesPrefix))
     errors.notSupported(field, name, ['cpu', hugePagesPrefix, 'memory']);
-}
-
-/**
- * What a pod's containers need at once, by resource: all that run together or, while the pod begins, the largest init
- * container beside the sidecars before it.
- */
-export function requestsOfContainers(spec: JsonMap): ReadonlyMap<string, Quantity> {
-  const running = new Map<string, Quantity>();
-  const beginning = new Map<string, Quantity>();
-  const sidecars = new Map<string, Quantity>();
-  const each = (container: unknown, use: (name: string, amount: Quantity) => void): void => {
-    for (const [name, amount] of Object.entries(mapOf(mapOf(mapOf(container)['resources'])['requests'])))
-      use(name, mustParseQuantity(textOf(amount)));
-  };
-  const plus = (a: Quantity | undefined, b: Quantity): Quantity =>
-    a === undefined ? b : addQuantities(a, b);
-  for (const container of listOf(spec['containers']))
-    each(container, (name, amount) => running.set(name, plus(running.get(name), amount)));
-  for (const container of listOf(spec['initContainers'])) {
-    const isSidecar = mapOf(container)['restartPolicy'] === 'Always';
-    each(container, (name, amount) => {
-      const total = plus(sidecars.get(name), amount);
-      if (isSidecar) {
-        running.set(name, plus(running.get(name), amount));
-        sidecars.set(name, total);
-      }
-      const before = beginning.get(name);
-      if (before === undefined || compareQuantities(total, before) > 0) beginning.set(name, total);
-    });
-  }
-  for (const [name, amount] of beginning) {
-    const total = running.get(name);
-    if (total === undefined || compareQuantities(amount, total) > 0) running.set(name, amount);
-  }
-  return running;
 }

@@ -54,6 +54,14 @@ export function podTotals(
   return totals;
 }
 
+/** The same, whatever the pod says for itself. */
+export function containerTotals(
+  { containers, initContainers }: JsonMap,
+  part: 'requests' | 'limits',
+): Totals {
+  return podTotals({ containers, initContainers }, part);
+}
+
 /** `requests` or `limits` of a container, or of a pod as a whole. */
 export function amountsOf(holder: unknown, part: 'requests' | 'limits'): Totals {
   return quantitiesOf(mapOf(mapOf(holder)['resources'])[part]);
