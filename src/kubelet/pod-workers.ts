@@ -1,10 +1,10 @@
+import { isMirror } from '../api/pods/annotations.ts';
 import type { Pod, Service } from '../api/types.ts';
 import type { Informer } from '../client/informer.ts';
 import { problemOf } from './failures.ts';
 import { PodWorker } from './pod-worker.ts';
 import type { PodWorkerContext } from './pod-worker.ts';
 import { listIfThere } from './runtime/files.ts';
-import { isMirror } from './static-pods.ts';
 import type { StaticPods } from './static-pods.ts';
 import type { TaskScope } from './task-scope.ts';
 

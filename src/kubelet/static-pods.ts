@@ -1,5 +1,5 @@
 import { parseManifests } from '../api/manifest.ts';
-import { mirrorAnnotation } from '../api/pods/annotations.ts';
+import { isMirror, mirrorAnnotation } from '../api/pods/annotations.ts';
 import { isApiError } from '../api/status.ts';
 import { formatTime } from '../api/time.ts';
 import type { ApiObject, NewObject, Node, Pod } from '../api/types.ts';
@@ -40,14 +40,9 @@ export interface StaticPodNews {
   mirrored(pod: Pod, mirror: Pod | undefined): void;
 }
 
-/** Whether the API only shows what a kubelet runs by itself. */
-export function isMirror({ metadata }: Pod): boolean {
-  return metadata.annotations?.[mirrorAnnotation] !== undefined;
-}
-
 /** Whether it is of a file of this node. */
 export function isStatic({ metadata }: Pod): boolean {
-  return metadata.annotations?.[hashAnnotation] !== undefined && !isMirror({ metadata } as Pod);
+  return metadata.annotations?.[hashAnnotation] !== undefined && !isMirror({ metadata });
 }
 
 /**

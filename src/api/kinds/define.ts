@@ -70,6 +70,8 @@ export interface KindDefinition {
 export interface KindPart {
   /** The old object with that part of the new one, and as much of the new metadata as goes with it. */
   take(object: JsonMap, old: JsonMap, context: WriteContext): JsonMap;
+  /** Why this object cannot be written so at all; then nothing else is told. */
+  refusal?(old: JsonMap): string | undefined;
   /** What is wrong with the change; the rules for all objects of the kind are checked besides. */
   problems(object: JsonMap, old: JsonMap): readonly FieldError[];
 }
@@ -234,6 +236,10 @@ function strategyOf(definition: KindDefinition, namespaced: boolean, struct: Str
     updatePart(name, object, old, context) {
       const part = must(definition.parts?.[name], () => `${name} is no part of its kind`);
       const next = withGeneration(canonical(part.take(inner(object), inner(old), context)), inner(old));
+      const detail = part.refusal?.(inner(old));
+      // So the real server prints a path of no fields.
+      if (detail !== undefined)
+        return { object: old, problems: [{ type: 'Forbidden', field: '[]', detail }] };
       return {
         object: outer(next),
         problems: [

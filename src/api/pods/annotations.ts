@@ -1,6 +1,7 @@
 import type { FieldErrors } from '../field-errors.ts';
 import { isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import type { ApiObject } from '../types.ts';
 import { checkRelativePath } from './paths.ts';
 
 /** The rules for annotations that mean something to a pod, most of them older than the fields that replaced them. */
@@ -10,6 +11,11 @@ export const seccompPodAnnotation = 'seccomp.security.alpha.kubernetes.io/pod';
 export const seccompContainerPrefix = 'container.seccomp.security.alpha.kubernetes.io/';
 export const appArmorPrefix = 'container.apparmor.security.beta.kubernetes.io/';
 const deletionCostAnnotation = 'controller.kubernetes.io/pod-deletion-cost';
+
+/** Whether it is what a kubelet shows of a pod that it runs from a file. */
+export function isMirror(pod: JsonMap | ApiObject): boolean {
+  return mapOf(mapOf(pod.metadata)['annotations'])[mirrorAnnotation] !== undefined;
+}
 
 const int32Max = 2 ** 31 - 1;
 

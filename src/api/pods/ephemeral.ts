@@ -2,6 +2,7 @@ import { FieldErrors } from '../field-errors.ts';
 import { equalJson, listOf, mapOf, textOf } from '../json.ts';
 import type { KindPart } from '../kinds/define.ts';
 import { withMetadataOf } from '../object-meta.ts';
+import { isMirror } from './annotations.ts';
 
 /** `pods/ephemeralcontainers`: what is started in a running pod to look at it. Such containers come, and stay as they are. */
 export const ephemeralContainers: KindPart = {
@@ -14,6 +15,7 @@ export const ephemeralContainers: KindPart = {
       spec: given.length === 0 ? spec : { ...spec, ephemeralContainers: given },
     };
   },
+  refusal: (old) => (isMirror(old) ? 'static pods do not support ephemeral containers' : undefined),
   problems(pod, old) {
     const errors = new FieldErrors();
     const listed = (one: typeof pod) => listOf(mapOf(one['spec'])['ephemeralContainers']).map(mapOf);

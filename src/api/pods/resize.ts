@@ -3,65 +3,100 @@ import { equalJson, isMap, listOf, mapOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import type { KindPart } from '../kinds/define.ts';
 import { withMetadataOf } from '../object-meta.ts';
+import { isMirror } from './annotations.ts';
 import { qosClassOf } from './qos-class.ts';
 
 const containerLists = ['containers', 'initContainers'] as const;
 
-/** `pods/resize`: how much of a node a pod gets while it runs. All else that is sent is passed over. */
+/**
+ * `pods/resize`: how much cpu and memory a pod and its containers get while they run (`ValidatePodResize`). All else that is sent is
+ * passed over, but for other containers than the pod has: those are refused.
+ */
 export const resize: KindPart = {
   take(pod, old) {
     const [spec, before] = [mapOf(pod['spec']), mapOf(old['spec'])];
-    const lists = containerLists
-      .filter((list) => before[list] !== undefined)
-      .map((list) => [list, listOf(before[list]).map((container) => resized(mapOf(container), spec[list]))]);
+    const lists = containerLists.map((list) => [list, resized(spec[list], before[list])]);
     const { metadata } = withMetadataOf(pod, old);
-    return { ...old, metadata, spec: { ...before, ...Object.fromEntries(lists) } };
+    return {
+      ...old,
+      metadata,
+      spec: { ...before, resources: spec['resources'], ...Object.fromEntries(lists) },
+    };
+  },
+  refusal(old) {
+    if (isMirror(old)) return 'static pods cannot be resized';
+    return mapOf(mapOf(old['spec'])['os'])['name'] === 'windows'
+      ? 'windows pods cannot be resized'
+      : undefined;
   },
   problems(pod, old) {
     const errors = new FieldErrors();
     const [spec, before] = [mapOf(pod['spec']), mapOf(old['spec'])];
-    const running = listOf(mapOf(old['status'])['containerStatuses'])
+    const { qosClass = qosClassOf(before), containerStatuses } = mapOf(old['status']);
+    if (qosClassOf(spec) !== qosClass)
+      errors.invalid('spec', 'Pod QOS Class may not change as a result of resizing', qosClass);
+    const running = listOf(containerStatuses)
       .map(mapOf)
       .find(({ state }) => isMap(mapOf(state)['running']));
     if (running !== undefined && running['resources'] === undefined)
       errors.forbidden('spec', 'Pod running on node without support for resize');
+    if (before['resources'] !== undefined && spec['resources'] === undefined)
+      errors.forbidden('spec.resources', 'pod-level resources cannot be removed');
+    else checkChange(spec, before, 'spec', 'only cpu and memory resources are mutable', errors);
+    const renamings = containerLists.map((list) => checkNames(spec[list], before[list], list, errors));
+    if (renamings.includes(false)) return errors.list;
     for (const list of containerLists) {
-      for (const [index, container] of listOf(spec[list]).map(mapOf).entries())
-        checkChange(
-          container,
-          mapOf(listOf(before[list])[index]),
-          `spec.${list}[${index}].resources`,
-          errors,
-        );
+      for (const [index, container] of listOf(spec[list]).map(mapOf).entries()) {
+        const isSidecar = list === 'initContainers' && container['restartPolicy'] === 'Always';
+        const detail = `only cpu and memory resources ${isSidecar ? 'for sidecar containers ' : ''}are mutable`;
+        checkChange(container, mapOf(listOf(before[list])[index]), `spec.${list}[${index}]`, detail, errors);
+      }
     }
-    const had = mapOf(old['status'])['qosClass'] ?? qosClassOf(before);
-    const qosClass = qosClassOf(spec);
-    if (qosClass !== had)
-      errors.invalid('spec', 'Pod QOS Class may not change as a result of resizing', qosClass);
     return errors.list;
   },
 };
 
-function resized(container: JsonMap, given: unknown): JsonMap {
-  const asked = listOf(given)
-    .map(mapOf)
-    .find(({ name }) => name === container['name']);
-  if (asked === undefined) return container;
-  const { resources, resizePolicy } = asked;
-  return { ...container, resources: resources ?? {}, ...(resizePolicy !== undefined && { resizePolicy }) };
+function namesOf(containers: unknown): readonly unknown[] {
+  return listOf(containers).map((container) => mapOf(container)['name']);
 }
 
-function checkChange(container: JsonMap, old: JsonMap, path: string, errors: FieldErrors): void {
-  const [resources, before] = [mapOf(container['resources']), mapOf(old['resources'])];
-  const fixedOf = (all: JsonMap): unknown =>
-    ['requests', 'limits'].map((part) =>
-      Object.entries(mapOf(all[part])).filter(([name]) => name !== 'cpu' && name !== 'memory'),
-    );
-  if (!equalJson(fixedOf(resources), fixedOf(before)))
-    errors.forbidden('spec', 'only cpu and memory resources are mutable');
-  for (const part of ['requests', 'limits']) {
-    const names = Object.keys(mapOf(resources[part]));
-    if (Object.keys(mapOf(before[part])).some((name) => !names.includes(name)))
-      errors.forbidden(`${path}.${part}`, `resource ${part} cannot be removed`);
+function resized(given: unknown, old: unknown): unknown {
+  if (given === undefined || !equalJson(namesOf(given), namesOf(old))) return given;
+  return listOf(given).map((asked, index) => {
+    const { resources, resizePolicy } = mapOf(asked);
+    return { ...mapOf(listOf(old)[index]), resources, resizePolicy };
+  });
+}
+
+/** Whether they are the same containers. */
+function checkNames(containers: unknown, old: unknown, list: string, errors: FieldErrors): boolean {
+  const [names, before] = [namesOf(containers), namesOf(old)];
+  if (names.length !== before.length) {
+    errors.forbidden(`spec.${list}`, `${list} may not be added or removed on resize`);
+    return false;
   }
+  const renamed = [...names.keys()].filter((index) => names[index] !== before[index]);
+  for (const index of renamed)
+    errors.forbidden(`spec.${list}[${index}].name`, `${list} may not be renamed or reordered on resize`);
+  return renamed.length === 0;
+}
+
+/** `owner` is a container or the pod's spec. `detail` is said when more has changed than may. */
+function checkChange(owner: JsonMap, old: JsonMap, path: string, detail: string, errors: FieldErrors): void {
+  for (const part of ['requests', 'limits']) {
+    if (Object.keys(partOf(old, part)).some((name) => !Object.hasOwn(partOf(owner, part), name)))
+      errors.forbidden(`${path}.resources.${part}`, `resource ${part} cannot be removed`);
+  }
+  if (!equalJson(fixedOf(owner), fixedOf(old))) errors.forbidden('spec', detail);
+}
+
+function partOf({ resources }: JsonMap, part: string): JsonMap {
+  return mapOf(mapOf(resources)[part]);
+}
+
+function fixedOf(owner: JsonMap): unknown {
+  const amounts = ['requests', 'limits'].map((part) =>
+    Object.entries(partOf(owner, part)).filter(([name]) => name !== 'cpu' && name !== 'memory'),
+  );
+  return [amounts, mapOf(owner['resources'])['claims'], owner['resizePolicy']];
 }

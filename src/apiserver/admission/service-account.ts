@@ -1,7 +1,7 @@
 import type { JsonMap } from '../../api/json.ts';
 import { listOf, mapOf, textOf } from '../../api/json.ts';
 import { generateName } from '../../api/names.ts';
-import { mirrorAnnotation } from '../../api/pods/annotations.ts';
+import { isMirror } from '../../api/pods/annotations.ts';
 import { secretReferences } from '../../api/pods/secret-references.ts';
 import type { ApiObject, Pod } from '../../api/types.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
@@ -76,10 +76,6 @@ interface AccountFields {
 
 function specOf(pod: Pod): AccountFields {
   return pod.spec as AccountFields;
-}
-
-function isMirror({ metadata }: Pod): boolean {
-  return metadata.annotations?.[mirrorAnnotation] !== undefined;
 }
 
 async function lookUp(

@@ -61,6 +61,14 @@ export class Trial {
     return strategy.validateStatusUpdate!(updated, old).map(fieldErrorText);
   }
 
+  /** The same of a change through that subresource. */
+  partRefusals(part: string, change: Change, before: Change = {}): readonly string[] {
+    const { strategy } = this.#resource;
+    const old = strategy.applyDefaults(changed(this.make(), before) as ApiObject);
+    const sent = strategy.applyDefaults(changed(old, change) as ApiObject);
+    return strategy.updatePart!(part, sent, old, { nowMillis: 0 }).problems.map(fieldErrorText);
+  }
+
   cells(change: Change, nowMillis = 0): readonly unknown[] {
     return this.#resource.cellsOf(changed(this.make(), change) as ApiObject, nowMillis);
   }

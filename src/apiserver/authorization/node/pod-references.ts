@@ -1,6 +1,6 @@
 import { listOf, mapOf, textOf } from '../../../api/json.ts';
 import type { JsonMap } from '../../../api/json.ts';
-import { mirrorAnnotation } from '../../../api/pods/annotations.ts';
+import { isMirror } from '../../../api/pods/annotations.ts';
 import type { Pod } from '../../../api/types.ts';
 
 interface Reference {
@@ -11,7 +11,7 @@ interface Reference {
 /** What a pod refers to in its namespace, so that its node must read it. */
 export function referencesOf(pod: Pod): readonly Reference[] {
   // Who makes mirror pods is the node: nothing may follow from them.
-  return pod.metadata.annotations?.[mirrorAnnotation] === undefined ? namedObjects(pod) : [];
+  return isMirror(pod) ? [] : namedObjects(pod);
 }
 
 /** The objects of its namespace that a pod names. */

@@ -1,0 +1,89 @@
+import { describe, expect, it } from 'vitest';
+
+import { pods } from '../../../src/api/kinds/pods.ts';
+import type { Pod } from '../../../src/api/types.ts';
+import { Trial } from './trial.ts';
+
+const whole = { cpu: '1', memory: '1Gi' };
+const [a, b] = ['a', 'b'].map((name) => ({ name, image: 'i', resources: { limits: { ...whole } } }));
+const pod = new Trial(pods, { spec: { containers: [a, b] } });
+const first = 'spec.containers.0.resources';
+
+describe('the class of a pod', () => {
+  it.each([
+    [{}, 'Guaranteed'],
+    [{ [`${first}.requests.cpu`]: '0' }, 'Burstable'],
+    [{ [first]: {} }, 'Burstable'],
+    [{ 'spec.containers': [{ name: 'a', image: 'i' }] }, 'BestEffort'],
+    [{ 'spec.containers': [{ name: 'a', image: 'i' }], 'spec.resources.limits': whole }, 'Guaranteed'],
+    [{ 'spec.resources.limits': { cpu: '4', memory: '4Gi' } }, 'Burstable'],
+  ])('with %j is %s', (change, qosClass) => {
+    expect((pod.make(change) as Pod).status?.qosClass).toBe(qosClass);
+  });
+});
+
+describe('the budget of a pod', () => {
+  it('has the huge pages of its containers', () => {
+    const made = pod.make({ 'spec.resources.limits.cpu': '2', [`${first}.limits.hugepages-2Mi`]: '4Mi' });
+    expect((made as Pod).spec.resources).toEqual({
+      limits: { cpu: '2', 'hugepages-2Mi': '4Mi' },
+      requests: { cpu: '2', memory: '2Gi', 'hugepages-2Mi': '4Mi' },
+    });
+  });
+
+  it('is not for Windows', () => {
+    expect(pod.refusals({ 'spec.os.name': 'windows', 'spec.resources.limits.cpu': '2' })).toEqual([
+      'spec.resources: Forbidden: may not be set for a windows pod',
+    ]);
+  });
+});
+
+describe('a resize', () => {
+  const doubled = { [first]: { limits: { cpu: '2', memory: '2Gi' } } };
+  const mirror = { 'metadata.annotations': { 'kubernetes.io/config.mirror': 'a' }, 'spec.nodeName': 'n' };
+
+  it.each([
+    [doubled, {}, []],
+    [
+      { 'spec.resources': { limits: { cpu: '3' } } },
+      { 'spec.resources.limits.cpu': '2', 'status.qosClass': 'Burstable' },
+      [],
+    ],
+    [
+      { 'spec.resources': undefined },
+      { 'spec.resources.limits': { cpu: '2', memory: '2Gi' } },
+      ['spec.resources: Forbidden: pod-level resources cannot be removed'],
+    ],
+    [
+      { [`${first}.requests.cpu`]: '500m' },
+      {},
+      ['spec: Invalid value: "Guaranteed": Pod QOS Class may not change as a result of resizing'],
+    ],
+    [
+      { 'spec.containers': [a] },
+      {},
+      ['spec.containers: Forbidden: containers may not be added or removed on resize'],
+    ],
+    [
+      { 'spec.containers.1.name': 'c' },
+      {},
+      ['spec.containers[1].name: Forbidden: containers may not be renamed or reordered on resize'],
+    ],
+    [
+      { 'spec.containers.0.resizePolicy': [{ resourceName: 'cpu', restartPolicy: 'RestartContainer' }] },
+      {},
+      ['spec: Forbidden: only cpu and memory resources are mutable'],
+    ],
+    [doubled, mirror, ['[]: Forbidden: static pods cannot be resized']],
+    [doubled, { 'spec.os.name': 'windows' }, ['[]: Forbidden: windows pods cannot be resized']],
+  ])('to %j of %j', (change, before, refusals) => {
+    expect(pod.partRefusals('resize', change, before)).toEqual(refusals);
+  });
+
+  it('is as little for a static pod as a container to look at it', () => {
+    const change = { 'spec.ephemeralContainers': [{ name: 'c', image: 'i' }] };
+    expect(pod.partRefusals('ephemeralcontainers', change, mirror)).toEqual([
+      '[]: Forbidden: static pods do not support ephemeral containers',
+    ]);
+  });
+});
