@@ -88,15 +88,16 @@ function changesOf(claim: JsonMap, old: JsonMap): FieldErrors {
     errors.forbidden('spec.resources.requests.storage', 'field can not be less than status.capacity');
   }
   errors.immutable('volumeMode', spec['volumeMode'], before['volumeMode']);
-  checkAttributesClass(spec['volumeAttributesClassName'], before['volumeAttributesClassName'], errors);
+  if (mapOf(old['status'])['currentVolumeAttributesClassName'] !== undefined)
+    checkAttributesClass(spec['volumeAttributesClassName'], before['volumeAttributesClassName'], errors);
   return errors;
 }
 
+/** A class that the volume has got stays, or gives way to another. One that it has not may be taken back. */
 function checkAttributesClass(name: unknown, before: unknown, errors: FieldErrors): void {
-  if (before === undefined || name === before) return;
-  const field = 'spec.volumeAttributesClassName';
-  if (name === undefined) errors.forbidden(field, 'update from non-nil value to nil is forbidden');
-  else if (name === '') errors.forbidden(field, 'update from non-nil value to an empty string is forbidden');
+  if (name === before || textOf(name) !== '') return;
+  const detail = `update to ${name === undefined ? 'nil' : 'empty string'} is forbidden when status.currentVolumeAttributesClassName is not nil`;
+  errors.forbidden('spec.volumeAttributesClassName', detail);
 }
 
 const resizeStates = [

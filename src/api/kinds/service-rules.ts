@@ -300,7 +300,7 @@ export function serviceChanges(service: JsonMap, old: JsonMap): FieldErrors {
   }
   const areBalanced = spec['type'] === 'LoadBalancer' && before['type'] === 'LoadBalancer';
   if (areBalanced && spec['loadBalancerClass'] !== before['loadBalancerClass']) {
-    errors.invalid('spec.loadBalancerClass', 'may not change once set', spec['loadBalancerClass']);
+    errors.invalid('spec.loadBalancerClass', 'may not change once set', spec['loadBalancerClass'] ?? null);
   }
   const isChecked = needsHealthCheck(spec) && needsHealthCheck(before);
   if (isChecked && spec['healthCheckNodePort'] !== before['healthCheckNodePort']) {
@@ -317,6 +317,8 @@ export function checkBalancerStatus(status: unknown, errors: FieldErrors): void 
     if (ip !== '') errors.problems(`${field}.ip`, ip, legacyIpProblems(ip));
     if (ip === '' && ingress['ipMode'] !== undefined) {
       errors.forbidden(`${field}.ipMode`, 'may not be specified when `ip` is not set');
+    } else if (ingress['ipMode'] !== undefined) {
+      errors.oneOf(`${field}.ipMode`, ingress['ipMode'], ['Proxy', 'VIP']);
     }
     if (hostname === '') return;
     errors.problems(`${field}.hostname`, hostname, dnsSubdomainProblems(hostname));

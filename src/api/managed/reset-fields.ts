@@ -14,6 +14,7 @@ export function resetFieldsOf(
   if (!isApart) return none;
   const name = group === '' ? resource : `${resource}.${group}`;
   if (subresource === '') return inObject[name] ?? status;
+  if (subresource === 'finalize') return status;
   return subresource === 'status' ? (inStatus[name] ?? spec) : none;
 }
 

@@ -149,7 +149,7 @@ function checkAppArmor(profile: unknown, path: string, errors: FieldErrors): voi
 /** A pod with users of its own shares no other namespace with the host. */
 export function checkHostUsers(spec: JsonMap, path: string, errors: FieldErrors): void {
   if (spec['hostUsers'] !== false) return;
-  const why = 'when `pod.Spec.HostUsers` is false';
+  const why = 'when `hostUsers` is false';
   if (spec['hostNetwork'] === true) errors.forbidden(`${path}.hostNetwork`, why);
   // As the real server spells them.
   if (spec['hostPID'] === true) errors.forbidden(`${path}.HostPID`, why);

@@ -107,7 +107,7 @@ function checkHostnameOverride(spec: JsonMap, name: string, path: string, errors
   const field = `${path}.hostnameOverride`;
   if (spec['setHostnameAsFQDN'] === true)
     errors.forbidden(field, 'must not be specified when setHostnameAsFQDN is true');
-  if (spec['hostNetwork'] === true) errors.forbidden(field, 'must not be specified when hostNetwork is true');
+  if (spec['hostNetwork'] === true) errors.forbidden(field, 'may not be specified when hostNetwork is true');
   errors.problems(field, name, dnsSubdomainProblems(name));
   if (name.length > hostnameMaxLength) errors.tooLong(field, hostnameMaxLength);
 }

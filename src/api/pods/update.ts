@@ -1,6 +1,7 @@
 import type { FieldErrors } from '../field-errors.ts';
 import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { internalForm } from '../schema/internal-form.ts';
 
 /** What may change in the spec of a pod once it is made (core's `ValidatePodUpdate`). */
 
@@ -99,12 +100,13 @@ function checkNodeAffinity(now: unknown, old: unknown, errors: FieldErrors): voi
   const termsOf = (affinity: unknown): readonly JsonMap[] =>
     listOf(mapOf(mapOf(affinity)[requiredTerms])['nodeSelectorTerms']).map(mapOf);
   const field = `spec.affinity.nodeAffinity.${requiredTerms}.nodeSelectorTerms`;
+  const shown = (term: JsonMap): unknown => internalForm(term, 'v1.NodeSelectorTerm');
   const before = termsOf(old);
   const after = termsOf(now);
   if (!isMap(mapOf(old)[requiredTerms])) return;
   if (before.length !== after.length) {
     const detail = `no additions/deletions to non-empty NodeSelectorTerms list are allowed`;
-    return errors.invalid(field, detail, after);
+    return errors.invalid(field, detail, after.map(shown));
   }
   for (const [index, term] of after.entries()) {
     const isKept = ['matchExpressions', 'matchFields'].every((list) => {
@@ -113,7 +115,7 @@ function checkNodeAffinity(now: unknown, old: unknown, errors: FieldErrors): voi
     });
     if (!isKept) {
       const detail = 'only additions are allowed (no mutations or deletions)';
-      errors.invalid(`${field}[${index}]`, detail, term);
+      errors.invalid(`${field}[${index}]`, detail, shown(term));
     }
   }
 }

@@ -3,11 +3,13 @@ import { describe, expect, it } from 'vitest';
 import { csiDrivers } from '../../../src/api/kinds/csidrivers.ts';
 import { csiNodes } from '../../../src/api/kinds/csinodes.ts';
 import { csiStorageCapacities } from '../../../src/api/kinds/csistoragecapacities.ts';
+import { persistentVolumeClaims } from '../../../src/api/kinds/persistentvolumeclaims.ts';
 import { storageClasses } from '../../../src/api/kinds/storageclasses.ts';
 import { volumeAttachments } from '../../../src/api/kinds/volumeattachments.ts';
 import { volumeAttributesClasses } from '../../../src/api/kinds/volumeattributesclasses.ts';
 import { behaves, created } from './behaviour.ts';
 import type { Snippet } from './behaviour.ts';
+import { Trial } from './trial.ts';
 
 const topology = { matchLabelExpressions: [{ key: 'zone', values: ['a', 'b'] }] };
 
@@ -165,6 +167,20 @@ describe('drivers', () => {
         'capacity: Invalid value: "-1": must be greater than or equal to 0',
       ],
     ],
-    rows: [[{ storageClassName: 'c' }, ['x', 'c', '<unset>']]],
+    rows: [[{ storageClassName: 'c' }, ['x', '2026-01-01T00:00:00Z']]],
   });
+});
+
+it('lets a claim take back a class of attributes until its volume has got it', () => {
+  const spec = {
+    accessModes: ['ReadWriteOnce'],
+    resources: { requests: { storage: '1Gi' } },
+    volumeAttributesClassName: 'a',
+  };
+  const claim = new Trial(persistentVolumeClaims, { spec });
+  const [change, bound] = [{ 'spec.volumeAttributesClassName': undefined }, { 'status.phase': 'Bound' }];
+  expect(claim.updateRefusals(change, bound)).toEqual([]);
+  expect(claim.updateRefusals(change, { ...bound, 'status.currentVolumeAttributesClassName': 'a' })).toEqual([
+    'spec.volumeAttributesClassName: Forbidden: update to nil is forbidden when status.currentVolumeAttributesClassName is not nil',
+  ]);
 });
