@@ -99,6 +99,13 @@ export function mutationsOf(object: JsonMap, root: Struct): readonly Mutation[] 
   );
 }
 
+/** Those of what the object says, and of the fields beside that. */
+export function nearMutationsOf(object: JsonMap, root: Struct): readonly Mutation[] {
+  const has = (held: unknown, [step, ...path]: Path): boolean =>
+    held !== undefined && (step === undefined || has((held as JsonMap)[step], path));
+  return mutationsOf(object, root).filter(({ path }) => has(object, path.slice(0, -1)));
+}
+
 /** A copy with the mutation; what is missing on its way is made. */
 export function mutated(held: unknown, { path: [step, ...path], value }: Mutation): unknown {
   if (step === undefined) return value;

@@ -7,7 +7,7 @@ import { splitGroupVersion, type Resource } from '../../../src/api/resource.ts';
 import { builtinResources } from '../../../src/api/resources.ts';
 import { must } from '../../../src/base/assert.ts';
 
-/** A valid object of `specimens.yaml`, and where it belongs. */
+/** A valid object, and where it belongs. */
 export interface Specimen {
   /** No other has it. */
   readonly name: string;
@@ -17,14 +17,20 @@ export interface Specimen {
   readonly collection: string;
 }
 
-const objects = parse(readFileSync(new URL('specimens.yaml', import.meta.url), 'utf8')) as readonly JsonMap[];
+export const specimens = specimensIn('specimens.yaml');
+/** Most have a status, which is written after them. */
+export const veterans = specimensIn('veterans.yaml', 'old-');
 
-export const specimens: readonly Specimen[] = objects.map((object, index) =>
-  specimenOf(
-    object,
-    textOf(mapOf(object['metadata'])['name']) || `${textOf(object['kind']).toLowerCase()}-${index}`,
-  ),
-);
+function specimensIn(file: string, prefix = ''): readonly Specimen[] {
+  const objects = parse(readFileSync(new URL(file, import.meta.url), 'utf8')) as readonly JsonMap[];
+  return objects.map((object, index) =>
+    specimenOf(
+      object,
+      textOf(mapOf(object['metadata'])['name']) ||
+        `${prefix}${textOf(object['kind']).toLowerCase()}-${index}`,
+    ),
+  );
+}
 
 export function specimenOf(object: JsonMap, name: string, namespace = 'default'): Specimen {
   const apiVersion = textOf(object['apiVersion']);

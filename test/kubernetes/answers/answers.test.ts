@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { specimens } from '../../api/specimens/specimens.ts';
+import { mutationsOf, nearMutationsOf } from '../../api/specimens/mutations.ts';
+import { specimens, veterans } from '../../api/specimens/specimens.ts';
 import { ApiServerProcess } from '../../e2e/apiserver-process.ts';
 import { kubernetesIsHere } from '../programs.ts';
 import { compare, type Difference } from './comparison.ts';
@@ -38,9 +39,11 @@ describe.skipIf(!kubernetesIsHere('NO answer is compared with a running kube-api
       await Promise.all([real?.close(), ours?.close()]);
     }, 90_000);
 
-    it.each(specimens)('to mutations of $name', { timeout: 900_000 }, async (specimen) => {
+    it.each([...specimens, ...veterans])('to mutations of $name', { timeout: 900_000 }, async (specimen) => {
       const found: Difference[] = [];
-      for await (const difference of compare(real, ours, specimen)) {
+      const mutate = veterans.includes(specimen) ? nearMutationsOf : mutationsOf;
+      const mutations = mutate(specimen.object, specimen.resource.schema);
+      for await (const difference of compare(real, ours, specimen, mutations)) {
         counts.asked++;
         if (differs(difference)) found.push(unexplained(difference));
         else counts.equal++;

@@ -2,9 +2,10 @@ import type { JsonMap } from '../../../src/api/json.ts';
 import type { Answer, ApiServerProcess as Server } from '../../e2e/apiserver-process.ts';
 import { eventually } from '../../e2e/live-cluster.ts';
 import { shareOf } from '../../thorough.ts';
-import { mutated, mutationsOf, type Mutation } from '../../api/specimens/mutations.ts';
+import { mutated, type Mutation } from '../../api/specimens/mutations.ts';
 import type { Specimen } from '../../api/specimens/specimens.ts';
 import { statementsOf } from './statements.ts';
+import { isOutsideStatus, ways } from './ways.ts';
 
 /** What only one of the two said to a question. */
 export interface Difference {
@@ -20,13 +21,19 @@ const settled: Readonly<Record<string, RegExp>> = {
   CustomResourceDefinition: /InitialNamesAccepted/,
   FlowSchema: /"Dangling"/,
 };
-const stride = 13;
+const merging = { 'content-type': 'application/merge-patch+json' };
+const stride = 29;
 
 /**
- * Asks both servers to create each mutation of a specimen, to update the specimen to it, and to take it as its status; all as dry runs.
+ * Asks both servers to create these mutations of a specimen, and then in all other `ways` to make it of the specimen; all as dry runs.
  * Yields one difference for each question, which is empty where the answers are the same.
  */
-export async function* compare(real: Server, ours: Server, specimen: Specimen): AsyncGenerator<Difference> {
+export async function* compare(
+  real: Server,
+  ours: Server,
+  specimen: Specimen,
+  all: readonly Mutation[],
+): AsyncGenerator<Difference> {
   const { name, object, resource, collection } = specimen;
   const both = <T>(work: (server: Server) => Promise<T>): Promise<[T, T]> =>
     Promise.all([work(real), work(ours)]);
@@ -43,15 +50,14 @@ export async function* compare(real: Server, ours: Server, specimen: Specimen): 
     }
   }
 
-  const all = mutationsOf(object, resource.schema);
-  const ofStatus = all.filter(({ path }) => path[0] === 'status');
-  const others = all.filter(({ path }) => path[0] !== 'status');
-  yield* each('create', others, (server, mutation) =>
+  yield* each('create', all.filter(isOutsideStatus), (server, mutation) =>
     server.ask('POST', `${collection}?dryRun=All`, mutated(object, mutation)),
   );
 
   const path = `${collection}/${name}`;
   await both((server) => server.demand('POST', collection, object));
+  if (object['status'] !== undefined)
+    await both((server) => server.demand('PATCH', `${path}/status`, { status: object['status'] }, merging));
   for (const server of [real, ours]) {
     const isSettled = async (): Promise<boolean> =>
       settled[resource.kind]?.test(JSON.stringify(await server.demand('GET', path))) ?? true;
@@ -60,10 +66,14 @@ export async function* compare(real: Server, ours: Server, specimen: Specimen): 
   const stored = new Map<Server, JsonMap>(
     await both(async (server) => [server, await server.demand('GET', path)] as const),
   );
-  const put = (part: string) => (server: Server, mutation: Mutation) =>
-    server.ask('PUT', `${path}${part}?dryRun=All&fieldManager=other`, mutated(stored.get(server), mutation));
-  yield* each('update', others, put(''));
-  yield* each('status', ofStatus, put('/status'));
+  for (const [verb, way] of Object.entries(ways)) {
+    const { method = 'PUT', subresource, query = '', headers, isOfSpecimen = false, takes } = way;
+    if (subresource !== undefined && !resource.subresources.some((one) => one.name === subresource)) continue;
+    const url = `${path}${subresource === undefined ? '' : `/${subresource}`}?dryRun=All&fieldManager=other${query}`;
+    yield* each(verb, all.filter(takes), (server, mutation) =>
+      server.ask(method, url, mutated(isOfSpecimen ? object : stored.get(server), mutation), headers),
+    );
+  }
   await both((server) => server.demand('DELETE', `${path}?propagationPolicy=Background`));
 }
 

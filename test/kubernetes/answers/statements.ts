@@ -10,6 +10,7 @@ const chance: readonly (readonly [RegExp, string])[] = [
   [/(?<=resourceVersion(?: = |":)")\d+/g, 'REVISION'],
   [/(?<=X509SHA256=)\w+/g, 'HASH'],
   [/x{64,}/g, 'xxx…'],
+  [/(?<=\.cells\.\d+ = .*)\b(\d+m)?\d+[sm]\b(?="| ago)/g, 'AGE'],
 ];
 
 /**
@@ -36,6 +37,8 @@ export function withoutChance(line: string): string {
 
 /** `.spec.ports.0.port = 80` for each leaf, after `path`. */
 export function valuesOf(value: unknown, path: string): readonly string[] {
+  // Columns are described in our own words.
+  if (path.startsWith('.columnDefinitions.') && path.endsWith('.description')) return [];
   const entries = isMap(value) || Array.isArray(value) ? Object.entries(value) : [];
   if (entries.length === 0) return [`${path} = ${JSON.stringify(value)}`];
   // Managers are in the order of their times.
