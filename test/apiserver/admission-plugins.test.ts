@@ -167,6 +167,12 @@ describe('ResourceQuota', () => {
     });
   });
 
+  it('asks the containers of a pod with a budget of its own for nothing', async () => {
+    const h = await withQuota({ 'requests.cpu': '1' });
+    const spec = { resources: { limits: { memory: '1Gi' } } };
+    expect((await h.call('POST', pods, pod('p', { spec }))).status).toBe(201);
+  });
+
   it('wants containers to say what they need of what is limited', async () => {
     const h = await withQuota({ 'requests.cpu': '1' });
     expect((await h.call('POST', pods, pod('p'))).json['message']).toBe(

@@ -1,6 +1,7 @@
 import { listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { parseQuantity } from '../quantity.ts';
+import { hasBudget } from './totals.ts';
 
 /**
  * Guaranteed: every container limits cpu and memory and requests as much. BestEffort: none asks for any of them. A pod with a budget of its
@@ -22,10 +23,6 @@ export function qosClassOf(spec: JsonMap): 'Guaranteed' | 'Burstable' | 'BestEff
     }
   }
   return !requested ? 'BestEffort' : guaranteed ? 'Guaranteed' : 'Burstable';
-}
-
-function hasBudget({ resources }: JsonMap): boolean {
-  return ['requests', 'limits'].some((part) => mapOf(resources)[part] !== undefined);
 }
 
 function positiveNanos(value: unknown): bigint | undefined {

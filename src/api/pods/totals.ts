@@ -62,6 +62,11 @@ export function containerTotals(
   return podTotals({ containers, initContainers }, part);
 }
 
+/** Whether the pod says anything for all of its containers together. */
+export function hasBudget({ resources }: JsonMap): boolean {
+  return ['requests', 'limits'].some((part) => mapOf(resources)[part] !== undefined);
+}
+
 /** `requests` or `limits` of a container, or of a pod as a whole. */
 export function amountsOf(holder: unknown, part: 'requests' | 'limits'): Totals {
   return quantitiesOf(mapOf(mapOf(holder)['resources'])[part]);

@@ -2,7 +2,7 @@ import { isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { storageClassOf } from '../kinds/volumes.ts';
 import type { Totals } from '../pods/totals.ts';
-import { amountsOf, podTotals } from '../pods/totals.ts';
+import { amountsOf, hasBudget, podTotals } from '../pods/totals.ts';
 import { mustParseQuantity } from '../quantity.ts';
 import type { Quantity } from '../quantity.ts';
 
@@ -103,7 +103,7 @@ const podEvaluator: Evaluator = {
   problemOf(pod, limited) {
     const needed = [...limited].filter((name) => neededByContainers.has(name)).toSorted();
     const spec = mapOf(pod['spec']);
-    const wholePod = computeUsage(amountsOf(spec, 'requests'), amountsOf(spec, 'limits'));
+    if (hasBudget(spec)) return undefined;
     const containers = [...listOf(spec['containers']), ...listOf(spec['initContainers'])].map(
       (container) => ({
         name: textOf(mapOf(container)['name']),
@@ -111,7 +111,7 @@ const podEvaluator: Evaluator = {
       }),
     );
     const missing = needed.flatMap((name) => {
-      const without = containers.filter(({ usage }) => !usage.has(name) && !wholePod.has(name));
+      const without = containers.filter(({ usage }) => !usage.has(name));
       if (without.length === 0) return [];
       return `${name} for: ${without
         .map((container) => container.name)
