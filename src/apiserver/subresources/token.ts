@@ -4,6 +4,7 @@ import { isMap, listOf, mapOf, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
 import { formatTime } from '../../api/time.ts';
 import type { ApiObject, Pod } from '../../api/types.ts';
+import { splitGroupVersion } from '../../api/resource.ts';
 import { isApiError } from '../../api/status.ts';
 import type { Bound } from '../authentication/tokens/service-account-tokens.ts';
 import type { ResourceCall } from '../requests/resource-call.ts';
@@ -48,7 +49,13 @@ export const token: SubresourceHandler = async (call) => {
   );
   const answer = {
     ...request,
-    metadata: { ...mapOf(request['metadata']), name, namespace, creationTimestamp: formatTime(nowMillis) },
+    metadata: {
+      ...mapOf(request['metadata']),
+      name,
+      namespace,
+      uid: account.metadata.uid,
+      creationTimestamp: formatTime(nowMillis),
+    },
     spec: { ...mapOf(request['spec']), audiences },
     status: {
       token: await tokens.issue(account, { audiences, expirationSeconds: lifetime }, bound),
@@ -77,12 +84,13 @@ async function boundTo({ parts, info, name }: ResourceCall, ref: JsonMap): Promi
     const why = `the UID in the bound object reference (${textOf(ref['uid'])}) does not match the UID in record. The object might have been deleted and then recreated`;
     throw conflict({ group: '', resource: refKind! }, refName!, why);
   };
-  const isCore = apiVersion === 'v1';
+  // The version has no say, and may be left out.
+  const { group, version } = splitGroupVersion(apiVersion!);
+  const isCore = group === '';
   if (isCore && refKind === 'Secret')
     return [{ kind: 'secret', object: await get('secrets', info.namespace) }];
   if (isCore && refKind === 'Node') return [{ kind: 'node', object: await get('nodes', undefined) }];
   if (!isCore || refKind !== 'Pod') {
-    const [group, version] = apiVersion!.includes('/') ? apiVersion!.split('/') : ['', apiVersion];
     throw badRequest(`cannot bind token to object of type ${group}/${version}, Kind=${refKind}`);
   }
   const pod = (await get('pods', info.namespace)) as Pod;

@@ -58,7 +58,7 @@ describe('tokens of service accounts', () => {
   it('end with the pod that they are bound to', async () => {
     const { h } = await withAccount();
     const made = await h.must('POST', pods, pod('p', { spec: { serviceAccountName: 'bot', nodeName: 'n' } }));
-    const boundObjectRef = { apiVersion: 'v1', kind: 'Pod', name: 'p', uid: made['metadata'].uid };
+    const boundObjectRef = { kind: 'Pod', name: 'p', uid: made['metadata'].uid };
     const { status, spec } = await tokenFor(h, { boundObjectRef, expirationSeconds: 3607 });
     expect(spec.expirationSeconds).toBe(3607);
     const claims = await simulatedKeyRing.verify(status.token as string);
