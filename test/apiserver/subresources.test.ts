@@ -50,6 +50,7 @@ describe('pods/binding', () => {
     await h.must('POST', pods, pod('p', { finalizers: ['example.com/x'] }));
     const other = { ...binding('n1'), metadata: { name: 'p', uid: 'other' } };
     expect((await h.call('POST', `${pods}/p/binding`, other)).status).toBe(409);
+    expect((await h.call('POST', `${pods}/p/binding`, { target: { name: 'n1' } })).status).toBe(400);
     await h.must('DELETE', `${pods}/p`);
     expect((await h.call('POST', `${pods}/p/binding`, binding('n1'))).json['message']).toContain(
       'is being deleted',

@@ -67,7 +67,10 @@ describe.skipIf(binary === undefined)('kubectl top', () => {
       },
     });
     await send('POST', pods, pod('web'));
-    await send('POST', `${pods}/web/binding`, { target: { kind: 'Node', name: 'a' } });
+    await send('POST', `${pods}/web/binding`, {
+      metadata: { name: 'web' },
+      target: { kind: 'Node', name: 'a' },
+    });
     await send('PATCH', `${pods}/web/status`, { status: { phase: 'Running' } });
   });
 

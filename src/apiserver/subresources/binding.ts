@@ -15,7 +15,7 @@ const refused = { group: '', resource: 'pods/binding' } as const;
 export const binding: SubresourceHandler = async (call, { group, version, kind }) => {
   const { info, name } = call;
   const body = call.objectIn({ group, version, kind });
-  if ((body.metadata.name ?? '') !== '' && body.metadata.name !== name) {
+  if (body.metadata.name !== name) {
     throw badRequest('name in URL does not match name in Binding object');
   }
   const nowMillis = call.parts.platform.clock.wallMillis();

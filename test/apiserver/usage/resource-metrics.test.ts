@@ -47,7 +47,10 @@ async function start(): Promise<Lab> {
     });
   }
   await h.must('POST', pods, { ...pod('web'), metadata: { name: 'web', labels: { app: 'web' } } });
-  await h.must('POST', `${pods}/web/binding`, { target: { kind: 'Node', name: 'a' } });
+  await h.must('POST', `${pods}/web/binding`, {
+    metadata: { name: 'web' },
+    target: { kind: 'Node', name: 'a' },
+  });
   await h.patch(`${pods}/web/status`, { status: { phase: 'Running' } });
   kubelets
     .get('10.0.0.1')!
