@@ -18,6 +18,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
+import { shareOf } from '../thorough.ts';
 import { drydock, eventually, runCommand } from './live-cluster.ts';
 
 /**
@@ -171,7 +172,7 @@ describe.concurrent('wrong usage', () => {
     ['completion tcsh', /'tcsh' is invalid.*bash, zsh, fish/],
   ];
 
-  it.each(cases)('drydock %s', async (args, sentence) => {
+  it.each(shareOf(cases, 3))('drydock %s', async (args, sentence) => {
     expect(await refusal(2, args.split(' '))).toMatch(sentence);
   });
 
@@ -205,7 +206,7 @@ describe.concurrent('scenarios', () => {
     ['an unknown object', '{rc: hello,', '{rc: helo,', /names helo, but .*did you mean hello\?/],
   ];
 
-  it.each(cases)('%s', async (what, from, to, sentence) => {
+  it.each(shareOf(cases, 3))('%s', async (what, from, to, sentence) => {
     expect(story).toContain(from);
     mkdirSync(join(directory, 'manifests'), { recursive: true });
     cpSync(join(scenarios, 'manifests'), join(directory, 'manifests'), { recursive: true });
@@ -246,7 +247,7 @@ describe.concurrent('manifests', () => {
     ['no documents', '# nothing\n', /holds no objects/],
   ];
 
-  it.each(cases)('%s', async (what, text, sentence) => {
+  it.each(shareOf(cases, 3))('%s', async (what, text, sentence) => {
     const name = `manifest-${what.replaceAll(' ', '-')}.yaml`;
     writeFileSync(join(directory, name), text);
     const args = ['up', '--data-dir', 'unborn', '--manifest', name, ...shape];

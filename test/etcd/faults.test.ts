@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
+import { isThorough } from '../thorough.ts';
 import { FaultRun } from './faults.ts';
 
 /** How many seeds; a soak asks for more with SEEDS=500, and goes on from another with FIRST_SEED. */
-const count = Number(process.env['SEEDS'] ?? 10);
+const count = Number(process.env['SEEDS'] ?? (isThorough ? 10 : 3));
 const first = Number(process.env['FIRST_SEED'] ?? 1);
 const faultMillis = 20_000;
 /**

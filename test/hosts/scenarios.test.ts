@@ -6,6 +6,7 @@ import type { Scenario } from '../../sim/scenario/scenario.ts';
 import { playForReal } from '../../src/cli/sim/real/play-for-real.ts';
 import { hostsCanRun } from '../../src/cli/test-hosts/test-hosts.ts';
 import { drydock } from '../e2e/live-cluster.ts';
+import { shareOf } from '../thorough.ts';
 
 function scenario(name: string): Scenario {
   const read = (path: string): string => readFileSync(`scenarios/${path}`, 'utf8');
@@ -14,14 +15,14 @@ function scenario(name: string): Scenario {
   return parsed.value;
 }
 
-/** [scenario, what must have been done]: two for each change; `npm run soak -- scenarios --real` plays them all. */
+/** [scenario, what must have been done]: `npm run soak -- scenarios --real` plays them all. */
 const stories = [
   ['leader-partition', { steps: { cut: 1, scale: 1, heal: 1 } }],
   ['host-reboot', { steps: { crash: 2, restart: 2 }, faults: { crash: 1, 'crash-silent': 1 } }],
 ] as const;
 
 describe.skipIf(!hostsCanRun('scenarios on several hosts'))('a scenario on test hosts', () => {
-  for (const [name, done] of stories) {
+  for (const [name, done] of shareOf(stories, 2)) {
     it(`${name} keeps every promise`, async () => {
       const said: string[] = [];
       const report = await playForReal(scenario(name), {

@@ -12,7 +12,7 @@ import { specimenOf, specimens, type Specimen } from '../api/specimens/specimens
 import { shareOf } from '../thorough.ts';
 import { engine } from './engine.ts';
 
-const stride = 23;
+const stride = 47;
 const startMillis = 5000;
 /** In which controllers, scheduler, kubelet and proxy look at an object. */
 const lifeMillis = 300;

@@ -11,6 +11,7 @@ import {
 } from '../../sim/simulation.ts';
 import type { StoreConnection } from '../../sim/workloads/kv-workload.ts';
 import { AssertionError } from '../../src/base/assert.ts';
+import { shareOf } from '../thorough.ts';
 import { engine, slowEngine } from './engine.ts';
 import { changed, losePuts, repeatReads, skipEvents } from './lying-clients.ts';
 
@@ -80,12 +81,16 @@ describe('every scenario', () => {
 
   it('has seeds here', () => expect(files.toSorted()).toEqual(Object.keys(seedsOf)));
 
+  const stories = files.map((file) => ({ file, scenario: parse(readFile(file), file) }));
   const met = new Set<string>();
-  for (const file of files) {
-    const scenario = parse(readFile(file), file);
-    const parts = partsOf(scenario);
-    const twice = parts.some((part) => !met.has(part));
-    for (const part of parts) met.add(part);
+  const firsts = stories.filter(({ scenario }) => {
+    const known = met.size;
+    for (const part of partsOf(scenario)) met.add(part);
+    return met.size > known;
+  });
+  const playedTwice = new Set(shareOf(firsts, 5).map(({ file }) => file));
+  for (const { file, scenario } of stories) {
+    const twice = playedTwice.has(file);
     for (const seed of seedsOf[file] ?? []) {
       it(
         `${file} holds with seed ${seed}${twice ? ', twice the same' : ''}`,

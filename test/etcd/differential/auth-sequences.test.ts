@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { findTool, missingTool } from '../../e2e/etcd-process.ts';
+import { isThorough } from '../../thorough.ts';
 import { authSequence } from './auth-sequence.ts';
 import { Pair } from './pair.ts';
 
@@ -9,7 +10,9 @@ if (!here) missingTool('etcd', 'NOTHING of what a real etcd answers is compared 
 
 const length = 300;
 /** DRYDOCK_DIFFERENTIAL_SEEDS=FIRST-LAST plays others, or one of them again. */
-const [first = 1, last = first] = (process.env['DRYDOCK_DIFFERENTIAL_SEEDS'] ?? '1-3').split('-').map(Number);
+const [first = 1, last = first] = (process.env['DRYDOCK_DIFFERENTIAL_SEEDS'] ?? (isThorough ? '1-3' : '1'))
+  .split('-')
+  .map(Number);
 const seeds = Array.from({ length: last - first + 1 }, (_, i) => first + i);
 
 describe.skipIf(!here)('users, roles and permissions are answered for as a real etcd does it', () => {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { findTool, missingTool } from '../../e2e/etcd-process.ts';
+import { isThorough } from '../../thorough.ts';
 import { guardedSequence } from './guarded-sequence.ts';
 import { Pair } from './pair.ts';
 import { dataSequence } from './sequence.ts';
@@ -10,7 +11,9 @@ if (!here) missingTool('etcd', 'NOTHING of what a real etcd answers is compared 
 
 const length = 120;
 /** DRYDOCK_DIFFERENTIAL_SEEDS=FIRST-LAST plays others, or one of them again. */
-const [first = 1, last = first] = (process.env['DRYDOCK_DIFFERENTIAL_SEEDS'] ?? '1-4').split('-').map(Number);
+const [first = 1, last = first] = (process.env['DRYDOCK_DIFFERENTIAL_SEEDS'] ?? (isThorough ? '1-4' : '1-2'))
+  .split('-')
+  .map(Number);
 const seeds = Array.from({ length: last - first + 1 }, (_, i) => first + i);
 
 const kinds = {

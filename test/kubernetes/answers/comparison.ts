@@ -22,7 +22,7 @@ const settled: Readonly<Record<string, RegExp>> = {
   FlowSchema: /"Dangling"/,
 };
 const merging = { 'content-type': 'application/merge-patch+json' };
-const stride = 29;
+const stride = 61;
 
 /**
  * Asks both servers to create these mutations of a specimen, and then in all other `ways` to make it of the specimen; all as dry runs.

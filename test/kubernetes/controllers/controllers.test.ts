@@ -7,6 +7,7 @@ import { parse } from 'yaml';
 import { equalJson, type JsonMap } from '../../../src/api/json.ts';
 import { eventually } from '../../e2e/live-cluster.ts';
 import { kubernetesIsHere } from '../programs.ts';
+import { shareOf } from '../../thorough.ts';
 import { pictureOf } from './picture.ts';
 import { Stage, type Step } from './stage.ts';
 
@@ -62,18 +63,22 @@ describe.skipIf(!kubernetesIsHere('NO controller is compared with the real one')
       return pictures;
     }
 
-    it.concurrent.each(Object.entries(stories))('%s', { timeout: 300_000 }, async (namespace, steps) => {
-      const named: readonly JsonMap[] = [
-        ...dependentTypes,
-        ...steps.flatMap((step) => ('apply' in step ? [step.apply] : [])),
-      ];
-      const types = [...new Map(named.map((type) => [type['kind'], type])).values()];
-      await onBoth((stage) => stage.begin(namespace));
-      for (const [index, step] of steps.entries()) {
-        await onBoth((stage) => stage.play(step, namespace));
-        const [real, ours] = await settled(types, namespace);
-        expect(ours, `after step ${index + 1}`).toEqual(real);
-      }
-    });
+    it.concurrent.each(shareOf(Object.entries(stories), 3))(
+      '%s',
+      { timeout: 300_000 },
+      async (namespace, steps) => {
+        const named: readonly JsonMap[] = [
+          ...dependentTypes,
+          ...steps.flatMap((step) => ('apply' in step ? [step.apply] : [])),
+        ];
+        const types = [...new Map(named.map((type) => [type['kind'], type])).values()];
+        await onBoth((stage) => stage.begin(namespace));
+        for (const [index, step] of steps.entries()) {
+          await onBoth((stage) => stage.play(step, namespace));
+          const [real, ours] = await settled(types, namespace);
+          expect(ours, `after step ${index + 1}`).toEqual(real);
+        }
+      },
+    );
   },
 );
