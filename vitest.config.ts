@@ -1,5 +1,7 @@
 import { defineConfig } from 'vitest/config';
 
+const root = import.meta.dirname.replace(/[^\w/]/g, '\\$&');
+
 export default defineConfig({
   test: {
     include: ['test/**/*.test.ts'],
@@ -11,7 +13,7 @@ export default defineConfig({
     maxWorkers: '100%',
     isolate: false,
     // Node itself loads what is tested. As vitest rewrites a module, each use of an import is a call, which cost simulations a fifth of their time.
-    server: { deps: { external: ['src', 'sim', 'bench'].map((name) => new RegExp(`^${import.meta.dirname}/${name}/`)) } },
+    server: { deps: { external: [new RegExp(`^${root}/(src|sim|bench)/`)] } },
     execArgv: ['--import', './test/strip-types.js'],
     // No test dials a host of others. Node reads these authorities at each start, which takes a tenth of a second, of a thousand processes.
     env: { NODE_EXTRA_CA_CERTS: '' },
