@@ -235,11 +235,11 @@ function strategyOf(definition: KindDefinition, namespaced: boolean, struct: Str
       : {}),
     updatePart(name, object, old, context) {
       const part = must(definition.parts?.[name], () => `${name} is no part of its kind`);
-      const next = withGeneration(canonical(part.take(inner(object), inner(old), context)), inner(old));
       const detail = part.refusal?.(inner(old));
       // So the real server prints a path of no fields.
       if (detail !== undefined)
         return { object: old, problems: [{ type: 'Forbidden', field: '[]', detail }] };
+      const next = withGeneration(canonical(part.take(inner(object), inner(old), context)), inner(old));
       return {
         object: outer(next),
         problems: [

@@ -43,8 +43,8 @@ export const resize: KindPart = {
     if (before['resources'] !== undefined && spec['resources'] === undefined)
       errors.forbidden('spec.resources', 'pod-level resources cannot be removed');
     else checkChange(spec, before, 'spec', 'only cpu and memory resources are mutable', errors);
-    const renamings = containerLists.map((list) => checkNames(spec[list], before[list], list, errors));
-    if (renamings.includes(false)) return errors.list;
+    const areSame = containerLists.map((list) => checkNames(spec[list], before[list], list, errors));
+    if (areSame.includes(false)) return errors.list;
     for (const list of containerLists) {
       for (const [index, container] of listOf(spec[list]).map(mapOf).entries()) {
         const isSidecar = list === 'initContainers' && container['restartPolicy'] === 'Always';

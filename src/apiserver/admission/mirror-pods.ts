@@ -1,7 +1,7 @@
 import { notFound } from '../../api/errors.ts';
 import { listOf, mapOf, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
-import { mirrorAnnotation } from '../../api/pods/annotations.ts';
+import { isMirror, mirrorAnnotation } from '../../api/pods/annotations.ts';
 import type { Pod } from '../../api/types.ts';
 import { namedObjects } from '../authorization/node/pod-references.ts';
 import type { CachedObjects } from './cached-objects.ts';
@@ -26,7 +26,7 @@ export async function mirrorProblem(
   objects: CachedObjects,
 ): Promise<string | undefined> {
   const name = `node "${node}"`;
-  if (pod.metadata.annotations?.[mirrorAnnotation] === undefined)
+  if (!isMirror(pod))
     return `pod does not have "${mirrorAnnotation}" annotation, ${name} can only create mirror pods`;
   if (pod.spec.nodeName !== node) return `${name} can only create pods with spec.nodeName set to itself`;
   const [owner, ...others] = pod.metadata.ownerReferences ?? [];
