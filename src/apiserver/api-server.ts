@@ -139,6 +139,8 @@ export interface ApiServerOptions {
   readonly serviceAccounts: ServiceAccountOptions;
   /** What this cluster has from its first start on, beside what every cluster has. */
   readonly firstObjects?: readonly FirstObject[];
+  /** Hears when the first objects are there. */
+  readonly onBootstrapped?: () => void;
   /** Answers at paths of its owner's, to whom RBAC lets there; undefined = it is none of them. */
   readonly ownPaths?: (request: HttpServerRequest) => Promise<HttpResponse | undefined>;
   /** Who reads certificate requests. Absent: they are taken as they are. */
@@ -532,6 +534,7 @@ export class ApiServer {
     const own = [serviceRange(serviceCidrs), ...(trust === undefined ? [] : [trust]), ...firstObjects];
     const registries = this.#registries;
     this.#isBootstrapped = await bootstrap(this.#platform, etcd, registries, own, signal);
+    if (this.#isBootstrapped) this.#options.onBootstrapped?.();
     void keepSchemaStatus(this.#platform, registries, signal);
     const serviceAddress = new AddressRange(serviceCidrs[0]!).first;
     if (!announces) return;

@@ -7,7 +7,12 @@ import { AddressRange } from '../apiserver/services/address-range.ts';
 import { ApiServer, defaultVersion } from '../apiserver/api-server.ts';
 import { NetworkError } from '../platform/errors.ts';
 import { checkCertificateRequest } from '../platform/os/os-certificate-request.ts';
-import { collectAloneOnFewCores, limitHeapGrowth, limitInlining } from '../platform/os/engine-limits.ts';
+import {
+  collectAloneOnFewCores,
+  limitHeapGrowth,
+  limitInlining,
+  optimizeSooner,
+} from '../platform/os/engine-limits.ts';
 import { gzipIfLong } from '../platform/os/gzip.ts';
 import { createOsPlatform } from '../platform/os/os-platform.ts';
 import type { PortRange } from '../apiserver/services/port-range.ts';
@@ -83,6 +88,7 @@ function readServiceRanges(flags: ApiServerFlags): readonly string[] {
 /** As Go does. With half of it a small heap was collected every 1,400 writes, at a tenth of their cost. */
 const heapGrowthPercent = 100;
 const inlinedBytesMax = 150;
+const hotBytes = 15_000;
 
 async function runApiServer(command: Command, version: string | false, signal: AbortSignal): Promise<void> {
   limitHeapGrowth(heapGrowthPercent);
@@ -143,6 +149,8 @@ async function runApiServer(command: Command, version: string | false, signal: A
     enableBootstrapTokenAuth: flags['enable-bootstrap-token-auth'] === true,
     files: consoleFiles(),
     compress: gzipIfLong,
+    // Not before: what a start runs is never run again.
+    onBootstrapped: () => optimizeSooner(hotBytes),
     ...(proxyClient !== undefined && { proxyClient }),
   });
   let failure: string | undefined;

@@ -18,6 +18,14 @@ export function limitInlining(bytecodeBytes: number): void {
   setFlagsFromString(`--max-inlined-bytecode-size-cumulative=${bytecodeBytes}`);
 }
 
+/**
+ * Has the compiler look at a function each time that so many bytes of it were run; by itself it waits for 67,584, three times and more. What runs
+ * once for each request then stays slow for the first thousands of them, and is compiled all the same. Later engines count calls, and know no such flag.
+ */
+export function optimizeSooner(bytecodeBytes: number): void {
+  if (process.versions.node.startsWith('20.')) setFlagsFromString(`--interrupt-budget=${bytecodeBytes}`);
+}
+
 /** V8 gives a collection of young objects to as many threads as Node has for it, whatever the machine has. */
 const collectorThreads = 4;
 
