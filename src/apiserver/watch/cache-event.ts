@@ -35,12 +35,18 @@ export class CacheEvent {
   readonly current: EncodedObject | undefined;
   readonly previous: EncodedObject | undefined;
   #seen: Partial<Record<WatchEventType, SeenEvent>> = {};
+  #folder: Key | undefined;
 
   constructor(revision: number, current: EncodedObject | undefined, previous: EncodedObject | undefined) {
     assert(current !== undefined || previous !== undefined, 'a change has a before or an after');
     this.revision = revision;
     this.current = current;
     this.previous = previous;
+  }
+
+  /** The key without the object's name. Made once: to look at the key's start would be a tenth of what a watcher costs. */
+  get folder(): Key {
+    return (this.#folder ??= this.key.slice(0, this.key.lastIndexOf('/')));
   }
 
   get key(): Key {

@@ -59,9 +59,8 @@ export async function startWatch(
     return serializer.frame('ERROR', serializer.encode(status as unknown as JsonMap));
   };
   const prefix = registry.keyPrefixOf(options.namespace);
-  const keyStart = `${prefix}/`;
   const seen = (event: CacheEvent): SeenEvent | undefined =>
-    event.key.startsWith(keyStart) ? event.seenThrough(matches) : undefined;
+    options.namespace === undefined || event.folder === prefix ? event.seenThrough(matches) : undefined;
 
   // No await from here to `subscribe`: the backlog and the live events must meet without gap or overlap.
   const startRevision = isResumed ? resourceVersion! : cache.revision;
