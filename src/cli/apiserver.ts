@@ -88,7 +88,6 @@ function readServiceRanges(flags: ApiServerFlags): readonly string[] {
 /** As Go does. With half of it a small heap was collected every 1,400 writes, at a tenth of their cost. */
 const heapGrowthPercent = 100;
 const inlinedBytesMax = 150;
-const hotBytes = 15_000;
 
 async function runApiServer(command: Command, version: string | false, signal: AbortSignal): Promise<void> {
   limitHeapGrowth(heapGrowthPercent);
@@ -149,8 +148,7 @@ async function runApiServer(command: Command, version: string | false, signal: A
     enableBootstrapTokenAuth: flags['enable-bootstrap-token-auth'] === true,
     files: consoleFiles(),
     compress: gzipIfLong,
-    // Not before: what a start runs is never run again.
-    onBootstrapped: () => optimizeSooner(hotBytes),
+    onBootstrapped: optimizeSooner,
     ...(proxyClient !== undefined && { proxyClient }),
   });
   let failure: string | undefined;

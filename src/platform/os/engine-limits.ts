@@ -18,12 +18,15 @@ export function limitInlining(bytecodeBytes: number): void {
   setFlagsFromString(`--max-inlined-bytecode-size-cumulative=${bytecodeBytes}`);
 }
 
+/** The compiler looks at a function each time that so many bytes of it were run: by itself after 67,584, and three times or more. */
+const hotBytes = 15_000;
+
 /**
- * Has the compiler look at a function each time that so many bytes of it were run; by itself it waits for 67,584, three times and more. What runs
- * once for each request then stays slow for the first thousands of them, and is compiled all the same. Later engines count calls, and know no such flag.
+ * What runs once for each request would stay slow for the first thousands of them, and be compiled all the same. To be called after the start,
+ * whose code is never run again. Engines after Node 20's know no such flag, and gain nothing by theirs.
  */
-export function optimizeSooner(bytecodeBytes: number): void {
-  if (process.versions.node.startsWith('20.')) setFlagsFromString(`--interrupt-budget=${bytecodeBytes}`);
+export function optimizeSooner(): void {
+  if (process.versions.node.startsWith('20.')) setFlagsFromString(`--interrupt-budget=${hotBytes}`);
 }
 
 /** V8 gives a collection of young objects to as many threads as Node has for it, whatever the machine has. */
