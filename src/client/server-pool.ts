@@ -87,6 +87,7 @@ export class ServerPool {
     try {
       const response = await this.#platform.network.http.request(server, request, {
         tls: this.#options.tls,
+        isShared: true,
         signal: stream.signal,
         timeoutMillis: this.#options.requestTimeoutMillis,
       });
@@ -134,6 +135,7 @@ export class ServerPool {
     try {
       const response = await this.#platform.network.http.request(server, request, {
         tls,
+        isShared: true,
         signal: abort.signal,
         timeoutMillis: requestTimeoutMillis,
       });

@@ -70,6 +70,11 @@ export interface HttpRequestOptions {
   readonly tls: 'mutual' | 'unnamed' | 'none' | ForeignTls;
   /** Breaks the connection when aborted, also while the body is read. */
   readonly signal?: AbortSignal;
+  /**
+   * Whether it goes over one connection with the others to this server of the cluster, where that speaks HTTP/2: for whoever asks one server much.
+   * Then `signal` and a timeout break this request alone. Not with `dial`, nor for an upgrade.
+   */
+  readonly isShared?: boolean;
   /** Fails the request if no response head came in this time. Default 30 000. */
   readonly timeoutMillis?: number;
   /**

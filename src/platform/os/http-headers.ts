@@ -14,7 +14,7 @@ export function flatHeaders(headers: IncomingHttpHeaders): Readonly<Record<strin
 }
 
 /** An answer's head. */
-export function headOf(message: IncomingMessage): Omit<HttpResponse, 'body'> {
+export function headOf(message: Pick<IncomingMessage, 'statusCode' | 'headers'>): Omit<HttpResponse, 'body'> {
   const { 'set-cookie': cookies, ...headers } = message.headers;
   return {
     status: must(message.statusCode),

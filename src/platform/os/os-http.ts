@@ -12,7 +12,6 @@ import { emptyBytes } from '../../base/bytes.ts';
 import { deferred } from '../../base/deferred.ts';
 
 import { percentEncoded } from '../../base/percent.ts';
-import { NetworkError } from '../errors.ts';
 import type {
   ForeignTls,
   Http,
@@ -26,11 +25,13 @@ import type { Address, Listener } from '../network.ts';
 import type { ByteStream, Dial, StreamEvents } from '../streams.ts';
 import { DialledSocket } from './dialled-socket.ts';
 import { headOf } from './http-headers.ts';
+import { Http2Client } from './http2-client.ts';
 import { listenOn } from './listening.ts';
 import { answerMalformed } from './malformed-request.ts';
+import { abortedError, bodyOf, patienceWith } from './outgoing-request.ts';
 import { serveRequest, serveUpgrade } from './served-request.ts';
 import { takeOver } from './socket-stream.ts';
-import { addressText, connectError, dialling } from './system-errors.ts';
+import { connectError, dialling } from './system-errors.ts';
 import { divertHttp2 } from './http2-sniffer.ts';
 import {
   noMaterialError,
@@ -47,7 +48,6 @@ const socketsPerAddressMax = 512;
 const idleSocketsPerAddressMax = 32;
 /** How long a server keeps an idle connection. Clients are told, and close theirs earlier. */
 const serverIdleMillisMax = 75_000;
-const responseHeadMillisDefault = 30_000;
 
 const pool = {
   keepAlive: true,
@@ -55,7 +55,7 @@ const pool = {
   maxFreeSockets: idleSocketsPerAddressMax,
 };
 
-/** HTTP/1.1 over Node's http and https. */
+/** HTTP/1.1 over Node's http and https; HTTP/2 for requests that share a connection. */
 export class OsHttp implements Http {
   #tls: TlsMaterial | undefined;
   readonly #plainAgent: HttpAgent;
@@ -63,6 +63,10 @@ export class OsHttp implements Http {
   /** Keeps connections apart by authority and name. */
   readonly #foreignAgent: HttpsAgent;
   readonly #dialled = new WeakMap<Dial, HttpsAgent>();
+  readonly #shared = {
+    mutual: new Http2Client(() => ownOptions(this.#material())),
+    unnamed: new Http2Client(() => ({ ca: this.#material().ca })),
+  };
   /** Of the listeners that show this host's certificate. */
   readonly #renewals = new Set<(tls: TlsMaterial) => void>();
 
@@ -70,17 +74,14 @@ export class OsHttp implements Http {
     this.#tls = tls;
     this.#plainAgent = new HttpAgent(pool);
     this.#foreignAgent = new HttpsAgent(pool);
-    this.#tlsAgent = new HttpsAgent(
-      tls === undefined
-        ? pool
-        : { ...pool, ...tlsOptions(tls), rejectUnauthorized: tls.policy?.unchecked !== true },
-    );
+    this.#tlsAgent = new HttpsAgent(tls === undefined ? pool : { ...pool, ...ownOptions(tls) });
   }
 
   /** Shows another certificate from now on, as client and as server. Connections that stand go on. */
   renewTls(tls: TlsMaterial): void {
     this.#tls = tls;
     Object.assign(this.#tlsAgent.options, tlsOptions(tls));
+    for (const client of Object.values(this.#shared)) client.retireAll();
     for (const renew of this.#renewals) renew(tls);
   }
 
@@ -122,7 +123,23 @@ export class OsHttp implements Http {
     options: HttpRequestOptions,
     accept?: (stream: ByteStream) => StreamEvents,
   ): Promise<HttpResponse> {
-    const { signal, timeoutMillis = responseHeadMillisDefault } = options;
+    if (options.signal?.aborted === true) throw abortedError(address);
+    const { isShared, tls } = options;
+    const shared =
+      isShared === true && (tls === 'mutual' || tls === 'unnamed') ? this.#shared[tls] : undefined;
+    return (
+      (await shared?.request(address, request, options)) ??
+      this.#requestAlone(address, request, options, accept)
+    );
+  }
+
+  #requestAlone(
+    address: Address,
+    request: HttpRequest,
+    options: HttpRequestOptions,
+    accept?: (stream: ByteStream) => StreamEvents,
+  ): Promise<HttpResponse> {
+    const { signal } = options;
     if (signal?.aborted === true) throw abortedError(address);
     const head = deferred<HttpResponse>();
     const requestOptions: RequestOptions = {
@@ -137,32 +154,22 @@ export class OsHttp implements Http {
       },
     };
     const outgoing = dialling(address, () => this.#send(requestOptions, options));
-    const timer = setTimeout(() => {
-      const message = `cannot talk to ${addressText(address)}: no answer within ${timeoutMillis} ms`;
-      outgoing.destroy(new NetworkError('ETIMEDOUT', message));
-    }, timeoutMillis);
-    const abort = (): void => {
-      outgoing.destroy(abortedError(address));
-    };
-    signal?.addEventListener('abort', abort, { once: true });
+    const patience = patienceWith(address, options, (why) => outgoing.destroy(why));
     outgoing.once('response', (incoming) => {
-      clearTimeout(timer);
+      patience.answered();
       // Nobody reads a body that cannot be there, and the connection is not free before its end.
       if (request.method === 'HEAD') incoming.resume();
       head.resolve({ ...headOf(incoming), body: bodyOf(incoming, address, signal) });
     });
     // Also where none was asked for: Node would hang up, and tell neither of an answer nor of an error.
     outgoing.once('upgrade', (incoming: IncomingMessage, socket: Socket, rest: Buffer) => {
-      clearTimeout(timer);
+      patience.answered();
       if (accept === undefined) socket.destroy();
       else takeOver(socket, rest, accept);
       head.resolve({ ...headOf(incoming), body: emptyBytes });
     });
     outgoing.on('error', (error) => head.reject(connectError(error, address)));
-    outgoing.once('close', () => {
-      clearTimeout(timer);
-      signal?.removeEventListener('abort', abort);
-    });
+    outgoing.once('close', () => patience.ended());
     try {
       outgoing.end(request.body);
     } catch (error) {
@@ -223,23 +230,6 @@ export class OsHttp implements Http {
   }
 }
 
-function abortedError(address: Address): NetworkError {
-  return new NetworkError('ABORTED', `the request to ${addressText(address)} was aborted`);
-}
-
-/** A plain view of the bytes of a Node buffer; buffers' own `slice` differs from that of arrays. */
-function plainBytes(buffer: Uint8Array): Uint8Array {
-  return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
-}
-
-async function* bodyOf(
-  incoming: IncomingMessage,
-  address: Address,
-  signal: AbortSignal | undefined,
-): AsyncGenerator<Uint8Array> {
-  try {
-    for await (const chunk of incoming) yield plainBytes(chunk as Uint8Array);
-  } catch (error) {
-    throw signal?.aborted === true ? abortedError(address) : connectError(error, address);
-  }
+function ownOptions(tls: TlsMaterial): ConnectionOptions {
+  return { ...tlsOptions(tls), rejectUnauthorized: tls.policy?.unchecked !== true };
 }

@@ -1,0 +1,248 @@
+import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { constants, createSecureServer } from 'node:http2';
+import type { Http2ServerRequest, Http2ServerResponse, SecureServerOptions } from 'node:http2';
+import { createServer as createHttp1Server } from 'node:https';
+import { connect, createServer } from 'node:net';
+import type { AddressInfo, Server, Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import type { TLSSocket } from 'node:tls';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+
+import { decodeUtf8, emptyBytes, encodeUtf8 } from '../../src/base/bytes.ts';
+import { deferred } from '../../src/base/deferred.ts';
+import { createApiClient } from '../../src/client/http-api-client.ts';
+import { readAll } from '../../src/client/server-pool.ts';
+import type { HttpRequest, HttpRequestOptions, HttpResponse } from '../../src/platform/http.ts';
+import type { Address, TlsMaterial } from '../../src/platform/network.ts';
+import { createOsPlatform, type OsPlatform } from '../../src/platform/os/os-platform.ts';
+import { createAuthority, issueCertificate } from '../../src/platform/os/pki.ts';
+
+let folder = '';
+let first: TlsMaterial;
+let second: TlsMaterial;
+let foreign: TlsMaterial;
+
+beforeAll(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'drydock-test-'));
+  const subject = { organizations: [], hosts: ['127.0.0.1'] };
+  const authority = await createAuthority(`${folder}/ca`);
+  first = await issueCertificate(authority, { ...subject, commonName: 'first' });
+  second = await issueCertificate(authority, { ...subject, commonName: 'second' });
+  foreign = await issueCertificate(await createAuthority(`${folder}/other`), {
+    ...subject,
+    commonName: 'other',
+  });
+});
+
+afterAll(() => rm(folder, { recursive: true, force: true }));
+
+interface Listening {
+  readonly address: Address;
+  /** All that it has accepted. */
+  readonly sockets: readonly Socket[];
+}
+
+async function listen(server: Server): Promise<Listening> {
+  const sockets: Socket[] = [];
+  server.on('connection', (socket) => sockets.push(socket.on('error', () => {})));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => {
+    server.close();
+    for (const socket of sockets) socket.destroy();
+  });
+  return { address: { host: '127.0.0.1', port: (server.address() as AddressInfo).port }, sockets };
+}
+
+type Handler = (request: Http2ServerRequest, response: Http2ServerResponse) => void;
+
+function serve(handle: Handler, options: SecureServerOptions = {}): Promise<Listening> {
+  return listen(
+    createSecureServer({ ...first, requestCert: true, rejectUnauthorized: false, ...options }, handle),
+  );
+}
+
+/** `/for-ever` begins an answer and `/never` does not; others are told who they are. */
+const usual: Handler = ({ url, socket }, response) => {
+  if (url === '/for-ever') response.write('begun');
+  else if (url !== '/never') response.end(String((socket as TLSSocket).getPeerCertificate().subject?.CN));
+};
+
+const newHost = (): OsPlatform => createOsPlatform({ hostname: 'test', tls: first });
+
+function open(
+  host: OsPlatform,
+  address: Address,
+  path: string,
+  options: Partial<HttpRequestOptions> = {},
+): Promise<HttpResponse> {
+  const request: HttpRequest = { method: 'GET', path, headers: {}, body: emptyBytes };
+  return host.network.http.request(address, request, { tls: 'mutual', isShared: true, ...options });
+}
+
+async function read(...given: Parameters<typeof open>): Promise<string> {
+  return decodeUtf8(await readAll(await open(...given)));
+}
+
+describe('requests that share a connection', () => {
+  it('are those of an API client, however many come at once', async () => {
+    const { address, sockets } = await serve(({ url }, response) => response.end(JSON.stringify(url)));
+    const client = createApiClient(newHost(), { servers: [address], tls: 'mutual', userAgent: 'test' });
+    const paths = Array.from({ length: 80 }, (_, index) => `/${index}`);
+    expect(await Promise.all(paths.map((path) => client.read(path)))).toEqual(paths);
+    expect(sockets).toHaveLength(1);
+  });
+
+  it('carry headers, and bodies larger than any window', async () => {
+    const { address } = await serve((request, response) => {
+      response.writeHead(201, {
+        told: `${request.method} ${request.url} ${String(request.headers['said'])}`,
+      });
+      void text(request).then((body) => response.end(body));
+    });
+    const body = 'abcdefghi'.repeat(600_000);
+    const request = { method: 'PUT', path: '/a b', headers: { said: 'this' }, body: encodeUtf8(body) };
+    const response = await newHost().network.http.request(address, request, {
+      tls: 'mutual',
+      isShared: true,
+    });
+    expect(response).toMatchObject({ status: 201, headers: { told: 'PUT /a%20b this' } });
+    expect(decodeUtf8(await readAll(response)) === body).toBe(true);
+  });
+
+  it('get another one when watches have filled it', async () => {
+    const { address, sockets } = await serve(usual, { settings: { maxConcurrentStreams: 2 } });
+    const host = newHost();
+    for (let watches = 0; watches < 4; watches++) await open(host, address, '/for-ever');
+    expect(await read(host, address, '/')).toBe('first');
+    expect(sockets).toHaveLength(3);
+  });
+
+  it('show the certificate of now, and none when they are unnamed', async () => {
+    const { address } = await serve(usual);
+    const host = newHost();
+    expect(await read(host, address, '/')).toBe('first');
+    expect(await read(host, address, '/', { tls: 'unnamed' })).toBe('undefined');
+    host.renewTls(second);
+    expect(await read(host, address, '/')).toBe('second');
+  });
+
+  it.each(['mutual', 'unnamed'] as const)(
+    'are not fooled by a server of another authority: %s',
+    async (tls) => {
+      const { address } = await serve(usual, foreign);
+      await expect(open(newHost(), address, '/', { tls })).rejects.toMatchObject({ code: 'EUNTRUSTED' });
+    },
+  );
+
+  it('go by HTTP/1.1 to a server that knows no other, which is asked once', async () => {
+    const { address, sockets } = await listen(
+      createHttp1Server(first, ({ httpVersion }, response) => response.end(httpVersion)),
+    );
+    const host = newHost();
+    for (let asked = 0; asked < 3; asked++) expect(await read(host, address, '/')).toBe('1.1');
+    expect(sockets).toHaveLength(2);
+  });
+
+  it('are refused where nobody listens, so that another server may be tried', async () => {
+    await expect(open(newHost(), { host: '127.0.0.1', port: 1 }, '/')).rejects.toMatchObject({
+      code: 'ECONNREFUSED',
+    });
+  });
+
+  it('fail alone for a header that cannot be', async () => {
+    const { address } = await serve(usual);
+    const host = newHost();
+    const request = { method: 'GET', path: '/', headers: { connection: 'close' }, body: emptyBytes };
+    const sent = host.network.http.request(address, request, { tls: 'mutual', isShared: true });
+    await expect(sent).rejects.toMatchObject({ name: 'NetworkError' });
+    expect(await read(host, address, '/')).toBe('first');
+  });
+
+  it('are given up alone, and the server hears of it', async () => {
+    const left = deferred<number>();
+    const { address, sockets } = await serve((request, response) => {
+      if (request.url === '/for-ever')
+        request.stream.once('close', () => left.resolve(request.stream.rstCode));
+      usual(request, response);
+    });
+    const host = newHost();
+    const abort = new AbortController();
+    const reading = readAll(await open(host, address, '/for-ever', { signal: abort.signal }));
+    abort.abort();
+    await expect(reading).rejects.toMatchObject({ code: 'ABORTED' });
+    expect(await left.promise).toBe(constants.NGHTTP2_CANCEL);
+    expect(await read(host, address, '/')).toBe('first');
+    expect(sockets).toHaveLength(1);
+  });
+
+  it.each([
+    ['its connection is closed', ({ sockets }: Listening) => sockets[0]!.destroy()],
+    ['its connection is reset', ({ sockets }: Listening) => sockets[0]!.resetAndDestroy()],
+  ])('take no answer for whole when %s, and connect again', async (_, cut) => {
+    const server = await serve(usual);
+    const host = newHost();
+    const unanswered = open(host, server.address, '/never');
+    const halfRead = readAll(await open(host, server.address, '/for-ever'));
+    cut(server);
+    const broken = { status: 'rejected', reason: { name: 'NetworkError', code: 'ECONNRESET' } };
+    expect(await Promise.allSettled([unanswered, halfRead])).toMatchObject([broken, broken]);
+    expect(await read(host, server.address, '/')).toBe('first');
+  });
+
+  it('end on a connection that the server sends away, while new ones get another', async () => {
+    const begun = deferred<Http2ServerResponse>();
+    const { address, sockets } = await serve((request, response) => {
+      if (request.url === '/for-ever') {
+        request.stream.session!.goaway();
+        begun.resolve(response);
+      }
+      usual(request, response);
+    });
+    const host = newHost();
+    const reading = readAll(await open(host, address, '/for-ever'));
+    expect(await read(host, address, '/')).toBe('first');
+    (await begun.promise).end(' and ended');
+    expect(decodeUtf8(await reading)).toBe('begun and ended');
+    expect(sockets).toHaveLength(2);
+  });
+
+  it('leave a connection that has fallen silent', async () => {
+    const server = await serve(usual);
+    const way = await listen(
+      createServer((socket) => socket.pipe(connect(server.address).on('error', () => {})).pipe(socket)),
+    );
+    const host = newHost();
+    expect(await read(host, way.address, '/')).toBe('first');
+    way.sockets[0]!.unpipe().pause();
+    // The second for certain: the first may still have heard of what was before.
+    for (let asked = 0; asked < 2; asked++)
+      await expect(open(host, way.address, '/never', { timeoutMillis: 50 })).rejects.toMatchObject({
+        code: 'ETIMEDOUT',
+      });
+    expect(await read(host, way.address, '/')).toBe('first');
+  });
+
+  it('keep a process alive until they are answered, and no longer', () => {
+    const script = `
+      import { createSecureServer } from 'node:http2';
+      import { createOsPlatform } from './src/platform/os/os-platform.ts';
+      const tls = ${JSON.stringify(first)};
+      const server = createSecureServer(tls, (_, response) => response.write('', () => setTimeout(() => response.end('late'), 50).unref()));
+      server.on('session', (session) => session.unref());
+      await new Promise((listens) => server.listen(0, '127.0.0.1', listens));
+      const { http } = createOsPlatform({ hostname: 'test', tls }).network;
+      const request = { method: 'GET', path: '/', headers: {}, body: new Uint8Array() };
+      for (const _ of [1, 2]) {
+        const { body } = await http.request({ host: '127.0.0.1', port: server.address().port }, request, { tls: 'mutual', isShared: true });
+        server.unref();
+        for await (const chunk of body) process.stdout.write(chunk);
+      }`;
+    const args = ['--import', './test/strip-types.js', '--input-type=module'];
+    const ran = spawnSync(process.execPath, args, { input: script, encoding: 'utf8', timeout: 20_000 });
+    expect(ran).toMatchObject({ status: 0, stdout: 'latelate' });
+  }, 30_000);
+});
