@@ -231,7 +231,7 @@ describe('requests that share a connection', () => {
       import { createSecureServer } from 'node:http2';
       import { createOsPlatform } from './src/platform/os/os-platform.ts';
       const tls = ${JSON.stringify(first)};
-      const server = createSecureServer(tls, (_, response) => response.write('', () => setTimeout(() => response.end('late'), 50).unref()));
+      const server = createSecureServer(tls, (_, response) => response.write('la', () => setTimeout(() => response.end('te'), 200).unref()));
       server.on('session', (session) => session.unref());
       await new Promise((listens) => server.listen(0, '127.0.0.1', listens));
       const { http } = createOsPlatform({ hostname: 'test', tls }).network;
