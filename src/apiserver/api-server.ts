@@ -43,14 +43,12 @@ import { bootstrap } from './bootstrap/bootstrap.ts';
 import { clientTrust } from './bootstrap/client-trust.ts';
 import { serviceRange, type FirstObject } from './bootstrap/first-objects.ts';
 import { keepSchemaStatus } from './flow-control/schema-status.ts';
-import { answersInTurns } from './storage/answers-in-turns.ts';
 import { Compactor } from './storage/compactor.ts';
 import { DefinitionController } from './definitions/definition-controller.ts';
 import { DocumentHandler } from './documents/document-handler.ts';
 import { fromEtcdError } from './storage/etcd-failure.ts';
 import { FlowControl } from './flow-control/flow-control.ts';
 import type { Admitted } from './flow-control/flow-control.ts';
-import { Turns } from './flow-control/turns.ts';
 import { HealthHandler } from './health-handler.ts';
 import { Impersonation } from './authentication/impersonation.ts';
 import { asPodBinding, legacyBindings } from './requests/legacy-bindings.ts';
@@ -239,11 +237,9 @@ export class ApiServer {
       counts: () => this.#registries.all().map(({ resource, cache }) => [resource, cache.size] as const),
       processFacts: options.processFacts,
     });
-    const turns = new Turns(platform.clock);
     this.#registries = new Registries(platform, {
       etcd,
-      turns,
-      measured: (client, resource) => answersInTurns(this.#metrics.measured(client, resource), turns),
+      measured: (client, resource) => this.#metrics.measured(client, resource),
       resources: servedResources(options),
       serviceCidrs,
       ...(options.nodePorts !== undefined && { nodePorts: options.nodePorts }),
@@ -261,7 +257,6 @@ export class ApiServer {
     this.#flowControl = new FlowControl(platform.clock, {
       seats: options.maxRequestsInflight ?? maxRequestsInflightDefault,
       patienceMillis: this.#requestTimeoutMillis / 4,
-      turns,
     });
     this.#flowControl.start(this.#registries);
     this.#audit = options.audit && new Audit(platform, options.audit, this.#metrics.audit);
@@ -424,7 +419,7 @@ export class ApiServer {
       if (user !== asker) trail?.impersonated(user);
       const attributes = user === asker ? asked : attributesOf(user, info);
       if (!holdsSeatForever(info)) admitted = await this.#flowControl.admit(attributes);
-      if (admitted !== undefined && admitted.release === undefined) return marked(tooManyRequestsResponse);
+      if (admitted !== undefined && admitted.seat === undefined) return marked(tooManyRequestsResponse);
       const verdict = await this.#authorization.authorize(attributes);
       trail?.judged(verdict);
       if (verdict.decision !== 'allow') throw forbiddenError(attributes, verdict.reason);
@@ -443,7 +438,9 @@ export class ApiServer {
       this.#platform.logger.warn('the store failed a request', { method, path, error: error.message });
       return marked(errorResponse(fromEtcdError(error, method !== 'GET' && method !== 'HEAD'), serializer));
     } finally {
-      admitted?.release?.();
+      const turn = admitted?.seat?.turn();
+      if (turn !== undefined) await turn;
+      admitted?.seat?.release();
     }
   }
 

@@ -14,8 +14,15 @@ export interface QueueSettings {
   readonly queueLengthLimit: number;
 }
 
+export interface Seat {
+  readonly release: () => void;
+  /** While others of its flow wait: resolves in the turn in which the request may be answered. */
+  readonly turn: () => Promise<void> | undefined;
+}
+
 interface Flow {
   readonly hand: readonly Queue[];
+  waiting: number;
   executing: number;
 }
 
@@ -68,14 +75,14 @@ export class FairQueues {
         if (first === undefined) for (const { seated } of waiting) seated.resolve(false);
         else first.waiting.push(...waiting);
       }
-      if (first === undefined) this.#wait(-this.#waiting);
+      if (first === undefined) this.#waiting = 0;
     }
     this.#settings = settings;
     this.#dispatchSoon();
   }
 
-  /** A seat for a request of the flow, to be given back by the function; undefined: none was free in time, or the queues are full. */
-  async seat(name: string, patienceMillis: number): Promise<(() => void) | undefined> {
+  /** A seat for a request of the flow; undefined: none was free in time, or the queues are full. */
+  async seat(name: string, patienceMillis: number): Promise<Seat | undefined> {
     const { queueLengthLimit } = this.#settings;
     const flow = this.#flowOf(name);
     const queue = shortestOf(flow.hand);
@@ -84,15 +91,17 @@ export class FairQueues {
     if (queue === undefined || queue.waiting.length >= queueLengthLimit) return undefined;
     const waiting: Waiting = { flow, seated: deferred<boolean>() };
     queue.waiting.push(waiting);
-    this.#wait(1);
+    this.#waiting++;
     const timer = this.#clock.setTimer(patienceMillis, () => waiting.seated.resolve(false));
+    flow.waiting++;
     const isSeated = await waiting.seated.promise;
+    flow.waiting--;
     timer.cancel();
     if (isSeated) return this.#occupy(flow, queue, true);
     const at = queue.waiting.indexOf(waiting);
     if (at >= 0) {
       queue.waiting.splice(at, 1);
-      this.#wait(-1);
+      this.#waiting--;
     }
     return undefined;
   }
@@ -107,10 +116,10 @@ export class FairQueues {
   }
 
   /** `isCounted`: the seat was taken when it was given. */
-  #occupy(flow: Flow, queue: Queue | undefined, isCounted = false): () => void {
+  #occupy(flow: Flow, queue: Queue | undefined, isCounted = false): Seat {
     if (!isCounted) this.#take(flow, queue);
     const since = this.#clock.monotonicMillis();
-    return () => {
+    const release = (): void => {
       this.#executing--;
       flow.executing--;
       if (queue !== undefined) {
@@ -119,11 +128,7 @@ export class FairQueues {
       }
       this.#dispatchSoon();
     };
-  }
-
-  #wait(by: number): void {
-    this.#waiting += by;
-    this.#turns.crowd += by;
+    return { release, turn: () => (flow.waiting > 0 ? this.#turns.later() : undefined) };
   }
 
   /**
@@ -166,7 +171,7 @@ export class FairQueues {
     }
     const waiting = next?.waiting.shift();
     if (waiting === undefined) return false;
-    this.#wait(-1);
+    this.#waiting--;
     this.#take(waiting.flow, next);
     waiting.seated.resolve(true);
     return true;
@@ -184,7 +189,11 @@ export class FairQueues {
     let flow = this.#flows.get(name);
     if (flow === undefined) {
       if (this.#flows.size >= knownFlowsMax) this.#flows.clear();
-      flow = { hand: deal(name, this.#settings).map((card) => this.#queues[card]!), executing: 0 };
+      flow = {
+        hand: deal(name, this.#settings).map((card) => this.#queues[card]!),
+        waiting: 0,
+        executing: 0,
+      };
       this.#flows.set(name, flow);
     }
     return flow;

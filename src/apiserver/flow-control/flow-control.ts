@@ -4,11 +4,11 @@ import type { Clock } from '../../platform/clock.ts';
 import type { Attributes } from '../authorization/authorizer.ts';
 import { mirrorCache } from '../watch/cache-mirror.ts';
 import type { Registries } from '../registry/registries.ts';
+import type { Seat } from './fair-queues.ts';
 import { distinguisherOf, schemaMatches } from './flow-schema.ts';
 import type { FlowSchema } from './flow-schema.ts';
 import { PriorityLevels } from './priority-levels.ts';
 import type { PriorityLevel } from './priority-levels.ts';
-import type { Turns } from './turns.ts';
 
 /**
  * flow-control/: who is served when there is more to do than can be done (API Priority and Fairness). A FlowSchema says which
@@ -20,14 +20,14 @@ import type { Turns } from './turns.ts';
  *   F1  At most as many requests of a level are served at once as it has seats; exempt ones are not counted.
  *   F2  Who waits longer than the patience, or finds his queue full, hears 429 and when to come again.
  *   F3  A level lends what it does not use, never more than it says, and has it back within `adjustmentMillis`.
- *   F4  While requests wait, a turn of the event loop gives one seat or goes on with one read that the store has answered: who has not
+ *   F4  Of flows whose requests wait, a turn of the event loop begins one request or answers one. Nobody else is held back: who has not
  *       flooded the server waits for one piece of work, not for as many as there are seats.
  */
 export interface Admitted {
   /** Names the schema and the level, on every answer. */
   readonly headers: Readonly<Record<string, string>>;
-  /** Gives the seat back; undefined: there was none. */
-  readonly release: (() => void) | undefined;
+  /** undefined: there was none. */
+  readonly seat: Seat | undefined;
 }
 
 const group = 'flowcontrol.apiserver.k8s.io';
@@ -42,12 +42,9 @@ export class FlowControl {
   /** By precedence. */
   #ordered: readonly FlowSchema[] = [];
 
-  constructor(
-    clock: Clock,
-    options: { readonly seats: number; readonly patienceMillis: number; readonly turns: Turns },
-  ) {
+  constructor(clock: Clock, options: { readonly seats: number; readonly patienceMillis: number }) {
     this.#clock = clock;
-    this.#levels = new PriorityLevels(clock, options.seats, options.turns);
+    this.#levels = new PriorityLevels(clock, options.seats);
     this.#patienceMillis = options.patienceMillis;
   }
 
@@ -91,7 +88,7 @@ export class FlowControl {
       'x-kubernetes-pf-prioritylevel-uid': level.object.metadata.uid,
     };
     const flow = `${schema.metadata.name}\n${distinguisherOf(schema, attributes)}`;
-    return { headers, release: await level.enter(flow, this.#patienceMillis) };
+    return { headers, seat: await level.enter(flow, this.#patienceMillis) };
   }
 
   #order(): void {

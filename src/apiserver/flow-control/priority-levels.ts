@@ -1,7 +1,7 @@
 import type { ApiObject } from '../../api/types.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { FairQueues } from './fair-queues.ts';
-import type { QueueSettings } from './fair-queues.ts';
+import type { QueueSettings, Seat } from './fair-queues.ts';
 import { SeatDemand } from './seat-demand.ts';
 import { shareSeats } from './seat-shares.ts';
 import type { SeatClaim } from './seat-shares.ts';
@@ -30,6 +30,8 @@ interface SeatSettings {
   readonly nominalConcurrencyShares?: number;
   readonly lendablePercent?: number;
 }
+
+const exemptSeat: Seat = { release: () => {}, turn: () => undefined };
 
 /** A level at work. */
 export class Level {
@@ -61,18 +63,19 @@ export class Level {
     this.queues?.configure(settingsOf(this.object, seats));
   }
 
-  /** A seat for a request of `flow`, to be given back by the function; undefined: there was none. */
-  async enter(flow: string, patienceMillis: number): Promise<(() => void) | undefined> {
+  /** A seat for a request of `flow`; undefined: there was none. */
+  async enter(flow: string, patienceMillis: number): Promise<Seat | undefined> {
     this.demand.change(1);
-    const leave = this.queues === undefined ? () => {} : await this.queues.seat(flow, patienceMillis);
-    if (leave === undefined) {
+    const seat = this.queues === undefined ? exemptSeat : await this.queues.seat(flow, patienceMillis);
+    if (seat === undefined) {
       this.demand.change(-1);
       return undefined;
     }
-    return () => {
+    const release = (): void => {
       this.demand.change(-1);
-      leave();
+      seat.release();
     };
+    return { release, turn: seat.turn };
   }
 }
 
@@ -84,9 +87,9 @@ export class PriorityLevels {
   #levels: ReadonlyMap<string, Level> = new Map();
 
   /** `seats`: of all limited levels together. */
-  constructor(clock: Clock, seats: number, turns = new Turns(clock)) {
+  constructor(clock: Clock, seats: number) {
     this.#clock = clock;
-    this.#turns = turns;
+    this.#turns = new Turns(clock);
     this.#seats = seats;
   }
 

@@ -18,7 +18,6 @@ import { AddressRange } from '../services/address-range.ts';
 import { defaultNodePorts } from '../services/port-range.ts';
 import type { PortRange } from '../services/port-range.ts';
 import { ServiceAllocator } from '../services/service-allocator.ts';
-import type { Turns } from '../flow-control/turns.ts';
 import { RevisionReader } from '../storage/revision-reader.ts';
 import { Storage } from '../storage/storage.ts';
 import type { ObjectStore } from '../storage/storage.ts';
@@ -30,8 +29,6 @@ const serviceCidrs = { group: 'networking.k8s.io', version: 'v1', resource: 'ser
 
 interface RegistriesOptions {
   readonly etcd: EtcdClient;
-  /** In which requests go on that the store has answered. */
-  readonly turns: Turns;
   /** The store as one resource sees it: who measures it stands in between. */
   readonly measured?: (etcd: EtcdClient, resource: Resource) => EtcdClient;
   /** What is served from the start. */
@@ -75,7 +72,7 @@ export class Registries {
       options.admission,
     );
     this.#eventLease = new EventLease(options.etcd, platform.clock, options.eventTtlSeconds);
-    this.#revisions = new RevisionReader(options.etcd, platform.clock, options.turns);
+    this.#revisions = new RevisionReader(options.etcd, platform.clock);
     for (const resource of options.resources) this.add(resource);
   }
 

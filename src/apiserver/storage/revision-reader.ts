@@ -4,7 +4,6 @@ import { deferred } from '../../base/deferred.ts';
 import type { EtcdClient, Key, KeyValue } from '../../etcd/client.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { Turns } from '../flow-control/turns.ts';
 
 /** Operations that etcd takes in one transaction by default. */
 const keysMax = 128;
@@ -29,14 +28,12 @@ interface Question {
 export class RevisionReader {
   readonly #etcd: EtcdClient;
   readonly #clock: Clock;
-  readonly #turns: Turns;
   #waiting: Question[] = [];
   #asking = false;
 
-  constructor(etcd: EtcdClient, clock: Clock, turns = new Turns(clock)) {
+  constructor(etcd: EtcdClient, clock: Clock) {
     this.#etcd = etcd;
     this.#clock = clock;
-    this.#turns = turns;
   }
 
   /** Rejects with EtcdError. */
@@ -78,8 +75,7 @@ export class RevisionReader {
     for (const [index, { answer }] of questions.entries()) {
       const response = responses[index];
       assert(response?.type === 'range', 'a question has its answer');
-      const { kvs } = response.response;
-      this.#turns.take(() => answer.resolve(seen(kvs, header.revision)));
+      answer.resolve(seen(response.response.kvs, header.revision));
     }
   }
 }

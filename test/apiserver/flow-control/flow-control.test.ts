@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { deal, FairQueues } from '../../../src/apiserver/flow-control/fair-queues.ts';
+import { deal, FairQueues, type Seat } from '../../../src/apiserver/flow-control/fair-queues.ts';
 import { PriorityLevels } from '../../../src/apiserver/flow-control/priority-levels.ts';
 import type { PriorityLevel } from '../../../src/apiserver/flow-control/priority-levels.ts';
 import { shareSeats } from '../../../src/apiserver/flow-control/seat-shares.ts';
@@ -21,10 +21,10 @@ describe('fair queues', () => {
     const queues = new FairQueues(clock, settings);
     const request = async (user: string): Promise<number | undefined> => {
       const start = clock.monotonicMillis();
-      const release = await queues.seat(user, 15_000);
-      if (release === undefined) return undefined;
+      const seat = await queues.seat(user, 15_000);
+      if (seat === undefined) return undefined;
       await clock.sleep(serviceMillis);
-      release();
+      seat.release();
       return clock.monotonicMillis() - start;
     };
     const flood = Array.from({ length: 1_000 }, () => request('flood'));
@@ -44,14 +44,14 @@ describe('fair queues', () => {
   it('give a free seat to who has had least, whoever else waits for the next turn', async () => {
     const clock = new ManualClock();
     const queues = new FairQueues(clock, settings);
-    const seated: { readonly user: string; readonly release: (() => void) | undefined }[] = [];
+    const seated: { readonly user: string; readonly seat: Seat | undefined }[] = [];
     const ask = async (user: string): Promise<void> => {
-      const release = await queues.seat(user, 15_000);
-      seated.push({ user, release });
+      const seat = await queues.seat(user, 15_000);
+      seated.push({ user, seat });
     };
     for (let i = 0; i < 100; i++) void ask('flood');
     await settle();
-    for (const { release } of seated) release?.();
+    for (const { seat } of seated) seat?.release();
     void ask('other');
     await settle();
     expect(seated.map(({ user }) => user).indexOf('other')).toBe(settings.seats);
@@ -225,6 +225,28 @@ describe('a flood', () => {
     expect(Math.max(...inTurns)).toBe(1);
     expect(Math.max(...waits)).toBeLessThanOrEqual(2);
     await Promise.all(flood);
+  });
+
+  it('does not hold back what the store has answered to others', async () => {
+    const h = await Harness.start({ more: { authorizationMode: ['AlwaysAllow'] } });
+    const packet = deferred<void>();
+    h.etcd.beforeTxn = () => packet.promise;
+    const answered: string[] = [];
+    const create = async (user: string): Promise<void> => {
+      const body = { metadata: { generateName: user } };
+      const { status } = await h.call('POST', '/api/v1/namespaces/default/configmaps', body, {
+        identity: { user, groups: [] },
+      });
+      expect(status).toBe(201);
+      answered.push(user);
+    };
+    const flood = Array.from({ length: 100 }, () => create('flood'));
+    await settle();
+    const other = create('other');
+    await settle();
+    packet.resolve();
+    await Promise.all([other, ...flood]);
+    expect(answered.indexOf('other')).toBeLessThanOrEqual(1);
   });
 });
 
