@@ -4,6 +4,7 @@ import type { JsonMap } from '../json.ts';
 import type { RowCondition } from '../resource.ts';
 import { parseTime } from '../time.ts';
 import type { ApiObject, Pod } from '../types.ts';
+import { isSidecar } from '../pods/all-containers.ts';
 import { ageOf, nameOf, none } from './cells.ts';
 
 /** How a pod that cannot be reached is marked; then its state is unknown, not Terminating. */
@@ -51,9 +52,7 @@ interface Summary {
 /** The rules of kubectl's STATUS column, in its order: the last one that applies wins. */
 function summaryOf(pod: JsonMap, spec: JsonMap, status: JsonMap): Summary {
   const initContainers = listOf(spec['initContainers']).map(mapOf);
-  const sidecars = new Set(
-    initContainers.filter((one) => one['restartPolicy'] === 'Always').map((one) => textOf(one['name'])),
-  );
+  const sidecars = new Set(initContainers.filter(isSidecar).map((one) => textOf(one['name'])));
   const total = listOf(spec['containers']).length + sidecars.size;
   let reason = textOf(status['reason']) || textOf(status['phase']);
   if (conditionOf(status, 'PodScheduled')?.['reason'] === 'SchedulingGated') reason = 'SchedulingGated';

@@ -19,6 +19,6 @@ export function allContainerStatuses(status: PodStatus | undefined): readonly Co
 }
 
 /** An init container that goes on running beside those that come after it. */
-export function isSidecar({ restartPolicy }: Container): boolean {
+export function isSidecar({ restartPolicy }: { readonly restartPolicy?: unknown }): boolean {
   return restartPolicy === 'Always';
 }

@@ -2,6 +2,7 @@ import type { FieldErrors } from '../field-errors.ts';
 import { isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsLabelProblems } from '../names.ts';
+import { isSidecar } from './all-containers.ts';
 import { eachAt } from './each.ts';
 import { checkEnvironment } from './environment.ts';
 import { checkLifecycle, checkProbes } from './handlers.ts';
@@ -49,7 +50,7 @@ export function checkInitContainers(
     checkRestartPolicy(container, field, errors);
     checkUnique(container, field, names, errors);
     checkHostPortConflicts([container], `${path}.initContainers`, errors);
-    if (container['restartPolicy'] === 'Always') {
+    if (isSidecar(container)) {
       if (isMap(container['lifecycle']))
         checkLifecycle(container['lifecycle'], `${field}.lifecycle`, around, errors);
       checkProbes(container, field, errors);

@@ -3,6 +3,7 @@ import { equalJson, isMap, listOf, mapOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import type { KindPart } from '../kinds/define.ts';
 import { withMetadataOf } from '../object-meta.ts';
+import { isSidecar } from './all-containers.ts';
 import { isMirror } from './annotations.ts';
 import { qosClassOf } from './qos-class.ts';
 
@@ -47,8 +48,8 @@ export const resize: KindPart = {
     if (areSame.includes(false)) return errors.list;
     for (const list of containerLists) {
       for (const [index, container] of listOf(spec[list]).map(mapOf).entries()) {
-        const isSidecar = list === 'initContainers' && container['restartPolicy'] === 'Always';
-        const detail = `only cpu and memory resources ${isSidecar ? 'for sidecar containers ' : ''}are mutable`;
+        const whose = list === 'initContainers' && isSidecar(container) ? 'for sidecar containers ' : '';
+        const detail = `only cpu and memory resources ${whose}are mutable`;
         checkChange(container, mapOf(listOf(before[list])[index]), `spec.${list}[${index}]`, detail, errors);
       }
     }

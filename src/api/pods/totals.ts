@@ -2,6 +2,7 @@ import { listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { addQuantities, compareQuantities, mustParseQuantity } from '../quantity.ts';
 import type { Quantity } from '../quantity.ts';
+import { isSidecar } from './all-containers.ts';
 
 /** Amounts by the name of the resource. */
 export type Totals = ReadonlyMap<string, Quantity>;
@@ -33,7 +34,7 @@ export function podTotals(
   const starting = new Map<string, Quantity>();
   for (const container of listOf(spec['initContainers'])) {
     const own = asked(container);
-    if (mapOf(container)['restartPolicy'] === 'Always') {
+    if (isSidecar(mapOf(container))) {
       add(totals, own);
       add(beside, own);
       raise(starting, beside);
