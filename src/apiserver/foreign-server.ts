@@ -1,4 +1,4 @@
-import { concatBytes, decodeUtf8 } from '../base/bytes.ts';
+import { decodeUtf8, gatherBytes } from '../base/bytes.ts';
 import type { HttpResponse } from '../platform/http.ts';
 import type { Address } from '../platform/network.ts';
 
@@ -15,13 +15,5 @@ export function httpsTarget(url: string): { readonly address: Address; readonly 
 
 /** As much of a body as an answer may have. */
 export async function answerText(body: HttpResponse['body'], bytesMax = answerBytesMax): Promise<string> {
-  if (body instanceof Uint8Array) return decodeUtf8(body);
-  const parts: Uint8Array[] = [];
-  let length = 0;
-  for await (const part of body) {
-    parts.push(part);
-    length += part.length;
-    if (length > bytesMax) break;
-  }
-  return decodeUtf8(concatBytes(parts));
+  return decodeUtf8(await gatherBytes(body, bytesMax));
 }

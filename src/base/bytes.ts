@@ -53,6 +53,22 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   return whole;
 }
 
+/** All of a body; of one that is longer than `bytesMax`, what has come when that is seen. The rest is let go. */
+export async function gatherBytes(
+  body: Uint8Array | AsyncIterable<Uint8Array>,
+  bytesMax: number,
+): Promise<Uint8Array> {
+  if (body instanceof Uint8Array) return body;
+  const chunks: Uint8Array[] = [];
+  let length = 0;
+  for await (const chunk of body) {
+    chunks.push(chunk);
+    length += chunk.length;
+    if (length > bytesMax) break;
+  }
+  return concatBytes(chunks);
+}
+
 /** The same bytes, copied if they are a small part of what they would keep alive. */
 export function compactBytes(bytes: Uint8Array): Uint8Array {
   return bytes.buffer.byteLength > 2 * bytes.length ? bytes.slice() : bytes;

@@ -1,3 +1,5 @@
+import { decodeUtf8 } from '../base/bytes.ts';
+import { readAll } from '../client/server-pool.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Address } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
@@ -15,11 +17,8 @@ export async function httpGet(
   options: { readonly tls: 'mutual' | 'none'; readonly timeoutMillis: number },
 ): Promise<HttpAnswer> {
   const request = { method: 'GET', path, headers: { connection: 'close' }, body: new Uint8Array(0) };
-  const { status, body } = await platform.network.http.request(address, request, options);
-  if (body instanceof Uint8Array) return { status, text: Buffer.from(body).toString() };
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of body) chunks.push(chunk);
-  return { status, text: Buffer.concat(chunks).toString() };
+  const response = await platform.network.http.request(address, request, options);
+  return { status: response.status, text: decodeUtf8(await readAll(response)) };
 }
 
 /** The same, or undefined when nobody answers. */

@@ -1,5 +1,5 @@
 import { assert } from '../base/assert.ts';
-import { concatBytes, decodeUtf8, emptyBytes, encodeUtf8 } from '../base/bytes.ts';
+import { decodeUtf8, emptyBytes, encodeUtf8 } from '../base/bytes.ts';
 import { urlComponent } from '../base/percent.ts';
 import { leaseTurnHeader } from '../api/lease-turn.ts';
 import { apiVersionOf } from '../api/resource.ts';
@@ -19,7 +19,7 @@ import type {
   WatchOptions,
 } from './api-client.ts';
 import { parseJson, parseJsonLines } from './json-lines.ts';
-import { ServerPool } from './server-pool.ts';
+import { readAll, ServerPool } from './server-pool.ts';
 import type { Answer } from './server-pool.ts';
 
 export interface ApiClientOptions {
@@ -106,11 +106,7 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
     const path = this.#path({ namespace }, { ...query, watch: true, allowWatchBookmarks: true });
     const request = this.#reading(path, 'PartialObjectMetadata');
     const { status, body } = await this.#pool.open(request, signal);
-    if (status !== 200) {
-      const chunks: Uint8Array[] = [];
-      for await (const chunk of body) chunks.push(chunk);
-      throw apiErrorOf(status, decodeUtf8(concatBytes(chunks)));
-    }
+    if (status !== 200) throw apiErrorOf(status, decodeUtf8(await readAll({ body })));
     for await (const line of parseJsonLines(body)) {
       const event = line as WatchEvent<T> | { readonly type: 'ERROR'; readonly object: Status };
       if (event.type === 'ERROR') throw new ApiError(event.object);

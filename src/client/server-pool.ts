@@ -1,5 +1,5 @@
 import { must } from '../base/assert.ts';
-import { concatBytes } from '../base/bytes.ts';
+import { gatherBytes } from '../base/bytes.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { HttpRequest, HttpRequestOptions, HttpResponse } from '../platform/http.ts';
 import type { Address } from '../platform/network.ts';
@@ -192,14 +192,9 @@ async function* chunksOf(response: HttpResponse): AsyncGenerator<Uint8Array, voi
 }
 
 /** The whole body. @throws NetworkError */
-export async function readAll(response: HttpResponse): Promise<Uint8Array> {
-  if (response.body instanceof Uint8Array) return response.body;
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const chunk of response.body) {
-    chunks.push(chunk);
-    bytes += chunk.length;
-    if (bytes > bodyBytesMax) throw new NetworkError('EOTHER', `a response exceeds ${bodyBytesMax} bytes`);
-  }
-  return concatBytes(chunks);
+export async function readAll(response: Pick<HttpResponse, 'body'>): Promise<Uint8Array> {
+  const body = await gatherBytes(response.body, bodyBytesMax);
+  if (body.length > bodyBytesMax)
+    throw new NetworkError('EOTHER', `a response exceeds ${bodyBytesMax} bytes`);
+  return body;
 }

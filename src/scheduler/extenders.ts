@@ -1,4 +1,4 @@
-import { concatBytes, decodeUtf8, encodeUtf8 } from '../base/bytes.ts';
+import { decodeUtf8, encodeUtf8, gatherBytes } from '../base/bytes.ts';
 import { isMap, listOf, mapOf, textOf, type JsonMap } from '../api/json.ts';
 import type { Node, Pod } from '../api/types.ts';
 import { NetworkError } from '../platform/errors.ts';
@@ -257,7 +257,7 @@ class Extender {
         timeoutMillis: this.#configuration.httpTimeout ?? timeoutMillisDefault,
       },
     );
-    const text = decodeUtf8(body instanceof Uint8Array ? body : await wholeBody(body));
+    const text = decodeUtf8(await wholeBody(body));
     if (status !== 200) throw this.#failure(`status ${status}`);
     try {
       return JSON.parse(text) as unknown;
@@ -292,13 +292,8 @@ function field(answer: JsonMap, name: string): unknown {
 
 type Verb = 'filterVerb' | 'prioritizeVerb' | 'preemptVerb' | 'bindVerb';
 
-async function wholeBody(body: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const chunks: Uint8Array[] = [];
-  let length = 0;
-  for await (const chunk of body) {
-    chunks.push(chunk);
-    length += chunk.length;
-    if (length > answerBytesMax) throw new NetworkError('EOTHER', 'the answer is too long');
-  }
-  return concatBytes(chunks);
+async function wholeBody(body: Uint8Array | AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+  const whole = await gatherBytes(body, answerBytesMax);
+  if (whole.length > answerBytesMax) throw new NetworkError('EOTHER', 'the answer is too long');
+  return whole;
 }

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import { isZero } from '../../src/base/bytes.ts';
+import { gatherBytes, isZero } from '../../src/base/bytes.ts';
 
 it('finds the one byte that is not zero, wherever the bytes begin and end', () => {
   fc.assert(
@@ -19,4 +19,18 @@ it('finds the one byte that is not zero, wherever the bytes begin and end', () =
     ),
     { numRuns: 2000 },
   );
+});
+
+it('gathers a body up to its bound, and lets go of one that goes on', async () => {
+  let isLetGo = false;
+  async function* counting(until: number): AsyncGenerator<Uint8Array> {
+    try {
+      for (let next = 0; next < until; next++) yield new Uint8Array([next]);
+    } finally {
+      isLetGo = true;
+    }
+  }
+  expect([...(await gatherBytes(counting(Infinity), 3))]).toEqual([0, 1, 2, 3]);
+  expect(isLetGo).toBe(true);
+  expect([...(await gatherBytes(counting(3), 3))]).toEqual([0, 1, 2]);
 });

@@ -4,7 +4,7 @@ import type { JsonMap } from '../../api/json.ts';
 import { isTooDeep } from '../../api/nesting.ts';
 import { decodeProtobufObject } from '../../api/protobuf.ts';
 import { formatMicroTime } from '../../api/time.ts';
-import { concatBytes, decodeUtf8, emptyBytes } from '../../base/bytes.ts';
+import { decodeUtf8, emptyBytes, gatherBytes } from '../../base/bytes.ts';
 import type { Counter, CounterFamily } from '../../base/metrics.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
@@ -158,7 +158,9 @@ export class Audit {
         if (attributes.verb === 'list' && headers['content-length'] !== undefined) {
           const isWanted = level === 'RequestResponse' && Number(headers['content-length']) <= listBytesMax;
           if (!isWanted) return complete(response, emptyBytes);
-          return wholeOf(body).then((whole) => complete({ ...response, body: whole }, whole));
+          return gatherBytes(body, listBytesMax).then((whole) =>
+            complete({ ...response, body: whole }, whole),
+          );
         }
         const responseStatus = { metadata: {}, code: status };
         const told = tell('ResponseStarted', { responseStatus });
@@ -187,12 +189,6 @@ function sourcesOf({ headers, remoteHost }: HttpServerRequest): readonly string[
     one.trim(),
   );
   return [...new Set(said.filter((one) => one !== remoteHost && ipOf(one) !== undefined)), remoteHost];
-}
-
-async function wholeOf(body: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const pieces: Uint8Array[] = [];
-  for await (const piece of body) pieces.push(piece);
-  return concatBytes(pieces);
 }
 
 function after<T>(told: Promise<unknown> | undefined, value: T): T | Promise<T> {

@@ -1,6 +1,6 @@
 import { textOf } from '../../../api/json.ts';
 import { encodeBase64 } from '../../../base/base64.ts';
-import { concatBytes, emptyBytes, encodeUtf8 } from '../../../base/bytes.ts';
+import { emptyBytes, encodeUtf8, gatherBytes } from '../../../base/bytes.ts';
 import type { Timer } from '../../../platform/clock.ts';
 import { NetworkError } from '../../../platform/errors.ts';
 import type { HttpResponse } from '../../../platform/http.ts';
@@ -153,14 +153,10 @@ export class RegistryClient {
 }
 
 async function collect(body: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const chunks: Uint8Array[] = [];
-  let length = 0;
-  for await (const chunk of body) {
-    length += chunk.length;
-    if (length > jsonBytesMax) throw new RuntimeError('ImagePull', 'the registry sends more than a manifest');
-    chunks.push(chunk);
-  }
-  return concatBytes(chunks);
+  const whole = await gatherBytes(body, jsonBytesMax);
+  if (whole.length > jsonBytesMax)
+    throw new RuntimeError('ImagePull', 'the registry sends more than a manifest');
+  return whole;
 }
 
 function urlOf(text: string, base?: URL): URL {
