@@ -407,3 +407,11 @@ it('items with the same key outlast an apply of others, and are owned together',
   const forced = await apply(`${deployments}/web`, withEnv(first!), 'fieldManager=me&force=true');
   expect(envOf(forced)).toEqual([first, other]);
 });
+
+it('items that an apply puts in another order let those of others go first', async () => {
+  const withFinalizers = (...names: readonly string[]): Json =>
+    configMap('a', {}, { finalizers: names.map((name) => `a.io/${name}`) });
+  await h.must('POST', configMaps, withFinalizers('a', 'b', 'c'));
+  const { json } = await apply(`${configMaps}/a`, withFinalizers('b', 'a'));
+  expect(json).toMatchObject({ metadata: withFinalizers('b', 'c', 'a')['metadata'] });
+});

@@ -39,22 +39,18 @@ function mergeItems(
   const liveSteps = live.map((item) => shape.step(item) ?? '');
   const liveItems = itemsByStep(shape, live);
   let next = 0;
-  const done = new Set<string>();
+  const shared = [...applied.keys()].filter((step) => liveItems.has(step));
+  let sharedCount = 0;
+  // As far as the item that both have and whose turn is next: where the applied order is another, that is to the end.
   const takeLiveOnly = (): void => {
-    for (; next < liveSteps.length; next++) {
-      const step = liveSteps[next]!;
-      if (applied.has(step)) {
-        // It comes in its turn; what was already taken is passed over.
-        if (!done.has(step)) return;
-      } else {
-        result.push(live[next]);
-      }
+    for (; next < liveSteps.length && liveSteps[next] !== shared[sharedCount]; next++) {
+      if (!applied.has(liveSteps[next]!)) result.push(live[next]);
     }
   };
   for (const [step, item] of applied) {
     takeLiveOnly();
-    done.add(step);
     const old = liveItems.get(step);
+    if (old !== undefined) sharedCount++;
     if (item instanceof Namesakes) for (const one of item.items) result.push(one);
     else result.push(old instanceof Namesakes ? item : mergeValues(shape.element, old, item));
   }
