@@ -242,6 +242,11 @@ describe('managed fields', () => {
     ]);
   });
 
+  it('are forgotten for an empty list too, whatever the manual says', async () => {
+    await h.must('POST', configMaps, configMap('m', { x: '1' }));
+    expect(ownersOf(await h.patch(`${configMaps}/m`, { metadata: { managedFields: [] } }))).toEqual([]);
+  });
+
   it('keep ten updaters apart and fold the oldest', async () => {
     await h.must('POST', `${configMaps}?fieldManager=m0`, configMap('m', { k0: '1' }));
     let last: Answer | undefined;

@@ -38,6 +38,13 @@ export function startingEntries(live: JsonMap, next: JsonMap): readonly ManagedF
   return equalJson(given, current) ? current : (checked(given) ?? current);
 }
 
+/** An empty list of entries forgets all too. Canonical form would lose it, so what a client sent is put in the other words first. */
+export function withForgettingSpelt(sent: unknown): unknown {
+  const metadata = mapOf(mapOf(sent)['metadata']);
+  if (!equalJson(metadata['managedFields'], [])) return sent;
+  return { ...mapOf(sent), metadata: { ...metadata, managedFields: [{}] } };
+}
+
 function checked(entries: readonly ManagedFieldsEntry[]): readonly ManagedFieldsEntry[] | undefined {
   const result = new Map<string, ManagedFieldsEntry>();
   for (const entry of entries) {

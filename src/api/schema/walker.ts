@@ -2,6 +2,7 @@ import { decodeUtf8 } from '../../base/bytes.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { isMap } from '../json.ts';
+import { withForgettingSpelt } from '../managed/entries.ts';
 import { roundingProblem } from '../rounded-integers.ts';
 import type { ApiError } from '../status.ts';
 import { canonicalizeAs } from './custom-object.ts';
@@ -94,7 +95,7 @@ function decodeValue(
     return err(wrongKind(apiVersion, kind, wanted));
   }
   const canonical = canonicalizeAs(
-    { ...source, kind, apiVersion: isOptions ? apiVersion : wanted.apiVersion },
+    withForgettingSpelt({ ...source, kind, apiVersion: isOptions ? apiVersion : wanted.apiVersion }),
     type,
   );
   if (!canonical.ok) return err(cannotBeHandled(withNumberAsSent(canonical.error, bytes), wanted));

@@ -10,6 +10,7 @@ import {
 import { isMap, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
 import { applyOperations } from '../../api/json-patch.ts';
+import { withForgettingSpelt } from '../../api/managed/entries.ts';
 import { applyMergePatch } from '../../api/merge-patch.ts';
 import { apiVersionOf } from '../../api/resource.ts';
 import type { Resource } from '../../api/resource.ts';
@@ -64,7 +65,7 @@ export function patchOf(
     assert(current !== undefined, 'a patch starts from something');
     const before = current as unknown as JsonMap;
     const result = patch.apply(before);
-    const canonical = canonicalizeAs(result, type, before);
+    const canonical = canonicalizeAs(withForgettingSpelt(result), type, before);
     const problem = patch.problemOf(result) ?? (canonical.ok ? undefined : canonical.error);
     if (problem !== undefined || !canonical.ok) throw invalidPatch(patch.show(result), problem ?? '');
     const { value, unknownFields } = canonical.value;
