@@ -247,6 +247,14 @@ describe('managed fields', () => {
     expect(ownersOf(await h.patch(`${configMaps}/m`, { metadata: { managedFields: [] } }))).toEqual([]);
   });
 
+  it('that a client writes are put in order, without those of nothing or of no version', async () => {
+    const { metadata } = await h.must('POST', configMaps, configMap('m', { x: '1' }));
+    const edits = [{ manager: 'b' }, { manager: 'a' }, { manager: 'c', fieldsV1: {} }, { apiVersion: 'v0' }];
+    const managedFields = edits.map((edit) => ({ ...metadata.managedFields[0], ...edit }));
+    const { json } = await h.patch(`${configMaps}/m`, { metadata: { managedFields } });
+    expect(json['metadata'].managedFields).toEqual([managedFields[1], managedFields[0]]);
+  });
+
   it('keep ten updaters apart and fold the oldest', async () => {
     await h.must('POST', `${configMaps}?fieldManager=m0`, configMap('m', { k0: '1' }));
     let last: Answer | undefined;

@@ -10,6 +10,7 @@ import type { ManagedFieldsEntry } from './entries.ts';
 import { holdsAll, holdsAny } from './field-set.ts';
 import type { FieldSet } from './field-set.ts';
 import { unownedFields } from './managers.ts';
+import { isEmptyValue } from './shape.ts';
 import { onlyVersion } from './versions.ts';
 import type { InVersion } from './versions.ts';
 
@@ -56,7 +57,8 @@ export function trackUpdate(
   }
   const { taken, gone, lost } = change(withEntries(before, []), bare, struct, writer);
   const mine = taken.difference(unownedFields);
-  if (lost.isEmpty && mine.isEmpty) return withEntries(next, current);
+  // Entries that a client wrote may be of nothing, of no version, too many, or out of order.
+  if (lost.isEmpty && mine.isEmpty && current === entriesOf(before)) return withEntries(next, current);
   const identity = identityOf(own);
   const entries: ManagedFieldsEntry[] = [];
   let fields: JsonMap | undefined;
@@ -116,7 +118,8 @@ function lostInVersion(
 /** An entry's fields without some and with others; undefined when none is left. Mostly it has nothing to do with them. */
 function edited(entry: ManagedFieldsEntry, without: FieldSet, plus?: FieldSet): JsonMap | undefined {
   const { fieldsV1 = {} } = entry;
-  if (!holdsAny(fieldsV1, without) && (plus === undefined || holdsAll(fieldsV1, plus))) return fieldsV1;
+  if (!holdsAny(fieldsV1, without) && (plus === undefined || holdsAll(fieldsV1, plus)))
+    return isEmptyValue(fieldsV1) ? undefined : fieldsV1;
   const rest = fieldsOf(entry).difference(without);
   const fields = plus === undefined ? rest : rest.union(plus);
   return fields.isEmpty ? undefined : fields.toFieldsV1();
