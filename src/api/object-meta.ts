@@ -96,7 +96,7 @@ export function validateObjectMetaUpdate(
   }
   if (oldMetadata['deletionTimestamp'] !== undefined) {
     const before = new Set(listOf(oldMetadata['finalizers']));
-    const added = listOf(metadata['finalizers']).filter((finalizer) => !before.has(finalizer));
+    const added = [...new Set(listOf(metadata['finalizers']))].filter((one) => !before.has(one)).toSorted();
     if (added.length > 0) {
       errors.push({
         type: 'Forbidden',

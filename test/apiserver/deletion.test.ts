@@ -239,3 +239,13 @@ it('what was deleted does not come back when its last reader writes', async () =
   await h.must('DELETE', path);
   expect((await h.call('PUT', path, made)).status).toBe(409);
 });
+
+it('finalizers that come too late are named in order, each once', async () => {
+  const h = await Harness.start();
+  await h.must('POST', configMaps, configMap('a', {}, { finalizers: ['a.io/a'] }));
+  await h.must('DELETE', `${configMaps}/a`);
+  const { json } = await h.patch(`${configMaps}/a`, {
+    metadata: { finalizers: ['a.io/c', 'a.io/b', 'a.io/c'] },
+  });
+  expect(json['message']).toContain('found new finalizers []string{"a.io/b", "a.io/c"}');
+});
