@@ -249,3 +249,16 @@ it('finalizers that come too late are named in order, each once', async () => {
   });
   expect(json['message']).toContain('found new finalizers []string{"a.io/b", "a.io/c"}');
 });
+
+it('the first DELETE of a namespace marks it though nothing holds it, and later ones wait until it is empty', async () => {
+  const h = await Harness.start();
+  const [free, held] = ['/api/v1/namespaces/free', '/api/v1/namespaces/held'];
+  for (const name of ['free', 'held']) await h.must('POST', '/api/v1/namespaces', { metadata: { name } });
+  await h.must('PUT', `${free}/finalize`, { metadata: { name: 'free' } });
+  expect(await h.must('DELETE', free)).toMatchObject({ status: { phase: 'Terminating' } });
+  expect(await h.must('DELETE', free)).toMatchObject({ kind: 'Namespace' });
+  expect((await h.get(free)).status).toBe(404);
+  const marked = await h.must('DELETE', held, { orphanDependents: false });
+  expect(marked['metadata'].finalizers).toEqual(['foregroundDeletion']);
+  expect(await h.must('DELETE', held, { propagationPolicy: 'Orphan' })).toEqual(marked);
+});

@@ -29,8 +29,11 @@ export function decideDeletion(
 ): Decision {
   const { name } = current.metadata;
   checkPreconditions(resource, current, options);
-  if (isNamespace(resource) && immortalNamespaces.has(name)) {
-    throw forbidden(resource, name, 'this namespace may not be deleted');
+  if (isNamespace(resource)) {
+    if (immortalNamespaces.has(name)) throw forbidden(resource, name, 'this namespace may not be deleted');
+    if (!isMarked(current))
+      return { type: 'write', object: terminating(resource, current, options, nowMillis) };
+    if (isBeingEmptied(current)) return { type: 'keep' };
   }
   const { gracePeriodSeconds: asked } = options;
   const hadSeconds = isMarked(current) ? (current.metadata.deletionGracePeriodSeconds ?? 0) : 0;
@@ -52,10 +55,28 @@ export function isDoomed(object: ApiObject): boolean {
   if (!isMarked(object)) return false;
   const { finalizers, deletionGracePeriodSeconds } = object.metadata;
   return (
-    (finalizers ?? []).length === 0 &&
-    (deletionGracePeriodSeconds ?? 0) === 0 &&
-    (object.kind !== 'Namespace' || ((object as Namespace).spec?.finalizers ?? []).length === 0)
+    (finalizers ?? []).length === 0 && (deletionGracePeriodSeconds ?? 0) === 0 && !isBeingEmptied(object)
   );
+}
+
+function isBeingEmptied(object: ApiObject): boolean {
+  return object.kind === 'Namespace' && ((object as Namespace).spec?.finalizers ?? []).length > 0;
+}
+
+/** The first DELETE of a namespace only marks it, and reads `orphanDependents: false` in a way of its own. */
+function terminating(
+  resource: Resource,
+  current: ApiObject,
+  options: DeleteOptions,
+  nowMillis: number,
+): Namespace {
+  const policy = options.orphanDependents === false ? 'Foreground' : options.propagationPolicy;
+  const namespace = withCascade(resource, current, policy) as Namespace;
+  return {
+    ...namespace,
+    metadata: { ...namespace.metadata, deletionTimestamp: formatTime(nowMillis) },
+    status: { ...namespace.status, phase: 'Terminating' },
+  };
 }
 
 /**
@@ -93,7 +114,7 @@ function isNamespace(resource: Resource): boolean {
 function mark(before: ApiObject, resource: Resource, graceSeconds: number, nowMillis: number): ApiObject {
   const current = resource.strategy.prepareForDelete?.(before, nowMillis) ?? before;
   const { generation } = current.metadata;
-  const object: ApiObject = {
+  return {
     ...current,
     metadata: {
       ...current.metadata,
@@ -103,10 +124,6 @@ function mark(before: ApiObject, resource: Resource, graceSeconds: number, nowMi
       deletionGracePeriodSeconds: graceSeconds,
     },
   };
-  if (!isNamespace(resource)) return object;
-  const { deletionGracePeriodSeconds: _grace, ...metadata } = object.metadata;
-  const { status } = object as Namespace;
-  return { ...object, metadata, status: { ...status, phase: 'Terminating' } } as ApiObject;
 }
 
 /** A second DELETE may only hurry the first: with less grace than is left, or none. */

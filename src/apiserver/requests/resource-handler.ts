@@ -21,6 +21,7 @@ const returnsDeleted: ReadonlySet<string> = new Set([
   'csidrivers',
   'csinodes',
   'deviceclasses',
+  'namespaces',
   'persistentvolumeclaims',
   'persistentvolumes',
   'pods',
