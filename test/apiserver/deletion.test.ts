@@ -262,3 +262,9 @@ it('the first DELETE of a namespace marks it though nothing holds it, and later 
   expect(marked['metadata'].finalizers).toEqual(['foregroundDeletion']);
   expect(await h.must('DELETE', held, { propagationPolicy: 'Orphan' })).toEqual(marked);
 });
+
+it('a collection that is deleted is shown as it was before', async () => {
+  const h = await Harness.start();
+  const { metadata } = await h.must('POST', configMaps, configMap('a', {}, { finalizers: ['a.io/a'] }));
+  expect((await h.must('DELETE', configMaps))['items'][0].metadata).toEqual(metadata);
+});

@@ -229,30 +229,33 @@ export class Registry {
     return { object, removed: type === 'deleted' };
   }
 
-  /** Deletes what the list options select, page by page, or one page if they have a limit; objects that vanish meanwhile are no error. */
+  /**
+   * Deletes what the list options select, page by page, or one page if they have a limit; objects that vanish meanwhile are no error.
+   * The result is what was listed, as it was before.
+   */
   async deleteCollection(
     selection: ListOptions,
     deletion: DeleteOptions,
     options: WriteOptions,
   ): Promise<ListResult> {
-    const deleted: EncodedObject[] = [];
+    const listed: EncodedObject[] = [];
     let page: ListResult;
     let { continueToken } = selection;
     const limit = selection.limit > 0 ? selection.limit : deleteCollectionPage;
     do {
       page = await this.list({ ...selection, limit, continueToken });
-      for (const { object } of page.objects) {
-        const { namespace, name } = object.metadata;
+      for (const object of page.objects) {
+        const { namespace, name } = object.object.metadata;
+        listed.push(object);
         try {
-          const gone = await this.delete(namespace, name, deletion, options);
-          deleted.push(gone.object);
+          await this.delete(namespace, name, deletion, options);
         } catch (error) {
           if (!isApiError(error, 'NotFound')) throw error;
         }
       }
       continueToken = page.continueToken;
     } while (continueToken !== undefined && selection.limit <= 0);
-    return { ...page, objects: deleted };
+    return { ...page, objects: listed };
   }
 
   /** What the keys of all objects, or of one namespace's, begin with. */
