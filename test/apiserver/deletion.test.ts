@@ -268,3 +268,10 @@ it('a collection that is deleted is shown as it was before', async () => {
   const { metadata } = await h.must('POST', configMaps, configMap('a', {}, { finalizers: ['a.io/a'] }));
   expect((await h.must('DELETE', configMaps))['items'][0].metadata).toEqual(metadata);
 });
+
+it.each(['uid', 'resourceVersion'])('a %s in the query is a precondition too', async (field) => {
+  const h = await Harness.start();
+  const { metadata } = await h.must('POST', configMaps, configMap('a'));
+  expect((await h.call('DELETE', `${configMaps}/a?${field}=1`)).status).toBe(409);
+  await h.must('DELETE', `${configMaps}/a?${field}=${metadata[field]}`);
+});

@@ -62,6 +62,7 @@ export function deleteOptionsIn(query: URLSearchParams): JsonMap {
     ...(grace !== null && { gracePeriodSeconds: Number(grace) }),
     ...(orphans !== null && { orphanDependents: isTrue(orphans) }),
     ...(policy !== null && { propagationPolicy: policy }),
+    preconditions: { uid: query.get('uid'), resourceVersion: query.get('resourceVersion') },
     dryRun: query.getAll('dryRun'),
   };
 }
