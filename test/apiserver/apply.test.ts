@@ -428,3 +428,15 @@ it('items that an apply puts in another order let those of others go first', asy
   const { json } = await apply(`${configMaps}/a`, withFinalizers('b', 'a'));
   expect(json).toMatchObject({ metadata: withFinalizers('b', 'c', 'a')['metadata'] });
 });
+
+it('who replaces a DaemonSet without the count of its templates owns that count', async () => {
+  const path = '/apis/apps/v1/namespaces/default/daemonsets';
+  const spec = { selector: { matchLabels: { app: 'web' } }, template: template([{ name: 'c', image: 'i' }]) };
+  const body = { metadata: { name: 'a' }, spec };
+  await h.must('POST', path, body);
+  const replaced = await h.call('PUT', `${path}/a?fieldManager=other`, body);
+  expect(replaced.json['metadata'].annotations).toEqual({ 'deprecated.daemonset.template.generation': '1' });
+  expect(ownersOf(replaced)).toContainEqual(expect.stringMatching(/^other .*template\.generation/));
+  const { metadata } = await h.must('PUT', `${path}/a/status`, body);
+  expect(metadata.annotations).toEqual(replaced.json['metadata'].annotations);
+});

@@ -45,11 +45,14 @@ export const daemonSets: Resource = define('apps/v1', 'daemonsets', {
   countsGenerations: true,
   defaults: defaultDaemonSet,
   newStatus: () => ({}),
+  prepareForCreate: (object) =>
+    templateGenerationOf(object) >= 1 ? object : withTemplateGeneration(object, 1),
   prepareForUpdate(object, old) {
-    const before = Number(annotationsOf(old)[templateGeneration] ?? 0);
+    const before = templateGenerationOf(old);
     const isSame = equalJson(mapOf(object['spec'])['template'], mapOf(old['spec'])['template']);
     return withTemplateGeneration(object, isSame ? before : before + 1);
   },
+  prepareForStatusUpdate: (object, old) => withTemplateGeneration(object, templateGenerationOf(old)),
   validate: validateDaemonSet,
   validateUpdate: validateSameSelector,
   validateStatusUpdate: (object, old) =>
@@ -74,6 +77,10 @@ function annotationsOf(object: JsonMap): JsonMap {
   return mapOf(mapOf(object['metadata'])['annotations']);
 }
 
+function templateGenerationOf(object: JsonMap): number {
+  return Number(annotationsOf(object)[templateGeneration] ?? 0);
+}
+
 function withTemplateGeneration(object: JsonMap, generation: number): JsonMap {
   const annotations = { ...annotationsOf(object), [templateGeneration]: String(generation) };
   return withParts(object, { metadata: { ...mapOf(object['metadata']), annotations } });
@@ -92,9 +99,10 @@ function defaultDaemonSet(object: JsonMap): JsonMap {
       updateStrategy: type === 'RollingUpdate' ? { type, rollingUpdate: rolling } : { ...strategy, type },
     },
   });
-  return Number(annotationsOf(object)[templateGeneration]) >= 1
-    ? defaulted
-    : withTemplateGeneration(defaulted, 1);
+  // Who leaves it out has said 0, and owns it by that.
+  return annotationsOf(object)[templateGeneration] === undefined
+    ? withTemplateGeneration(defaulted, 0)
+    : defaulted;
 }
 
 function validateDaemonSet(object: JsonMap): readonly FieldError[] {
