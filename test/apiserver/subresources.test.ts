@@ -103,6 +103,13 @@ describe('status', () => {
     }
   });
 
+  it('that comes without labels leaves those of the template to a kind that has them by default', async () => {
+    const h = await Harness.start();
+    const { metadata } = await h.must('POST', controllers, controller);
+    const written = await h.must('PUT', `${controllers}/web/status`, { metadata: { name: 'web' } });
+    expect(written['metadata'].labels).toEqual(metadata.labels);
+  });
+
   it('does not count as a change of what is wanted', async () => {
     const h = await Harness.start();
     await h.must('POST', controllers, controller);

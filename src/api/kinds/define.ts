@@ -3,6 +3,7 @@ import { withoutDisabledFields } from '../disabled-fields.ts';
 import type { FieldError } from '../field-error.ts';
 import { equalJson, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { isEmptyValue } from '../managed/shape.ts';
 import { validateObjectMeta, validateObjectMetaUpdate } from '../object-meta.ts';
 import { selectorText } from '../label-selector.ts';
 import type { Resource, Scaling, Strategy, WriteContext } from '../resource.ts';
@@ -229,7 +230,10 @@ function strategyOf(definition: KindDefinition, namespaced: boolean, struct: Str
               status,
             };
             const prepared = definition.prepareForStatusUpdate?.(kept, inner(old), context) ?? kept;
-            return outer(canonical(prepared, inner(old)));
+            // The real server gives defaults to what it reads, and some kinds have their templates' labels for want of others.
+            const lostLabels =
+              oldMeta['labels'] !== undefined && isEmptyValue(mapOf(prepared['metadata'])['labels']);
+            return outer(canonical((lostLabels && definition.defaults?.(prepared)) || prepared, inner(old)));
           },
         }
       : {}),
