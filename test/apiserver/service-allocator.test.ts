@@ -101,6 +101,12 @@ describe('services with addresses of two families', () => {
     expect(claimed.count).toBe(1);
   });
 
+  it('keep both when they are replaced by one that says nothing of families', async () => {
+    const h = await Harness.start({ serviceCidrs });
+    const { spec } = await h.must('POST', services, service('a', { ipFamilyPolicy: 'PreferDualStack' }));
+    expect((await h.must('PUT', `${services}/a`, service('a')))['spec']).toEqual(spec);
+  });
+
   it('come from ranges that are added while the server runs', async () => {
     const h = await Harness.start({ serviceCidrs: ['10.9.0.0/30'] });
     await h.must('POST', services, service('a'));

@@ -128,6 +128,7 @@ function prepareServiceForUpdate(service: JsonMap, old: JsonMap): JsonMap {
   const isNamed = spec['type'] === 'ExternalName';
   if (!isNamed && before['type'] !== 'ExternalName') {
     keepAddresses(spec, before);
+    spec['ipFamilyPolicy'] ??= before['ipFamilyPolicy'];
     if (spec['ipFamilyPolicy'] === 'SingleStack' && before['ipFamilyPolicy'] !== 'SingleStack') {
       for (const field of ['clusterIPs', 'ipFamilies']) {
         // Who wants one family keeps the first, and need not say what goes.
