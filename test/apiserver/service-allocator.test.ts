@@ -107,6 +107,24 @@ describe('services with addresses of two families', () => {
     expect((await h.must('PUT', `${services}/a`, service('a')))['spec']).toEqual(spec);
   });
 
+  it('neither change the second nor lose it while they want two', async () => {
+    const h = await Harness.start({ serviceCidrs });
+    const clusterIPs = ['10.96.0.5', 'fd00:10:96::5'];
+    await h.must(
+      'POST',
+      services,
+      service('a', { ipFamilyPolicy: 'PreferDualStack', clusterIP: clusterIPs[0], clusterIPs }),
+    );
+    const refusalOf = async (spec: Json) => (await h.patch(`${services}/a`, { spec })).json['message'];
+    expect(await refusalOf({ clusterIPs: clusterIPs.with(1, 'fd00:10:96::6') })).toMatch(
+      /clusterIPs\[1\].*may not change/,
+    );
+    expect(await refusalOf({ clusterIPs: clusterIPs.slice(0, 1) })).toMatch(
+      /to release the secondary cluster IP$/,
+    );
+    expect(await refusalOf({ ipFamilies: ['IPv4'] })).toMatch(/to release the secondary IP family$/);
+  });
+
   it('come from ranges that are added while the server runs', async () => {
     const h = await Harness.start({ serviceCidrs: ['10.9.0.0/30'] });
     await h.must('POST', services, service('a'));

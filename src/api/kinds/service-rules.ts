@@ -277,25 +277,21 @@ export function serviceChanges(service: JsonMap, old: JsonMap): FieldErrors {
   const errors = new FieldErrors();
   const spec = mapOf(service['spec']);
   const before = mapOf(old['spec']);
+  for (const list of shortenedLists(spec, before)) {
+    const detail = `must be 'SingleStack' to release the secondary ${addressLists[list]}`;
+    errors.invalid('spec.ipFamilyPolicy', detail, spec['ipFamilyPolicy']);
+  }
   const isNamed = spec['type'] === 'ExternalName' || before['type'] === 'ExternalName';
   if (!isNamed && !(isHeadless(spec) && isHeadless(before))) {
-    const ips = listOf(spec['clusterIPs']);
-    const had = listOf(before['clusterIPs']);
-    const value = spec['clusterIPs'] ?? null;
-    if (had.length > 0 && ips.length === 0) {
-      errors.invalid('spec.clusterIPs[0]', 'primary clusterIP can not be unset', value);
-    } else if (had.length > 0 && ips[0] !== had[0]) {
-      errors.invalid('spec.clusterIPs[0]', 'may not change once set', value);
-    }
-    const families = listOf(spec['ipFamilies']);
-    const hadFamilies = listOf(before['ipFamilies']);
-    if (
-      !isHeadless(spec) &&
-      !isHeadless(before) &&
-      hadFamilies.length > 0 &&
-      families[0] !== hadFamilies[0]
-    ) {
-      errors.invalid('spec.ipFamilies[0]', 'may not change once set', spec['ipFamilies'] ?? null);
+    if (listOf(before['clusterIPs']).length > 0 && listOf(spec['clusterIPs']).length === 0)
+      errors.invalid('spec.clusterIPs[0]', 'primary clusterIP can not be unset', spec['clusterIPs'] ?? null);
+    const lists = isHeadless(spec) || isHeadless(before) ? ['clusterIPs'] : Object.keys(addressLists);
+    for (const list of lists) {
+      const had = listOf(before[list]);
+      for (const [index, item] of listOf(spec[list]).slice(0, had.length).entries()) {
+        if (item !== had[index])
+          errors.invalid(`spec.${list}[${index}]`, 'may not change once set', spec[list]);
+      }
     }
   }
   const areBalanced = spec['type'] === 'LoadBalancer' && before['type'] === 'LoadBalancer';
@@ -342,4 +338,15 @@ export function balancerStatusProblems(service: JsonMap, old: JsonMap): FieldErr
   }
   checkBalancerStatus(status, errors);
   return errors;
+}
+
+/** The lists that have an item for each family, and what one is called. */
+const addressLists = { clusterIPs: 'cluster IP', ipFamilies: 'IP family' } as const;
+
+/** Those of them that have lost their second item, though the service still wants two families. */
+export function shortenedLists(spec: JsonMap, before: JsonMap): readonly (keyof typeof addressLists)[] {
+  if (spec['type'] === 'ExternalName' || spec['ipFamilyPolicy'] === 'SingleStack') return [];
+  return (['clusterIPs', 'ipFamilies'] as const).filter(
+    (list) => listOf(spec[list]).length === 1 && listOf(before[list]).length > 1,
+  );
 }

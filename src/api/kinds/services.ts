@@ -13,6 +13,7 @@ import {
   serviceChanges,
   serviceProblems,
   serviceWarnings,
+  shortenedLists,
   usesNodePorts,
 } from './service-rules.ts';
 
@@ -33,8 +34,12 @@ export function servicesOf(families: readonly IpFamily[]): Resource {
     newStatus: () => ({ loadBalancer: {} }),
     // Chosen by the server: nobody owns them, as nobody asked.
     prepareForCreate: (service) => withAddressesAndFamilies(service, families),
-    prepareForUpdate: (service, old) =>
-      withAddressesAndFamilies(prepareServiceForUpdate(service, old), families),
+    prepareForUpdate(service, old) {
+      const prepared = prepareServiceForUpdate(service, old);
+      // What is going to be refused is not made up for.
+      const isShort = shortenedLists(mapOf(prepared['spec']), mapOf(old['spec'])).length > 0;
+      return isShort ? prepared : withAddressesAndFamilies(prepared, families);
+    },
     validate: (service) => serviceProblems(service, families).list,
     validateUpdate: (service, old) => serviceChanges(service, old).list,
     validateStatusUpdate: (service, old) => balancerStatusProblems(service, old).list,
