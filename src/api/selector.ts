@@ -1,4 +1,3 @@
-import { dictionary } from '../base/dictionary.ts';
 import { err, ok } from '../base/result.ts';
 import type { Result } from '../base/result.ts';
 import { labelValueProblems, qualifiedNameProblems } from './names.ts';
@@ -204,11 +203,8 @@ export interface FieldRequirement {
   readonly value: string;
 }
 
-/** Fields that go by two names. */
-const fieldAliases = dictionary<string>({ 'spec.host': 'spec.nodeName' });
-
 /** What a kind must say for its objects to be selected by fields. */
-export type Selectable = Pick<Resource, 'fieldReader' | 'selectableFields'>;
+export type Selectable = Pick<Resource, 'kind' | 'fieldReader' | 'selectableFields'>;
 
 /** The matcher of a `fieldSelector` parameter; the error is the sentence of the 400. */
 export function parseFieldSelector(text: string, resource: Selectable): Result<FieldMatcher, string> {
@@ -218,16 +214,19 @@ export function parseFieldSelector(text: string, resource: Selectable): Result<F
   // Asked of each change for each watcher: the one field that matters is read, not all there are.
   for (const { field, negated, value } of requirements.value) {
     const read = resource.fieldReader(field);
-    if (read === undefined) {
-      return err(
-        resource.selectableFields.length > 0
-          ? `field label not supported: ${field}`
-          : `"${field}" is not a known field selector: only "metadata.name", "metadata.namespace"`,
-      );
-    }
+    if (read === undefined) return err(unknownFieldText(field, resource));
     checks.push((object) => (read(object) === value) !== negated);
   }
   return ok((object) => checks.every((holds) => holds(object)));
+}
+
+/** Each kind that has fields of its own words this itself. */
+function unknownFieldText(field: string, { kind, selectableFields }: Selectable): string {
+  if (selectableFields.length === 0)
+    return `"${field}" is not a known field selector: only "metadata.name", "metadata.namespace"`;
+  if (kind === 'Job') return `field label "${field}" not supported for Job`;
+  const whose = kind === 'ResourceSlice' ? ' for resource.k8s.io/v1, Kind=ResourceSlice' : '';
+  return `field label not supported${whose}: ${field}`;
 }
 
 /** The one value that a field must have for a selector to match at all, as `spec.nodeName=node-1` says it. */
@@ -262,7 +261,7 @@ function parseFieldRequirements(text: string): Result<FieldRequirement[], string
     const unescaped = unescapeValue(value);
     if (unescaped === undefined)
       return err(`invalid field selector: ${term}: invalid escape or special character in value`);
-    requirements.push({ field: fieldAliases[field] ?? field, negated: operator === '!=', value: unescaped });
+    requirements.push({ field, negated: operator === '!=', value: unescaped });
   }
   return ok(requirements);
 }

@@ -3,6 +3,8 @@ import * as fc from 'fast-check';
 
 import { pods } from '../../src/api/kinds/pods.ts';
 import { configMaps } from '../../src/api/kinds/configmaps.ts';
+import { jobs } from '../../src/api/kinds/jobs.ts';
+import { priorityClasses } from '../../src/api/kinds/priorityclasses.ts';
 import { nodes } from '../../src/api/kinds/nodes.ts';
 import { matchesLabelSelector, parseFieldSelector, parseLabelSelector } from '../../src/api/selector.ts';
 import type { ApiObject } from '../../src/api/types.ts';
@@ -96,7 +98,7 @@ describe('field selectors', () => {
     kind: 'Pod',
     metadata: { name: 'web', namespace: 'default' },
     spec: { nodeName: 'n1' },
-    status: { phase: 'Running' },
+    status: { phase: 'Running', podIPs: [{ ip: '10.0.0.1' }] },
   } as unknown as ApiObject;
 
   it.each([
@@ -106,6 +108,7 @@ describe('field selectors', () => {
     ['metadata.name==web,spec.nodeName=n1', true],
     ['spec.host=n1', true],
     ['spec.nodeName=', false],
+    ['status.podIPs=', true],
     ['spec.hostNetwork=false', true],
     ['status.phase!=Succeeded,status.phase!=Failed', true],
   ])('%s is %s', (text, expected) => {
@@ -124,5 +127,12 @@ describe('field selectors', () => {
       error: "invalid selector: 'metadata.name'; can't understand 'metadata.name'",
     });
     expect(parseFieldSelector('metadata.namespace=x', nodes).ok).toBe(false);
+  });
+
+  it('are known kind by kind', () => {
+    expect(parseFieldSelector('metadata.namespace!=x', priorityClasses).ok).toBe(true);
+    expect(parseFieldSelector('spec.host=x', jobs)).toMatchObject({
+      error: 'field label "spec.host" not supported for Job',
+    });
   });
 });

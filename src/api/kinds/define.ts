@@ -100,11 +100,12 @@ export function viewOf(
     ...(deprecation === undefined ? {} : { deprecation }),
     fieldReader(label) {
       if (label === 'metadata.name') return ({ metadata }) => metadata.name;
-      if (label === 'metadata.namespace' && facts.namespaced)
+      // Kinds without fields of their own share one rule, which does not ask whether they have namespaces.
+      if (label === 'metadata.namespace' && (facts.namespaced || facts.selectableFields.length === 0))
         return ({ metadata }) => metadata.namespace ?? '';
-      if (!facts.selectableFields.includes(label)) return undefined;
-      const read = fields?.[label] ?? textReader(label);
-      return (object) => read(object as unknown as JsonMap);
+      const own = fields !== undefined && Object.hasOwn(fields, label) ? fields[label] : undefined;
+      const read = own ?? (facts.selectableFields.includes(label) ? textReader(label) : undefined);
+      return read && ((object) => read(object as unknown as JsonMap));
     },
     cellsOf: (object, nowMillis) =>
       cells?.(object as unknown as JsonMap, nowMillis) ?? [

@@ -42,10 +42,9 @@ export const pods: Resource = define('v1', 'pods', {
   ],
   fields: {
     'spec.hostNetwork': (pod) => String(mapOf(pod['spec'])['hostNetwork'] ?? false),
-    'status.podIPs': (pod) =>
-      listOf(mapOf(pod['status'])['podIPs'])
-        .map((one) => textOf(mapOf(one)['ip']))
-        .join(','),
+    'spec.host': (pod) => textOf(mapOf(pod['spec'])['nodeName']),
+    // The real server takes the label, and has no value for it.
+    'status.podIPs': () => '',
   },
   cells: podCells,
   rowConditionsOf: podRowConditions,

@@ -12,7 +12,6 @@ import { validateReplicaStatus } from './replica-status.ts';
 /** Keeps a number of like pods running; made by deployments, one for each version. */
 export const replicaSets: Resource = define('apps/v1', 'replicasets', {
   subresources: ['scale', 'status'],
-  fields: { 'status.replicas': (object) => String(mapOf(object['status'])['replicas'] ?? 0) },
   cells(object, nowMillis) {
     const { replicas = 0, selector, template } = mapOf(object['spec']);
     const status = mapOf(object['status']);
