@@ -48,11 +48,15 @@ function meets({ key, operator, values = [] }: SelectorRequirement, labels: Labe
       return !has;
     case 'Gt':
     case 'Lt': {
-      if (!has || !/^[+-]?\d+$/.test(value)) return false;
+      if (!has || !isInt64(value)) return false;
       const bound = BigInt(values[0] ?? '0');
       return operator === 'Gt' ? BigInt(value) > bound : BigInt(value) < bound;
     }
   }
+}
+
+function isInt64(text: string): boolean {
+  return /^[+-]?\d+$/.test(text) && BigInt.asIntN(64, BigInt(text)) === BigInt(text);
 }
 
 /** `=`, `==`, `!=`, `<`, `>`, `in`, `notin`, `,`, `(`, `)`, `!`, or a word; '' is the end. */
@@ -160,7 +164,9 @@ class LabelSelectorParser {
         if (pending !== '') return err(`found '${token.text}', expected: ',' or ')'`);
         pending = token.text;
       } else {
-        return err(`found '${token.text}', expected: ',' or ')'`);
+        const expected =
+          pending !== '' ? "',' or ')'" : values.length > 0 ? "',', or identifier" : "',', ')' or identifier";
+        return err(`found '${token.text}', expected: ${expected}`);
       }
     }
   }
@@ -172,7 +178,7 @@ function isOperatorWord(token: Token): boolean {
 
 function tokensOf(text: string): Token[] {
   const tokens: Token[] = [];
-  for (const [part] of text.matchAll(/[^\s=!<>(),]+|==|!=|[=!<>(),]/g)) {
+  for (const [part] of text.matchAll(/[^ \t\r\n=!<>(),]+|==|!=|[=!<>(),]/g)) {
     const isWord = !/^[=!<>(),]/.test(part) && part !== 'in' && part !== 'notin';
     tokens.push({ text: part, isWord });
   }
@@ -181,7 +187,7 @@ function tokensOf(text: string): Token[] {
 
 function checked(requirement: SelectorRequirement): Result<SelectorRequirement, string> {
   for (const [index, value] of (requirement.values ?? []).entries()) {
-    if ((requirement.operator === 'Gt' || requirement.operator === 'Lt') && !/^[+-]?\d+$/.test(value)) {
+    if ((requirement.operator === 'Gt' || requirement.operator === 'Lt') && !isInt64(value)) {
       return err(
         `values[${index}]: Invalid value: "${value}": for 'Gt', 'Lt' operators, the value must be an integer`,
       );
@@ -253,26 +259,28 @@ export function fieldRequirementsOf(text: string): readonly FieldRequirement[] {
 
 function parseFieldRequirements(text: string): Result<FieldRequirement[], string> {
   const requirements: FieldRequirement[] = [];
-  for (const term of splitTerms(text)) {
-    if (term === '') continue;
-    const match = /^((?:[^\\=!]|\\.|!(?!=))*)(!=|==|=)([\s\S]*)$/.exec(term);
+  for (const term of splitTerms(text).toSorted()) {
+    const match = /!=|==?/.exec(term);
     if (match === null) return err(`invalid selector: '${text}'; can't understand '${term}'`);
-    const [, field = '', operator, value = ''] = match;
-    const unescaped = unescapeValue(value);
-    if (unescaped === undefined)
-      return err(`invalid field selector: ${term}: invalid escape or special character in value`);
-    requirements.push({ field, negated: operator === '!=', value: unescaped });
+    const [field, operator] = [term.slice(0, match.index), match[0]];
+    const value = unescapeValue(term.slice(field.length + operator.length));
+    if (!value.ok) return err(`invalid field selector: ${value.error}`);
+    if (field !== '' || value.value !== '')
+      requirements.push({ field, negated: operator === '!=', value: value.value });
   }
   return ok(requirements);
 }
 
 /** At commas that no backslash escapes. */
 function splitTerms(text: string): string[] {
-  return text.match(/(?:[^\\,]|\\[\s\S])+/g) ?? [];
+  return text.match(/(?:[^\\,]|\\[\s\S]?)+/g) ?? [];
 }
 
-/** `\\`, `\,` and `\=` stand for the character; bare `=` and `,` are not allowed in a value. */
-function unescapeValue(value: string): string | undefined {
-  if (!/^(?:[^\\,=]|\\[\\,=])*$/.test(value)) return undefined;
-  return value.replace(/\\(.)/g, '$1');
+/** `\\`, `\,` and `\=` stand for the character; a bare `=` is not allowed in a value. */
+function unescapeValue(value: string): Result<string, string> {
+  for (const [special] of value.matchAll(/=|\\.?/gsu)) {
+    if (special === '=') return err('unescaped character in value: 61');
+    if (!/^\\[\\,=]$/.test(special)) return err(`invalid escape sequence: ${special}`);
+  }
+  return ok(value.replace(/\\(.)/g, '$1'));
 }

@@ -50,6 +50,9 @@ describe('label selectors', () => {
     [',', "found ',', expected: !, identifier, or 'end of string'"],
     ['-x=1', `unable to parse requirement: <nil>: Invalid value: "-x": ${keyRule}`],
     ['a in (b', "unable to parse requirement: found '', expected: ',' or ')'"],
+    ['a in (', "unable to parse requirement: found '', expected: ',', ')' or identifier"],
+    ['a,\u00a0b', expect.stringContaining(keyRule)],
+    ['a<9223372036854775808', expect.stringContaining('must be an integer')],
     ['a===', "unable to parse requirement: found '=', expected: identifier"],
     [
       'tier>x',
@@ -58,7 +61,7 @@ describe('label selectors', () => {
     ['a b', "unable to parse requirement: found 'b', expected: in, notin, =, ==, !=, gt, lt"],
     ['a=b,', "found '', expected: identifier after ','"],
   ])('%s is refused', (text, sentence) => {
-    expect(selects(text, {})).toBe(sentence);
+    expect(selects(text, {})).toEqual(sentence);
   });
 
   it('agrees with the selectors in objects', () => {
@@ -134,5 +137,12 @@ describe('field selectors', () => {
     expect(parseFieldSelector('spec.host=x', jobs)).toMatchObject({
       error: 'field label "spec.host" not supported for Job',
     });
+  });
+
+  it.each([
+    ['metadata.name=a\\', 'invalid escape sequence: \\'],
+    ['metadata.name=a=b', 'unescaped character in value: 61'],
+  ])('%s is refused', (text, why) => {
+    expect(parseFieldSelector(text, pods)).toMatchObject({ error: `invalid field selector: ${why}` });
   });
 });
