@@ -127,6 +127,21 @@ describe('a list', () => {
     expect((await h.must('GET', configMaps))['items']).toHaveLength(45);
   });
 
+  it.each([
+    ['limit=%2B2', 200],
+    ['limit=', 400],
+    ['limit=99999999999999999999', 400],
+    ['resourceVersion=18446744073709551615', 504],
+    ['resourceVersion=x&sendInitialEvents=true', 422],
+  ])('with %s is answered with %d', async (query, status) => {
+    expect((await h.get(`${configMaps}?${query}`)).status).toBe(status);
+  });
+
+  it('of one name has one page', async () => {
+    const { metadata } = await h.must('GET', `${configMaps}?limit=1&fieldSelector=metadata.name%3Db`);
+    expect(metadata.continue).toBeUndefined();
+  });
+
   it('is deleted by its selectors alone', async () => {
     const deleted = await h.must('DELETE', `${configMaps}?labelSelector=odd%3Dtrue`);
     expect(names(deleted as never)).toEqual(['a', 'c', 'e']);

@@ -151,7 +151,9 @@ describe('a watch', () => {
   });
 
   it('ends at its timeout, with a bookmark shortly before if wanted', async () => {
-    const watch = await h.watch(`${configMaps}?watch=1&allowWatchBookmarks=true&timeoutSeconds=100`);
+    const watch = await h.watch(
+      `${configMaps}?watch=1&resourceVersion=${h.etcd.store.revision}&allowWatchBookmarks=true&timeoutSeconds=100`,
+    );
     await h.must('POST', '/api/v1/namespaces/kube-system/configmaps', configMap('elsewhere'));
     await h.platform.clock.advance(99_000);
     const versions = watch.events.map(({ type, object }) => [type, object['metadata'].resourceVersion]);
@@ -216,6 +218,14 @@ describe('WatchList', () => {
     await h.must('POST', configMaps, configMap('b'));
     await settle();
     expect(watch.summary().slice(2)).toEqual(['ADDED b']);
+  });
+
+  it('is what a watch from nothing is taken for', async () => {
+    const h = await Harness.start();
+    await h.must('POST', configMaps, configMap('a'));
+    const watch = await h.watch(`${configMaps}?watch=true&allowWatchBookmarks=true`);
+    await settle();
+    expect(watch.summary()).toEqual(['ADDED a', 'BOOKMARK']);
   });
 
   it('refuses what makes no sense', async () => {

@@ -1,5 +1,7 @@
 import { badRequest, invalid } from '../../api/errors.ts';
 import type { FieldError } from '../../api/field-error.ts';
+import { FieldErrors } from '../../api/field-errors.ts';
+import type { Resource } from '../../api/resource.ts';
 import { fieldPinOf, parseFieldSelector, parseLabelSelector } from '../../api/selector.ts';
 import type { FieldPin, Selectable } from '../../api/selector.ts';
 import type { ApiObject } from '../../api/types.ts';
@@ -26,7 +28,7 @@ export interface ListOptions {
 /** @throws ApiError BadRequest or Invalid, with the real server's sentences. */
 export function parseListOptions(
   query: URLSearchParams,
-  resource: Selectable,
+  resource: Selectable & Pick<Resource, 'namespaced'>,
   place: { readonly namespace?: string | undefined; readonly name?: string | undefined },
   verb: 'list' | 'watch',
 ): ListOptions {
@@ -37,113 +39,117 @@ export function parseListOptions(
   const fields = parseFieldSelector(fieldText, resource);
   if (!fields.ok) throw badRequest(fields.error);
   const { namespace, name } = place;
-  const options: ListOptions = {
+  const limit = integerOf(query, 'limit') ?? 0;
+  const timeoutSeconds = integerOf(query, 'timeoutSeconds');
+  const start = startOf(query, verb);
+  const errors = verb === 'list' ? listProblems(start) : watchProblems(start);
+  if (errors.length > 0) throw invalid({ group: 'meta.k8s.io', kind: 'ListOptions' }, '', errors);
+  const pin = fieldPinOf(fieldText, resource);
+  const pinnedName = pin?.field === 'metadata.name' ? pin.value : undefined;
+  if (name !== undefined && fieldText !== '' && pinnedName !== name)
+    throw badRequest("fieldSelector metadata.name doesn't match requested name");
+  return {
     matches:
-      labelText === '' && fieldText === '' && name === undefined
+      labelText.trim() === '' && fieldText === '' && name === undefined
         ? undefined
         : (object) =>
             (name === undefined || object.metadata.name === name) &&
             labels.value(object.metadata.labels) &&
             fields.value(object),
-    pin: fieldPinOf(fieldText, resource),
+    pin,
     namespace,
-    limit: integerOf(query, 'limit') ?? 0,
-    continueToken: query.get('continue') || undefined,
-    resourceVersion: resourceVersionOf(query.get('resourceVersion')),
-    resourceVersionMatch: matchOf(query.get('resourceVersionMatch')),
-    sendInitialEvents: query.has('sendInitialEvents') ? isTrue(query.get('sendInitialEvents')) : undefined,
+    // Behind the only object of a name there is no other page.
+    limit:
+      limit === 1 && pinnedName !== undefined && (namespace !== undefined || !resource.namespaced)
+        ? 2
+        : limit,
+    continueToken: start.continueToken || undefined,
+    resourceVersion: resourceVersionOf(start.version),
+    resourceVersionMatch: versionMatches.find((one) => one === start.match),
+    sendInitialEvents: start.sendInitialEvents,
     allowWatchBookmarks: query.has('allowWatchBookmarks') && isTrue(query.get('allowWatchBookmarks')),
-    timeoutSeconds: integerOf(query, 'timeoutSeconds'),
+    timeoutSeconds,
   };
-  const errors = verb === 'list' ? listProblems(options) : watchProblems(options);
-  if (errors.length > 0) throw invalid({ group: 'meta.k8s.io', kind: 'ListOptions' }, '', errors);
-  return options;
 }
 
 /** A resourceVersion as a client gives it. @throws ApiError BadRequest */
 export function resourceVersionOf(text: string | null | undefined): number | undefined {
   if (text === null || text === undefined || text === '') return undefined;
-  const value = Number(text);
-  if (!/^\d+$/.test(text) || !Number.isSafeInteger(value)) {
+  if (!/^\d+$/.test(text)) {
     throw badRequest(
       `invalid resource version: resourceVersion: Invalid value: "${text}": strconv.ParseUint: parsing "${text}": invalid syntax`,
     );
   }
-  return value;
+  // No store gets so far.
+  return Math.min(Number(text), Number.MAX_SAFE_INTEGER);
 }
 
 function integerOf(query: URLSearchParams, name: string): number | undefined {
   const text = query.get(name);
-  if (text === null || text === '') return undefined;
-  if (!/^-?\d+$/.test(text)) throw badRequest(`strconv.ParseInt: parsing "${text}": invalid syntax`);
+  if (text === null) return undefined;
+  if (!/^[+-]?\d+$/.test(text)) throw badRequest(`strconv.ParseInt: parsing "${text}": invalid syntax`);
+  if (Math.abs(Number(text)) > 2 ** 63)
+    throw badRequest(`strconv.ParseInt: parsing "${text}": value out of range`);
   return Math.max(0, Number(text));
 }
 
-function matchOf(text: string | null): ListOptions['resourceVersionMatch'] {
-  if (text === null || text === '') return undefined;
-  if (text === 'NotOlderThan' || text === 'Exact') return text;
-  throw invalid({ group: 'meta.k8s.io', kind: 'ListOptions' }, '', [
-    {
-      type: 'NotSupported',
-      field: 'resourceVersionMatch',
-      value: text,
-      detail: 'supported values: "Exact", "NotOlderThan", ""',
-    },
-  ]);
+const versionMatches = ['Exact', 'NotOlderThan'] as const;
+
+/** Where a list or a watch is to begin, as the client wrote it; '' = not said. */
+interface Start {
+  readonly version: string;
+  readonly match: string;
+  readonly continueToken: string;
+  readonly sendInitialEvents: boolean | undefined;
+}
+
+function startOf(query: URLSearchParams, verb: 'list' | 'watch'): Start {
+  const start = {
+    version: query.get('resourceVersion') ?? '',
+    match: query.get('resourceVersionMatch') ?? '',
+    continueToken: query.get('continue') ?? '',
+    sendInitialEvents: query.has('sendInitialEvents') ? isTrue(query.get('sendInitialEvents')) : undefined,
+  };
+  // A watch from nothing has always begun with what is there: it counts as one that asks for that (SetListOptionsDefaults).
+  const isPlain = start.match === '' && start.sendInitialEvents === undefined;
+  return verb === 'watch' && isPlain && /^0?$/.test(start.version)
+    ? { ...start, match: 'NotOlderThan', sendInitialEvents: true }
+    : start;
 }
 
 /** apimachinery's ValidateListOptions for a list. */
-function listProblems(options: ListOptions): FieldError[] {
-  const { resourceVersion, resourceVersionMatch, continueToken, sendInitialEvents } = options;
-  const errors: FieldError[] = [];
-  if (resourceVersionMatch !== undefined) {
-    if (resourceVersion === undefined) {
-      errors.push(forbiddenMatch('resourceVersionMatch is forbidden unless resourceVersion is provided'));
-    }
-    if (continueToken !== undefined) {
-      errors.push(forbiddenMatch('resourceVersionMatch is forbidden when continue is provided'));
-    }
-    if (resourceVersionMatch === 'Exact' && resourceVersion === 0) {
-      errors.push(forbiddenMatch('resourceVersionMatch "exact" is forbidden for resourceVersion "0"'));
-    }
+function listProblems({ version, match, continueToken, sendInitialEvents }: Start): readonly FieldError[] {
+  const errors = new FieldErrors();
+  if (match !== '') {
+    if (version === '')
+      errors.forbidden(matchField, `${matchField} is forbidden unless resourceVersion is provided`);
+    if (continueToken !== '')
+      errors.forbidden(matchField, `${matchField} is forbidden when continue is provided`);
+    errors.among(matchField, match, [...versionMatches, '']);
+    if (match === 'Exact' && version === '0')
+      errors.forbidden(matchField, `${matchField} "exact" is forbidden for resourceVersion "0"`);
   }
-  if (sendInitialEvents !== undefined) {
-    errors.push({
-      type: 'Forbidden',
-      field: 'sendInitialEvents',
-      detail: 'sendInitialEvents is forbidden for list',
-    });
-  }
-  return errors;
+  if (sendInitialEvents !== undefined)
+    errors.forbidden('sendInitialEvents', 'sendInitialEvents is forbidden for list');
+  return errors.list;
 }
 
 /** The same for a watch. */
-function watchProblems(options: ListOptions): FieldError[] {
-  const { resourceVersionMatch, continueToken, sendInitialEvents } = options;
-  const errors: FieldError[] = [];
-  if (sendInitialEvents === undefined) {
-    if (resourceVersionMatch !== undefined) {
-      errors.push(
-        forbiddenMatch('resourceVersionMatch is forbidden for watch unless sendInitialEvents is provided'),
+function watchProblems({ match, continueToken, sendInitialEvents }: Start): readonly FieldError[] {
+  const errors = new FieldErrors();
+  if (sendInitialEvents !== undefined && match !== 'NotOlderThan')
+    errors.forbidden(matchField, `sendInitialEvents requires setting ${matchField} to NotOlderThan`);
+  if (match !== '') {
+    if (sendInitialEvents === undefined)
+      errors.forbidden(
+        matchField,
+        `${matchField} is forbidden for watch unless sendInitialEvents is provided`,
       );
-    }
-  } else if (resourceVersionMatch === undefined) {
-    const detail = 'sendInitialEvents requires setting resourceVersionMatch to NotOlderThan';
-    errors.push(forbiddenMatch(detail));
-  } else if (resourceVersionMatch !== 'NotOlderThan') {
-    errors.push({
-      type: 'NotSupported',
-      field: 'resourceVersionMatch',
-      value: resourceVersionMatch,
-      detail: 'supported values: "NotOlderThan"',
-    });
+    errors.among(matchField, match, ['NotOlderThan']);
+    if (continueToken !== '')
+      errors.forbidden(matchField, `${matchField} is forbidden when continue is provided`);
   }
-  if (continueToken !== undefined) {
-    errors.push({ type: 'Forbidden', field: 'continue', detail: 'continue is forbidden for watch' });
-  }
-  return errors;
+  return errors.list;
 }
 
-function forbiddenMatch(detail: string): FieldError {
-  return { type: 'Forbidden', field: 'resourceVersionMatch', detail };
-}
+const matchField = 'resourceVersionMatch';
