@@ -1,3 +1,4 @@
+import { equalJson } from './json.ts';
 import type { Taint, Toleration } from './types.ts';
 
 /** Whether one toleration covers a taint (component-helpers' `ToleratesTaint`). */
@@ -22,4 +23,31 @@ export function isRepelled(tolerations: readonly Toleration[], taints: readonly 
     if (taint.effect !== 'PreferNoSchedule' && !isTolerated(taint, tolerations)) return true;
   }
   return false;
+}
+
+/** Each is compared with each: more than this stay as they are. */
+const comparedMax = 1_000;
+
+/** Without those that another one covers; of equal ones the first stays (MergeTolerations). */
+export function withoutNeedless(all: readonly Toleration[]): readonly Toleration[] {
+  if (all.length > comparedMax) return all;
+  const kept: Toleration[] = [];
+  for (const [index, one] of all.entries()) {
+    const isNeedless =
+      kept.some((other) => equalJson(other, one) || covers(other, one)) ||
+      all.slice(index + 1).some((other) => covers(other, one) && !equalJson(other, one));
+    if (!isNeedless) kept.push(one);
+  }
+  return kept;
+}
+
+function covers(wide: Toleration, narrow: Toleration): boolean {
+  const { key, effect, operator = 'Equal', tolerationSeconds = Infinity } = wide;
+  if (key !== narrow.key && (key !== undefined || operator !== 'Exists')) return false;
+  if (effect !== undefined && effect !== narrow.effect) return false;
+  if (effect === 'NoExecute' && (narrow.tolerationSeconds ?? Infinity) > tolerationSeconds) return false;
+  return (
+    operator === 'Exists' ||
+    (operator === 'Equal' && narrow.operator === 'Equal' && narrow.value === wide.value)
+  );
 }

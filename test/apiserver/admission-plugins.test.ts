@@ -131,6 +131,22 @@ describe('RuntimeClass', () => {
     const made = await h.must('POST', pods, pod('p', { spec: { runtimeClassName: 'a' } }));
     expect(made['spec'].nodeSelector).toEqual(nodeSelector);
   });
+
+  it('adds its tolerations, and leaves none that a wider one makes needless', async () => {
+    const h = await start();
+    const wide = { operator: 'Exists', effect: 'NoExecute' };
+    const other = { key: 'a', operator: 'Exists', effect: 'NoSchedule' };
+    const runtimeClass = {
+      metadata: { name: 'a' },
+      handler: 'a',
+      scheduling: { tolerations: [wide, other] },
+    };
+    await h.must('POST', '/apis/node.k8s.io/v1/runtimeclasses', runtimeClass);
+    await h.must('POST', '/api/v1/namespaces/default/serviceaccounts', { metadata: { name: 'default' } });
+    const tolerations = [{ ...wide, key: 'b', tolerationSeconds: 5 }, other];
+    const made = await h.must('POST', pods, pod('p', { spec: { runtimeClassName: 'a', tolerations } }));
+    expect(made['spec'].tolerations).toEqual([other, wide]);
+  });
 });
 
 describe('ResourceQuota', () => {

@@ -1,4 +1,5 @@
 import { equalJson } from '../../api/json.ts';
+import { withoutNeedless } from '../../api/toleration.ts';
 import type { ApiObject, Pod, ResourceList, Toleration } from '../../api/types.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
 import { makesPod, refusal, specOf } from './requests.ts';
@@ -90,9 +91,9 @@ function scheduling(
       throw refusal(request, why);
     }
   }
-  const added = (where?.tolerations ?? []).filter((one) => !given.some((other) => equalJson(one, other)));
+  const tolerations = where === undefined ? [] : withoutNeedless([...given, ...(where.tolerations ?? [])]);
   return {
     ...(Object.keys(selector).length > 0 && { nodeSelector: { ...nodeSelector, ...selector } }),
-    ...(added.length > 0 && { tolerations: [...given, ...added] }),
+    ...(tolerations.length > 0 && { tolerations }),
   };
 }
