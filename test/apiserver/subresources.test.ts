@@ -128,6 +128,14 @@ describe('scale', () => {
     await h.must('POST', controllers, controller);
   });
 
+  it.each([
+    [{ labels: { 'a b': 'c' } }, 422],
+    [{ finalizers: ['plain'] }, 422],
+    [{ uid: 'other' }, 409],
+  ])('with %j in its metadata is refused', async (metadata, status) => {
+    expect((await h.patch(`${controllers}/web/scale`, { metadata })).status).toBe(status);
+  });
+
   it('shows and sets the replicas', async () => {
     const scale = await h.must('GET', `${controllers}/web/scale`);
     expect(scale).toMatchObject({

@@ -1,9 +1,12 @@
 import { columnDescription } from '../../api/schema/column-descriptions.ts';
-import { badRequest, internal, invalid } from '../../api/errors.ts';
+import { badRequest, conflict, internal, invalid } from '../../api/errors.ts';
+import { FieldErrors } from '../../api/field-errors.ts';
 import { mapOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
 import { sinceText } from '../../api/kinds/cells.ts';
 import { ownersAfterScale, ownersOfScale } from '../../api/managed/scale-owners.ts';
+import { dnsSubdomainProblems } from '../../api/names.ts';
+import { validateObjectMeta } from '../../api/object-meta.ts';
 import { apiVersionOf } from '../../api/resource.ts';
 import type { Scaling } from '../../api/resource.ts';
 import type { Tabular } from '../../api/table.ts';
@@ -14,6 +17,8 @@ import type { SubresourceHandler } from './subresources.ts';
 
 /** Stands for replicas that a custom resource does not have, so that a patch that says none is told from one that says 0. */
 const unset = -(2 ** 31);
+
+const metaRules = { namespaced: true, nameProblems: dnsSubdomainProblems };
 
 /** How many there should be, apart from everything else (autoscaling/v1 Scale). */
 export const scale: SubresourceHandler = async (call, kind) => {
@@ -45,17 +50,21 @@ export const scale: SubresourceHandler = async (call, kind) => {
       // Absent is 0, as Go's decoder has it.
       const replicas = (wanted as Partial<Scale>).spec?.replicas ?? 0;
       if (replicas === unset && lacksReplicas(scaled)) throw badRequest(`${field} cannot be empty`);
-      if (replicas < 0) {
-        const detail = 'must be greater than or equal to 0';
-        throw invalid(kind, call.name, [
-          { type: 'Invalid', field: 'spec.replicas', value: replicas, detail },
-        ]);
-      }
+      const errors = new FieldErrors();
+      // Nothing of the metadata is kept, but Kubernetes' own kinds check it all the same.
+      if (registry.resource.isCustom !== true) errors.addAll(validateObjectMeta(mapOf(wanted), metaRules));
+      errors.notNegative('spec.replicas', replicas);
+      if (errors.list.length > 0) throw invalid(kind, call.name, errors.list);
       const {
         uid = '',
         resourceVersion = scaled.metadata.resourceVersion,
         managedFields: scalers = [],
       } = wanted.metadata as Partial<ApiObject['metadata']>;
+      if (uid !== '' && uid !== scaled.metadata.uid) {
+        const { group, resource } = registry.resource;
+        const why = `Precondition failed: UID in precondition: ${uid}, UID in object meta: ${scaled.metadata.uid}`;
+        throw conflict({ group, resource: `${resource}/scale` }, call.name, why);
+      }
       const managedFields = ownersAfterScale(
         owners,
         scalers,
@@ -65,7 +74,7 @@ export const scale: SubresourceHandler = async (call, kind) => {
       const result = withValueAt(scaled as unknown as JsonMap, scaling.specReplicas, replicas);
       return {
         ...result,
-        metadata: { ...scaled.metadata, uid, resourceVersion, managedFields },
+        metadata: { ...scaled.metadata, resourceVersion, managedFields },
       } as ApiObject;
     },
     { ...call.writeOptions, subresource: 'scale', owners: 'given', view: viewOf(scaling) },
