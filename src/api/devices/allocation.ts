@@ -74,6 +74,20 @@ function checkDeviceName(device: JsonMap, path: string, errors: FieldErrors): vo
   checkDriverName(textOf(device['driver']), `${path}.driver`, errors);
   checkPoolName(textOf(device['pool']), `${path}.pool`, errors);
   errors.problems(`${path}.device`, name, dnsLabelProblems(name));
+  const { shareID } = device;
+  if (typeof shareID === 'string') errors.problems(`${path}.shareID`, shareID, uuidProblems(shareID));
+}
+
+/** Go reads UUIDs in four forms, each of its own length; only the usual one will do. */
+function uuidProblems(text: string): readonly string[] {
+  if (/^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(text)) return [];
+  const length = utf8Length(text);
+  if (![32, 36, 38, 45].includes(length)) return [`error validating uid: invalid UUID length: ${length}`];
+  if (!/^[\da-f]{32}$|[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/i.test(text))
+    return ['error validating uid: invalid UUID format'];
+  return [
+    'uid must be in RFC 4122 normalized form, `xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx` with lowercase hexadecimal characters',
+  ];
 }
 
 function checkAllocation(allocation: JsonMap, names: ReadonlySet<string>, errors: FieldErrors): void {

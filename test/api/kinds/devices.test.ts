@@ -84,6 +84,13 @@ describe('claims', () => {
       'status.devices[0]: Invalid value: "d.io/p/g": must be an allocated device in the claim',
       'status.reservedFor: Forbidden: may not be specified when `allocated` is not set',
     ]);
+    const shared = (shareID: string): readonly string[] =>
+      refusals({ allocation: { devices: { results: [{ request: 'r', ...device, shareID }] } } });
+    expect(shared('abcdef01-2345-6789-abcd-ef0123456789')).toEqual([]);
+    expect(shared('ABCDEF01-2345-6789-abcd-ef0123456789')).toEqual([
+      expect.stringContaining('normalized form'),
+    ]);
+    expect(shared('a')).toEqual([expect.stringContaining('invalid UUID length: 1')]);
     const changed = { devices: { results: [{ request: 'r', ...device, device: 'h' }] } };
     expect(refusals({ allocation: changed }, withStatus({ allocation }))).toHaveLength(1);
   });
