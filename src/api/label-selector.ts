@@ -22,27 +22,31 @@ export function checkLabelSelector(selector: unknown, field: string, errors: Fie
   if (!isMap(selector)) return;
   checkLabels(selector['matchLabels'], `${field}.matchLabels`, errors);
   for (const [index, item] of listOf(selector['matchExpressions']).entries()) {
-    checkRequirement(mapOf(item), `${field}.matchExpressions[${index}]`, errors);
+    const [requirement, path] = [mapOf(item), `${field}.matchExpressions[${index}]`];
+    if (!hasKnownOperator(requirement))
+      errors.invalid(`${path}.operator`, 'not a valid selector operator', requirement['operator']);
+    checkLabelRequirement(requirement, path, errors);
   }
 }
 
-function checkRequirement(requirement: JsonMap, field: string, errors: FieldErrors): void {
-  const values = listOf(requirement['values']);
-  const { operator } = requirement;
-  if (operator === 'In' || operator === 'NotIn') {
-    if (values.length === 0)
-      errors.required(`${field}.values`, "must be specified when `operator` is 'In' or 'NotIn'");
-  } else if (operator === 'Exists' || operator === 'DoesNotExist') {
-    if (values.length > 0)
-      errors.forbidden(
-        `${field}.values`,
-        "may not be specified when `operator` is 'Exists' or 'DoesNotExist'",
-      );
-  } else {
-    errors.invalid(`${field}.operator`, 'not a valid selector operator', operator);
-  }
+export function hasKnownOperator({ operator }: JsonMap): boolean {
+  return ['In', 'NotIn', 'Exists', 'DoesNotExist'].includes(textOf(operator));
+}
+
+/** Whether a requirement has values if its operator takes some, and only then. */
+export function checkValueCount({ operator, values }: JsonMap, field: string, errors: FieldErrors): void {
+  const isEmpty = listOf(values).length === 0;
+  if (isEmpty && (operator === 'In' || operator === 'NotIn'))
+    errors.required(`${field}.values`, "must be specified when `operator` is 'In' or 'NotIn'");
+  if (!isEmpty && (operator === 'Exists' || operator === 'DoesNotExist'))
+    errors.forbidden(`${field}.values`, "may not be specified when `operator` is 'Exists' or 'DoesNotExist'");
+}
+
+/** All but whether its operator is known. */
+export function checkLabelRequirement(requirement: JsonMap, field: string, errors: FieldErrors): void {
+  checkValueCount(requirement, field, errors);
   errors.problems(`${field}.key`, requirement['key'], qualifiedNameProblems(textOf(requirement['key'])));
-  for (const [index, value] of values.map(textOf).entries()) {
+  for (const [index, value] of listOf(requirement['values']).map(textOf).entries()) {
     errors.problems(`${field}.values[${index}]`, value, labelValueProblems(value));
   }
 }

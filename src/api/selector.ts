@@ -257,7 +257,7 @@ export function fieldRequirementsOf(text: string): readonly FieldRequirement[] {
   return requirements.ok ? requirements.value : [];
 }
 
-function parseFieldRequirements(text: string): Result<FieldRequirement[], string> {
+export function parseFieldRequirements(text: string): Result<FieldRequirement[], string> {
   const requirements: FieldRequirement[] = [];
   for (const term of splitTerms(text).toSorted()) {
     const match = /!=|==?/.exec(term);

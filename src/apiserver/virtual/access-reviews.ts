@@ -2,11 +2,10 @@ import { badRequest, invalid } from '../../api/errors.ts';
 import type { FieldError } from '../../api/field-error.ts';
 import { isMap, listOf, mapOf, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
-import { fieldRequirementsOf } from '../../api/selector.ts';
-import type { FieldRequirement } from '../../api/selector.ts';
 import type { User } from '../authentication/user.ts';
 import type { Authorization } from '../authorization/authorization.ts';
 import type { Attributes } from '../authorization/authorizer.ts';
+import { selectorProblems, selectorsOf } from './review-selectors.ts';
 import { askedResource } from './virtual-resource.ts';
 import type { Question, AskedResource } from './virtual-resource.ts';
 
@@ -100,7 +99,7 @@ function attributesIn(
     };
   }
   const asked = spec['resourceAttributes'];
-  const { requirements, ignored } = selectorOf(mapOf(asked['fieldSelector']));
+  const { requirements, error } = selectorsOf(asked);
   const attributes: Attributes = {
     type: 'resource',
     user,
@@ -113,28 +112,7 @@ function attributesIn(
     name: text(asked, 'name'),
     fieldSelector: requirements,
   };
-  const partially = requirements.length > 0 ? 'partially ' : '';
-  const error = ignored ? `spec.resourceAttributes.fieldSelector ${partially}ignored due to parse error` : '';
   return { attributes, error };
-}
-
-function selectorOf(selector: JsonMap): {
-  readonly requirements: readonly FieldRequirement[];
-  readonly ignored: boolean;
-} {
-  const raw = textOf(selector['rawSelector']);
-  const given = listOf(selector['requirements']).map(mapOf);
-  if (given.length === 0) {
-    const requirements = fieldRequirementsOf(raw);
-    return { requirements, ignored: raw !== '' && requirements.length === 0 };
-  }
-  const requirements = given.flatMap(({ key, operator, values }): FieldRequirement[] => {
-    const [value, ...more] = listOf(values);
-    const isKnown = operator === 'In' || operator === 'NotIn';
-    if (!isKnown || value === undefined || more.length > 0) return [];
-    return [{ field: textOf(key), negated: operator === 'NotIn', value: textOf(value) }];
-  });
-  return { requirements, ignored: requirements.length < given.length };
 }
 
 function attributesProblems(object: JsonMap): FieldError[] {
@@ -143,7 +121,8 @@ function attributesProblems(object: JsonMap): FieldError[] {
     const detail = 'cannot be specified in combination with resourceAttributes';
     return [pathProblem(nonResourceAttributes, detail)];
   }
-  if (isMap(resourceAttributes) || isMap(nonResourceAttributes)) return [];
+  if (isMap(resourceAttributes)) return [...selectorProblems(resourceAttributes)];
+  if (isMap(nonResourceAttributes)) return [];
   const detail = 'exactly one of nonResourceAttributes or resourceAttributes must be specified';
   return [{ type: 'Invalid', field: 'spec.resourceAttributes', value: null, detail }];
 }

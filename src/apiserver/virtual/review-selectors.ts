@@ -1,0 +1,78 @@
+import type { FieldError } from '../../api/field-error.ts';
+import { FieldErrors } from '../../api/field-errors.ts';
+import { isMap, listOf, mapOf, textOf } from '../../api/json.ts';
+import type { JsonMap } from '../../api/json.ts';
+import { checkLabelRequirement, checkValueCount, hasKnownOperator } from '../../api/label-selector.ts';
+import { parseFieldRequirements, parseLabelSelector } from '../../api/selector.ts';
+import type { FieldRequirement } from '../../api/selector.ts';
+
+/** The selectors in the `resourceAttributes` of an access review: each is a text or a list of requirements. */
+
+const place = 'spec.resourceAttributes';
+
+/** Operators that nobody knows are none: a newer client may ask an older server. */
+export function selectorProblems(attributes: JsonMap): readonly FieldError[] {
+  const errors = new FieldErrors();
+  const checks = { fieldSelector: checkFieldRequirement, labelSelector: checkLabelRequirement };
+  for (const [name, check] of Object.entries(checks)) {
+    if (!isMap(attributes[name])) continue;
+    const { raw, given } = partsOf(attributes[name]);
+    const field = `${place}.${name}`;
+    if (raw !== '' && given.length > 0)
+      errors.invalid(`${field}.rawSelector`, 'may not specified at the same time as requirements', raw);
+    if (raw === '' && given.length === 0)
+      errors.required(
+        `${field}.requirements`,
+        `when ${field} is specified, requirements or rawSelector is required`,
+      );
+    for (const [index, one] of given.entries()) check(one, `${field}.requirements[${index}]`, errors);
+  }
+  return errors.list;
+}
+
+function checkFieldRequirement(requirement: JsonMap, field: string, errors: FieldErrors): void {
+  if (textOf(requirement['key']) === '') errors.required(`${field}.key`, 'must be specified');
+  checkValueCount(requirement, field, errors);
+}
+
+/** What is asked of fields. `error` tells what of the selectors was not understood: it counts as not being there. */
+export function selectorsOf(attributes: JsonMap): {
+  readonly requirements: readonly FieldRequirement[];
+  readonly error: string;
+} {
+  const [fields, labels] = [partsOf(attributes['fieldSelector']), partsOf(attributes['labelSelector'])];
+  const parsed = parseFieldRequirements(fields.raw);
+  const understood = fields.given.flatMap(fieldRequirementOf);
+  const complaints = [
+    ...ignored('fieldSelector', parsed.ok, understood, fields.given),
+    ...ignored(
+      'labelSelector',
+      parseLabelSelector(labels.raw).ok,
+      labels.given.filter(hasKnownOperator),
+      labels.given,
+    ),
+  ];
+  return { requirements: [...(parsed.ok ? parsed.value : []), ...understood], error: complaints.join('; ') };
+}
+
+function fieldRequirementOf({ key, operator, values }: JsonMap): FieldRequirement[] {
+  const [value, ...more] = listOf(values);
+  const isKnown = operator === 'In' || operator === 'NotIn';
+  if (!isKnown || value === undefined || more.length > 0) return [];
+  return [{ field: textOf(key), negated: operator === 'NotIn', value: textOf(value) }];
+}
+
+function ignored(
+  name: string,
+  isParsed: boolean,
+  understood: readonly unknown[],
+  given: readonly unknown[],
+): string[] {
+  if (isParsed && understood.length === given.length) return [];
+  return [`${place}.${name} ${understood.length > 0 ? 'partially ' : ''}ignored due to parse error`];
+}
+
+function partsOf(selector: unknown): { readonly raw: string; readonly given: readonly JsonMap[] } {
+  const { rawSelector, requirements } = mapOf(selector);
+  return { raw: textOf(rawSelector), given: listOf(requirements).map(mapOf) };
+}
