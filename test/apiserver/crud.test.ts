@@ -251,3 +251,9 @@ describe('patches', () => {
     expect([apply.status, apply.json['message']]).toEqual([415, '415: Unsupported Media Type']);
   });
 });
+
+it('a key of a Secret that has no value has an empty one', async () => {
+  const h = await Harness.start();
+  const secret = { metadata: { name: 'a' }, data: { b: null } };
+  expect((await h.must('POST', '/api/v1/namespaces/default/secrets', secret))['data']).toEqual({ b: '' });
+});

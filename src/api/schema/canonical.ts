@@ -260,7 +260,8 @@ class Walk {
   }
 
   #element(type: FieldType, item: unknown, step: string | number, owner: string, known: unknown): unknown {
-    if (item === null) return zeroOf(type);
+    // No bytes come out of the real server's store as empty ones.
+    if (item === null) return type.kind === 'scalar' && type.scalar === 'bytes' ? '' : zeroOf(type);
     if (item === known && item !== undefined) return item;
     this.#path.push(step);
     const result = this.#value(type, item, owner, known);
