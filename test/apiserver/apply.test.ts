@@ -440,3 +440,15 @@ it('who replaces a DaemonSet without the count of its templates owns that count'
   const { metadata } = await h.must('PUT', `${path}/a/status`, body);
   expect(metadata.annotations).toEqual(replaced.json['metadata'].annotations);
 });
+
+it('a null that is applied is no default in a key, and an empty text in the annotation of kubectl', async () => {
+  const path = '/api/v1/namespaces/default/services/a';
+  const lastApplied = 'kubectl.kubernetes.io/last-applied-configuration';
+  const spec = { ports: [{ port: 80, protocol: null }] };
+  const body = { apiVersion: 'v1', kind: 'Service', metadata: { name: 'a', annotations: { a: null } }, spec };
+  const made = await apply(path, body, 'fieldManager=kubectl');
+  expect(ownersOf(made)).toEqual([expect.stringContaining(String.raw`\"protocol\":null}`)]);
+  await h.patch(path, { metadata: { annotations: { [lastApplied]: '{}' } } });
+  const again = await apply(path, { ...body, spec: { ports: [{ port: 80 }] } }, 'fieldManager=kubectl');
+  expect(again.json['metadata'].annotations[lastApplied]).toContain('"annotations":{"a":""}');
+});

@@ -126,10 +126,12 @@ function lastAppliedOf(object: JsonMap): string {
   return textOf(mapOf(mapOf(object['metadata'])['annotations'])[lastAppliedAnnotation]);
 }
 
+/** The annotations have been through a map of texts by then, which knows no null. */
 function withoutLastApplied(object: JsonMap): JsonMap {
-  const metadata = mapOf(object['metadata']);
-  if (!isMap(metadata['annotations'])) return object;
-  const { [lastAppliedAnnotation]: _, ...annotations } = metadata['annotations'];
+  const { annotations: given, ...metadata } = mapOf(object['metadata']);
+  if (!isMap(given)) return { ...object, metadata };
+  const { [lastAppliedAnnotation]: _, ...others } = given;
+  const annotations = Object.fromEntries(Object.entries(others).map(([key, value]) => [key, value ?? '']));
   return { ...object, metadata: { ...metadata, annotations } };
 }
 

@@ -71,7 +71,7 @@ function stepper(type: ListType): (item: unknown) => string | undefined {
     if (!isMap(item)) return undefined;
     let text = '';
     for (const { name, text: before, otherwise } of keys) {
-      const value = item[name] ?? otherwise;
+      const value = item[name] === undefined ? otherwise : item[name];
       if (value !== undefined) text += `${text === '' ? '' : ','}${before}${JSON.stringify(value)}`;
     }
     return text === '' ? undefined : `k:{${text}}`;
