@@ -452,3 +452,19 @@ it('a null that is applied is no default in a key, and an empty text in the anno
   const again = await apply(path, { ...body, spec: { ports: [{ port: 80 }] } }, 'fieldManager=kubectl');
   expect(again.json['metadata'].annotations[lastApplied]).toContain('"annotations":{"a":""}');
 });
+
+it('who has applied replicas to a scale keeps them as long as he applies anything to it', async () => {
+  const selector = { matchLabels: { app: 'web' } };
+  await h.must(
+    'POST',
+    deployments,
+    deployment({ selector, template: template([{ name: 'c', image: 'i' }]) }),
+  );
+  const scale = (spec: Json): Promise<Answer> =>
+    apply(`${deployments}/web/scale`, { ...deployment(spec), apiVersion: 'autoscaling/v1', kind: 'Scale' });
+  await scale({ replicas: 1 });
+  await scale({});
+  expect(ownersOf(await h.get(`${deployments}/web`))).toContain(
+    'me Apply/scale: {"f:spec":{"f:replicas":{}}}',
+  );
+});

@@ -33,9 +33,7 @@ export function ownersAfterScale(
   const steps = stepsOf(path);
   const replicas = new FieldSet();
   replicas.insert(steps);
-  const owners = new Map(
-    scale.filter((entry) => fieldsOf(entry).has(inScaleStep)).map((entry) => [identityOf(entry), entry]),
-  );
+  const owners = new Map(scale.map((entry) => [identityOf(entry), entry]));
   const result: ManagedFieldsEntry[] = [];
   for (const entry of entries) {
     const fields = fieldsOf(entry);
@@ -48,7 +46,8 @@ export function ownersAfterScale(
   }
   // Whoever is new here comes without the time of his write, as on the real server.
   for (const { time: _, ...entry } of owners.values()) {
-    result.push({ ...entry, apiVersion, fieldsV1: replicas.toFieldsV1() });
+    if (fieldsOf(entry).has(inScaleStep))
+      result.push({ ...entry, apiVersion, fieldsV1: replicas.toFieldsV1() });
   }
   return sorted(result);
 }
