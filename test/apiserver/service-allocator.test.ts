@@ -125,6 +125,14 @@ describe('services with addresses of two families', () => {
     expect(await refusalOf({ ipFamilies: ['IPv4'] })).toMatch(/to release the secondary IP family$/);
   });
 
+  it('are not single-stack, not even without address and selector', async () => {
+    const h = await Harness.start({ serviceCidrs });
+    const spec = { clusterIP: 'None', ipFamilyPolicy: 'SingleStack', ipFamilies: ['IPv4', 'IPv6'] };
+    expect((await h.call('POST', services, service('a', spec))).text).toContain(
+      'when multiple IP families are specified',
+    );
+  });
+
   it('come from ranges that are added while the server runs', async () => {
     const h = await Harness.start({ serviceCidrs: ['10.9.0.0/30'] });
     await h.must('POST', services, service('a'));

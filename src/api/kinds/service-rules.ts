@@ -173,15 +173,15 @@ function checkConfigured(
   configured: readonly string[],
   errors: FieldErrors,
 ): void {
-  if (isHeadless(spec) && Object.keys(mapOf(spec['selector'])).length === 0) return;
   const policy = spec['ipFamilyPolicy'];
+  for (const [list, items] of Object.entries({ clusterIPs: 'cluster IPs', ipFamilies: 'IP families' })) {
+    if (policy !== 'SingleStack' || listOf(spec[list]).length !== 2) continue;
+    const detail = `must be 'RequireDualStack' or 'PreferDualStack' when multiple ${items} are specified`;
+    errors.invalid('spec.ipFamilyPolicy', detail, policy);
+  }
+  if (isHeadless(spec) && Object.keys(mapOf(spec['selector'])).length === 0) return;
   if (policy === 'RequireDualStack' && configured.length < 2) {
     errors.invalid('spec.ipFamilyPolicy', 'this cluster is not configured for dual-stack services', policy);
-  }
-  for (const list of ['clusterIPs', 'ipFamilies']) {
-    if (policy !== 'SingleStack' || listOf(spec[list]).length !== 2) continue;
-    const detail = `must be RequireDualStack or PreferDualStack when multiple '${list}' are specified`;
-    errors.invalid('spec.ipFamilyPolicy', detail, policy);
   }
   for (const [index, family] of families.entries()) {
     if (/^IPv[46]$/.test(family) && !configured.includes(family))
