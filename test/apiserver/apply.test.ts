@@ -468,3 +468,16 @@ it('who has applied replicas to a scale keeps them as long as he applies anythin
     'me Apply/scale: {"f:spec":{"f:replicas":{}}}',
   );
 });
+
+it('an apply that changes nothing but its time is written if that moves it behind another one', async () => {
+  const path = `${configMaps}/a`;
+  const first = configMap('a', { x: '1' }, { finalizers: [] });
+  await apply(path, first);
+  await h.platform.clock.advance(2_000);
+  await apply(path, configMap('a', { y: '1' }), 'fieldManager=other');
+  await h.platform.clock.advance(2_000);
+  expect(ownersOf(await apply(path, first))).toEqual([
+    expect.stringMatching(/^other/),
+    expect.stringMatching(/^me/),
+  ]);
+});

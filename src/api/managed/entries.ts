@@ -116,12 +116,13 @@ function compareTimes(a: ManagedFieldsEntry, b: ManagedFieldsEntry): number {
   return compareStrings(a.time ?? '', b.time ?? '');
 }
 
-/** `object` with the entries of `live`, if its own differ from them in nothing but times, and do in those. */
+/** `object` with the entries of `live`, if its own differ from them in times, and in nothing else: not in their order. */
 export function withTimesOf(object: JsonMap, live: JsonMap): JsonMap {
   const [now, before] = [entriesOf(object), entriesOf(live)];
   if (now.length !== before.length || equalJson(now, before)) return object;
-  const known = new Map(before.map((entry) => [identityOf(entry), { ...entry, time: '' }]));
-  const isSame = now.every((entry) => equalJson({ ...entry, time: '' }, known.get(identityOf(entry))));
+  const isSame = now.every((entry, index) =>
+    equalJson({ ...entry, time: '' }, { ...before[index], time: '' }),
+  );
   return isSame ? withEntries(object, before) : object;
 }
 
