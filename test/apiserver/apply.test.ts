@@ -255,6 +255,12 @@ describe('managed fields', () => {
     expect(json['metadata'].managedFields).toEqual([managedFields[1], managedFields[0]]);
   });
 
+  it('are not written for their times alone', async () => {
+    const made = await h.must('POST', configMaps, configMap('m', { x: '1' }));
+    const managedFields = [{ ...made['metadata'].managedFields[0], time: '2001-01-01T00:00:00Z' }];
+    expect((await h.patch(`${configMaps}/m`, { metadata: { managedFields } })).json).toEqual(made);
+  });
+
   it('keep ten updaters apart and fold the oldest', async () => {
     await h.must('POST', `${configMaps}?fieldManager=m0`, configMap('m', { k0: '1' }));
     let last: Answer | undefined;

@@ -281,12 +281,16 @@ export class Registry {
     }
   }
 
-  /** What the store cannot see by comparing bytes: all that is new is the time of an apply, or the order of a custom resource's keys. */
+  /** What the store cannot see by comparing bytes: all that is new is a manager's time, or the order of a custom resource's keys. */
   #isUnchanged(object: ApiObject, current: ApiObject, owners: Owners): boolean {
     const [now, live] = [object as unknown as JsonMap, current as unknown as JsonMap];
-    const timeless = owners === 'given' ? withTimesOf(now, live) : now;
+    const timeless = withTimesOf(now, live);
     if (this.resource.isCustom === true) return equalJson(timeless, live);
-    return timeless !== now && this.#storage.isSame(timeless as unknown as ApiObject, current);
+    if (timeless === now) return false;
+    // Most updates renew a time: they are not encoded twice for it.
+    return owners === 'given'
+      ? this.#storage.isSame(timeless as unknown as ApiObject, current)
+      : equalJson(timeless, live);
   }
 
   async #modify(
