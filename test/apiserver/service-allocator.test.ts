@@ -223,3 +223,12 @@ it('a balancer that wants no node ports can give them back', async () => {
   await h.patch(`${services}/a`, { spec: { allocateLoadBalancerNodePorts: false, ports: [{ port: 80 }] } });
   expect((await h.call('POST', services, service('b', { type: 'NodePort', ports }))).status).toBe(201);
 });
+
+it('the address of a balancer has its mode by default only for who says that it is a balancer', async () => {
+  const h = await Harness.start();
+  const made = await h.must('POST', services, service('a', { type: 'LoadBalancer' }));
+  const status = { loadBalancer: { ingress: [{ ip: '192.0.2.1' }] } };
+  const write = async (sent: Json) => (await h.call('PUT', `${services}/a/status`, { ...sent, status })).text;
+  expect(await write(service('a'))).toContain('ipMode: Required value');
+  expect(await write(made)).toContain('"ipMode":"VIP"');
+});

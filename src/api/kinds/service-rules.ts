@@ -337,6 +337,11 @@ export function balancerStatusProblems(service: JsonMap, old: JsonMap): FieldErr
     return errors;
   }
   checkBalancerStatus(status, errors);
+  // The default is given by the type that was sent, which is not the one that is kept.
+  eachAt(ingress, 'status.loadBalancer.ingress', ({ ip, ipMode }, field) => {
+    if (isBalanced && textOf(ip) !== '' && ipMode === undefined)
+      errors.required(`${field}.ipMode`, 'must be specified when `ip` is set');
+  });
   return errors;
 }
 

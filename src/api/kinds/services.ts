@@ -68,7 +68,8 @@ function defaultService(service: JsonMap): JsonMap {
   if (isExternal(result)) result['externalTrafficPolicy'] ??= 'Cluster';
   if (result['type'] === 'LoadBalancer') result['allocateLoadBalancerNodePorts'] ??= true;
   if (result['type'] !== 'ExternalName') result['internalTrafficPolicy'] ??= 'Cluster';
-  return withParts(service, { spec: result, ...defaultBalancerStatus(service['status']) });
+  const status = result['type'] === 'LoadBalancer' && defaultBalancerStatus(service['status']);
+  return withParts(service, { spec: result, ...status });
 }
 
 function isFilled(value: unknown): boolean {
