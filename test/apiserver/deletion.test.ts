@@ -275,3 +275,11 @@ it.each(['uid', 'resourceVersion'])('a %s in the query is a precondition too', a
   expect((await h.call('DELETE', `${configMaps}/a?${field}=1`)).status).toBe(409);
   await h.must('DELETE', `${configMaps}/a?${field}=${metadata[field]}`);
 });
+
+it('a pod that waited only for its dependents is shown as it was when a second DELETE ends it', async () => {
+  const h = await Harness.start();
+  await h.must('POST', pods, pod('p'));
+  await h.must('DELETE', `${pods}/p?propagationPolicy=Foreground`);
+  const { metadata } = await h.must('DELETE', `${pods}/p?propagationPolicy=Background`);
+  expect(metadata.finalizers).toEqual(['foregroundDeletion']);
+});

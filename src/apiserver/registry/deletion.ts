@@ -44,9 +44,10 @@ export function decideDeletion(
   const marked = isMarked(current)
     ? shortened(cascading, asked ?? hadSeconds, nowMillis)
     : mark(cascading, resource, Math.min(wantedSeconds, graceSecondsMax), nowMillis);
-  // What knows no grace goes as it was.
-  if (isDoomed(marked))
-    return { type: 'delete', object: resource.strategy.gracefulDeletion ? marked : current };
+  // What knows no grace, or has none left to lose, goes as it was.
+  const losesGrace =
+    resource.strategy.gracefulDeletion !== undefined && (!isMarked(current) || hadSeconds > 0);
+  if (isDoomed(marked)) return { type: 'delete', object: losesGrace ? marked : current };
   return marked === current ? { type: 'keep' } : { type: 'write', object: marked };
 }
 
