@@ -34,7 +34,7 @@ export interface Answer {
 export interface ApiServerOptions {
   /** Who serves; default drydock. The store is drydock's either way. */
   readonly flavour?: Flavour;
-  /** More flags, as on the command line. */
+  /** More flags, as on the command line; they take the place of the usual ones of their names. */
   readonly flags?: readonly string[];
 }
 
@@ -187,7 +187,9 @@ export class ApiServerProcess {
       'authorization-mode': 'Node,RBAC',
       'allow-privileged': true,
     };
-    const own = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
+    const own = Object.entries(flags)
+      .filter(([flag]) => !more.some((one) => one.startsWith(`--${flag}=`)))
+      .map(([flag, value]) => `--${flag}=${value}`);
     // The real one refuses to publish an address of the loopback as the Service `kubernetes`.
     if (flavour === 'kubernetes')
       own.push('--advertise-address=127.0.0.1', '--endpoint-reconciler-type=none');

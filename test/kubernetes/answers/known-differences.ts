@@ -3,13 +3,15 @@ import type { Difference } from './comparison.ts';
 /** Statements that match `says` may differ in answers to questions that match `question`. */
 type Rule = readonly [question: RegExp, says: RegExp];
 
+/** By their reasons. docs/compatibility.md tells them to users. */
+export type Known = Readonly<Record<string, readonly Rule[]>>;
+
 const any = /^/;
 /** Never matches `accepted`: both have to refuse. */
 const wording = /^[45]\d\d /;
 const owners = /^\.metadata\.(managedFields|generation)/;
 
-/** By their reasons. docs/compatibility.md tells them to users. */
-const known: Readonly<Record<string, readonly Rule[]>> = {
+const ofSingleRequests: Known = {
   'taken for changes between 1.34, which is asked, and 1.36, which drydock was written after': [
     [/schedulingGroup|serviceAccountTokenInSecrets|restartPolicyRules/, any],
     [/CSIDriver/, /serviceAccountTokenInSecrets/],
@@ -79,10 +81,6 @@ const known: Readonly<Record<string, readonly Rule[]>> = {
     ],
   ],
   'drydock falls short': [
-    [
-      /^(force|merge) Service spec\.ipFamilies\.0|shareID = ""/,
-      /^accepted|secondary IP family|error validating uid/,
-    ],
     [/Pod spec\.containers\.0\.env =|ServiceAccount secrets|metadata\.managedFields\.0/, owners],
     [/CustomResourceDefinition (status|spec\.conversion\.webhook)/, /^\.(metadata|status\.storedVersions)/],
   ],
@@ -98,7 +96,7 @@ const lastWords: readonly RegExp[] = [
 ];
 
 /** What is left of a difference when all that is known is taken away. */
-export function unexplained({ question, real, ours }: Difference): Difference {
+export function unexplained({ question, real, ours }: Difference, known = ofSingleRequests): Difference {
   if (real.some((line) => lastWords.some((words) => words.test(line))))
     return { question, real: [], ours: [] };
   const rules = Object.values(known)

@@ -6,6 +6,7 @@ const chance: readonly (readonly [RegExp, string])[] = [
   [/[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/g, 'UID'],
   [/20(?!0)\d\d-\d\d-\d\dT[\d:.]+Z/g, 'NOW'],
   [/10\.96\.\d+\.\d+/g, 'CLUSTER-IP'],
+  [/fd00:10:96::[\da-f]*/g, 'CLUSTER-IPV6'],
   [/\b3[0-2]\d{3}\b/g, 'NODE-PORT'],
   [/(?<=resourceVersion(?: = |":)")\d+/g, 'REVISION'],
   [/(?<=X509SHA256=)\w+/g, 'HASH'],
@@ -44,7 +45,7 @@ export function valuesOf(value: unknown, path: string): readonly string[] {
   // Managers are in the order of their times.
   const nameOf = (key: string, item: unknown): string =>
     path.endsWith('.managedFields')
-      ? textOf(mapOf(item)['manager']) + textOf(mapOf(item)['subresource'])
+      ? ['manager', 'operation', 'subresource'].map((name) => textOf(mapOf(item)[name])).join('')
       : key;
   return entries.flatMap(([key, item]) => valuesOf(item, `${path}.${nameOf(key, item)}`));
 }

@@ -1,0 +1,63 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+
+import { equalJson } from '../../../src/api/json.ts';
+import { ApiServerProcess } from '../../e2e/apiserver-process.ts';
+import { isThorough } from '../../thorough.ts';
+import { unexplained } from '../answers/known-differences.ts';
+import { kubernetesIsHere } from '../programs.ts';
+import { historyOf, type Chapter } from './history.ts';
+import { known } from './known-differences.ts';
+import { wishes } from './wishes.ts';
+
+const historiesOfEachKind = 20;
+const stepsMax = 20;
+
+function saidOnlyIn({ answer, state }: Chapter, other: Chapter): readonly string[] {
+  const shared = new Set([...other.answer, ...other.state]);
+  return [...answer, ...state].filter((line) => !shared.has(line));
+}
+
+describe.skipIf(!isThorough || !kubernetesIsHere('NO history is compared with a running kube-apiserver’s'))(
+  'an object that several managers write has the same history in a real kube-apiserver',
+  () => {
+    let real: ApiServerProcess;
+    let ours: ApiServerProcess;
+    const counts = { steps: 0, parted: 0 };
+
+    beforeAll(async () => {
+      const flags = [
+        '--disable-admission-plugins=ServiceAccount',
+        '--service-cluster-ip-range=10.96.0.0/16,fd00:10:96::/112',
+      ];
+      ours = await ApiServerProcess.start({ flags });
+      real = await ApiServerProcess.start({ flavour: 'kubernetes', flags });
+    }, 150_000);
+
+    afterAll(async () => {
+      console.log(`${counts.steps} steps; ${counts.parted} histories ended early, at a known difference`);
+      await Promise.all([real?.close(), ours?.close()]);
+    }, 90_000);
+
+    it.for(wishes)('if it is a $resource.kind', { timeout: 300_000 }, async (wish) => {
+      for (let seed = 0; seed < historiesOfEachKind; seed++) {
+        const name = `${wish.name}-${seed}`;
+        const [theirs, mine] = [historyOf(real, { ...wish, name }), historyOf(ours, { ...wish, name })];
+        for (let step = 0; step < stepsMax; step++) {
+          const [{ value: one }, { value: other }] = await Promise.all([theirs.next(), mine.next()]);
+          const { question } = one;
+          const difference = { question, real: saidOnlyIn(one, other), ours: saidOnlyIn(other, one) };
+          expect(unexplained(difference, known), `${name}, step ${step}`).toEqual({
+            question,
+            real: [],
+            ours: [],
+          });
+          counts.steps++;
+          if (equalJson(one.state.toSorted(), other.state.toSorted())) continue;
+          // Of different objects all that follows would differ.
+          counts.parted++;
+          break;
+        }
+      }
+    });
+  },
+);

@@ -1,0 +1,121 @@
+import type { RandomStream } from '../../../sim/random-streams.ts';
+import { isMap, listOf, mapOf, type JsonMap } from '../../../src/api/json.ts';
+import { applyMergePatch } from '../../../src/api/merge-patch.ts';
+import type { Specimen } from '../../api/specimens/specimens.ts';
+import { drawn } from './wishes.ts';
+
+/** One request about the object. */
+export interface Step {
+  readonly method: 'PUT' | 'PATCH' | 'DELETE';
+  /** What follows the object's path: `/status?fieldManager=a`. */
+  readonly suffix: string;
+  readonly type: string;
+  readonly body: unknown;
+}
+
+interface Situation {
+  readonly random: RandomStream;
+  /** Empty while there is none. */
+  readonly stored: JsonMap;
+  /** `/status?fieldManager=a` */
+  readonly suffix: string;
+  wished(extent: 'whole' | 'part'): JsonMap;
+}
+
+type Move = (situation: Situation) => Step;
+
+const put = (suffix: string, body: unknown): Step => ({ method: 'PUT', suffix, type: 'json', body });
+const patch = (type: string, suffix: string, body: unknown): Step => ({
+  method: 'PATCH',
+  suffix,
+  type,
+  body,
+});
+export const merge = (suffix: string, body: unknown): Step => patch('merge-patch+json', suffix, body);
+
+const apply: Move = ({ random, suffix, wished }) =>
+  patch('apply-patch+yaml', `${suffix}&force=${random.chance(0.6)}`, wished(random.pick(['whole', 'part'])));
+
+/** Half of all steps are applies. */
+const moves: readonly Move[] = [
+  ...Array.from({ length: 8 }, () => apply),
+  ({ suffix, wished }) => merge(suffix, wished('part')),
+  ({ suffix, wished }) => patch('strategic-merge-patch+json', suffix, wished('part')),
+  ({ suffix, wished }) => put(suffix, wished('whole')),
+  ({ suffix, stored, wished }) => put(suffix, applyMergePatch(stored, wished('part'))),
+  ({ random, suffix, stored }) =>
+    patch('json-patch+json', suffix, [{ op: 'remove', path: random.pick(['/none', ...pointersOf(stored)]) }]),
+  // As kubectl applies on the client.
+  ({ suffix, wished }) => {
+    const object = wished('whole');
+    const annotations = { 'kubectl.kubernetes.io/last-applied-configuration': JSON.stringify(object) };
+    const body = applyMergePatch(object, { metadata: { annotations } });
+    return patch('strategic-merge-patch+json', suffix.replace(/=.*/, '=kubectl-client-side-apply'), body);
+  },
+  ({ random, suffix, stored }) => {
+    const entries = listOf(mapOf(stored['metadata'])['managedFields']).map(mapOf);
+    const edit = random.pick([
+      { operation: 'Apply' },
+      { manager: 'a' },
+      { apiVersion: 'v0' },
+      { fieldsV1: {} },
+      { time: '2000-01-01T00:00:00Z' },
+    ]);
+    const edited = entries.map((entry, index) =>
+      index === entries.length - 1 ? { ...entry, ...edit } : entry,
+    );
+    const managedFields = random.pick([[], [{}], entries.slice(1), edited]);
+    return merge(suffix, { metadata: { managedFields } });
+  },
+  ({ random }) => ({
+    method: 'DELETE',
+    suffix: '',
+    type: 'json',
+    body: {
+      ...random.pick([
+        {},
+        { gracePeriodSeconds: 0 },
+        { gracePeriodSeconds: 1_000 },
+        { gracePeriodSeconds: 2_000 },
+      ]),
+      ...random.pick([{}, { orphanDependents: false }, ...policies]),
+    },
+  }),
+];
+
+const policies = ['Orphan', 'Foreground', 'Background'].map((propagationPolicy) => ({ propagationPolicy }));
+
+const scale = { 'apiVersion!': 'autoscaling/v1', 'kind!': 'Scale', spec: { replicas: ['or', 0, 1, 2] } };
+
+/** What somebody does next. The same draws make the same step of objects that differ only in what servers choose. */
+export function stepOf(
+  { name, resource, object: wish }: Specimen,
+  stored: JsonMap,
+  random: RandomStream,
+): Step {
+  const isThere = stored['kind'] !== undefined;
+  const parts = resource.subresources
+    .map((one) => one.name)
+    .filter((one) => /^(status|scale|finalize|resize)$/.test(one));
+  const part = isThere ? random.pick(['', '', '', ...parts]) : '';
+  const suffix = `${part && `/${part}`}?fieldManager=${random.pick(['a', 'b', 'kubectl'])}`;
+  const wished = (extent: 'whole' | 'part'): JsonMap => {
+    const object = drawn(part === 'scale' ? scale : wish, isThere ? extent : 'whole', random);
+    return { ...object, metadata: { ...mapOf(object['metadata']), name } };
+  };
+  return (isThere ? random.pick(moves) : apply)({
+    random,
+    stored: part === 'scale' ? {} : stored,
+    suffix,
+    wished,
+  });
+}
+
+/** JSON pointers to what is in a value, but for its kind and its managers. */
+function pointersOf(value: unknown): readonly string[] {
+  if (!isMap(value) && !Array.isArray(value)) return [];
+  return Object.entries(value)
+    .filter(([key]) => key !== 'managedFields' && !/\/|^(apiVersion|kind)$/.test(key))
+    .flatMap(([key, below]) => ['', ...pointersOf(below)].map((rest) => `/${key}${rest}`))
+    .toSorted();
+}
