@@ -3,7 +3,7 @@ import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { base64Problem } from '../base64.ts';
 import { Complaints } from '../complaints.ts';
-import { isMap, setOwn } from '../json.ts';
+import { isMap, listOf, setOwn } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { canonicalQuantityText, parseQuantity, quantityShapeMessage } from '../quantity.ts';
 import { canonicalMicroTime, canonicalTime } from '../time.ts';
@@ -120,7 +120,7 @@ class Walk {
         value = this.#value(field.type, item, struct.name, like[key]);
         this.#path.pop();
         if (!field.always && isLeftOut(field, value)) value = undefined;
-        else if (!this.#keepsEmptyLists && Array.isArray(value) && value.length === 0)
+        else if (!this.#keepsEmptyLists && field.type.kind === 'list' && listOf(value).length === 0)
           value = absentValue(field);
       }
       slots[field.index] = value;
