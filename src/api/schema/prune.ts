@@ -1,11 +1,11 @@
 import { Complaints } from '../complaints.ts';
 import { isMap, setOwn } from '../json.ts';
 import type { JsonMap } from '../json.ts';
-import type { FieldType, Struct } from './schema.ts';
+import type { FieldType, Scalar, Struct } from './schema.ts';
 
 /**
- * A custom object without the fields that its schema does not have. Values of a wrong type stay as they are: validation
- * names them. What has nothing too much is not copied.
+ * A custom object without the fields that its schema does not have. Values of a wrong type stay, for validation to name
+ * them, but none of their fields is known. What has nothing too much is not copied.
  */
 export interface Pruned {
   readonly value: JsonMap;
@@ -39,20 +39,21 @@ function pruneStruct(object: JsonMap, struct: Struct, path: string, unknown: Com
 function pruneValue(value: unknown, type: FieldType, path: string, unknown: Complaints): unknown {
   switch (type.kind) {
     case 'scalar':
-      return value;
+      return freeForms.has(type.scalar) ? value : withoutFields(value, path, unknown);
     case 'struct':
-      return isMap(value) ? pruneStruct(value, type.struct, path, unknown) : value;
+      if (isMap(value)) return pruneStruct(value, type.struct, path, unknown);
+      return type.struct.keepsUnknown ? value : withoutFields(value, path, unknown);
     case 'variant':
       return isMap(value) ? pruneStruct(value, type.object.struct, path, unknown) : value;
     case 'list': {
-      if (!Array.isArray(value)) return value;
+      if (!Array.isArray(value)) return withoutFields(value, path, unknown);
       const list = value.map((item: unknown, index) =>
         pruneValue(item, type.element, `${path}[${index}]`, unknown),
       );
       return list.some((item, index) => item !== value[index]) ? list : value;
     }
     case 'map': {
-      if (!isMap(value)) return value;
+      if (!isMap(value)) return withoutFields(value, path, unknown);
       const result: Record<string, unknown> = {};
       let isSame = true;
       for (const [key, item] of Object.entries(value)) {
@@ -63,4 +64,14 @@ function pruneValue(value: unknown, type: FieldType, path: string, unknown: Comp
       return isSame ? value : result;
     }
   }
+}
+
+const freeForms: ReadonlySet<Scalar> = new Set(['any', 'FieldsV1']);
+
+function withoutFields(value: unknown, path: string, unknown: Complaints): unknown {
+  if (Array.isArray(value))
+    return value.map((item: unknown, index) => withoutFields(item, `${path}[${index}]`, unknown));
+  if (!isMap(value)) return value;
+  for (const key of Object.keys(value)) unknown.add(`${path}.${key}`);
+  return {};
 }
