@@ -1,6 +1,7 @@
-import { expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 
-import { causesOf, object, odd, odds, serving, text, tried, version } from './odd-kind.ts';
+import type { Harness } from './harness.ts';
+import { causesOf, embedded, object, odd, odds, serving, text, tried, version } from './odd-kind.ts';
 
 it('keeps an empty list as a default', async () => {
   const h = await serving(version({ names: { type: 'array', items: text, default: [] } }));
@@ -14,4 +15,27 @@ it('knows no fields in a value of a wrong type', async () => {
   expect(causesOf(await tried(h, spec, '&fieldValidation=Strict'))).toEqual([
     '400 Odd in version "v1" cannot be handled as a Odd: strict decoding error: unknown field "spec.item[0].a", unknown field "spec.list.a", unknown field "spec.text.a"',
   ]);
+});
+
+describe('the metadata of an embedded resource', () => {
+  let h: Harness;
+  beforeAll(async () => void (h = await serving(version({ embedded }))));
+  const having = (metadata: unknown) => tried(h, { embedded: { apiVersion: 'v1', kind: 'Pod', metadata } });
+
+  it('takes the form of all metadata', async () => {
+    const { json } = await having({ name: '', creationTimestamp: null, labels: {}, finalizers: ['plain'] });
+    expect(json['spec'].embedded.metadata).toEqual({ finalizers: ['plain'] });
+  });
+
+  it('must be readable', async () => {
+    expect(causesOf(await having({ labels: { a: 1 } }))).toEqual([
+      '400 Odd in version "v1" cannot be handled as a Odd: spec.embedded.metadata: Invalid value: {"labels":{"a":1}}: json: cannot unmarshal number into Go struct field ObjectMeta.labels of type string',
+    ]);
+  });
+
+  it('must name a namespace that there can be', async () => {
+    expect(causesOf(await having({ namespace: 'B_' }))).toEqual([
+      expect.stringContaining('spec.embedded.metadata.namespace: Invalid value: "B_"'),
+    ]);
+  });
 });

@@ -2,7 +2,7 @@ import { FieldErrors } from '../field-errors.ts';
 import type { FieldError } from '../field-error.ts';
 import { isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
-import { dns1035LabelProblems, pathSegmentProblems } from '../names.ts';
+import { dns1035LabelProblems, dnsLabelProblems, pathSegmentProblems } from '../names.ts';
 import { validateObjectMeta } from '../object-meta.ts';
 
 /** What the extensions of a schema ask of an object: embedded resources say what they are, sets and maps repeat nothing. */
@@ -66,11 +66,21 @@ function validateResource(object: JsonMap, path: string): readonly FieldError[] 
     const detail = `may have mixed case, but should otherwise match: ${problems.join(',')}`;
     errors.invalid(place('kind'), detail, kind);
   }
-  if (isMap(metadata)) {
-    const named = { metadata: { name: 'fakename', ...metadata } };
-    const rules = { namespaced: textOf(metadata['namespace']) !== '', nameProblems: pathSegmentProblems };
-    errors.addAll(validateObjectMeta(named, rules).map((error) => ({ ...error, field: place(error.field) })));
-  }
+  if (isMap(metadata))
+    errors.addAll(validateMetadata(metadata).map((error) => ({ ...error, field: place(error.field) })));
+  return errors.list;
+}
+
+/** An embedded resource needs no name, and may be in any namespace or none. */
+function validateMetadata(metadata: JsonMap): readonly FieldError[] {
+  const errors = new FieldErrors();
+  const namespace = textOf(metadata['namespace']);
+  const namespaced = namespace !== '';
+  const named = { metadata: { name: 'fakename', ...metadata } };
+  errors.addAll(
+    validateObjectMeta(named, { namespaced, nameProblems: pathSegmentProblems, plainFinalizers: true }),
+  );
+  if (namespaced) errors.problems('metadata.namespace', namespace, dnsLabelProblems(namespace));
   return errors.list;
 }
 

@@ -1,5 +1,5 @@
 import { compareStrings } from '../../base/order.ts';
-import { ok } from '../../base/result.ts';
+import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { isMap } from '../json.ts';
 import type { JsonMap } from '../json.ts';
@@ -20,14 +20,16 @@ export function canonicalizeAs(
   if (typeof type === 'string' || !isMap(value)) return canonicalize(value, type, known);
   const { metadata, ...rest } = value;
   const pruned = prune(rest, type);
+  if (pruned.problem !== undefined) return err(pruned.problem);
   const unknownFields = [...pruned.unknownFields];
-  if (metadata === undefined || metadata === null) return ok({ value: pruned.value, unknownFields });
+  if (metadata === undefined || metadata === null)
+    return ok({ value: pruned.value, unknownFields: [...unknownFields, ...pruned.unknownMetadata] });
   const meta = canonicalize(metadata, 'meta/v1.ObjectMeta');
   if (!meta.ok) return meta;
   for (const path of meta.value.unknownFields) unknownFields.push(`metadata.${path}`);
   const { apiVersion, kind, ...content } = pruned.value;
   return ok({
     value: { apiVersion, kind, metadata: meta.value.value, ...content },
-    unknownFields: unknownFields.toSorted(compareStrings),
+    unknownFields: [...unknownFields.toSorted(compareStrings), ...pruned.unknownMetadata],
   });
 }

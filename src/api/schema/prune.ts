@@ -1,6 +1,8 @@
 import { Complaints } from '../complaints.ts';
-import { isMap, setOwn } from '../json.ts';
+import { fieldErrorText } from '../field-error.ts';
+import { isMap, mapOf, setOwn } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { canonicalize } from './canonical.ts';
 import type { FieldType, Scalar, Struct } from './schema.ts';
 
 /**
@@ -11,53 +13,94 @@ export interface Pruned {
   readonly value: JsonMap;
   /** Paths of what was taken out, in the order of the document: `spec.foo`, `spec.list[0].bar`. */
   readonly unknownFields: readonly string[];
+  /** The same in the metadata of embedded resources. */
+  readonly unknownMetadata: readonly string[];
+  /** Why the first embedded resource that cannot be read cannot. */
+  readonly problem: string | undefined;
+}
+
+interface Findings {
+  readonly unknownFields: Complaints;
+  readonly unknownMetadata: Complaints;
+  problem?: string;
 }
 
 export function prune(object: JsonMap, struct: Struct): Pruned {
-  const unknown = new Complaints();
-  return { value: pruneStruct(object, struct, '', unknown), unknownFields: unknown.list };
+  const found: Findings = { unknownFields: new Complaints(), unknownMetadata: new Complaints() };
+  const value = pruneStruct(object, struct, '', found);
+  const { unknownFields, unknownMetadata, problem } = found;
+  return { value, unknownFields: unknownFields.list, unknownMetadata: unknownMetadata.list, problem };
 }
 
-function pruneStruct(object: JsonMap, struct: Struct, path: string, unknown: Complaints): JsonMap {
+function pruneStruct(object: JsonMap, struct: Struct, path: string, found: Findings): JsonMap {
   const result: Record<string, unknown> = {};
   let isSame = true;
   for (const [key, value] of Object.entries(object)) {
     const here = path === '' ? key : `${path}.${key}`;
     const field = struct.byName.get(key);
     if (field === undefined && !struct.keepsUnknown) {
-      unknown.add(here);
+      found.unknownFields.add(here);
       isSame = false;
       continue;
     }
-    const kept = field === undefined ? value : pruneValue(value, field.type, here, unknown);
+    const kept = field === undefined ? value : pruneValue(value, field.type, here, found);
     if (kept !== value) isSame = false;
     setOwn(result, key, kept);
   }
   return isSame ? object : result;
 }
 
-function pruneValue(value: unknown, type: FieldType, path: string, unknown: Complaints): unknown {
+/** Its metadata has the form that all metadata has, less what cannot be read: a schema may have come after what is stored. */
+function pruneEmbedded(object: JsonMap, struct: Struct, path: string, found: Findings): JsonMap {
+  const refuse = (name: string, detail: string): void => {
+    found.problem ??= fieldErrorText({
+      type: 'Invalid',
+      field: `${path}.${name}`,
+      value: object[name],
+      detail,
+    });
+  };
+  for (const name of ['apiVersion', 'kind'])
+    if (typeof (object[name] ?? '') !== 'string') refuse(name, 'must be a string');
+  const { metadata, ...rest } = object;
+  const pruned = pruneStruct(rest, struct, path, found);
+  if (metadata === undefined) return pruned;
+  const meta = canonicalize(metadata, objectMeta);
+  if (meta.ok) {
+    for (const name of meta.value.unknownFields) found.unknownMetadata.add(`${path}.metadata.${name}`);
+    return { ...pruned, metadata: meta.value.value };
+  }
+  refuse('metadata', meta.error);
+  const readable = Object.entries(mapOf(metadata)).filter(
+    ([name, value]) => canonicalize({ [name]: value }, objectMeta).ok,
+  );
+  return { ...pruned, metadata: Object.fromEntries(readable) };
+}
+
+const objectMeta = 'meta/v1.ObjectMeta';
+
+function pruneValue(value: unknown, type: FieldType, path: string, found: Findings): unknown {
   switch (type.kind) {
     case 'scalar':
-      return freeForms.has(type.scalar) ? value : withoutFields(value, path, unknown);
+      return freeForms.has(type.scalar) ? value : withoutFields(value, path, found);
     case 'struct':
-      if (isMap(value)) return pruneStruct(value, type.struct, path, unknown);
-      return type.struct.keepsUnknown ? value : withoutFields(value, path, unknown);
+      if (!isMap(value)) return type.struct.keepsUnknown ? value : withoutFields(value, path, found);
+      return (type.struct.embedded ? pruneEmbedded : pruneStruct)(value, type.struct, path, found);
     case 'variant':
-      return isMap(value) ? pruneStruct(value, type.object.struct, path, unknown) : value;
+      return isMap(value) ? pruneStruct(value, type.object.struct, path, found) : value;
     case 'list': {
-      if (!Array.isArray(value)) return withoutFields(value, path, unknown);
+      if (!Array.isArray(value)) return withoutFields(value, path, found);
       const list = value.map((item: unknown, index) =>
-        pruneValue(item, type.element, `${path}[${index}]`, unknown),
+        pruneValue(item, type.element, `${path}[${index}]`, found),
       );
       return list.some((item, index) => item !== value[index]) ? list : value;
     }
     case 'map': {
-      if (!isMap(value)) return withoutFields(value, path, unknown);
+      if (!isMap(value)) return withoutFields(value, path, found);
       const result: Record<string, unknown> = {};
       let isSame = true;
       for (const [key, item] of Object.entries(value)) {
-        const kept = pruneValue(item, type.element, `${path}.${key}`, unknown);
+        const kept = pruneValue(item, type.element, `${path}.${key}`, found);
         if (kept !== item) isSame = false;
         setOwn(result, key, kept);
       }
@@ -68,10 +111,10 @@ function pruneValue(value: unknown, type: FieldType, path: string, unknown: Comp
 
 const freeForms: ReadonlySet<Scalar> = new Set(['any', 'FieldsV1']);
 
-function withoutFields(value: unknown, path: string, unknown: Complaints): unknown {
+function withoutFields(value: unknown, path: string, found: Findings): unknown {
   if (Array.isArray(value))
-    return value.map((item: unknown, index) => withoutFields(item, `${path}[${index}]`, unknown));
+    return value.map((item: unknown, index) => withoutFields(item, `${path}[${index}]`, found));
   if (!isMap(value)) return value;
-  for (const key of Object.keys(value)) unknown.add(`${path}.${key}`);
+  for (const key of Object.keys(value)) found.unknownFields.add(`${path}.${key}`);
   return {};
 }

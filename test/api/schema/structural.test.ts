@@ -115,7 +115,7 @@ describe('the schema of a custom resource', () => {
         fc.dictionary(fc.constantFrom('spec', 'metadata', 'x'), fc.jsonValue(), { noNullPrototype: true }),
         (object) => {
           const once = withDefaults(prune(object, widget).value, widget);
-          expect(prune(once, widget)).toEqual({ value: once, unknownFields: [] });
+          expect(prune(once, widget)).toEqual({ value: once, unknownFields: [], unknownMetadata: [] });
           expect(withDefaults(once, widget)).toBe(once);
         },
       ),
