@@ -7,24 +7,33 @@ import { structFromOpenApi } from '../schema/structural.ts';
 import { validateEmbedded } from './structure.ts';
 import { validateValue } from './value-validation.ts';
 
-/** Whether the defaults in a schema are values that it allows. Those inside of metadata are checked as metadata. */
-export function validateDefaults(schema: JsonMap, field: string): readonly FieldError[] {
+/** Whether the defaults in the schema of a resource are values that it allows. */
+export function validateDefaults(root: JsonMap, field: string): readonly FieldError[] {
   const errors = new FieldErrors();
+  checkDefaults({ ...root, 'x-kubernetes-embedded-resource': true }, field, false, errors);
+  return errors.list;
+}
+
+/** Metadata has its fields whatever the schema says. */
+function checkDefaults(schema: JsonMap, field: string, isInMetadata: boolean, errors: FieldErrors): void {
   const { default: value, items } = schema;
   if (value !== undefined && value !== null) {
     const place = `${field}.default`;
-    if (isMap(value)) {
-      const unpruned = prune(value, structFromOpenApi(schema, 'default')).unknownFields.filter(
-        (name) => !['apiVersion', 'kind', 'metadata'].includes(name),
-      );
-      if (unpruned.length > 0) errors.invalid(place, 'must not have unknown fields', value);
-    }
-    const embedded = validateEmbedded(schema, value, place, false);
+    if (!isInMetadata && hasUnknownFields(value, schema))
+      errors.invalid(place, 'must not have unknown fields', value);
+    const embedded = validateEmbedded(schema, value, place);
     errors.addAll(embedded.length > 0 ? embedded : validateValue(schema, value, place));
   }
-  if (isMap(items)) errors.addAll(validateDefaults(items, `${field}.items`));
+  if (isMap(items)) checkDefaults(items, `${field}.items`, isInMetadata, errors);
+  const isResource = schema['x-kubernetes-embedded-resource'] === true;
   for (const [name, property] of Object.entries(mapOf(schema['properties']))) {
-    errors.addAll(validateDefaults(mapOf(property), `${field}.properties[${name}]`));
+    const isMetadata = isInMetadata || (isResource && name === 'metadata');
+    checkDefaults(mapOf(property), `${field}.properties[${name}]`, isMetadata, errors);
   }
-  return errors.list;
+}
+
+function hasUnknownFields(value: unknown, schema: JsonMap): boolean {
+  if (typeof value !== 'object') return false;
+  const holder = structFromOpenApi({ properties: { value: schema } }, 'default');
+  return prune({ value }, holder).unknownFields.length > 0;
 }

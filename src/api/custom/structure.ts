@@ -7,27 +7,22 @@ import { validateObjectMeta } from '../object-meta.ts';
 
 /** What the extensions of a schema ask of an object: embedded resources say what they are, sets and maps repeat nothing. */
 export function validateStructure(schema: JsonMap, object: JsonMap): readonly FieldError[] {
-  return [...validateEmbedded(schema, object, '', false), ...validateListTypes(schema, object, '')];
+  return [...validateEmbedded(schema, object, ''), ...validateListTypes(schema, object, '')];
 }
 
-/** Embedded resources in `value`. `isResource`: it is one itself, whatever the schema says. */
-export function validateEmbedded(
-  schema: JsonMap,
-  value: unknown,
-  path: string,
-  isResource: boolean,
-): readonly FieldError[] {
+/** Embedded resources in `value`. */
+export function validateEmbedded(schema: JsonMap, value: unknown, path: string): readonly FieldError[] {
   const errors = new FieldErrors();
   if (isMap(value)) {
-    if (isResource || schema['x-kubernetes-embedded-resource'] === true) {
+    if (schema['x-kubernetes-embedded-resource'] === true) {
       errors.addAll(validateResource(value, path));
     }
     for (const [inner, item, place] of partsOf(schema, value, path)) {
-      errors.addAll(validateEmbedded(inner, item, place, false));
+      errors.addAll(validateEmbedded(inner, item, place));
     }
   } else if (Array.isArray(value) && isMap(schema['items'])) {
     for (const [index, item] of value.entries()) {
-      errors.addAll(validateEmbedded(schema['items'], item, `${path}[${index}]`, false));
+      errors.addAll(validateEmbedded(schema['items'], item, `${path}[${index}]`));
     }
   }
   return errors.list;

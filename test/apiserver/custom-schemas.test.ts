@@ -1,0 +1,32 @@
+import { beforeAll, expect, it } from 'vitest';
+
+import { Harness } from './harness.ts';
+import type { Json } from './harness.ts';
+import { causesOf, definition, definitions, embedded, object, text, version } from './odd-kind.ts';
+
+let h: Harness;
+beforeAll(async () => void (h = await Harness.start()));
+
+/** Why a definition with this schema is refused; `$` is the schema's place. */
+async function faultsOf(openAPIV3Schema: Json): Promise<readonly string[]> {
+  const body = definition([version({}, { schema: { openAPIV3Schema } })]);
+  const causes = causesOf(await h.call('POST', `${definitions}?dryRun=All`, body));
+  return causes.map((cause) => cause.replaceAll('spec.validation.openAPIV3Schema', '$'));
+}
+
+it.each([
+  { type: 'array', items: object({ a: text }), default: [{ stray: 1 }] },
+  object({ a: text }, { default: { kind: 'a' } }),
+])('refuses the unknown fields in the default $default', async (field) => {
+  expect(await faultsOf(object({ field }))).toEqual([
+    expect.stringContaining('must not have unknown fields'),
+  ]);
+});
+
+it.each([
+  { type: 'object', additionalProperties: text, default: { a: 'a' } },
+  { ...embedded, default: { apiVersion: 'v1', kind: 'Pod', metadata: { stray: 1 } } },
+  { ...embedded, properties: { metadata: { type: 'object', default: { labels: { a: 'a' } } } } },
+])('takes the default in %j', async (field) => {
+  expect(await faultsOf(object({ field }))).toEqual([]);
+});
