@@ -30,3 +30,8 @@ it.each([
 ])('takes the default in %j', async (field) => {
   expect(await faultsOf(object({ field }))).toEqual([]);
 });
+
+it('lets a junctor below the root speak of fields that are not there', async () => {
+  const oneOf = [{ properties: { stray: {} } }];
+  expect(await faultsOf(object({ field: object({ a: text }, { oneOf }) }))).toEqual([]);
+});

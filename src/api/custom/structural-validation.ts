@@ -147,18 +147,11 @@ function checkNested(schema: JsonMap, field: string, mayBeIntOrString: boolean, 
   }
 }
 
-/** Whatever a junctor speaks of must be there outside of it. */
+/** Whatever a junctor at the root speaks of must be there outside of it. The real server does not ask that of those below. */
 function checkCompleteness(schema: JsonMap, field: string, errors: FieldErrors): void {
   for (const [junctor, one, place] of junctorsOf(schema)) {
     checkMentioned(one, schema, field, `${field}.${junctor}${place}`, errors);
   }
-  if (isMap(schema['items'])) checkCompleteness(schema['items'], `${field}.items`, errors);
-  for (const [name, property] of Object.entries(mapOf(schema['properties']))) {
-    checkCompleteness(mapOf(property), `${field}.properties[${name}]`, errors);
-  }
-  const { additionalProperties } = schema;
-  if (isMap(additionalProperties))
-    checkCompleteness(additionalProperties, `${field}.additionalProperties`, errors);
 }
 
 function* junctorsOf(schema: JsonMap): Iterable<readonly [junctor: string, schema: JsonMap, place: string]> {
@@ -185,9 +178,9 @@ function checkMentioned(
   const properties = mapOf(schema['properties']);
   for (const [name, property] of Object.entries(mapOf(nested['properties']))) {
     const [place, at] = [`${field}.properties[${name}]`, `${where}.properties[${name}]`];
-    const own = properties[name] ?? schema['additionalProperties'];
+    const own = properties[name];
     if (isMap(own)) checkMentioned(mapOf(property), own, place, at, errors);
-    else if (own !== true) missing(place, at);
+    else missing(place, at);
   }
   for (const [junctor, one, place] of junctorsOf(nested)) {
     checkMentioned(one, schema, field, `${where}.${junctor}${place}`, errors);

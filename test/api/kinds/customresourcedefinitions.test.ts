@@ -83,8 +83,8 @@ describe('customresourcedefinitions', () => {
         `${schema}.properties[a].pattern: Invalid value: "(": must be a valid regular expression, but isn't: error parsing regexp: missing closing ): \`(\``,
       ],
       [
-        withA({ type: 'object', anyOf: [{ required: ['b'], properties: { b: {} } }] }),
-        `${schema}.properties[a].properties[b]: Required value: because it is defined in ${schema}.properties[a].anyOf[0].properties[b]`,
+        foos({ type: 'object', anyOf: [{ required: ['b'], properties: { b: {} } }] }),
+        `${schema}.properties[b]: Required value: because it is defined in ${schema}.anyOf[0].properties[b]`,
       ],
       [
         withA({
