@@ -35,3 +35,10 @@ it('lets a junctor below the root speak of fields that are not there', async () 
   const oneOf = [{ properties: { stray: {} } }];
   expect(await faultsOf(object({ field: object({ a: text }, { oneOf }) }))).toEqual([]);
 });
+
+it('refuses rules in a junctor', async () => {
+  const allOf = [{ 'x-kubernetes-validations': [{ rule: 'true' }] }];
+  expect(await faultsOf(object({ a: text }, { allOf }))).toEqual([
+    '$.allOf[0].x-kubernetes-validations: Forbidden: must be empty to be structural',
+  ]);
+});

@@ -27,30 +27,22 @@ export interface RuleTree {
   readonly properties: ReadonlyMap<string, RuleTree>;
   readonly additional: RuleTree | undefined;
   readonly items: RuleTree | undefined;
-  readonly allOf: readonly RuleTree[];
 }
 
 /** Compiles them all; undefined when there are none. `isResource`: the schema is that of a whole resource. */
 export function compileRules(schema: JsonMap, isResource: boolean): RuleTree | undefined {
-  return treeOf(schema, schema, isResource);
-}
-
-/** `rules` has the rules for values of `schema`: it is the same, or a part of its allOf. */
-function treeOf(rules: JsonMap, schema: JsonMap, isResource: boolean): RuleTree | undefined {
-  const inner = (part: unknown, of: unknown): RuleTree | undefined =>
-    isMap(part) && isMap(of) ? treeOf(part, of, of['x-kubernetes-embedded-resource'] === true) : undefined;
-  const own = mapOf(schema['properties']);
+  const inner = (part: unknown): RuleTree | undefined =>
+    isMap(part) ? compileRules(part, part['x-kubernetes-embedded-resource'] === true) : undefined;
   const properties = new Map<string, RuleTree>();
-  for (const [key, property] of Object.entries(mapOf(rules['properties']))) {
-    const tree = inner(property, own[key]);
+  for (const [key, property] of Object.entries(mapOf(schema['properties']))) {
+    const tree = inner(property);
     if (tree !== undefined) properties.set(key, tree);
   }
-  const sources = listOf(rules['x-kubernetes-validations']).map(mapOf);
+  const sources = listOf(schema['x-kubernetes-validations']).map(mapOf);
   const declaration = sources.length === 0 ? undefined : declarationOf(schema, isResource);
-  const additional = inner(rules['additionalProperties'], schema['additionalProperties']);
-  const items = inner(rules['items'], schema['items']);
-  const allOf = listOf(rules['allOf']).flatMap((part) => treeOf(mapOf(part), schema, isResource) ?? []);
-  const hasParts = properties.size + allOf.length > 0 || additional !== undefined || items !== undefined;
+  const additional = inner(schema['additionalProperties']);
+  const items = inner(schema['items']);
+  const hasParts = properties.size > 0 || additional !== undefined || items !== undefined;
   if (declaration === undefined && !hasParts) return undefined;
   return {
     ...(declaration === undefined
@@ -60,7 +52,6 @@ function treeOf(rules: JsonMap, schema: JsonMap, isResource: boolean): RuleTree 
     properties,
     additional,
     items,
-    allOf,
   };
 }
 
@@ -120,7 +111,6 @@ class RulesRun {
     if (value === null || value === undefined || this.#budget < 0) return;
     if (tree.own !== undefined)
       this.#runOwn(tree.own, textOf(tree.schema['type']), path, value, old, isUnchanged);
-    for (const part of tree.allOf) this.check(part, path, value, old, isUnchanged);
     if (Array.isArray(value)) {
       if (tree.items === undefined) return;
       const before = oldItems(tree.schema, old);

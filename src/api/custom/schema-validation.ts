@@ -66,11 +66,9 @@ interface Place {
   readonly uncorrelated?: string;
   /** How many values of the schema there can be in an object; Infinity where no schema around it says. */
   readonly cardinality: number;
-  /** It is part of the object's structure, not of a rule on values. */
-  readonly isStructural: boolean;
 }
 
-const atRoot: Place = { field: '', isRoot: true, isInMetadata: false, cardinality: 1, isStructural: true };
+const atRoot: Place = { field: '', isRoot: true, isInMetadata: false, cardinality: 1 };
 
 const types = ['array', 'boolean', 'integer', 'number', 'object', 'string'];
 const unsupported = ['additionalItems', 'patternProperties', 'definitions', 'dependencies', '$ref'];
@@ -107,7 +105,7 @@ class SchemaWalk {
     for (const [index, rule] of rules.entries()) {
       checkRuleTexts(rule, schema, `${field}.x-kubernetes-validations[${index}]`, errors);
     }
-    const isSound = this.#checksRules && place.isStructural && errors.list.length === errorsBefore;
+    const isSound = this.#checksRules && errors.list.length === errorsBefore;
     if (isSound && rules.length > 0) this.#checkRules(rules, schema, place);
   }
 
@@ -168,11 +166,11 @@ class SchemaWalk {
     }
     for (const junctor of ['allOf', 'oneOf', 'anyOf']) {
       for (const [index, one] of listOf(schema[junctor]).entries()) {
-        this.check(mapOf(one), { ...inside, isStructural: false, field: `${field}.${junctor}[${index}]` });
+        this.check(mapOf(one), { ...inside, field: `${field}.${junctor}[${index}]` });
       }
     }
     if (isMap(schema['not'])) {
-      this.check(schema['not'], { ...inside, isStructural: false, field: `${field}.not` });
+      this.check(schema['not'], { ...inside, field: `${field}.not` });
     }
     if (!isMap(items)) return;
     const uncorrelated =

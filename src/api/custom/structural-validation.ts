@@ -130,6 +130,7 @@ const forbiddenInside: readonly (readonly [name: string, must: string])[] = [
   ['x-kubernetes-list-map-keys', 'empty'],
   ['x-kubernetes-list-type', 'undefined'],
   ['x-kubernetes-map-type', 'undefined'],
+  ['x-kubernetes-validations', 'empty'],
 ];
 
 function checkNested(schema: JsonMap, field: string, mayBeIntOrString: boolean, errors: FieldErrors): void {
