@@ -42,3 +42,27 @@ it('refuses rules in a junctor', async () => {
     '$.allOf[0].x-kubernetes-validations: Forbidden: must be empty to be structural',
   ]);
 });
+
+it('takes an example of metadata', async () => {
+  expect(await faultsOf(object({ metadata: { type: 'object', example: { name: 'a' } } }))).toEqual([]);
+});
+
+it.each([
+  [
+    { ...text, 'x-kubernetes-validations': [{ rule: 'true', message: ' ' }] },
+    'x-kubernetes-validations[0].message: Invalid value: " ": must be non-empty if specified',
+  ],
+  [
+    { type: 'array', 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['a'] },
+    'items: Required value: must have a schema if x-kubernetes-list-type is map',
+  ],
+])('says of %j: %s', async (field, fault) => {
+  expect(await faultsOf(object({ field }))).toContain(`$.properties[field].${fault}`);
+});
+
+it('measures a warning of deprecation in bytes', async () => {
+  const body = definition([version({}, { deprecated: true, deprecationWarning: 'é'.repeat(129) })]);
+  expect(causesOf(await h.call('POST', definitions, body))).toEqual([
+    expect.stringContaining('must be <= 256 characters long'),
+  ]);
+});

@@ -3,6 +3,7 @@ import { FieldErrors } from '../field-errors.ts';
 import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dns1035LabelProblems, dnsSubdomainProblems } from '../names.ts';
+import { utf8Length } from '../object-meta.ts';
 import { isRepeatedAt } from '../repeats.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { parseUrl } from '../url.ts';
@@ -177,13 +178,13 @@ function checkDeprecationWarning(version: JsonMap, field: string, errors: FieldE
     errors.invalid(field, 'can only be set for deprecated versions', text);
     return;
   }
-  if (text.length > warningLengthMax) {
+  if (utf8Length(text) > warningLengthMax) {
     errors.invalid(field, `must be <= ${warningLengthMax} characters long`, text);
   }
   if (text === '') errors.invalid(field, 'must not be an empty string', text);
   const stranger = /[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/u.exec(text);
   if (stranger !== null) {
-    const detail = `must only contain printable UTF-8 characters; non-printable character found at index ${stranger.index}`;
+    const detail = `must only contain printable UTF-8 characters; non-printable character found at index ${utf8Length(text.slice(0, stranger.index))}`;
     errors.invalid(field, detail, text);
   }
 }

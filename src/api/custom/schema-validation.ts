@@ -286,7 +286,7 @@ function checkCollectionTypes(schema: JsonMap, field: string, errors: FieldError
   }
   const items = mapOf(schema['items']);
   if (listType === 'set') checkSetItems(items, field, errors);
-  if (listType === 'map') checkMapItems(items, keys, field, errors);
+  if (listType === 'map') checkMapItems(schema['items'], keys, field, errors);
   if ((listType === 'set' || listType === 'map') && items['nullable'] === true) {
     errors.forbidden(
       `${field}.items.nullable`,
@@ -306,9 +306,11 @@ function checkSetItems(items: JsonMap, field: string, errors: FieldErrors): void
   }
 }
 
-function checkMapItems(items: JsonMap, keys: readonly string[], field: string, errors: FieldErrors): void {
+function checkMapItems(items: unknown, keys: readonly string[], field: string, errors: FieldErrors): void {
   const place = `${field}.x-kubernetes-list-map-keys`;
   if (keys.length === 0) errors.required(place, 'must not be empty if x-kubernetes-list-type is map');
+  if (!isMap(items))
+    return errors.required(`${field}.items`, 'must have a schema if x-kubernetes-list-type is map');
   if (items['type'] !== 'object') {
     const detail = "must be object if parent array's x-kubernetes-list-type is map";
     errors.invalid(`${field}.items.type`, detail, textOf(items['type']));
@@ -344,9 +346,9 @@ function checkRuleTexts(rule: JsonMap, schema: JsonMap, field: string, errors: F
   const hasLineBreak = (name: string): boolean => /[\n\r]/.test(text(name).trim());
   if (text('rule').trim() === '') errors.required(`${field}.rule`, 'rule is not specified');
   else if (text('message') !== '' && text('message').trim() === '') {
-    errors.invalid(`${field}.message`, 'message must be non-empty if specified', text('message'));
+    errors.invalid(`${field}.message`, 'must be non-empty if specified', text('message'));
   } else if (hasLineBreak('message')) {
-    errors.invalid(`${field}.message`, 'message must not contain line breaks', text('message'));
+    errors.invalid(`${field}.message`, 'must not contain line breaks', text('message'));
   } else if (hasLineBreak('rule') && text('message') === '') {
     errors.required(`${field}.message`, 'message must be specified if rule contains line breaks');
   }
@@ -358,10 +360,8 @@ function checkRuleTexts(rule: JsonMap, schema: JsonMap, field: string, errors: F
   }
   const path = text('fieldPath');
   if (path === '') return;
-  if (path.trim() === '')
-    errors.invalid(`${field}.fieldPath`, 'fieldPath must be non-empty if specified', path);
-  if (/[\n\r]/.test(path))
-    errors.invalid(`${field}.fieldPath`, 'fieldPath must not contain line breaks', path);
+  if (path.trim() === '') errors.invalid(`${field}.fieldPath`, 'must be non-empty if specified', path);
+  if (/[\n\r]/.test(path)) errors.invalid(`${field}.fieldPath`, 'must not contain line breaks', path);
   if (!parseFieldPath(path, schema).ok) {
     errors.invalid(`${field}.fieldPath`, 'must be a valid path', path);
   }

@@ -72,6 +72,9 @@ function checkSchema(schema: JsonMap, level: Level, field: string, errors: Field
   }
 }
 
+/** No part of a structural schema. */
+const remarks: ReadonlySet<string> = new Set(['example', 'externalDocs']);
+
 /** What every resource has is not for a schema to say, but for rules on names. */
 function checkTypeMeta(properties: JsonMap, level: Level, field: string, errors: FieldErrors): void {
   const wanted = { kind: 'string', apiVersion: 'string', metadata: 'object' };
@@ -84,8 +87,9 @@ function checkTypeMeta(properties: JsonMap, level: Level, field: string, errors:
   const { metadata } = properties;
   if (level !== 'root' || !isMap(metadata)) return;
   const { type: _type, default: _default, properties: named, ...others } = metadata;
+  const saysMore = Object.keys(others).some((name) => !remarks.has(name));
   const isForNames = Object.keys(mapOf(named)).every((name) => name === 'name' || name === 'generateName');
-  if (!isForNames || Object.keys(others).length > 0) {
+  if (!isForNames || saysMore) {
     const detail =
       'must not specify anything other than name and generateName, but metadata is implicitly specified';
     errors.forbidden(`${field}.properties[metadata]`, detail);
