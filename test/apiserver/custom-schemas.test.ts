@@ -66,3 +66,19 @@ it('measures a warning of deprecation in bytes', async () => {
     expect.stringContaining('must be <= 256 characters long'),
   ]);
 });
+
+it('holds a webhook that converts to the rules and defaults of those that admit', async () => {
+  const converting = (clientConfig: Json) => {
+    const conversion = { strategy: 'Webhook', webhook: { conversionReviewVersions: ['v1'], clientConfig } };
+    return h.call('POST', `${definitions}?dryRun=All`, definition([version({})], { conversion }));
+  };
+  const service = { namespace: 'a', name: 'b' };
+  const { json } = await converting({ service });
+  expect(json['spec'].conversion.webhook.clientConfig.service).toEqual({ ...service, port: 443 });
+  expect(causesOf(await converting({ service: { ...service, path: '/a//b' } }))).toEqual([
+    'spec.conversion.webhookClientConfig.service.path: Invalid value: "/a//b": segment[1] may not be empty',
+  ]);
+  expect(causesOf(await converting({ url: 'https://a/?b' }))).toEqual([
+    'spec.conversion.webhookClientConfig.url: Invalid value: "b": query parameters are not permitted in the URL',
+  ]);
+});

@@ -1,11 +1,11 @@
+import { checkClientConfig, withServicePort } from '../client-config.ts';
 import { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
+import { listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { checkLabelSelector } from '../label-selector.ts';
 import { dns1035LabelProblems, dnsSubdomainProblems } from '../names.ts';
 import { eachAt } from '../pods/each.ts';
 import { isRepeatedAt } from '../repeats.ts';
-import { parseUrl } from '../url.ts';
 import { ExpressionRules } from './expressions.ts';
 import { checkRule, failurePolicies, matchPolicies, withScopes } from './rules.ts';
 
@@ -14,7 +14,6 @@ import { checkRule, failurePolicies, matchPolicies, withScopes } from './rules.t
 const reviewVersions = ['v1', 'v1beta1'];
 const harmless = ['None', 'NoneOnDryRun'];
 const timeoutMaxSeconds = 30;
-const portMax = 65_535;
 
 export function withWebhookDefaults(configuration: JsonMap, defaults: JsonMap): JsonMap {
   const { webhooks } = configuration;
@@ -23,8 +22,6 @@ export function withWebhookDefaults(configuration: JsonMap, defaults: JsonMap): 
 }
 
 function withHookDefaults(hook: JsonMap, defaults: JsonMap): JsonMap {
-  const client = mapOf(hook['clientConfig']);
-  const { service } = client;
   return {
     failurePolicy: 'Fail',
     matchPolicy: 'Equivalent',
@@ -32,9 +29,8 @@ function withHookDefaults(hook: JsonMap, defaults: JsonMap): JsonMap {
     objectSelector: {},
     timeoutSeconds: 10,
     ...defaults,
-    ...hook,
+    ...withServicePort(hook),
     ...(hook['rules'] === undefined ? {} : { rules: withScopes(hook['rules']) }),
-    ...(isMap(service) ? { clientConfig: { ...client, service: { port: 443, ...service } } } : {}),
   };
 }
 
@@ -101,49 +97,4 @@ function checkReviewVersions(versions: unknown, field: string, errors: FieldErro
   }
   if (!given.some((version) => reviewVersions.includes(version)))
     errors.invalid(field, `must include at least one of ${known}`, given);
-}
-
-function checkClientConfig({ url, service }: JsonMap, path: string, errors: FieldErrors): void {
-  if ((url === undefined) === (service === undefined)) {
-    errors.required(path, 'exactly one of url or service is required');
-  } else if (url === undefined) checkService(mapOf(service), `${path}.service`, errors);
-  else checkUrl(textOf(url), `${path}.url`, errors);
-}
-
-function checkUrl(text: string, field: string, errors: FieldErrors): void {
-  const form = '; desired format: https://host[/path]';
-  const [address = '', fragment = ''] = text.split(/#(.*)/s);
-  // What has no scheme is read as a path.
-  const parsed = parseUrl(address.includes(':') ? address : `/${address}`);
-  if (!parsed.ok) {
-    const detail = `url must be a valid URL: parse ${JSON.stringify(text)}: ${parsed.error}${form}`;
-    return errors.required(field, detail);
-  }
-  const { scheme, host, query } = parsed.value;
-  const user = /^[^/]*\/\/([^/]*)@/.exec(address)?.[1];
-  if (scheme !== 'https') errors.invalid(field, `'https' is the only allowed URL scheme${form}`, scheme);
-  if (host === '') errors.invalid(field, `host must be specified${form}`, '');
-  if (user !== undefined) errors.invalid(field, 'user information is not permitted in the URL', user);
-  if (fragment !== '') errors.invalid(field, 'fragments are not permitted in the URL', fragment);
-  if (query !== '') errors.invalid(field, 'query parameters are not permitted in the URL', query);
-}
-
-function checkService({ name, namespace, path, port }: JsonMap, at: string, errors: FieldErrors): void {
-  if (textOf(name) === '') errors.required(`${at}.name`);
-  if (textOf(namespace) === '') errors.required(`${at}.namespace`);
-  if (Number(port) < 1 || Number(port) > portMax) {
-    errors.invalid(`${at}.port`, `port is not valid: must be between 1 and ${portMax}, inclusive`, port);
-  }
-  const text = textOf(path);
-  const field = `${at}.path`;
-  if (text === '' || text === '/') return;
-  if (text === '//') return errors.invalid(field, 'segment[0] may not be empty', text);
-  if (!text.startsWith('/')) errors.invalid(field, "must start with a '/'", text);
-  for (const [index, step] of text.slice(1).replace(/\/$/, '').split('/').entries()) {
-    if (step === '') errors.invalid(field, `segment[${index}] may not be empty`, text);
-    else {
-      const problems = dnsSubdomainProblems(step).map((problem) => `segment[${index}]: ${problem}`);
-      errors.problems(field, text, problems);
-    }
-  }
 }

@@ -1,3 +1,4 @@
+import { checkClientConfig } from '../client-config.ts';
 import type { FieldError } from '../field-error.ts';
 import { FieldErrors } from '../field-errors.ts';
 import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
@@ -312,36 +313,6 @@ function checkConversion(conversion: unknown, errors: FieldErrors): void {
   if (versions.length > 0 && !versions.some((version) => reviewVersions.includes(version))) {
     errors.invalid(versionsPlace, `must include at least one of ${reviewVersions.join(', ')}`, versions);
   }
-}
-
-function checkClientConfig(config: JsonMap, field: string, errors: FieldErrors): void {
-  const { url, service } = config;
-  if ((url === undefined) === (service === undefined)) {
-    errors.required(field, 'exactly one of url or service is required');
-  } else if (isMap(service)) {
-    for (const name of ['name', 'namespace']) {
-      if (textOf(service[name]) === '')
-        errors.required(`${field}.service.${name}`, `service ${name} is required`);
-    }
-    const port = service['port'] ?? 443;
-    if (typeof port !== 'number' || port < 1 || port > 65_535) {
-      errors.invalid(
-        `${field}.service.port`,
-        'port is not valid: must be between 1 and 65535, inclusive',
-        port,
-      );
-    }
-  } else checkUrl(textOf(url), `${field}.url`, errors);
-}
-
-function checkUrl(url: string, field: string, errors: FieldErrors): void {
-  const parsed = parseUrl(url);
-  const form = '; desired format: https://host[/path]';
-  if (!parsed.ok)
-    errors.required(field, `url must be a valid URL: parse ${JSON.stringify(url)}: ${parsed.error}${form}`);
-  else if (parsed.value.scheme !== 'https') {
-    errors.invalid(field, `'https' is the only allowed URL scheme${form}`, parsed.value.scheme);
-  } else if (parsed.value.host === '') errors.invalid(field, `host must be specified${form}`, '');
 }
 
 /** A definition that is served does not lose a sound bundle. One that is not yet served waits for it. */

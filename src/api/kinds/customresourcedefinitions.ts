@@ -1,7 +1,8 @@
+import { withServicePort } from '../client-config.ts';
 import { markedForDeletion } from '../custom/definition-status.ts';
 import { validateDefinition, validateDefinitionStatus } from '../custom/definition-validation.ts';
 import { formatWarnings } from '../custom/format-warnings.ts';
-import { listOf, mapOf, textOf } from '../json.ts';
+import { isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems } from '../names.ts';
 import type { Resource } from '../resource.ts';
@@ -30,7 +31,7 @@ export const customResourceDefinitions: Resource = define(
         spec: {
           ...spec,
           names: { ...names, singular, listKind },
-          conversion: spec['conversion'] ?? { strategy: 'None' },
+          conversion: conversionOf(spec),
         },
       };
     },
@@ -48,6 +49,12 @@ export const customResourceDefinitions: Resource = define(
     warnings: formatWarnings,
   },
 );
+
+function conversionOf({ conversion }: JsonMap): JsonMap {
+  if (!isMap(conversion)) return { strategy: 'None' };
+  const { webhook } = conversion;
+  return isMap(webhook) ? { ...conversion, webhook: withServicePort(webhook) } : conversion;
+}
 
 /** The status with the version in which objects are stored from now on among those in which there may be some. */
 function withStoredVersion(definition: JsonMap, status: JsonMap): JsonMap {
