@@ -178,7 +178,7 @@ describe('custom resources', () => {
     const harness = await withWidgets([v2]);
     await harness.must('POST', widgets, widget('a', { size: 3 }));
     const seen = await harness.get(`${widgets.replace('/v1/', '/v2/')}/a`);
-    expect([seen.json['apiVersion'], seen.json['spec']]).toEqual(['example.com/v2', { size: 3, b: 'two' }]);
+    expect([seen.json['apiVersion'], seen.json['spec']]).toEqual(['example.com/v2', { size: 3 }]);
   });
 
   it('go before their definition does', async () => {

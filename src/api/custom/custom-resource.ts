@@ -2,11 +2,10 @@ import { must } from '../../base/assert.ts';
 import { isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import type { Resource, Subresource, Verb } from '../resource.ts';
-import { structFromOpenApi } from '../schema/structural.ts';
-import type { ApiObject } from '../types.ts';
 import { columnsOf } from './columns.ts';
 import { CustomStrategy } from './custom-strategy.ts';
 import { parseJsonPath } from './json-path.ts';
+import { formsOf, storedAs } from './stored-forms.ts';
 import { compareVersions } from './version-order.ts';
 
 /**
@@ -49,15 +48,16 @@ export function resourceOf(definition: JsonMap, versionName: string): Resource {
   const group = textOf(spec['group']);
   const kind = textOf(names['kind']);
   const plural = textOf(names['plural']);
-  const schema = mapOf(mapOf(version['schema'])['openAPIV3Schema']);
-  const struct = structFromOpenApi(schema, `${group}/${versionName}.${kind}`);
+  const [seen, stored] = [`${group}/${versionName}`, `${group}/${storage}`];
+  const forms = formsOf(group, kind, versions);
+  const form = must(forms(seen));
   const conversion = mapOf(spec['conversion']);
   const converts = conversion['strategy'] === 'Webhook';
   const { columns, cellsOf } = columnsOf(listOf(version['additionalPrinterColumns']).map(mapOf));
   const { status, scale } = mapOf(version['subresources']);
   const selectable = listOf(version['selectableFields']).map((field) => textOf(mapOf(field)['jsonPath']));
   const namespaced = spec['scope'] === 'Namespaced';
-  const strategy = new CustomStrategy({ schema, struct, namespaced, hasStatus: isMap(status), scale });
+  const strategy = new CustomStrategy({ form, namespaced, hasStatus: isMap(status), scale });
   const subresource = (
     name: string,
     kindOf: Pick<Subresource, 'group' | 'version' | 'kind'>,
@@ -77,7 +77,7 @@ export function resourceOf(definition: JsonMap, versionName: string): Resource {
     categories: listOf(names['categories']).map(textOf),
     verbs,
     storagePrefix: `/registry/${group}/${plural}`,
-    schema: struct,
+    schema: form.struct,
     subresources: [
       ...(isMap(status) ? [subresource('status', { group, version: versionName, kind })] : []),
       ...(isMap(scale) ? [subresource('scale', { group: 'autoscaling', version: 'v1', kind: 'Scale' })] : []),
@@ -93,28 +93,18 @@ export function resourceOf(definition: JsonMap, versionName: string): Resource {
       const read = selectable.includes(`.${label}`) ? parseJsonPath(`.${label}`) : undefined;
       return read && ((object) => fieldText(read(object)[0]));
     },
+    ...(converts && { conversion: { storedVersion: stored, webhook: mapOf(conversion['webhook']) } }),
     // With a webhook what comes from the store is in this version already.
-    ...(converts && {
-      conversion: { storedVersion: `${group}/${storage}`, webhook: mapOf(conversion['webhook']) },
-    }),
-    storedAs: {
-      toStored: (object) => (converts ? object : withVersion(object, group, storage)),
-      fromStored: (object) => strategy.read(withVersion(object, group, versionName)),
-    },
+    storedAs: storedAs(forms, seen, converts ? seen : stored),
     isCustom: true,
     ...(textOf(names['listKind']) !== '' && { listKind: textOf(names['listKind']) }),
-    publishedSchema: schema,
+    publishedSchema: form.schema,
     strategy,
   };
 }
 
 function fieldText(value: unknown): string {
   return value === undefined || value === null ? '' : String(value as string | number | boolean);
-}
-
-function withVersion(object: ApiObject, group: string, version: string): ApiObject {
-  const apiVersion = `${group}/${version}`;
-  return object.apiVersion === apiVersion ? object : { ...object, apiVersion };
 }
 
 function scalingOf(scale: JsonMap): NonNullable<Resource['scaling']> {

@@ -6,22 +6,17 @@ import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems } from '../names.ts';
 import { validateObjectMeta, validateObjectMetaUpdate } from '../object-meta.ts';
 import type { Strategy } from '../resource.ts';
-import { withDefaults } from '../schema/defaults.ts';
-import { prune } from '../schema/prune.ts';
-import type { Struct } from '../schema/schema.ts';
 import type { ApiObject } from '../types.ts';
 import { budgeted } from '../work-budget.ts';
-import { growthMax, growthOf } from './growth.ts';
-import type { Growth } from './growth.ts';
-import { withoutNulls } from './nulls.ts';
+import type { Form } from './form.ts';
+import { growthMax } from './growth.ts';
 import { compileRules, runRules } from './rules.ts';
 import type { RuleTree } from './rules.ts';
 import { validateStructure } from './structure.ts';
 import { validateValue } from './value-validation.ts';
 
 interface CustomKind {
-  readonly schema: JsonMap;
-  readonly struct: Struct;
+  readonly form: Form;
   readonly namespaced: boolean;
   /** The status is written by itself. */
   readonly hasStatus: boolean;
@@ -44,36 +39,22 @@ export class CustomStrategy implements Strategy {
   readonly allowUnconditionalUpdate = false;
   readonly #kind: CustomKind;
   readonly #metaRules: Parameters<typeof validateObjectMeta>[1];
-  readonly #growth: Growth | undefined;
+  readonly #schema: JsonMap;
   #rules: RuleTree | 'none' | undefined;
 
   constructor(kind: CustomKind) {
     this.#kind = kind;
-    this.#growth = growthOf(kind.schema);
+    this.#schema = kind.form.schema;
     const { namespaced } = kind;
     this.#metaRules = { namespaced, nameProblems: dnsSubdomainProblems, plainFinalizers: true };
   }
 
-  /** A stored object as this version has it: another may have stored it, or this one before its schema changed. */
-  read(object: ApiObject): ApiObject {
-    const pruned = prune(inner(object), this.#kind.struct).value;
-    // Defaults that came later must not keep it from being read and deleted.
-    return outer(this.#defaulted(pruned) ?? pruned);
-  }
-
   /** @throws ApiError RequestEntityTooLarge */
   applyDefaults(object: ApiObject): ApiObject {
-    const defaulted = this.#defaulted(inner(object));
+    const defaulted = this.#kind.form.defaulted(inner(object));
     if (defaulted === undefined)
       throw requestEntityTooLargeBecause(`defaults may add ${growthMax} bytes to one object`);
     return outer(defaulted);
-  }
-
-  /** Undefined: it would become too large. */
-  #defaulted(object: JsonMap): JsonMap | undefined {
-    const { schema, struct } = this.#kind;
-    if ((this.#growth?.(object) ?? 0) > growthMax) return undefined;
-    return withDefaults(withoutNulls(object, schema), struct);
   }
 
   prepareForCreate(object: ApiObject): ApiObject {
@@ -100,18 +81,17 @@ export class CustomStrategy implements Strategy {
     const value = inner(object);
     return this.#withRules(value, undefined, () => [
       ...validateObjectMeta(value, this.#metaRules),
-      ...validateValue(this.#kind.schema, value),
+      ...validateValue(this.#schema, value),
       ...this.#scaleErrors(value),
-      ...validateStructure(this.#kind.schema, value),
+      ...validateStructure(this.#schema, value),
     ]);
   }
 
   validateUpdate(object: ApiObject, old: ApiObject): readonly FieldError[] {
-    const { schema } = this.#kind;
     const [value, before] = [inner(object), inner(old)];
     return this.#withRules(value, before, () => [
       ...validateObjectMetaUpdate(value, before, this.#metaRules),
-      ...validateValue(schema, value, '', before),
+      ...validateValue(this.#schema, value, '', before),
       ...this.#scaleErrors(value),
       ...this.#newStructureErrors(value, before),
     ]);
@@ -119,7 +99,7 @@ export class CustomStrategy implements Strategy {
 
   validateStatusUpdate(object: ApiObject, old: ApiObject): readonly FieldError[] {
     const [value, before] = [inner(object), inner(old)];
-    const schema = mapOf(this.#kind.schema['properties'])['status'];
+    const schema = mapOf(this.#schema['properties'])['status'];
     const { status } = value;
     return this.#withRules(value, before, () => [
       ...validateObjectMetaUpdate(value, before, this.#metaRules),
@@ -133,8 +113,8 @@ export class CustomStrategy implements Strategy {
 
   /** An object that broke the structure before is not held to it. */
   #newStructureErrors(value: JsonMap, old: JsonMap): readonly FieldError[] {
-    const errors = validateStructure(this.#kind.schema, value);
-    return errors.length === 0 || validateStructure(this.#kind.schema, old).length > 0 ? [] : errors;
+    const errors = validateStructure(this.#schema, value);
+    return errors.length === 0 || validateStructure(this.#schema, old).length > 0 ? [] : errors;
   }
 
   #withRules(
@@ -145,7 +125,7 @@ export class CustomStrategy implements Strategy {
     // Rules have a budget of their own.
     const errors = budgeted('<nil>', check)();
     // Most versions that are served are never written to: their rules wait for the first who does.
-    this.#rules ??= compileRules(this.#kind.schema, true) ?? 'none';
+    this.#rules ??= compileRules(this.#schema, true) ?? 'none';
     if (this.#rules === 'none') return errors;
     if (!errors.some(({ type }) => blocking.has(type))) {
       return [...errors, ...runRules(this.#rules, value, old).errors];

@@ -1,0 +1,31 @@
+import type { JsonMap } from '../json.ts';
+import { withDefaults } from '../schema/defaults.ts';
+import { prune } from '../schema/prune.ts';
+import type { Struct } from '../schema/schema.ts';
+import { structFromOpenApi } from '../schema/structural.ts';
+import { growthMax, growthOf } from './growth.ts';
+import type { Growth } from './growth.ts';
+import { withoutNulls } from './nulls.ts';
+
+/** What one version's schema makes of an object: which fields it keeps, and which it fills in. */
+export class Form {
+  readonly schema: JsonMap;
+  readonly struct: Struct;
+  readonly #growth: Growth | undefined;
+
+  constructor(schema: JsonMap, name: string) {
+    this.schema = schema;
+    this.struct = structFromOpenApi(schema, name);
+    this.#growth = growthOf(schema);
+  }
+
+  pruned(object: JsonMap): JsonMap {
+    return prune(object, this.struct).value;
+  }
+
+  /** Undefined: it would become too large. */
+  defaulted(object: JsonMap): JsonMap | undefined {
+    if ((this.#growth?.(object) ?? 0) > growthMax) return undefined;
+    return withDefaults(withoutNulls(object, this.schema), this.struct);
+  }
+}
