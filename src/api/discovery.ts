@@ -110,22 +110,20 @@ function storageVersion(resource: ServedResource, resources: readonly ServedReso
     (one) => one.storagePrefix === resource.storagePrefix && one.storedAs === undefined,
   );
   const { group, version, kind } = stored ?? resource;
-  const hash = sha256(encodeUtf8(`${group}/${version}/${kind}`)).subarray(0, 8);
+  const hash = sha256(encodeUtf8(`${group}/${resource.storageVersion ?? version}/${kind}`)).subarray(0, 8);
   return { storageVersionHash: encodeBase64(hash) };
 }
 
 function aggregated(resource: ServedResource): Json {
+  const place = resource.isCustom === true ? placeOf(resource) : inContainingGroup;
   const subresources = sortedSubresources(resource).map((subresource) => ({
     subresource: subresource.name,
-    responseKind: { ...(foreignKind(resource, subresource) ?? inContainingGroup), kind: subresource.kind },
+    responseKind: { ...(foreignKind(resource, subresource) ?? place), kind: subresource.kind },
     verbs: subresource.verbs,
   }));
   return {
     resource: resource.resource,
-    responseKind: {
-      ...(resource.isCustom === true ? placeOf(resource) : inContainingGroup),
-      kind: resource.kind,
-    },
+    responseKind: { ...place, kind: resource.kind },
     scope: resource.namespaced ? 'Namespaced' : 'Cluster',
     singularResource: resource.singular,
     verbs: resource.verbs,
@@ -178,7 +176,9 @@ function byName(resources: readonly ServedResource[]): readonly ServedResource[]
   return resources.toSorted((a, b) => compareStrings(a.resource, b.resource));
 }
 
+/** Those of custom resources are told as they come: the status first. */
 function sortedSubresources(resource: ServedResource): readonly Subresource[] {
+  if (resource.isCustom === true) return resource.subresources;
   return resource.subresources.toSorted((a, b) => compareStrings(a.name, b.name));
 }
 

@@ -41,6 +41,8 @@ export interface ServedResource {
     toStored(object: ApiObject): ApiObject;
     fromStored(object: ApiObject): ApiObject;
   };
+  /** Of a custom resource: the version in which it is stored, served or not. */
+  readonly storageVersion?: string;
   /** Defined by a client (a CustomResourceDefinition): there is no protobuf of it, and items of lists say their kind. */
   readonly isCustom?: boolean;
   /** Of its lists; absent = the kind and `List`. */

@@ -79,7 +79,7 @@ describe('custom resources', () => {
     expect(status.acceptedNames).toMatchObject({ plural: 'widgets', kind: 'Widget', listKind: 'WidgetList' });
     expect(
       (await harness.get('/apis/example.com/v1')).json['resources'].map((one: Json) => one['name']),
-    ).toEqual(['widgets', 'widgets/scale', 'widgets/status']);
+    ).toEqual(['widgets', 'widgets/status', 'widgets/scale']);
     const document = (await harness.get('/openapi/v3/apis/example.com/v1')).json;
     expect(document['components'].schemas['com.example.v1.Widget'].properties.spec.properties.size).toEqual({
       type: 'integer',

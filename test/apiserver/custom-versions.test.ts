@@ -18,3 +18,14 @@ it('shows an object without the defaults of the version in which it is only read
   await h.must('POST', odds, odd({ both: 'a' }));
   expect((await h.must('GET', `${oddsV2}/a`))['spec']).toEqual({ both: 'a' });
 });
+
+it('tells in discovery that all versions are stored alike, and of which version a status is', async () => {
+  const h = await serving({ ...v1, subresources: { status: {} } }, v2);
+  const hashOf = async (name: string): Promise<string> =>
+    (await h.must('GET', `/apis/example.com/${name}`))['resources'][0].storageVersionHash;
+  expect(await hashOf('v2')).toBe(await hashOf('v1'));
+  const accept = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList';
+  expect((await h.get('/apis', { accept })).text).toContain(
+    '"subresource":"status","responseKind":{"group":"example.com","version":"v1","kind":"Odd"}',
+  );
+});

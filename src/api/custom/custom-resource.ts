@@ -96,6 +96,7 @@ export function resourceOf(definition: JsonMap, versionName: string): Resource {
     ...(converts && { conversion: { storedVersion: stored, webhook: mapOf(conversion['webhook']) } }),
     // With a webhook what comes from the store is in this version already.
     storedAs: storedAs(forms, seen, converts ? seen : stored),
+    storageVersion: storage,
     isCustom: true,
     ...(textOf(names['listKind']) !== '' && { listKind: textOf(names['listKind']) }),
     publishedSchema: form.schema,
