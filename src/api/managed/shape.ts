@@ -19,7 +19,8 @@ const known = new WeakMap<FieldType | Struct, Shape>();
 
 /** Of a value of `type`; undefined = the schema says nothing. */
 export function shapeOf(type: FieldType | undefined, value: unknown): Shape {
-  if (type === undefined) return isMap(value) ? anyMap : leaf;
+  if (type === undefined || (type.kind === 'scalar' && type.scalar === 'any'))
+    return isMap(value) ? anyMap : leaf;
   if (type.kind === 'scalar' || value instanceof Namesakes) return leaf;
   if (type.kind === 'variant') return isMap(value) ? structShape(type.object.struct) : leaf;
   let shape = known.get(type);
