@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
 import type { Answer, Harness, Json } from './harness.ts';
-import { anything, odd, odds, serving, version } from './odd-kind.ts';
+import { anything, causesOf, odd, odds, serving, version } from './odd-kind.ts';
 
 function apply(h: Harness, manager: string, spec: Json): Promise<Answer> {
   const headers = { 'content-type': 'application/apply-patch+yaml' };
@@ -12,4 +12,14 @@ it('lets managers share a map where the schema takes anything', async () => {
   const h = await serving(version({ values: anything }));
   await apply(h, 'one', { values: { a: 1 } });
   expect((await apply(h, 'other', { values: { b: 2 } })).json['spec']).toEqual({ values: { a: 1, b: 2 } });
+});
+
+it('sees a conflict where a map takes the place of a leaf, and keeps a map from a null', async () => {
+  const h = await serving(version({ values: { type: 'object', ...anything } }));
+  const values = { leaf: 1, map: { a: 1 } };
+  await apply(h, 'one', { values });
+  expect(causesOf(await apply(h, 'other', { values: { leaf: { a: 1 } } }))).toEqual([
+    '.spec.values.leaf: conflict with "one"',
+  ]);
+  expect((await apply(h, 'other', { values: { map: null } })).json['spec']).toEqual({ values });
 });

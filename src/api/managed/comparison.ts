@@ -45,17 +45,29 @@ function compareStep(
     return;
   }
   const shape = shapeOf(type, after ?? before);
+  if (
+    isMap(before) !== isMap(after) &&
+    (before ?? null) !== null &&
+    shapeOf(type, before).kind !== shape.kind
+  ) {
+    // Where the schema says nothing a map may become a leaf, or a leaf a map: the field is another, and so is all in it.
+    compareWithin(shape.kind === 'leaf' ? shapeOf(type, before) : shape, before, after, step, found);
+    (found.changed ??= new FieldSet()).add(step);
+    return;
+  }
   // What is empty on both sides is a leaf: null, {} and absent are different.
   const isLeaf = shape.kind === 'leaf' || (isEmptyValue(before) && isEmptyValue(after));
-  if (!isLeaf) {
-    const below: Found = {};
-    compareBelow(shape, before, after, below);
-    if (below.changed !== undefined) (found.changed ??= new FieldSet()).addBelow(step, below.changed);
-    if (below.removed !== undefined) (found.removed ??= new FieldSet()).addBelow(step, below.removed);
-  }
+  if (!isLeaf) compareWithin(shape, before, after, step, found);
   if (before === undefined) (found.changed ??= new FieldSet()).add(step);
   else if (after === undefined) (found.removed ??= new FieldSet()).add(step);
   else if (isLeaf && !equalJson(before, after)) (found.changed ??= new FieldSet()).add(step);
+}
+
+function compareWithin(shape: Shape, before: unknown, after: unknown, step: string, found: Found): void {
+  const below: Found = {};
+  compareBelow(shape, before, after, below);
+  if (below.changed !== undefined) (found.changed ??= new FieldSet()).addBelow(step, below.changed);
+  if (below.removed !== undefined) (found.removed ??= new FieldSet()).addBelow(step, below.removed);
 }
 
 function compareBelow(shape: Shape, before: unknown, after: unknown, found: Found): void {

@@ -13,7 +13,7 @@ export function mergeObjects(live: JsonMap, applied: JsonMap, struct: Struct): J
 function mergeValues(type: FieldType | undefined, live: unknown, applied: unknown): unknown {
   if (applied === undefined) return live;
   if (live === undefined) return applied;
-  return mergeShaped(shapeOf(type, applied), live, applied);
+  return mergeShaped(shapeOf(type, applied ?? live), live, applied);
 }
 
 function mergeShaped(shape: Shape, live: unknown, applied: unknown): unknown {
