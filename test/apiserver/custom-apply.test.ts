@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
 import type { Answer, Harness, Json } from './harness.ts';
-import { anything, causesOf, odd, odds, serving, version } from './odd-kind.ts';
+import { anything, causesOf, embedded, object, odd, odds, serving, text, version } from './odd-kind.ts';
 
 function apply(h: Harness, manager: string, spec: Json): Promise<Answer> {
   const headers = { 'content-type': 'application/apply-patch+yaml' };
@@ -22,4 +22,14 @@ it('sees a conflict where a map takes the place of a leaf, and keeps a map from 
     '.spec.values.leaf: conflict with "one"',
   ]);
   expect((await apply(h, 'other', { values: { map: null } })).json['spec']).toEqual({ values });
+});
+
+it('prunes, and does not refuse, what is applied to an object without properties or within an open one', async () => {
+  const open = object({ inner: object({ a: text }), embedded }, anything);
+  const h = await serving(version({ bare: { type: 'object' }, open }));
+  const { json } = await apply(h, 'one', { bare: { stray: 1 }, open: { inner: { stray: 1 } } });
+  expect(json['spec']).toEqual({ bare: {}, open: { inner: {} } });
+  expect(causesOf(await apply(h, 'one', { open: { embedded: { metadata: { stray: 1 } } } }))).toEqual([
+    expect.stringContaining('.spec.open.embedded.metadata.stray: field not declared in schema'),
+  ]);
 });

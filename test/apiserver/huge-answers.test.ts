@@ -9,7 +9,7 @@ import { settle } from './test-platform.ts';
 const definitions = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const odds = '/apis/example.com/v1/odds';
 const properties = {
-  closed: { type: 'object', additionalProperties: { type: 'object' } },
+  closed: { type: 'object', additionalProperties: { type: 'object', properties: { a: { type: 'string' } } } },
   open: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true },
 };
 

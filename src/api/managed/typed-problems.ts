@@ -12,7 +12,7 @@ import { defaultKey, shapeOf } from './shape.ts';
  */
 export function typedProblemOf(object: JsonMap, struct: Struct): string | undefined {
   const complaints = new Complaints();
-  checkStruct(object, struct, [], complaints);
+  checkStruct(object, struct, [], complaints, false);
   const problems = complaints.list;
   const [only] = problems;
   return problems.length < 2 ? only : ['errors:', ...problems.map((one) => `  ${one}`)].join('\n');
@@ -20,20 +20,35 @@ export function typedProblemOf(object: JsonMap, struct: Struct): string | undefi
 
 type Path = readonly string[];
 
-function checkStruct(value: unknown, struct: Struct, path: Path, problems: Complaints): void {
+/** `isOpen`: something around it keeps unknown fields. Those in it may be applied then, though they are pruned. */
+function checkStruct(
+  value: unknown,
+  struct: Struct,
+  path: Path,
+  problems: Complaints,
+  isOpen: boolean,
+): void {
   if (!isMap(value)) {
     tell(problems, path, `expected map, got &{${goText(value)}}`);
     return;
   }
+  const takesAll = isOpen || struct.keepsUnknown || struct.fields.length === 0;
   for (const [key, item] of Object.entries(value)) {
     const field = struct.byName.get(key);
     const below = [...path, `f:${key}`];
-    if (field !== undefined) checkValue(item, field.type, below, problems);
-    else if (!struct.keepsUnknown) tell(problems, below, 'field not declared in schema');
+    const isMetadata = struct.embedded && key === 'metadata';
+    if (field !== undefined) checkValue(item, field.type, below, problems, takesAll && !isMetadata);
+    else if (!takesAll) tell(problems, below, 'field not declared in schema');
   }
 }
 
-function checkValue(value: unknown, type: FieldType, path: Path, problems: Complaints): void {
+function checkValue(
+  value: unknown,
+  type: FieldType,
+  path: Path,
+  problems: Complaints,
+  isOpen: boolean,
+): void {
   if (value === null) return;
   switch (type.kind) {
     case 'scalar': {
@@ -42,20 +57,22 @@ function checkValue(value: unknown, type: FieldType, path: Path, problems: Compl
       return;
     }
     case 'struct':
-      return checkStruct(value, type.struct, path, problems);
+      return checkStruct(value, type.struct, path, problems, isOpen);
     case 'variant':
-      if (isMap(value)) checkStruct(value, type.object.struct, path, problems);
+      if (isMap(value)) checkStruct(value, type.object.struct, path, problems, isOpen);
       return;
     case 'map':
       if (!isMap(value)) tell(problems, path, `expected map, got &{${goText(value)}}`);
-      else for (const key in value) checkValue(value[key], type.element, [...path, `f:${key}`], problems);
+      else
+        for (const key in value)
+          checkValue(value[key], type.element, [...path, `f:${key}`], problems, isOpen);
       return;
     case 'list':
-      return checkList(value, type, path, problems);
+      return checkList(value, type, path, problems, isOpen);
   }
 }
 
-function checkList(value: unknown, type: ListType, path: Path, problems: Complaints): void {
+function checkList(value: unknown, type: ListType, path: Path, problems: Complaints, isOpen: boolean): void {
   if (!Array.isArray(value)) {
     tell(problems, path, `expected list, got &{${goText(value)}}`);
     return;
@@ -71,7 +88,7 @@ function checkList(value: unknown, type: ListType, path: Path, problems: Complai
     const step = shape.kind === 'list' ? (shape.step(item) ?? `i:${index}`) : `i:${index}`;
     if (seen.has(step)) tell(problems, path, `duplicate entries for key ${pathText([step])}`);
     seen.add(step);
-    checkValue(item, type.element, [...path, step], problems);
+    checkValue(item, type.element, [...path, step], problems, isOpen);
   }
 }
 
