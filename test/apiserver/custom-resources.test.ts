@@ -121,7 +121,7 @@ describe('custom resources', () => {
     );
     const black = await harness.call('POST', widgets, widget('b', { size: 1, color: 'black' }));
     expect(black.json['message']).toBe(
-      'Widget.example.com "b" is invalid: spec.color: Invalid value: "object": no black',
+      'Widget.example.com "b" is invalid: spec.color: Invalid value: no black',
     );
   });
 
@@ -132,7 +132,7 @@ describe('custom resources', () => {
     expect(first.json['metadata'].generation).toBe(2);
     const second = await harness.patch(`${widgets}/a`, { spec: { fixed: 'two' } });
     expect(second.json['message']).toBe(
-      'Widget.example.com "a" is invalid: spec.fixed: Invalid value: "string": fixed is immutable',
+      'Widget.example.com "a" is invalid: spec.fixed: Invalid value: "two": fixed is immutable',
     );
     expect((await harness.patch(`${widgets}/a`, {}, 'strategic-merge-patch')).status).toBe(415);
   });

@@ -5,6 +5,7 @@ import type { Declaration } from '../cel/environment.ts';
 import { valueOfJson } from '../cel/json-values.ts';
 import { Optional } from '../cel/values.ts';
 import type { Value } from '../cel/values.ts';
+import { unshown } from '../field-error.ts';
 import type { FieldError, FieldErrorType } from '../field-error.ts';
 import { FieldErrors } from '../field-errors.ts';
 import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
@@ -134,7 +135,7 @@ class RulesRun {
     this.check(tree, path, value, old, old === undefined ? isUnchanged : () => equalJson(value, old));
   }
 
-  /** Errors show the type in place of the value. */
+  /** A rule that does not hold shows the value if it is simple; one that cannot be run shows the type. */
   #runOwn(
     { rules, declaration }: NonNullable<RuleTree['own']>,
     type: string,
@@ -174,7 +175,7 @@ class RulesRun {
         const message = this.#messageOf(rule, variable);
         const place = [path, rule.fieldPath].filter((part) => part !== '').join('.') || '<nil>';
         const list = !isTransition && isUnchanged() ? this.warnings : this.errors;
-        list.addAll([errorOf(rule, place, message, type)]);
+        list.addAll([errorOf(rule, place, message, type === 'object' || type === 'array' ? unshown : value)]);
       }
     }
   }
@@ -227,7 +228,7 @@ const types: Readonly<Record<string, FieldErrorType>> = {
   FieldValueDuplicate: 'Duplicate',
 };
 
-function errorOf({ source }: Rule, field: string, message: string, value: string): FieldError {
+function errorOf({ source }: Rule, field: string, message: string, value: unknown): FieldError {
   const type = types[textOf(source['reason'])] ?? 'Invalid';
   return { type, field, value, detail: type === 'Duplicate' ? '' : message };
 }

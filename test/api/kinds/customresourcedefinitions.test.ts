@@ -162,8 +162,8 @@ describe('defaults are held to the rules', () => {
     default: 1,
     ...rule(source, more),
   });
-  const failed = (field: string, source: string): string =>
-    `${schema}.properties[a].${field}: Invalid value: "integer": failed rule: ${source}`;
+  const failed = (field: string, source: string, value = 1): string =>
+    `${schema}.properties[a].${field}: Invalid value: ${value}: failed rule: ${source}`;
   const holding = (b: Snippet, value: Snippet): Snippet =>
     withA({ type: 'object', properties: { b }, default: value });
   behaves(customResourceDefinitions, {
@@ -171,7 +171,7 @@ describe('defaults are held to the rules', () => {
     refuses: [
       [withA(one('self > oldSelf')), failed('default', 'self > oldSelf')],
       [withA(one('oldSelf.hasValue()', { optionalOldSelf: true })), failed('default', 'oldSelf.hasValue()')],
-      [holding(one('self > 0'), { b: 0 }), failed('default.b', 'self > 0')],
+      [holding(one('self > 0'), { b: 0 }), failed('default.b', 'self > 0', 0)],
       [holding(one('self > 1'), { b: 2 }), failed('properties[b].default', 'self > 1')],
       [withA({ type: 'array', items: one('self > 1') }), failed('items.default', 'self > 1')],
     ],

@@ -1,0 +1,17 @@
+import { expect, it } from 'vitest';
+
+import type { Json } from './harness.ts';
+import { causesOf, integer, object, serving, tried, version } from './odd-kind.ts';
+
+const ruled = (schema: Json, rule: string, more: Json = {}): Json => ({
+  ...schema,
+  'x-kubernetes-validations': [{ rule, ...more }],
+});
+
+it('shows the value that breaks a rule, unless it has parts', async () => {
+  const h = await serving(version({ count: ruled(integer, 'self < 5'), item: ruled(object({}), 'false') }));
+  expect(causesOf(await tried(h, { count: 7, item: {} }))).toEqual([
+    'spec.count: Invalid value: 7: failed rule: self < 5',
+    'spec.item: Invalid value: failed rule: false',
+  ]);
+});
