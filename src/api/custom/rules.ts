@@ -161,7 +161,8 @@ class RulesRun {
       // Read within the run: a text that is no duration or time is an error of the rule.
       const variable = (name: string): Value | undefined => {
         if (name === 'self') return valueOfJson(value, declaration);
-        const oldSelf = hasOld ? valueOfJson(old, declaration) : undefined;
+        // A message knows the old value only if its rule asks for it.
+        const oldSelf = hasOld && isTransition ? valueOfJson(old, declaration) : undefined;
         return hasOptionalOldSelf ? new Optional(oldSelf) : oldSelf;
       };
       const { result, charge } = program.run(variable);
