@@ -126,6 +126,9 @@ export interface Column {
   readonly priority: number;
 }
 
+/** Takes a sentence for a `Warning` header. */
+export type Warn = (sentence: string) => void;
+
 /** What the server knows when an object is written. */
 export interface WriteContext {
   readonly nowMillis: number;
@@ -178,8 +181,9 @@ export interface Strategy {
     context: WriteContext,
   ): { readonly object: ApiObject; readonly problems: readonly FieldError[] };
   validate(object: ApiObject): readonly FieldError[];
-  validateUpdate(object: ApiObject, old: ApiObject): readonly FieldError[];
-  validateStatusUpdate?(object: ApiObject, old: ApiObject): readonly FieldError[];
+  /** `warn` hears of what is wrong and forgiven, for it was so before. */
+  validateUpdate(object: ApiObject, old: ApiObject, warn?: Warn): readonly FieldError[];
+  validateStatusUpdate?(object: ApiObject, old: ApiObject, warn?: Warn): readonly FieldError[];
   /**
    * Fills in what Kubernetes documents as defaults. Idempotent. `complete` came out of here before: what `object` shares with it has
    * its defaults.

@@ -5,7 +5,7 @@ import { equalJson, isMap, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems } from '../names.ts';
 import { validateObjectMeta, validateObjectMetaUpdate } from '../object-meta.ts';
-import type { Strategy } from '../resource.ts';
+import type { Strategy, Warn } from '../resource.ts';
 import type { ApiObject } from '../types.ts';
 import { budgeted } from '../work-budget.ts';
 import type { Form } from './form.ts';
@@ -87,28 +87,38 @@ export class CustomStrategy implements Strategy {
     ]);
   }
 
-  validateUpdate(object: ApiObject, old: ApiObject): readonly FieldError[] {
+  validateUpdate(object: ApiObject, old: ApiObject, warn?: Warn): readonly FieldError[] {
     const [value, before] = [inner(object), inner(old)];
-    return this.#withRules(value, before, () => [
-      ...validateObjectMetaUpdate(value, before, this.#metaRules),
-      ...validateValue(this.#schema, value, '', before),
-      ...this.#scaleErrors(value),
-      ...this.#newStructureErrors(value, before),
-    ]);
+    return this.#withRules(
+      value,
+      before,
+      () => [
+        ...validateObjectMetaUpdate(value, before, this.#metaRules),
+        ...validateValue(this.#schema, value, '', before),
+        ...this.#scaleErrors(value),
+        ...this.#newStructureErrors(value, before),
+      ],
+      warn,
+    );
   }
 
-  validateStatusUpdate(object: ApiObject, old: ApiObject): readonly FieldError[] {
+  validateStatusUpdate(object: ApiObject, old: ApiObject, warn?: Warn): readonly FieldError[] {
     const [value, before] = [inner(object), inner(old)];
     const schema = mapOf(this.#schema['properties'])['status'];
     const { status } = value;
-    return this.#withRules(value, before, () => [
-      ...validateObjectMetaUpdate(value, before, this.#metaRules),
-      ...(isMap(schema) && status !== undefined
-        ? validateValue(schema, status, 'status', before['status'])
-        : []),
-      ...this.#scaleErrors({ status }),
-      ...this.#newStructureErrors(value, before),
-    ]);
+    return this.#withRules(
+      value,
+      before,
+      () => [
+        ...validateObjectMetaUpdate(value, before, this.#metaRules),
+        ...(isMap(schema) && status !== undefined
+          ? validateValue(schema, status, 'status', before['status'])
+          : []),
+        ...this.#scaleErrors({ status }),
+        ...this.#newStructureErrors(value, before),
+      ],
+      warn,
+    );
   }
 
   /** An object that broke the structure before is not held to it. */
@@ -121,6 +131,7 @@ export class CustomStrategy implements Strategy {
     value: JsonMap,
     old: JsonMap | undefined,
     check: () => readonly FieldError[],
+    warn?: Warn,
   ): readonly FieldError[] {
     // Rules have a budget of their own.
     const errors = budgeted('<nil>', check)();
@@ -128,7 +139,9 @@ export class CustomStrategy implements Strategy {
     this.#rules ??= compileRules(this.#schema, true) ?? 'none';
     if (this.#rules === 'none') return errors;
     if (!errors.some(({ type }) => blocking.has(type))) {
-      return [...errors, ...runRules(this.#rules, value, old).errors];
+      const verdict = runRules(this.#rules, value, old);
+      for (const sentence of verdict.warnings) warn?.(sentence);
+      return [...errors, ...verdict.errors];
     }
     const detail =
       'some validation rules were not checked because the object was invalid; correct the existing errors to complete validation';

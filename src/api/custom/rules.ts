@@ -5,7 +5,8 @@ import type { Declaration } from '../cel/environment.ts';
 import { valueOfJson } from '../cel/json-values.ts';
 import { Optional } from '../cel/values.ts';
 import type { Value } from '../cel/values.ts';
-import { unshown } from '../field-error.ts';
+import { Complaints } from '../complaints.ts';
+import { fieldErrorText, unshown } from '../field-error.ts';
 import type { FieldError, FieldErrorType } from '../field-error.ts';
 import { FieldErrors } from '../field-errors.ts';
 import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
@@ -60,7 +61,7 @@ export function compileRules(schema: JsonMap, isResource: boolean): RuleTree | u
 export interface Verdict {
   readonly errors: readonly FieldError[];
   /** What is as wrong as it was before an update. */
-  readonly warnings: readonly FieldError[];
+  readonly warnings: readonly string[];
 }
 
 /** Runs all rules on `value`; `old` is what it was before an update. */
@@ -103,7 +104,7 @@ const outOfBudget =
 
 class RulesRun {
   readonly errors = new FieldErrors();
-  readonly warnings = new FieldErrors();
+  readonly warnings = new Complaints();
   /** Below zero nothing more is run. */
   #budget = budgetMax;
 
@@ -175,8 +176,9 @@ class RulesRun {
       else if (result.value !== true) {
         const message = this.#messageOf(rule, variable);
         const place = [path, rule.fieldPath].filter((part) => part !== '').join('.') || '<nil>';
-        const list = !isTransition && isUnchanged() ? this.warnings : this.errors;
-        list.addAll([errorOf(rule, place, message, type === 'object' || type === 'array' ? unshown : value)]);
+        const error = errorOf(rule, place, message, type === 'object' || type === 'array' ? unshown : value);
+        if (isTransition || !isUnchanged()) this.errors.addAll([error]);
+        else if (!this.warnings.isFull) this.warnings.add(fieldErrorText(error));
       }
     }
   }

@@ -202,7 +202,7 @@ export class Preparation {
   }
 
   #prepareUpdate(object: ApiObject, current: ApiObject, options: UpdateOptions): ApiObject {
-    const { scope = 'object', subresource = '' } = options;
+    const { scope = 'object', subresource = '', warn } = options;
     const { strategy } = this.#resource;
     if (scope === 'raw') return object;
     if (scope === 'part') {
@@ -214,11 +214,11 @@ export class Preparation {
     if (scope === 'status') {
       assert(strategy.prepareForStatusUpdate !== undefined, 'a kind with a status has a status strategy');
       const prepared = strategy.prepareForStatusUpdate(object, current, this.#contextOf(options));
-      this.#refuseUpdate(prepared, current, strategy.validateStatusUpdate?.(prepared, current) ?? []);
+      this.#refuseUpdate(prepared, current, strategy.validateStatusUpdate?.(prepared, current, warn) ?? []);
       return prepared;
     }
     const prepared = strategy.prepareForUpdate(object, current);
-    this.#refuseUpdate(prepared, current, strategy.validateUpdate(prepared, current));
+    this.#refuseUpdate(prepared, current, strategy.validateUpdate(prepared, current, warn));
     return prepared;
   }
 
