@@ -59,3 +59,18 @@ it('warns of a rule that was broken before', async () => {
     expect([status, headers['warning']]).toEqual([200, warning]);
   }
 });
+
+it('forgives a list of type map that is as it was but for its order', async () => {
+  const keyed = { 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['key'] };
+  const list = {
+    type: 'array',
+    maxItems: 1,
+    items: object({ key: integer }, { required: ['key'] }),
+    ...keyed,
+  };
+  const h = await tightened({ list: [{ key: 1 }, { key: 2 }] }, { list });
+  const changed = (...keys: number[]) =>
+    h.patch(`${odds}/a`, { spec: { list: keys.map((key) => ({ key })) } });
+  expect(causesOf(await changed(2, 1))).toEqual([]);
+  expect(causesOf(await changed(2, 3))).toEqual(['spec.list: Too many: 2: must have at most 1 item']);
+});

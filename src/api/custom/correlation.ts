@@ -1,4 +1,4 @@
-import { isMap, listOf, textOf } from '../json.ts';
+import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 
 /**
@@ -17,4 +17,25 @@ export function oldItems(schema: JsonMap, old: unknown): (item: unknown) => unkn
       .map((item) => [keyOf(item), item]),
   );
   return (item) => (isMap(item) ? items.get(keyOf(item)) : undefined);
+}
+
+/** Whether a value is as it was before an update. The order of a list of type `map` does not count. */
+export function isAsBefore(schema: JsonMap, value: unknown, old: unknown): boolean {
+  return equalJson(value, old) || isReordered(schema, value, old);
+}
+
+function isReordered(schema: JsonMap, value: unknown, old: unknown): boolean {
+  if (Array.isArray(value) && schema['x-kubernetes-list-type'] === 'map') {
+    if (!Array.isArray(old) || value.length !== old.length) return false;
+    const before = oldItems(schema, old);
+    return value.every((item) => isReordered(mapOf(schema['items']), item, before(item)));
+  }
+  if (!isMap(value) || !isMap(old)) return equalJson(value, old);
+  const keys = Object.keys(value);
+  const properties = mapOf(schema['properties']);
+  const schemaOf = (key: string): JsonMap => mapOf(properties[key] ?? schema['additionalProperties']);
+  return (
+    keys.length === Object.keys(old).length &&
+    keys.every((key) => Object.hasOwn(old, key) && isReordered(schemaOf(key), value[key], old[key]))
+  );
 }

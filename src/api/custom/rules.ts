@@ -9,9 +9,9 @@ import { Complaints } from '../complaints.ts';
 import { fieldErrorText, unshown } from '../field-error.ts';
 import type { FieldError, FieldErrorType } from '../field-error.ts';
 import { FieldErrors } from '../field-errors.ts';
-import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
+import { isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
-import { oldItems } from './correlation.ts';
+import { isAsBefore, oldItems } from './correlation.ts';
 import { compileRule } from './rule.ts';
 import type { Rule } from './rule.ts';
 
@@ -67,7 +67,13 @@ export interface Verdict {
 /** Runs all rules on `value`; `old` is what it was before an update. */
 export function runRules(tree: RuleTree, value: unknown, old?: unknown): Verdict {
   const run = new RulesRun();
-  run.check(tree, '', value, old, old === undefined ? () => false : () => equalJson(value, old));
+  run.check(
+    tree,
+    '',
+    value,
+    old,
+    old === undefined ? () => false : () => isAsBefore(tree.schema, value, old),
+  );
   return { errors: run.errors.list, warnings: run.warnings.list };
 }
 
@@ -133,7 +139,13 @@ class RulesRun {
   }
 
   #descend(tree: RuleTree, path: string, value: unknown, old: unknown, isUnchanged: () => boolean): void {
-    this.check(tree, path, value, old, old === undefined ? isUnchanged : () => equalJson(value, old));
+    this.check(
+      tree,
+      path,
+      value,
+      old,
+      old === undefined ? isUnchanged : () => isAsBefore(tree.schema, value, old),
+    );
   }
 
   /** A rule that does not hold shows the value if it is simple; one that cannot be run shows the type. */

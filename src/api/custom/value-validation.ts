@@ -7,7 +7,7 @@ import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { hasStringFormat } from '../string-formats.ts';
 import { charge } from '../work-budget.ts';
-import { oldItems } from './correlation.ts';
+import { isAsBefore, oldItems } from './correlation.ts';
 
 /** Stands for an old value that there is none of, or that nothing says is the same as the new one. */
 const nothing = Symbol('nothing');
@@ -35,7 +35,7 @@ class Validation {
 
   check(schema: JsonMap, value: unknown, name: string, old: unknown): readonly FieldError[] {
     charge(workOf(schema, value) + name.length * workPerCharacter);
-    if (old !== nothing && equalJson(old, value)) return [];
+    if (old !== nothing && isAsBefore(schema, value, old)) return [];
     const errors = new FieldErrors();
     const wrongType = typeProblem(schema, value);
     if (wrongType !== undefined) {
