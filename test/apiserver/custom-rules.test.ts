@@ -6,6 +6,7 @@ import {
   causesOf,
   definition,
   definitions,
+  embedded,
   integer,
   object,
   odd,
@@ -73,4 +74,12 @@ it('forgives a list of type map that is as it was but for its order', async () =
     h.patch(`${odds}/a`, { spec: { list: keys.map((key) => ({ key })) } });
   expect(causesOf(await changed(2, 1))).toEqual([]);
   expect(causesOf(await changed(2, 3))).toEqual(['spec.list: Too many: 2: must have at most 1 item']);
+});
+
+it('forgives an update no embedded resource, and does not look at those in a status', async () => {
+  const h = await tightened({ embedded: { kind: 'Pod' } }, { embedded });
+  expect(causesOf(await h.patch(`${odds}/a`, { spec: { other: 1 } }))).toEqual([
+    'spec.embedded.apiVersion: Required value',
+  ]);
+  expect(causesOf(await h.patch(`${odds}/a/status`, { status: { embedded: {} } }))).toEqual([]);
 });

@@ -12,7 +12,7 @@ import type { Form } from './form.ts';
 import { growthMax } from './growth.ts';
 import { compileRules, runRules } from './rules.ts';
 import type { RuleTree } from './rules.ts';
-import { validateStructure } from './structure.ts';
+import { validateEmbedded, validateListTypes } from './structure.ts';
 import { validateValue } from './value-validation.ts';
 
 interface CustomKind {
@@ -83,7 +83,8 @@ export class CustomStrategy implements Strategy {
       ...validateObjectMeta(value, this.#metaRules),
       ...validateValue(this.#schema, value),
       ...this.#scaleErrors(value),
-      ...validateStructure(this.#schema, value),
+      ...validateEmbedded(this.#schema, value, ''),
+      ...validateListTypes(this.#schema, value, ''),
     ]);
   }
 
@@ -96,7 +97,8 @@ export class CustomStrategy implements Strategy {
         ...validateObjectMetaUpdate(value, before, this.#metaRules),
         ...validateValue(this.#schema, value, '', before),
         ...this.#scaleErrors(value),
-        ...this.#newStructureErrors(value, before),
+        ...validateEmbedded(this.#schema, value, ''),
+        ...this.#newListErrors(value, before),
       ],
       warn,
     );
@@ -115,16 +117,16 @@ export class CustomStrategy implements Strategy {
           ? validateValue(schema, status, 'status', before['status'])
           : []),
         ...this.#scaleErrors({ status }),
-        ...this.#newStructureErrors(value, before),
+        ...this.#newListErrors(value, before),
       ],
       warn,
     );
   }
 
-  /** An object that broke the structure before is not held to it. */
-  #newStructureErrors(value: JsonMap, old: JsonMap): readonly FieldError[] {
-    const errors = validateStructure(this.#schema, value);
-    return errors.length === 0 || validateStructure(this.#schema, old).length > 0 ? [] : errors;
+  /** An object that repeated something in a set or a map before may do so anywhere. */
+  #newListErrors(value: JsonMap, old: JsonMap): readonly FieldError[] {
+    const errors = validateListTypes(this.#schema, value, '');
+    return errors.length === 0 || validateListTypes(this.#schema, old, '').length > 0 ? [] : errors;
   }
 
   #withRules(

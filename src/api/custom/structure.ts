@@ -6,9 +6,6 @@ import { dns1035LabelProblems, dnsLabelProblems, pathSegmentProblems } from '../
 import { validateObjectMeta } from '../object-meta.ts';
 
 /** What the extensions of a schema ask of an object: embedded resources say what they are, sets and maps repeat nothing. */
-export function validateStructure(schema: JsonMap, object: JsonMap): readonly FieldError[] {
-  return [...validateEmbedded(schema, object, ''), ...validateListTypes(schema, object, '')];
-}
 
 /** Embedded resources in `value`. */
 export function validateEmbedded(schema: JsonMap, value: unknown, path: string): readonly FieldError[] {
@@ -79,7 +76,7 @@ function validateMetadata(metadata: JsonMap): readonly FieldError[] {
   return errors.list;
 }
 
-function validateListTypes(schema: JsonMap, value: unknown, path: string): readonly FieldError[] {
+export function validateListTypes(schema: JsonMap, value: unknown, path: string): readonly FieldError[] {
   const errors = new FieldErrors();
   if (isMap(value)) {
     for (const [inner, item, place] of partsOf(schema, value, path)) {
