@@ -1,4 +1,3 @@
-import { dictionary } from '../../base/dictionary.ts';
 import { compileRegex } from '../cel/regex.ts';
 import { characterCount } from '../cel/values.ts';
 import type { FieldError } from '../field-error.ts';
@@ -123,11 +122,22 @@ class Validation {
 
   #number(schema: JsonMap, value: number, name: string, errors: FieldErrors): void {
     const { type, format, multipleOf, maximum, minimum } = schema;
-    if (type === 'integer' && !isInRange(value, format)) {
-      const kind = textOf(format) === '' ? '(default format)' : `with format ${textOf(format)}`;
-      this.#sayOfWhole(errors, `Checked value must be of type integer ${kind} in ${name}`);
+    // A bound that its own type cannot hold refuses every value.
+    const numbers = {
+      Checked: value,
+      MultipleOf: multipleOf,
+      'Minimum boundary': minimum,
+      'Maximum boundary': maximum,
+    };
+    for (const [role, number] of Object.entries(numbers)) {
+      const wanted = typeof number === 'number' ? missedRange(number, type, format) : undefined;
+      if (wanted !== undefined)
+        this.#sayOfWhole(errors, `${role} value must be of type ${wanted} in ${name}`);
     }
-    if (typeof multipleOf === 'number' && !isMultiple(value, multipleOf)) {
+    if (typeof multipleOf === 'number' && multipleOf <= 0) {
+      const detail = `factor MultipleOf declared for ${name} must be positive: ${multipleOf}`;
+      errors.invalid(this.#place(name), detail, multipleOf);
+    } else if (typeof multipleOf === 'number' && !isMultiple(value, multipleOf)) {
       this.#say(errors, name, value, `should be a multiple of ${multipleOf}`);
     }
     if (typeof maximum === 'number') {
@@ -227,18 +237,24 @@ function typeProblem(
 function typeOf(value: unknown): string {
   if (value === null) return 'null';
   if (Array.isArray(value)) return 'array';
-  return typeof value === 'number' && Number.isInteger(value) ? 'integer' : typeof value;
+  return typeof value === 'number' && isInt64(value) ? 'integer' : typeof value;
 }
 
-const ranges = dictionary<readonly [min: number, max: number]>({
-  int32: [-(2 ** 31), 2 ** 31 - 1],
-  uint32: [0, 2 ** 32 - 1],
-  uint64: [0, 2 ** 64],
-});
+/** Go reads a number beyond that as a float. */
+function isInt64(value: number): boolean {
+  return Number.isInteger(value) && Math.abs(value) <= 2 ** 63;
+}
 
-function isInRange(value: number, format: unknown): boolean {
-  const [min, max] = ranges[textOf(format)] ?? [-(2 ** 63), 2 ** 63];
-  return Number.isInteger(value) && value >= min && value <= max;
+/** The type and format in words, when they have no room for `value`. Formats but these say nothing. */
+function missedRange(value: number, type: unknown, format: unknown): string | undefined {
+  if (type === 'number')
+    return format === 'float' && !Number.isFinite(Math.fround(value))
+      ? 'number with format float'
+      : undefined;
+  if (type !== 'integer') return undefined;
+  if (format === 'int32') return (value | 0) === value ? undefined : 'integer with format int32';
+  if (isInt64(value)) return undefined;
+  return format === 'int64' ? 'integer with format int64' : 'integer (default format)';
 }
 
 /** 0.3 is a multiple of 0.1, though not for a machine. */
