@@ -72,7 +72,12 @@ export class FieldErrors {
   }
 
   tooLong(field: string, maxBytes: number): void {
-    this.add('TooLong', field, undefined, `may not be more than ${maxBytes} bytes`);
+    this.add(
+      'TooLong',
+      field,
+      undefined,
+      `may not be more than ${maxBytes} ${maxBytes === 1 ? 'byte' : 'bytes'}`,
+    );
   }
 
   /** Absent values are no one's fault. */

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
 import type { Json } from './harness.ts';
-import { causesOf, integer, serving, tried, version } from './odd-kind.ts';
+import { causesOf, integer, object, serving, text, tried, version } from './odd-kind.ts';
 
 async function faultsOf(schema: Json, value: unknown): Promise<readonly string[]> {
   return causesOf(await tried(await serving(version({ a: schema })), { a: value }));
@@ -32,5 +32,27 @@ it.each([
     ['spec.a: Invalid value: -2: factor MultipleOf declared for spec.a must be positive: -2'],
   ],
 ])('holds a number of %j to its range', async (schema, value, faults) => {
+  expect(await faultsOf(schema, value)).toEqual(faults);
+});
+
+it.each([
+  [{ ...text, maxLength: 1 }, 'ab', ['spec.a: Too long: may not be more than 1 byte']],
+  [
+    object({ b: text }, { minProperties: 1, required: ['b'] }),
+    {},
+    [
+      'spec.a: Invalid value: 0: spec.a in body should have at least 1 properties',
+      'spec.a.b: Required value',
+    ],
+  ],
+  [
+    object({ b: integer }, { anyOf: [{ required: ['c'] }, { properties: { b: { minimum: 5 } } }] }),
+    { b: 1 },
+    [
+      ofWhole('"spec.a" must validate at least one schema (anyOf)'),
+      'spec.a.b: Invalid value: 1: spec.a.b in body should be greater than or equal to 5',
+    ],
+  ],
+])('gives the causes that the real server gives by %j', async (schema, value, faults) => {
   expect(await faultsOf(schema, value)).toEqual(faults);
 });

@@ -27,6 +27,7 @@ export function validateValue(
 
 class Validation {
   readonly #field: string;
+  #looks = 0;
 
   constructor(field: string) {
     this.#field = field;
@@ -34,6 +35,7 @@ class Validation {
 
   check(schema: JsonMap, value: unknown, name: string, old: unknown): readonly FieldError[] {
     charge(workOf(schema, value) + name.length * workPerCharacter);
+    this.#looks++;
     if (old !== nothing && isAsBefore(schema, value, old)) return [];
     const errors = new FieldErrors();
     const wrongType = typeProblem(schema, value);
@@ -76,24 +78,27 @@ class Validation {
   }
 
   #combinations(schema: JsonMap, value: unknown, name: string, errors: FieldErrors): void {
-    const results = (key: string): readonly (readonly FieldError[])[] =>
-      listOf(schema[key]).map((one) => this.check(mapOf(one), value, name, nothing));
+    const results = (key: string): readonly Attempt[] =>
+      listOf(schema[key]).map((one) => {
+        const before = this.#looks;
+        return { errors: this.check(mapOf(one), value, name, nothing), looks: this.#looks - before };
+      });
     const shown = `"${name}"`;
     const anyOf = schema['anyOf'] === undefined ? [] : results('anyOf');
-    if (anyOf.length > 0 && anyOf.every((one) => one.length > 0)) {
+    if (anyOf.length > 0 && anyOf.every((one) => one.errors.length > 0)) {
       this.#sayOfWhole(errors, `${shown} must validate at least one schema (anyOf)`);
-      errors.addAll(fewest(anyOf));
+      errors.addAll(furthest(anyOf));
     }
     const oneOf = schema['oneOf'] === undefined ? [] : results('oneOf');
-    const valid = oneOf.filter((one) => one.length === 0).length;
+    const valid = oneOf.filter((one) => one.errors.length === 0).length;
     if (oneOf.length > 0 && valid !== 1) {
       const found = valid === 0 ? 'Found none valid' : `Found ${valid} valid alternatives`;
       this.#sayOfWhole(errors, `${shown} must validate one and only one schema (oneOf). ${found}`);
-      if (valid === 0) errors.addAll(fewest(oneOf));
+      if (valid === 0) errors.addAll(furthest(oneOf));
     }
     const allOf = schema['allOf'] === undefined ? [] : results('allOf');
-    for (const one of allOf) errors.addAll(one);
-    const broken = allOf.filter((one) => one.length > 0).length;
+    for (const one of allOf) errors.addAll(one.errors);
+    const broken = allOf.filter((one) => one.errors.length > 0).length;
     if (broken > 0) {
       const none = broken === allOf.length ? '. None validated' : '';
       this.#sayOfWhole(errors, `${shown} must validate all the schemas (allOf)${none}`);
@@ -181,11 +186,9 @@ class Validation {
     const count = Object.keys(value).length;
     if (typeof minProperties === 'number' && count < minProperties) {
       this.#say(errors, name, count, `should have at least ${minProperties} properties`);
-      return;
     }
     if (typeof maxProperties === 'number' && count > maxProperties) {
       errors.tooMany(this.#place(name), count, maxProperties);
-      return;
     }
     const properties = mapOf(schema['properties']);
     for (const [key, item] of Object.entries(value)) {
@@ -216,9 +219,15 @@ function workOf(schema: JsonMap, value: unknown): number {
   return 1 + keyCount + comparisons * workPerComparison + characters * workPerCharacter;
 }
 
-/** Of alternatives that all fail the one that fails least is explained. */
-function fewest(results: readonly (readonly FieldError[])[]): readonly FieldError[] {
-  return results.toSorted((a, b) => a.length - b.length)[0] ?? [];
+/** What an alternative says of a value, and at how many of its parts it has looked. */
+interface Attempt {
+  readonly errors: readonly FieldError[];
+  readonly looks: number;
+}
+
+/** Of alternatives that all fail the first of those that got furthest is explained. */
+function furthest(attempts: readonly Attempt[]): readonly FieldError[] {
+  return attempts.reduce((best, one) => (one.looks > best.looks ? one : best)).errors;
 }
 
 function typeProblem(
