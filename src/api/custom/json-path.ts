@@ -1,4 +1,4 @@
-import { equalJson, isMap } from '../json.ts';
+import { equalJson, isMap, listOf } from '../json.ts';
 
 /** Finds values in an object: what `.spec.containers[*].name` or `.status.conditions[?(@.type=="Ready")].status` leads to. */
 export type JsonPath = (object: unknown) => readonly unknown[];
@@ -8,41 +8,60 @@ type Step = (value: unknown) => readonly unknown[];
 /** Reads the JSONPath of a printer column; undefined when it is none. */
 export function parseJsonPath(path: string): JsonPath | undefined {
   const steps: Step[] = [];
-  let rest = path.replace(/^\$/, '');
-  while (rest !== '') {
+  let rest = path.replace(/^\$/, '').trim();
+  // The path stands in braces: one that closes them ends it.
+  while (rest !== '' && !rest.startsWith('}')) {
     const step = nextStep(rest);
     if (step === undefined) return undefined;
     steps.push(step[0]);
-    rest = rest.slice(step[1]);
+    rest = rest.slice(step[1]).trimStart();
   }
   return (object) => steps.reduce<readonly unknown[]>((values, step) => values.flatMap(step), [object]);
 }
 
 /** The step that `text` begins with, and how long it is. */
 function nextStep(text: string): readonly [Step, number] | undefined {
-  const field = /^\.((?:[^.[\]\\]|\\.)+)/.exec(text);
+  const field = /^\.(\.?)((?:[^\s.,[\]{}\\]|\\.)+)/.exec(text);
   if (field !== null) {
-    const name = field[1]!.replaceAll(/\\(.)/g, '$1');
+    const name = field[2]!.replaceAll(/\\(.)/g, '$1');
+    if (field[1] !== '') return [(value) => everywhere(value, name), field[0].length];
     return [name === '*' ? all : (value) => own(value, name), field[0].length];
   }
-  const deep = /^\.\.((?:[^.[\]\\]|\\.)+)/.exec(text);
-  if (deep !== null) return [(value) => everywhere(value, deep[1]!), deep[0].length];
-  if (text === '.') return [(value) => [value], 1];
-  const filter = /^\[\?\(\s*@((?:\.[^=!<>\s)]+)*)\s*(?:(==|!=|<=?|>=?)\s*([^)]*?)\s*)?\)\]/.exec(text);
+  const filter = /^\[\?\(\s*@([^=!<>\s)]*)\s*(?:(==|!=|<=?|>=?)\s*("[^"]*"|'[^']*'|[^\s)]+)\s*)?\)\]/.exec(
+    text,
+  );
   if (filter !== null) return [matching(filter[1]!, filter[2], filter[3] ?? ''), filter[0].length];
   const bracket = /^\[([^\]]*)\]/.exec(text);
   if (bracket === null) return undefined;
-  const inner = bracket[1]!.trim();
-  const name = /^(['"])(.*)\1$/.exec(inner)?.[2];
-  if (name !== undefined) return [(value) => own(value, name), bracket[0].length];
-  if (inner === '*') return [all, bracket[0].length];
-  const [, from, colon, to] = /^(-?\d*)(:?)(-?\d*)$/.exec(inner) ?? [];
-  if (from === undefined || (from === '' && colon === '')) return undefined;
-  const take = (list: readonly unknown[]): readonly unknown[] => {
-    if (colon === '') return list.slice(Number(from)).slice(0, Number(from) < -list.length ? 0 : 1);
-    return list.slice(Number(from), to === '' ? undefined : Number(to));
+  // Only the first value of a path is ever used, so the first choice that has one is enough.
+  const choices = bracket[1]!.split(',').map((choice) => choiceOf(choice.trim()));
+  if (!choices.every((choice) => choice !== undefined)) return undefined;
+  return [(value) => firstOf(choices, value), bracket[0].length];
+}
+
+function firstOf(choices: readonly Step[], value: unknown): readonly unknown[] {
+  for (const choice of choices) {
+    const found = choice(value);
+    if (found.length > 0) return found;
+  }
+  return [];
+}
+
+/** What stands in brackets. A name in quotes is a path again: its dots need their backslashes. */
+function choiceOf(text: string): Step | undefined {
+  const name = /^'([^'[]*)'$/.exec(text)?.[1];
+  if (name !== undefined) return parseJsonPath(`.${name}`);
+  if (text === '*') return listOf;
+  const [, from, to, stride] = /^(-?\d*)(?::(-?\d*)(?::(\d*))?)?$/.exec(text) ?? [];
+  if (from === undefined) return undefined;
+  return (value) => {
+    const list = listOf(value);
+    const placeOf = (index: string): number => Number(index) + (Number(index) < 0 ? list.length : 0);
+    const start = placeOf(from);
+    const end = to === undefined ? start + 1 : to === '' ? list.length : placeOf(to);
+    if (start < 0 || end < 0 || end > list.length) return [];
+    return list.slice(start, end).filter((_, index) => index % Number(stride || 1) === 0);
   };
-  return [(value) => (Array.isArray(value) ? take(value) : []), bracket[0].length];
 }
 
 function own(value: unknown, name: string): readonly unknown[] {
@@ -62,12 +81,12 @@ function everywhere(value: unknown, name: string): readonly unknown[] {
 /** The items of a list for which a comparison holds; without one those that have the field. */
 function matching(path: string, operator: string | undefined, literal: string): Step {
   const read = parseJsonPath(path) ?? (() => []);
-  const wanted = literalOf(literal);
+  const readWanted = literal.startsWith('@') ? parseJsonPath(literal.slice(1)) : () => [literalOf(literal)];
   return (value) =>
-    all(value).filter((item) => {
+    listOf(value).filter((item) => {
       const [found] = read(item);
       if (operator === undefined || found === undefined) return operator === undefined && found !== undefined;
-      return compares(found, operator, wanted);
+      return compares(found, operator, readWanted?.(item)[0]);
     });
 }
 
