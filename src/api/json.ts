@@ -47,3 +47,10 @@ export function setOwn(map: Record<string, unknown>, key: string, value: unknown
 export function escapedAsByGo(json: string): string {
   return json.replace(/[<>&\u2028\u2029]/g, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
+
+/** JSON with the keys of all maps in order, as Go writes them: equal texts for equal values. */
+export function sortedJson(value: unknown): string {
+  return JSON.stringify(value, (_, part: unknown) =>
+    isMap(part) ? Object.fromEntries(Object.entries(part).toSorted(([a], [b]) => (a < b ? -1 : 1))) : part,
+  );
+}

@@ -1,5 +1,5 @@
 import { humanDuration } from '../duration.ts';
-import { textOf } from '../json.ts';
+import { escapedAsByGo, sortedJson, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import type { Column } from '../resource.ts';
 import { parseTime } from '../time.ts';
@@ -62,7 +62,7 @@ function columnOf(column: JsonMap): Column {
 /** Of several values that a path leads to the first is shown. What is not of the column's type is not there. */
 function cellOf(type: string, read: JsonPath, object: JsonMap, nowMillis: number): unknown {
   const [value] = read(object);
-  if (value === undefined || value === null) return null;
+  if (value === undefined) return null;
   switch (type) {
     case 'string':
       return shown(value).slice(0, cellLengthMax);
@@ -74,14 +74,16 @@ function cellOf(type: string, read: JsonPath, object: JsonMap, nowMillis: number
       return typeof value === 'boolean' ? value : null;
     default: {
       if (typeof value !== 'string') return null;
+      if (value === '') return '<unknown>';
       const time = parseTime(value);
       return time === undefined ? '<invalid>' : humanDuration(nowMillis - time);
     }
   }
 }
 
-/** Lists and objects are shown as JSON. */
+/** As Go prints it; lists and objects as JSON. */
 function shown(value: unknown): string {
+  if (value === null) return '<no value>';
   if (typeof value === 'string') return value;
-  return typeof value === 'object' ? JSON.stringify(value) : String(value as number | boolean);
+  return escapedAsByGo(sortedJson(value));
 }

@@ -1,6 +1,6 @@
 import { FieldErrors } from '../field-errors.ts';
 import type { FieldError } from '../field-error.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
+import { isMap, listOf, mapOf, sortedJson, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dns1035LabelProblems, dnsLabelProblems, pathSegmentProblems } from '../names.ts';
 import { validateObjectMeta } from '../object-meta.ts';
@@ -114,17 +114,10 @@ function repeated(values: readonly unknown[], path: string): readonly FieldError
   const errors = new FieldErrors();
   const counts = new Map<string, number>();
   for (const [index, value] of values.entries()) {
-    const text = canonicalText(value);
+    const text = sortedJson(value);
     const count = (counts.get(text) ?? 0) + 1;
     counts.set(text, count);
     if (count === 2) errors.duplicate(`${path}[${index}]`, value);
   }
   return errors.list;
-}
-
-/** Equal texts for equal values, whatever the order of their keys. */
-function canonicalText(value: unknown): string {
-  return JSON.stringify(value, (_, part: unknown) =>
-    isMap(part) ? Object.fromEntries(Object.entries(part).toSorted(([a], [b]) => (a < b ? -1 : 1))) : part,
-  );
 }
