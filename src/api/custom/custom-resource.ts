@@ -57,7 +57,7 @@ export function resourceOf(definition: JsonMap, versionName: string): Resource {
   const { status, scale } = mapOf(version['subresources']);
   const selectable = listOf(version['selectableFields']).map((field) => textOf(mapOf(field)['jsonPath']));
   const namespaced = spec['scope'] === 'Namespaced';
-  const strategy = new CustomStrategy({ form, namespaced, hasStatus: isMap(status), scale });
+  const strategy = new CustomStrategy({ form, namespaced, hasStatus: isMap(status), scale: mapOf(scale) });
   const subresource = (
     name: string,
     kindOf: Pick<Subresource, 'group' | 'version' | 'kind'>,

@@ -1,7 +1,6 @@
 import { requestEntityTooLargeBecause } from '../errors.ts';
 import type { FieldError, FieldErrorType } from '../field-error.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { equalJson, isMap, mapOf, textOf } from '../json.ts';
+import { equalJson, isMap, mapOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems } from '../names.ts';
 import { validateObjectMeta, validateObjectMetaUpdate } from '../object-meta.ts';
@@ -12,6 +11,7 @@ import type { Form } from './form.ts';
 import { growthMax } from './growth.ts';
 import { compileRules, runRules } from './rules.ts';
 import type { RuleTree } from './rules.ts';
+import { validateScale } from './scale-validation.ts';
 import { validateEmbedded, validateListTypes } from './structure.ts';
 import { validateValue } from './value-validation.ts';
 
@@ -21,7 +21,7 @@ interface CustomKind {
   /** The status is written by itself. */
   readonly hasStatus: boolean;
   /** The paths of the subresource, if there is one. */
-  readonly scale: unknown;
+  readonly scale: JsonMap;
 }
 
 /** After these nothing is certain enough for rules to look at it. */
@@ -82,7 +82,7 @@ export class CustomStrategy implements Strategy {
     return this.#withRules(value, undefined, () => [
       ...validateObjectMeta(value, this.#metaRules),
       ...validateValue(this.#schema, value),
-      ...this.#scaleErrors(value),
+      ...validateScale(this.#kind.scale, value),
       ...validateEmbedded(this.#schema, value, ''),
       ...validateListTypes(this.#schema, value, ''),
     ]);
@@ -96,7 +96,7 @@ export class CustomStrategy implements Strategy {
       () => [
         ...validateObjectMetaUpdate(value, before, this.#metaRules),
         ...validateValue(this.#schema, value, '', before),
-        ...this.#scaleErrors(value),
+        ...validateScale(this.#kind.scale, value),
         ...validateEmbedded(this.#schema, value, ''),
         ...this.#newListErrors(value, before),
       ],
@@ -116,7 +116,7 @@ export class CustomStrategy implements Strategy {
         ...(isMap(schema) && status !== undefined
           ? validateValue(schema, status, 'status', before['status'])
           : []),
-        ...this.#scaleErrors({ status }),
+        ...validateScale(this.#kind.scale, { status }),
         ...this.#newListErrors(value, before),
       ],
       warn,
@@ -149,26 +149,7 @@ export class CustomStrategy implements Strategy {
       'some validation rules were not checked because the object was invalid; correct the existing errors to complete validation';
     return [...errors, { type: 'Invalid', field: '<nil>', value: null, detail }];
   }
-
-  #scaleErrors(value: JsonMap): readonly FieldError[] {
-    const errors = new FieldErrors();
-    const scale = mapOf(this.#kind.scale);
-    for (const name of ['specReplicasPath', 'statusReplicasPath']) {
-      const path = textOf(scale[name]);
-      if (path === '') continue;
-      const steps = path.split('.').slice(1);
-      const count = steps.reduce<unknown>((part, step) => mapOf(part)[step], value);
-      if (typeof count !== 'number') continue;
-      if (count < 0) errors.invalid(path, 'should be a non-negative integer', count);
-      else if (count > replicasMax) {
-        errors.invalid(path, `should be less than or equal to ${replicasMax}`, count);
-      }
-    }
-    return errors.list;
-  }
 }
-
-const replicasMax = 2 ** 31 - 1;
 
 function inner(object: ApiObject): JsonMap {
   return object as unknown as JsonMap;

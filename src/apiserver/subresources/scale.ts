@@ -1,5 +1,6 @@
 import { columnDescription } from '../../api/schema/column-descriptions.ts';
 import { badRequest, conflict, internal, invalid } from '../../api/errors.ts';
+import type { FieldError } from '../../api/field-error.ts';
 import { FieldErrors } from '../../api/field-errors.ts';
 import { mapOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
@@ -24,8 +25,9 @@ const metaRules = { namespaced: true, nameProblems: dnsSubdomainProblems };
 export const scale: SubresourceHandler = async (call, kind) => {
   const { info, registry } = call;
   const scaling = must(registry.resource.scaling, () => `${registry.resource.resource} do not scale`);
+  const isCustom = registry.resource.isCustom === true;
   const lacksReplicas = (object: ApiObject): boolean =>
-    registry.resource.isCustom === true && numberAt(object, scaling.specReplicas) === undefined;
+    isCustom && numberAt(object, scaling.specReplicas) === undefined;
   const field = `the spec replicas field ".${scaling.specReplicas.join('.')}"`;
   if (info.verb === 'get') {
     const object = await registry.get(info.namespace, call.name);
@@ -50,11 +52,9 @@ export const scale: SubresourceHandler = async (call, kind) => {
       // Absent is 0, as Go's decoder has it.
       const replicas = (wanted as Partial<Scale>).spec?.replicas ?? 0;
       if (replicas === unset && lacksReplicas(scaled)) throw badRequest(`${field} cannot be empty`);
-      const errors = new FieldErrors();
-      // Nothing of the metadata is kept, but Kubernetes' own kinds check it all the same.
-      if (registry.resource.isCustom !== true) errors.addAll(validateObjectMeta(mapOf(wanted), metaRules));
-      errors.notNegative('spec.replicas', replicas);
-      if (errors.list.length > 0) throw invalid(kind, call.name, errors.list);
+      // A custom resource refuses bad replicas itself, and names its own field.
+      const problems = isCustom ? [] : problemsOf(wanted, replicas);
+      if (problems.length > 0) throw invalid(kind, call.name, problems);
       const {
         uid = '',
         resourceVersion = scaled.metadata.resourceVersion,
@@ -81,6 +81,14 @@ export const scale: SubresourceHandler = async (call, kind) => {
   );
   return call.answerWith(scaleOf(object.object, scaling));
 };
+
+/** Nothing of the metadata is kept, but Kubernetes' own kinds check it all the same. */
+function problemsOf(wanted: Scale, replicas: number): readonly FieldError[] {
+  const errors = new FieldErrors();
+  errors.addAll(validateObjectMeta(mapOf(wanted), metaRules));
+  errors.notNegative('spec.replicas', replicas);
+  return errors.list;
+}
 
 function viewOf(scaling: Scaling): View {
   return {

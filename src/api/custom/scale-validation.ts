@@ -1,0 +1,42 @@
+import type { FieldError } from '../field-error.ts';
+import { FieldErrors } from '../field-errors.ts';
+import { isMap, textOf } from '../json.ts';
+import type { JsonMap } from '../json.ts';
+import { goText } from '../strategic-merge-patch.ts';
+
+const replicasMax = 2 ** 31 - 1;
+
+/** Whether an object has what a Scale can show at the paths that the subresource `scale` names, whatever its schema allows there. */
+export function validateScale(scale: JsonMap, object: JsonMap): readonly FieldError[] {
+  const errors = new FieldErrors();
+  for (const path of [textOf(scale['specReplicasPath']), textOf(scale['statusReplicasPath'])]) {
+    const count = Number(read(object, path, 'int64', errors) ?? 0);
+    if (count < 0) errors.invalid(path, 'should be a non-negative integer', count);
+    if (count > replicasMax) errors.invalid(path, `should be less than or equal to ${replicasMax}`, count);
+  }
+  read(object, textOf(scale['labelSelectorPath']), 'string', errors);
+  return errors.list;
+}
+
+/** Undefined where there is nothing, or nothing of that type. */
+function read(object: JsonMap, path: string, type: 'int64' | 'string', errors: FieldErrors): unknown {
+  if (path === '') return undefined;
+  const value = path
+    .split('.')
+    .slice(1)
+    .reduce<unknown>(
+      (part, step) => (isMap(part) && Object.hasOwn(part, step) ? part[step] : undefined),
+      object,
+    );
+  if (value === undefined || value === null) return undefined;
+  if (goTypeOf(value) === type) return value;
+  const detail = `${path} accessor error: ${goText(value)} is of the type ${goTypeOf(value)}, expected ${type}`;
+  errors.invalid(path, detail, type === 'int64' ? 0 : '');
+  return undefined;
+}
+
+function goTypeOf(value: unknown): string {
+  if (typeof value === 'number') return Number.isInteger(value) ? 'int64' : 'float64';
+  if (typeof value === 'object') return Array.isArray(value) ? '[]interface {}' : 'map[string]interface {}';
+  return typeof value === 'boolean' ? 'bool' : 'string';
+}

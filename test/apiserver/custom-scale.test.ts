@@ -1,0 +1,25 @@
+import { expect, it } from 'vitest';
+
+import { anything, causesOf, odd, odds, serving, tried, version } from './odd-kind.ts';
+
+const scale = {
+  specReplicasPath: '.spec.count',
+  statusReplicasPath: '.status.count',
+  labelSelectorPath: '.spec.selector',
+};
+const scaled = version({ count: anything, selector: anything }, { subresources: { scale } });
+
+it('refuses what no Scale could show', async () => {
+  expect(causesOf(await tried(await serving(scaled), { count: '50%', selector: { a: 'b' } }))).toEqual([
+    '.spec.count: Invalid value: 0: .spec.count accessor error: 50% is of the type string, expected int64',
+    '.spec.selector: Invalid value: "": .spec.selector accessor error: map[a:b] is of the type map[string]interface {}, expected string',
+  ]);
+});
+
+it('names its own field when it is scaled below nothing', async () => {
+  const h = await serving(scaled);
+  await h.must('POST', odds, odd({ count: 1 }));
+  expect(causesOf(await h.patch(`${odds}/a/scale`, { spec: { replicas: -1 } }))).toEqual([
+    '.spec.count: Invalid value: -1: should be a non-negative integer',
+  ]);
+});
