@@ -39,3 +39,12 @@ describe('the metadata of an embedded resource', () => {
     ]);
   });
 });
+
+it('warns once of a finalizer without a domain', async () => {
+  const h = await serving(version({ text }));
+  const metadata = { name: 'a', finalizers: ['mine', 'orphan', 'example.com/mine'] };
+  expect((await h.call('POST', odds, odd({}, { metadata }))).headers['warning']).toBe(
+    String.raw`299 - "metadata.finalizers: \"mine\": prefer a domain-qualified finalizer name to avoid accidental conflicts with other finalizer writers"`,
+  );
+  expect((await h.patch(`${odds}/a`, { spec: { text: 'a' } })).headers['warning']).toBeUndefined();
+});

@@ -3,7 +3,7 @@ import type { FieldError, FieldErrorType } from '../field-error.ts';
 import { equalJson, isMap, mapOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { dnsSubdomainProblems } from '../names.ts';
-import { validateObjectMeta, validateObjectMetaUpdate } from '../object-meta.ts';
+import { standardFinalizers, validateObjectMeta, validateObjectMetaUpdate } from '../object-meta.ts';
 import type { Strategy, Warn } from '../resource.ts';
 import type { ApiObject } from '../types.ts';
 import { budgeted } from '../work-budget.ts';
@@ -127,6 +127,17 @@ export class CustomStrategy implements Strategy {
   #newListErrors(value: JsonMap, old: JsonMap): readonly FieldError[] {
     const errors = validateListTypes(this.#schema, value, '');
     return errors.length === 0 || validateListTypes(this.#schema, old, '').length > 0 ? [] : errors;
+  }
+
+  /** Older kinds refuse such finalizers. */
+  warningsOf({ metadata }: ApiObject, old?: ApiObject): readonly string[] {
+    const known = new Set([...standardFinalizers, ...(old?.metadata.finalizers ?? [])]);
+    return (metadata.finalizers ?? [])
+      .filter((name) => !name.includes('/') && !known.has(name))
+      .map((name) => {
+        const advice = `prefer a domain-qualified finalizer name${name.includes('.') ? ' including a path (/)' : ''}`;
+        return `metadata.finalizers: ${JSON.stringify(name)}: ${advice} to avoid accidental conflicts with other finalizer writers`;
+      });
   }
 
   #withRules(
