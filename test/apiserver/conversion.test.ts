@@ -95,7 +95,12 @@ describe('versions that a webhook converts', () => {
     const harness = await start(answerTo);
     const hostPort = `${'x'.repeat(900_000)}:1`;
     for (const name of 'abcde')
-      await harness.must('POST', old!, { kind: 'Host', metadata: { name }, hostPort });
+      await harness.must('POST', old!, {
+        apiVersion: 'example.com/v1',
+        kind: 'Host',
+        metadata: { name },
+        hostPort,
+      });
     const { resourceVersion } = (await harness.must('GET', `${old}/e`))['metadata'];
     const list = await harness.must(
       'GET',
@@ -110,7 +115,12 @@ describe('versions that a webhook converts', () => {
     'move to a new storage version when they are written back to %s',
     async (path) => {
       const harness = await start(answerTo);
-      await harness.must('POST', old!, { kind: 'Host', metadata: { name: 'a' }, hostPort: 'a:1' });
+      await harness.must('POST', old!, {
+        apiVersion: 'example.com/v1',
+        kind: 'Host',
+        metadata: { name: 'a' },
+        hostPort: 'a:1',
+      });
       const versions = definition.spec.versions.map((one) => ({ ...one, storage: one['name'] === 'v2' }));
       await harness.patch(`${definitions}/hosts.example.com`, { spec: { versions } });
       await settle();
@@ -141,6 +151,7 @@ describe('versions that a webhook converts', () => {
       return answer;
     });
     const answer = await harness.call('POST', present!, {
+      apiVersion: 'example.com/v2',
       kind: 'Host',
       metadata: { name: 'a' },
       host: 'a',
@@ -151,7 +162,11 @@ describe('versions that a webhook converts', () => {
 
   it('round no integer', async () => {
     const harness = await start((request) => ({ ...answerTo(request), count: '2^53+1' }));
-    const answer = await harness.call('POST', present!, { kind: 'Host', metadata: { name: 'a' } });
+    const answer = await harness.call('POST', present!, {
+      apiVersion: 'example.com/v2',
+      kind: 'Host',
+      metadata: { name: 'a' },
+    });
     expect(answer.json['message']).toContain('the integer 9007199254740993 is beyond 2^53');
   });
 
@@ -178,7 +193,12 @@ describe('a definition whose webhook is gone', () => {
     const path = `${definitions}/hosts.example.com`;
     await harness.patch(path, { spec: { versions: definition.spec.versions.toReversed() } });
     await settle();
-    await harness.must('POST', old!, { kind: 'Host', metadata: { name: 'a' }, hostPort: 'a:1' });
+    await harness.must('POST', old!, {
+      apiVersion: 'example.com/v1',
+      kind: 'Host',
+      metadata: { name: 'a' },
+      hostPort: 'a:1',
+    });
     await harness.must('DELETE', path);
     await harness.platform.clock.advance(5_000);
     expect((await harness.get(path)).status).toBe(404);

@@ -48,3 +48,10 @@ it('warns once of a finalizer without a domain', async () => {
   );
   expect((await h.patch(`${odds}/a`, { spec: { text: 'a' } })).headers['warning']).toBeUndefined();
 });
+
+it.each(['', 'example.com/v2'])('refuses the apiVersion %j', async (apiVersion) => {
+  const h = await serving(version({}));
+  expect(causesOf(await h.call('POST', odds, odd({}, { apiVersion })))).toEqual([
+    `400 the API version in the data (${apiVersion}) does not match the expected API version (example.com/v1)`,
+  ]);
+});

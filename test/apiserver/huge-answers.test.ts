@@ -48,7 +48,9 @@ describe('a long key above many mistakes is not told for each', () => {
     [
       'duplicate field',
       () => {
-        const raw = encodeUtf8(`{"kind": "Odd", "${long}": {${'"a": 1, '.repeat(500)}"a": 1}}`);
+        const raw = encodeUtf8(
+          `{"apiVersion": "example.com/v1", "kind": "Odd", "${long}": {${'"a": 1, '.repeat(500)}"a": 1}}`,
+        );
         return h.call('POST', odds + strictly, undefined, { raw });
       },
     ],

@@ -45,7 +45,12 @@ beforeAll(async () => {
 
 /** What becomes of it, or why it is refused. */
 async function outcomeOf(spec: Json): Promise<unknown> {
-  const { json } = await h.call('POST', `${odds}?dryRun=All`, { kind: 'Odd', metadata: { name: 'a' }, spec });
+  const { json } = await h.call('POST', `${odds}?dryRun=All`, {
+    apiVersion: 'example.com/v1',
+    kind: 'Odd',
+    metadata: { name: 'a' },
+    spec,
+  });
   return json['spec'] ?? json['message'];
 }
 

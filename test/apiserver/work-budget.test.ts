@@ -37,7 +37,12 @@ async function define(...specs: readonly Json[]): Promise<Answer> {
 }
 
 function create(spec: unknown): Promise<Answer> {
-  return h.call('POST', '/apis/example.com/v1/odds', { kind: 'Odd', metadata: { name: 'a' }, spec });
+  return h.call('POST', '/apis/example.com/v1/odds', {
+    apiVersion: 'example.com/v1',
+    kind: 'Odd',
+    metadata: { name: 'a' },
+    spec,
+  });
 }
 
 /** It counts as large, and is compiled at once. */

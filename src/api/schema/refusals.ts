@@ -64,6 +64,13 @@ export function kindProblem(apiVersion: string, kind: string, wanted: Kind): str
     : `no kind "${kind}" is registered for version "${apiVersion}" in scheme "pkg/api/legacyscheme/scheme.go:30"`;
 }
 
+/** The object says that it is in another version than its URL does. */
+export function wrongVersion(given: string, wanted: string): ApiError {
+  return badRequest(
+    `the API version in the data (${given}) does not match the expected API version (${wanted})`,
+  );
+}
+
 /** Custom resources must say what they are. */
 export function missingKind(bytes: Uint8Array, type: TypeReference): ApiError {
   return unrecognized(`Object 'Kind' is missing in '${decodeUtf8(bytes)}'`, bytes, type);

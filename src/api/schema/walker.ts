@@ -16,6 +16,7 @@ import {
   unrecognized,
   wrongCustomKind,
   wrongKind,
+  wrongVersion,
 } from './refusals.ts';
 import { typeNameOf } from './schema.ts';
 import type { TypeReference } from './schema.ts';
@@ -86,6 +87,8 @@ function decodeValue(
   const wanted = kindOfType(type);
   if (typeof type !== 'string') {
     if (textOr(source['kind'], '') === '') return err(missingKind(bytes, type));
+    const given = textOr(source['apiVersion'], '');
+    if (given !== wanted.apiVersion) return err(wrongVersion(given, wanted.apiVersion));
     if (source['kind'] !== wanted.kind) return err(wrongCustomKind(source, wanted));
   }
   const apiVersion = textOr(source['apiVersion'], wanted.apiVersion);

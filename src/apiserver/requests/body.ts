@@ -2,6 +2,7 @@ import { badRequest, unsupportedMediaType } from '../../api/errors.ts';
 import { textOf } from '../../api/json.ts';
 import { decodeProtobuf } from '../../api/protobuf.ts';
 import type { Resource } from '../../api/resource.ts';
+import { wrongVersion } from '../../api/schema/refusals.ts';
 import type { TypeReference } from '../../api/schema/schema.ts';
 import { apiVersionOf } from '../../api/resource.ts';
 import type { Decoded, FieldValidation } from '../../api/schema/walker.ts';
@@ -46,11 +47,8 @@ export function asObjectOf(
   const apiVersion = apiVersionOf(resource);
   const { kind } = resource;
   const { apiVersion: givenVersion, kind: givenKind, metadata: givenMetadata, ...rest } = body;
-  if (isGiven(givenVersion) && givenVersion !== apiVersion) {
-    throw badRequest(
-      `the API version in the data (${textOf(givenVersion)}) does not match the expected API version (${apiVersion})`,
-    );
-  }
+  if (isGiven(givenVersion) && givenVersion !== apiVersion)
+    throw wrongVersion(textOf(givenVersion), apiVersion);
   if (isGiven(givenKind) && givenKind !== kind) {
     throw badRequest(`${textOf(givenKind)} in version "${apiVersion}" cannot be handled as a ${kind}`);
   }
