@@ -23,3 +23,10 @@ it('names its own field when it is scaled below nothing', async () => {
     '.spec.count: Invalid value: -1: should be a non-negative integer',
   ]);
 });
+
+it('takes no strategic merge patch, not even of its Scale', async () => {
+  const h = await serving(scaled);
+  await h.must('POST', odds, odd({ count: 1 }));
+  const headers = { 'content-type': 'application/strategic-merge-patch+json' };
+  expect((await h.call('PATCH', `${odds}/a/scale`, { spec: { replicas: 2 } }, { headers })).status).toBe(415);
+});

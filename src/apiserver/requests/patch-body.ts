@@ -45,8 +45,10 @@ interface Patch {
   show(result: unknown): string;
 }
 
+export const strategicPatchType = 'application/strategic-merge-patch+json';
+
 /** Nothing says how lists of custom resources are merged. */
-const customPatchTypes = [
+export const customPatchTypes = [
   'application/json-patch+json',
   'application/merge-patch+json',
   'application/apply-patch+yaml',
@@ -94,7 +96,7 @@ function readPatch(request: HttpRequest, kind: Kind, type: TypeReference): Patch
       return jsonPatch(read('error decoding patch: '), wanted);
     case 'application/merge-patch+json':
       return mergePatch(read('error decoding patch: '), wanted);
-    case 'application/strategic-merge-patch+json':
+    case strategicPatchType:
       if (typeof type !== 'string') throw unsupportedMediaType(customPatchTypes);
       return strategicPatch(read(''), kind, structNamed(type));
     default:

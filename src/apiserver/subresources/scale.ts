@@ -1,5 +1,5 @@
 import { columnDescription } from '../../api/schema/column-descriptions.ts';
-import { badRequest, conflict, internal, invalid } from '../../api/errors.ts';
+import { badRequest, conflict, internal, invalid, unsupportedMediaType } from '../../api/errors.ts';
 import type { FieldError } from '../../api/field-error.ts';
 import { FieldErrors } from '../../api/field-errors.ts';
 import { mapOf } from '../../api/json.ts';
@@ -14,6 +14,8 @@ import type { Tabular } from '../../api/table.ts';
 import type { ApiObject, Scale } from '../../api/types.ts';
 import { must } from '../../base/assert.ts';
 import type { View } from '../registry/preparation.ts';
+import { customPatchTypes, strategicPatchType } from '../requests/patch-body.ts';
+import { mediaTypeOf } from '../serialization/negotiation.ts';
 import type { SubresourceHandler } from './subresources.ts';
 
 /** Stands for replicas that a custom resource does not have, so that a patch that says none is told from one that says 0. */
@@ -34,6 +36,12 @@ export const scale: SubresourceHandler = async (call, kind) => {
     if (lacksReplicas(object)) throw internal(`${field} does not exist`);
     return call.answerWith(scaleOf(object, scaling));
   }
+  if (
+    isCustom &&
+    info.verb === 'patch' &&
+    mediaTypeOf(call.request.headers['content-type']) === strategicPatchType
+  )
+    throw unsupportedMediaType(customPatchTypes);
   const change = call.ownedChangeOf(kind);
   const { object } = await registry.update(
     info.namespace,
