@@ -1,5 +1,6 @@
 import { resourceOf } from '../../api/custom/custom-resource.ts';
 import { withCondition } from '../../api/conditions.ts';
+import type { Condition } from '../../api/conditions.ts';
 import { cleanupFinalizer, statusOf } from '../../api/custom/definition-status.ts';
 import { hasCondition } from '../../api/custom/definition.ts';
 import { equalJson, listOf, mapOf, textOf } from '../../api/json.ts';
@@ -44,6 +45,19 @@ const withoutConditions: DeleteOptions = {
   resourceVersion: undefined,
   propagationPolicy: undefined,
   dryRun: false,
+};
+
+const inProgress: Condition = {
+  type: 'Terminating',
+  status: 'True',
+  reason: 'InstanceDeletionInProgress',
+  message: 'CustomResource deletion is in progress',
+};
+const completed: Condition = {
+  type: 'Terminating',
+  status: 'False',
+  reason: 'InstanceDeletionCompleted',
+  message: 'removed all instances',
 };
 
 /** What is served of a definition, and what it was when that began. */
@@ -191,19 +205,18 @@ export class DefinitionController {
     // Somebody may take the finalizer away, and define the name anew.
     const isThere = (): boolean =>
       this.#definitions.cachedObjects().some(({ metadata }) => metadata.uid === uid);
+    const tell = (condition: Condition): Promise<void> =>
+      this.#writeStatus(definition, (status) => withCondition(status, condition, this.#now()));
+    let isTold = false;
     while (!signal.aborted && isThere()) {
       try {
         if (await this.#hasObjects(name)) {
+          if (!isTold && isThere()) await tell(inProgress);
+          isTold = true;
           await this.#platform.clock.sleep(cleanupPollMillis, signal);
           continue;
         }
-        const done = {
-          type: 'Terminating',
-          status: 'False',
-          reason: 'InstanceDeletionCompleted',
-          message: 'removed all instances',
-        } as const;
-        await this.#writeStatus(definition, (status) => withCondition(status, done, this.#now()));
+        await tell(completed);
         await this.#release(name);
         return;
       } catch (error) {
