@@ -84,7 +84,7 @@ function asPanic(error: NodeJS.ErrnoException): Answer {
 }
 
 /** The statements of `answer` that `other` lacks; just `accepted` where only the other is a refusal. */
-function saidOnlyBy(answer: Answer, other: Answer): readonly string[] {
+export function saidOnlyBy(answer: Answer, other: Answer): readonly string[] {
   if (answer.status < 300 && other.status >= 300) return ['accepted'];
   const shared = statementsOf(other);
   return [...statementsOf(answer)].filter((line) => !shared.has(line));
