@@ -128,7 +128,7 @@ export class FairQueues {
       }
       this.#dispatchSoon();
     };
-    return { release, turn: () => (flow.waiting > 0 ? this.#turns.later() : undefined) };
+    return { release, turn: () => (flow.waiting > 0 ? this.#turns.later() : this.#turns.pass()) };
   }
 
   /**

@@ -21,7 +21,8 @@ import type { PriorityLevel } from './priority-levels.ts';
  *   F2  Who waits longer than the patience, or finds his queue full, hears 429 and when to come again.
  *   F3  A level lends what it does not use, never more than it says, and has it back within `adjustmentMillis`.
  *   F4  Of flows whose requests wait, a turn of the event loop begins one request or answers one. Nobody else is held back: who has not
- *       flooded the server waits for one piece of work, not for as many as there are seats.
+ *       flooded the server waits for one piece of work, not for as many as there are seats. Where more than one are answered out of
+ *       turn, the next turn does as many pieces.
  */
 export interface Admitted {
   /** Names the schema and the level, on every answer. */

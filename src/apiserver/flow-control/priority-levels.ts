@@ -31,8 +31,6 @@ interface SeatSettings {
   readonly lendablePercent?: number;
 }
 
-const exemptSeat: Seat = { release: () => {}, turn: () => undefined };
-
 /** A level at work. */
 export class Level {
   readonly object: PriorityLevel;
@@ -41,6 +39,7 @@ export class Level {
   readonly demand: SeatDemand;
   /** Absent: nobody waits. */
   readonly queues: FairQueues | undefined;
+  readonly #exemptSeat: Seat;
 
   /** `before`: the same level as it was; who waits there waits here. */
   constructor(
@@ -51,6 +50,7 @@ export class Level {
     before: Level | undefined,
   ) {
     this.object = object;
+    this.#exemptSeat = { release: () => {}, turn: () => turns.pass() };
     this.nominalSeats = nominalSeats;
     this.demand = before?.demand ?? new SeatDemand(clock);
     if (object.spec.type === 'Exempt') return;
@@ -66,7 +66,7 @@ export class Level {
   /** A seat for a request of `flow`; undefined: there was none. */
   async enter(flow: string, patienceMillis: number): Promise<Seat | undefined> {
     this.demand.change(1);
-    const seat = this.queues === undefined ? exemptSeat : await this.queues.seat(flow, patienceMillis);
+    const seat = this.queues === undefined ? this.#exemptSeat : await this.queues.seat(flow, patienceMillis);
     if (seat === undefined) {
       this.demand.change(-1);
       return undefined;

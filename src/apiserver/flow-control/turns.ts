@@ -9,6 +9,8 @@ export class Turns {
   readonly #urgent: (() => void)[] = [];
   readonly #later: (() => void)[] = [];
   #isPlanned = false;
+  /** Requests that have passed those that wait, since the last turn. */
+  #passed = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -28,13 +30,19 @@ export class Turns {
     });
   }
 
+  /** A request is answered out of turn. Many such make turns long and rare: the next one does as many pieces, or those that wait would starve. */
+  pass(): undefined {
+    if (this.#isPlanned) this.#passed++;
+  }
+
   #plan(): void {
     if (this.#isPlanned) return;
     this.#isPlanned = true;
     this.#clock.setTimer(0, () => {
+      for (let pieces = Math.max(1, this.#passed); pieces > 0; pieces--)
+        (this.#urgent.shift() ?? this.#later.shift())?.();
+      this.#passed = 0;
       this.#isPlanned = false;
-      const work = this.#urgent.shift() ?? this.#later.shift();
-      work?.();
       if (this.#urgent.length + this.#later.length > 0) this.#plan();
     });
   }

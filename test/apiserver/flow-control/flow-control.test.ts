@@ -227,6 +227,25 @@ describe('a flood', () => {
     await Promise.all(flood);
   });
 
+  it('is not starved by one of those who never wait', async () => {
+    const h = await Harness.start({ more: { authorizationMode: ['AlwaysAllow'] } });
+    const path = '/api/v1/namespaces?resourceVersion=0';
+    let answered = 0;
+    const flood = Array.from({ length: 200 }, async () => {
+      await h.call('GET', path, undefined, { identity: { user: 'flood', groups: [] } });
+      answered++;
+    });
+    await turn();
+    const before = answered;
+    for (let turns = 0; turns < 10; turns++) {
+      await Promise.all(Array.from({ length: 20 }, () => h.get(path)));
+      await turn();
+    }
+    // Nine seats, each begun in one turn and answered in the next. One piece in a turn would make five.
+    expect(answered - before).toBeGreaterThanOrEqual(4 * 9);
+    await Promise.all(flood);
+  });
+
   it('does not hold back what the store has answered to others', async () => {
     const h = await Harness.start({ more: { authorizationMode: ['AlwaysAllow'] } });
     const packet = deferred<void>();
