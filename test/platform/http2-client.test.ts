@@ -162,6 +162,14 @@ describe('requests that share a connection', () => {
     expect(await read(host, address, '/')).toBe('first');
   });
 
+  it('go by themselves when their head is long, and leave the others alone', async () => {
+    const { address } = await serve(usual, { allowHTTP1: true });
+    const host = newHost();
+    await open(host, address, '/for-ever');
+    expect((await open(host, address, `/${'x'.repeat(140_000)}`)).status).toBe(431);
+    expect(await read(host, address, '/')).toBe('first');
+  });
+
   it('are given up alone, and the server hears of it', async () => {
     const left = deferred<number>();
     const { address, sockets } = await serve((request, response) => {

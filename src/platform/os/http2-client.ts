@@ -20,6 +20,8 @@ const streamWindowBytes = 4 * 1024 * 1024;
 const connectionWindowBytes = 1024 * 1024 * 1024;
 /** Of requests that are not sent yet. Beyond Node's own 10 it breaks answers. */
 const unsentMegabytesMax = 1024;
+/** Of a request's path and headers. Names in a pod's spec get there, and one that is too long would cost all others their connection. */
+const headLengthMax = 16_384;
 const idleMillisMax = 60_000;
 
 /**
@@ -39,14 +41,14 @@ export class Http2Client {
     this.#tlsOptions = tlsOptions;
   }
 
-  /** As `Http.request`. undefined: the server speaks no HTTP/2, and nothing was sent. */
+  /** As `Http.request`. undefined: nothing was sent, for the server speaks no HTTP/2 or the request's head is too long. */
   async request(
     address: Address,
     request: HttpRequest,
     options: HttpRequestOptions,
   ): Promise<HttpResponse | undefined> {
     const key = addressText(address);
-    if (this.#oldServers.has(key)) return undefined;
+    if (this.#oldServers.has(key) || headLengthOf(request) > headLengthMax) return undefined;
     const response = await this.#connectionTo(address, key).request(request, options);
     if (response === undefined) this.#oldServers.add(key);
     return response;
@@ -93,7 +95,8 @@ class Connection {
   }
 
   get hasRoom(): boolean {
-    return !this.isRetired && this.#requests < this.#streamsMax;
+    // Node closes a session by itself when a frame cannot be sent, and says so only after its last stream.
+    return !this.isRetired && this.#session?.closed !== true && this.#requests < this.#streamsMax;
   }
 
   retire(): void {
@@ -168,6 +171,10 @@ class Connection {
     session.setTimeout(idleMillisMax);
     return session;
   }
+}
+
+function headLengthOf({ path, headers }: HttpRequest): number {
+  return Object.values(headers).reduce((length, value) => length + value.length, path.length);
 }
 
 function send(
