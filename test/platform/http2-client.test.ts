@@ -14,6 +14,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 
 import { decodeUtf8, emptyBytes, encodeUtf8 } from '../../src/base/bytes.ts';
 import { deferred } from '../../src/base/deferred.ts';
+import { withHttp2 } from '../../src/cli/http2.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import { readAll } from '../../src/client/server-pool.ts';
 import type { HttpRequest, HttpRequestOptions, HttpResponse } from '../../src/platform/http.ts';
@@ -111,6 +112,26 @@ describe('requests that share a connection', () => {
     });
     expect(response).toMatchObject({ status: 201, headers: { told: 'PUT /a%20b this' } });
     expect(decodeUtf8(await readAll(response)) === body).toBe(true);
+  });
+
+  it('hear why our own server does not read a body to its end', async () => {
+    const { http } = withHttp2(newHost()).network;
+    const answer = { status: 200, headers: {}, body: emptyBytes };
+    const listener = await http.serve({ host: '127.0.0.1', port: 0 }, () => Promise.resolve(answer), {
+      tls: 'mutual',
+    });
+    onTestFinished(() => listener.close());
+    const host = newHost();
+    const request = { method: 'PUT', path: '/', headers: {}, body: new Uint8Array(20_000_000) };
+    const response = await host.network.http.request(listener.address, request, {
+      tls: 'mutual',
+      isShared: true,
+    });
+    expect([response.status, decodeUtf8(await readAll(response))]).toEqual([
+      413,
+      expect.stringContaining('at most'),
+    ]);
+    expect((await open(host, listener.address, '/')).status).toBe(200);
   });
 
   it('get another one when watches have filled it', async () => {
