@@ -2,6 +2,7 @@ import type { FieldError } from '../field-error.ts';
 import { FieldErrors } from '../field-errors.ts';
 import { isMap, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { goTypeOf } from '../schema/conversion-problem.ts';
 import { goText } from '../strategic-merge-patch.ts';
 
 const replicasMax = 2 ** 31 - 1;
@@ -33,10 +34,4 @@ function read(object: JsonMap, path: string, type: 'int64' | 'string', errors: F
   const detail = `${path} accessor error: ${goText(value)} is of the type ${goTypeOf(value)}, expected ${type}`;
   errors.invalid(path, detail, type === 'int64' ? 0 : '');
   return undefined;
-}
-
-function goTypeOf(value: unknown): string {
-  if (typeof value === 'number') return Number.isInteger(value) ? 'int64' : 'float64';
-  if (typeof value === 'object') return Array.isArray(value) ? '[]interface {}' : 'map[string]interface {}';
-  return typeof value === 'boolean' ? 'bool' : 'string';
 }

@@ -1,6 +1,7 @@
 import { Complaints } from '../complaints.ts';
 import { isMap } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { goTypeOf } from '../schema/conversion-problem.ts';
 import type { FieldType, ListType, ScalarType, Struct } from '../schema/schema.ts';
 import { goText } from '../strategic-merge-patch.ts';
 import { pathText } from './field-set.ts';
@@ -138,12 +139,6 @@ function scalarProblem(value: unknown, { scalar }: ScalarType): string | undefin
 
 function tell(problems: Complaints, path: Path, problem: string): void {
   if (!problems.isFull) problems.add(path.length === 0 ? problem : `${pathText(path)}: ${problem}`);
-}
-
-function goTypeOf(value: unknown): string {
-  if (Array.isArray(value)) return '[]interface {}';
-  if (isMap(value)) return 'map[string]interface {}';
-  return typeof value === 'boolean' ? 'bool' : typeof value;
 }
 
 /** As Go's %#v. */

@@ -61,6 +61,12 @@ function scalarProblem(value: unknown, { scalar, name }: ScalarType): string | u
   }
 }
 
+/** As Go's %T tells what was read from JSON. */
+export function goTypeOf(value: unknown): string {
+  if (Array.isArray(value)) return '[]interface {}';
+  return isMap(value) ? 'map[string]interface {}' : goKindOf(value);
+}
+
 function goKindOf(value: unknown): string {
   if (Array.isArray(value)) return 'slice';
   if (isMap(value)) return 'map';
