@@ -1,3 +1,5 @@
+import { compareStrings } from '../base/order.ts';
+
 /** Any JSON object, as it came. */
 export type JsonMap = Readonly<Record<string, unknown>>;
 
@@ -51,6 +53,8 @@ export function escapedAsByGo(json: string): string {
 /** JSON with the keys of all maps in order, as Go writes them: equal texts for equal values. */
 export function sortedJson(value: unknown): string {
   return JSON.stringify(value, (_, part: unknown) =>
-    isMap(part) ? Object.fromEntries(Object.entries(part).toSorted(([a], [b]) => (a < b ? -1 : 1))) : part,
+    isMap(part)
+      ? Object.fromEntries(Object.entries(part).toSorted(([a], [b]) => compareStrings(a, b)))
+      : part,
   );
 }
