@@ -16,7 +16,8 @@ export default defineConfig({
     server: { deps: { external: [new RegExp(`^${root}/(src|sim|bench)/`)] } },
     execArgv: ['--import', './test/strip-types.js'],
     // No test dials a host of others. Node reads these authorities at each start, which takes a tenth of a second, of a thousand processes.
-    env: { NODE_EXTRA_CA_CERTS: '' },
+    // An exception that a real cluster would contain must fail the test that caused it.
+    env: { NODE_EXTRA_CA_CERTS: '', DRYDOCK_FAIL_ON_EXCEPTION: '1' },
     testTimeout: 30_000,
     hookTimeout: 30_000,
   },

@@ -1,4 +1,5 @@
 import { assert, must } from '../src/base/assert.ts';
+import { noContainment } from '../src/platform/containment.ts';
 import type { Identity } from '../src/platform/network.ts';
 import type { Platform } from '../src/platform/platform.ts';
 import { HostClock, SimulatedClock, type ClockSettings } from './clock.ts';
@@ -214,6 +215,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
       files: new SimulatedFiles(life, this.disk),
       processes: new SimulatedProcesses(life, this.processes),
       logger: new SimulatedLogger(life, this.#world.logs),
+      containment: noContainment,
       faults: new LifeFaultPoints(life, this.points, () => this.crash()),
     };
   }

@@ -13,6 +13,7 @@
  */
 
 import type { Clock } from './clock.ts';
+import type { Containment } from './containment.ts';
 import type { Disk } from './disk.ts';
 import type { FaultPoints } from './fault-points.ts';
 import type { Files } from './files.ts';
@@ -31,6 +32,7 @@ export interface Platform {
   readonly files: Files;
   readonly processes: Processes;
   readonly logger: Logger;
+  readonly containment: Containment;
   /** Where a simulator may step in: at sea nothing does. */
   readonly faults: FaultPoints;
 }

@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../src/platform/clock.ts';
+import { noContainment } from '../../src/platform/containment.ts';
 import { noFaultPoints } from '../../src/platform/fault-points.ts';
 import type { HttpRequest, HttpResponse } from '../../src/platform/http.ts';
 import type { Logger } from '../../src/platform/logger.ts';
@@ -116,6 +117,7 @@ export function testPlatform(
     disk: new Proxy({} as Platform['disk'], { get: refuse }),
     files: new Proxy({} as Platform['files'], { get: refuse }),
     processes: new Proxy({} as Platform['processes'], { get: refuse }),
+    containment: noContainment,
     faults: noFaultPoints,
   };
 }

@@ -1,6 +1,7 @@
 import { Heap } from '../../src/base/heap.ts';
 import type { Clock, Timer } from '../../src/platform/clock.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
+import { noContainment } from '../../src/platform/containment.ts';
 import { noFaultPoints } from '../../src/platform/fault-points.ts';
 import type {
   Http,
@@ -212,6 +213,7 @@ export function createFakePlatform(
     clock: options.clock ?? new FakeClock(),
     random: new FakeRandom(options.seed),
     logger: new FakeLogger(),
+    containment: noContainment,
     faults: noFaultPoints,
     network: {
       http: options.http ?? new FakeHttp(),

@@ -218,7 +218,12 @@ export class TestHost {
     return spawn('bash', ['-c', hostScript, 'host', 'run', group, String(this.#init), command, ...args], {
       ...options,
       cwd: '/',
-      env: { PATH: process.env['PATH'], HOME: '/var/lib/home', NO_COLOR: '1' },
+      env: {
+        PATH: process.env['PATH'],
+        HOME: '/var/lib/home',
+        NO_COLOR: '1',
+        DRYDOCK_FAIL_ON_EXCEPTION: process.env['DRYDOCK_FAIL_ON_EXCEPTION'],
+      },
     });
   }
 }

@@ -1,4 +1,5 @@
 import { AssertionError } from '../../base/assert.ts';
+import { noContainment } from '../containment.ts';
 import { noFaultPoints } from '../fault-points.ts';
 import type { Logger } from '../logger.ts';
 import type { Platform } from '../platform.ts';
@@ -23,6 +24,7 @@ export function createBrowserPlatform(logger: Logger): Platform {
     files: absent('files'),
     processes: absent('processes'),
     logger,
+    containment: noContainment,
     faults: noFaultPoints,
   };
 }

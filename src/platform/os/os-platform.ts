@@ -18,6 +18,7 @@ import type { Logger } from '../logger.ts';
 import type { Platform } from '../platform.ts';
 import { ConsoleLogger } from './console-logger.ts';
 import { OsClock } from './os-clock.ts';
+import { createOsContainment } from './os-containment.ts';
 import { OsDisk } from './os-disk.ts';
 import { OsFiles } from './os-files.ts';
 import { OsHttp } from './os-http.ts';
@@ -50,6 +51,7 @@ export interface OsPlatform extends Platform {
  * const member = new Member(platform, options);
  */
 export function createOsPlatform(options: OsPlatformOptions): OsPlatform {
+  const logger = options.logger ?? new ConsoleLogger();
   const http = new OsHttp(options.tls);
   const links = new OsLinks(options.plainLinks === true ? 'plain' : options.tls);
   return {
@@ -64,7 +66,8 @@ export function createOsPlatform(options: OsPlatformOptions): OsPlatform {
     disk: new OsDisk(),
     files: new OsFiles(),
     processes: new OsProcesses(),
-    logger: options.logger ?? new ConsoleLogger(),
+    logger,
+    containment: createOsContainment(logger),
     faults: noFaultPoints,
     renewTls(tls) {
       http.renewTls(tls);

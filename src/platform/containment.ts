@@ -1,0 +1,51 @@
+/**
+ * What happens when a bug throws inside one unit of work: a request, a reconcile, a pod sync.
+ *
+ * A real cluster logs and counts the exception and continues, so that one bad input cannot stop a server.
+ * Simulations and tests fail instead, so that no bug hides behind a retry. Raft, the WAL and the code that
+ * applies log entries never use this: after an exception there, the member's state cannot be trusted.
+ */
+
+import type { Metrics } from '../base/metrics.ts';
+import type { LogFields } from './logger.ts';
+
+/** The units of work that can fail alone. They are the values of the metric's `site` label. */
+export const containmentSites = [
+  'request',
+  'watch',
+  'reconcile',
+  'scheduling-cycle',
+  'pod-sync',
+  'background-task',
+] as const;
+
+export type ContainmentSite = (typeof containmentSites)[number];
+
+export interface Containment {
+  /**
+   * Reports an unexpected exception. When this returns, the caller responds with an internal error or retries
+   * with backoff. In simulations and tests it throws `error` again.
+   */
+  contain(site: ContainmentSite, error: unknown, fields?: LogFields): void;
+  /** The number of exceptions that this process has contained at `site`. */
+  countOf(site: ContainmentSite): number;
+}
+
+/** Contains nothing: every exception propagates and fails the run. */
+export const noContainment: Containment = {
+  contain(_site, error) {
+    throw error;
+  },
+  countOf: () => 0,
+};
+
+/** Registers `drydock_contained_exceptions_total`. */
+export function addContainmentMetrics(metrics: Metrics, containment: Containment): void {
+  metrics.labelled(
+    'drydock_contained_exceptions_total',
+    'Unexpected exceptions that were logged and did not stop the process, by unit of work.',
+    'counter',
+    ['site'],
+    () => containmentSites.map((site) => [[site], containment.countOf(site)] as const),
+  );
+}
