@@ -129,7 +129,7 @@ export async function runAgent(
   const proxyClient = clientOf(
     await createComponentPlatform(config.nodeName, join(config.pkiDirectory, proxyComponent)),
   );
-  const serviceAddress = (clusterIP: string): string =>
+  const relayAddress = (clusterIP: string): string =>
     mapServiceAddress(clusterIP, config.serviceCidr, config.serviceBlock);
   // Two agents on one folder would each end the pods of the other.
   await withDirectoryLocked(platform, directory, async () => {
@@ -146,7 +146,7 @@ export async function runAgent(
       ...config,
       nodeAddress: config.kubeletListen.host,
       proxy: choice.proxy,
-      serviceAddress,
+      serviceAddress: relayAddress,
       client: proxyClient,
     });
     const node =
@@ -187,7 +187,8 @@ export async function runAgent(
       },
       ...memoryDirectoryFor(directory),
       timing: timingOf[config.failover].kubelet,
-      serviceAddress,
+      // With a pod network, nftables routes the ClusterIPs. Only the userspace proxy listens on the loopback.
+      serviceAddress: network.pods === undefined ? relayAddress : (clusterIP) => clusterIP,
       // Containers with a network of their own do not reach the node's loopback.
       ...(network.dns !== undefined &&
         (network.pods !== undefined || containerd === undefined) && { clusterDns: network.dns }),
