@@ -134,6 +134,13 @@ export interface PodSandboxConfig {
   readonly hostPorts?: readonly HostPort[];
   /** Where its cgroups are, as `/kubepods/burstable/podUID`. */
   readonly cgroupParent?: string;
+  /**
+   * Kernel parameters to set in the pod's network and IPC namespaces, by dotted name (`net.ipv4.tcp_syncookies`).
+   * The kubelet passes only names from its list of safe sysctls, and none for a namespace shared with the host.
+   * The values are untrusted text. They override the runtime's defaults. A runtime that cannot set one rejects
+   * the sandbox or its containers with 'Unsupported'.
+   */
+  readonly sysctls?: Readonly<Record<string, string>>;
 }
 
 /** A port of the node that leads to the pod. */
@@ -178,16 +185,34 @@ export interface ContainerConfig {
 
 /** A file or folder of the host that the container sees at another place. */
 export interface Mount {
-  /** Absolute; it is there. */
+  /** An absolute path that exists. Empty if `image` is set, as in CRI. */
   readonly hostPath: string;
+  /** Mounts the content of an image instead of a host path. Such a mount is always read-only. */
+  readonly image?: MountImage;
   /** Absolute. */
   readonly containerPath: string;
   readonly readOnly: boolean;
+  /**
+   * Whether later mounts below the path propagate from the host to the container (rslave) or in both directions
+   * (rshared). By default they do not propagate (rprivate).
+   */
+  readonly propagation?: 'HostToContainer' | 'Bidirectional';
   /**
    * A runtime that cannot mount tells the container here, in a variable of this name, where the file is. Without a name it refuses
    * the container.
    */
   readonly insteadVariable?: string;
+}
+
+/** The source of an image volume. */
+export interface MountImage {
+  /** The reference that `pullImage` returned. */
+  readonly imageRef: string;
+  /**
+   * A directory of the image to mount instead of its root: a relative path without `..`. The runtime resolves
+   * symbolic links within the image, and rejects the container with 'InvalidArgument' if the path is missing.
+   */
+  readonly subPath?: string;
 }
 
 /** What the container's cgroup gets; what is not named is not limited. */
@@ -250,8 +275,17 @@ export interface ContainerStats {
   readonly workingSetBytes: number;
   /** Its processes with their threads; absent where they are not counted. */
   readonly processCount?: number;
+  /** Disk usage of the container's writable layer. It may be a few seconds old. Absent if not measured. */
+  readonly writableLayer?: FilesystemUsage;
+  /** Disk usage of the container's log, including rotated files. Absent if not measured. */
+  readonly logs?: FilesystemUsage;
   /** When this was so, by the wall clock. */
   readonly atMillis: number;
+}
+
+export interface FilesystemUsage {
+  readonly usedBytes: number;
+  readonly inodesUsed?: number;
 }
 
 export interface LogOptions {
