@@ -94,8 +94,11 @@ export function protobufListItem(message: Uint8Array): readonly Uint8Array[] {
   return [writer.finish(), message];
 }
 
-/** The schema's name of an object's type. What belongs to no group has its types in `meta/v1`. */
-export function schemaTypeOfObject({ apiVersion, kind }: Partial<ApiObject>): string {
+/**
+ * The schema's name of an object's type. Types that belong to no group are in `meta/v1`. The discovery
+ * documents of the core group have no `apiVersion`.
+ */
+export function schemaTypeOfObject({ apiVersion = 'v1', kind }: Partial<ApiObject>): string {
   const isMeta =
     apiVersion === 'meta.k8s.io/v1' || kind === 'Status' || (apiVersion === 'v1' && kind?.startsWith('API'));
   return isMeta ? `meta/v1.${kind}` : `${apiVersion}.${kind}`;
