@@ -65,8 +65,11 @@ export function nextSteps(
   const tooMany = [...byOrdinal]
     .filter(([ordinal]) => ordinal < first || ordinal > last)
     .toSorted(([a], [b]) => b - a);
+  const lowestUnhealthy = tooMany.findLast(([, pod]) => !isHealthy(pod))?.[1];
   for (const [, pod] of tooMany) {
-    if (!isPodTerminating(pod)) remove.push(pod);
+    // In order, an unhealthy pod is deleted only when all pods with lower ordinals are healthy.
+    const mustWait = isInOrder && !isHealthy(pod) && pod !== lowestUnhealthy;
+    if (!isPodTerminating(pod) && !mustWait) remove.push(pod);
     if (isInOrder) return { create, remove };
   }
   if (spec.updateStrategy?.type === 'OnDelete') return { create, remove };

@@ -117,4 +117,24 @@ describe('a stateful set', () => {
     expect(names()).toEqual(['db-0']);
     expect(lab.server.objects('/api/v1/persistentvolumeclaims')).toHaveLength(3);
   });
+
+  it.each([
+    { unready: [0, 1, 2], policy: 'OrderedReady', left: ['db-0', 'db-1', 'db-2'] },
+    { unready: [1, 2], policy: 'OrderedReady', left: ['db-0', 'db-1', 'db-2'] },
+    { unready: [0, 1], policy: 'OrderedReady', left: ['db-0', 'db-1'] },
+    { unready: [2], policy: 'OrderedReady', left: [] },
+    { unready: [0, 1, 2], policy: 'Parallel', left: [] },
+  ])('scaled to 0 with $unready unready under $policy leaves $left', async ({ unready, policy, left }) => {
+    lab = new Lab(statefulSet);
+    apply('a');
+    await lab.pass(8);
+    for (const ordinal of unready) {
+      const status = { phase: 'Running', conditions: [{ type: 'Ready', status: 'False' }] };
+      lab.server.put('/api/v1/pods', { ...lab.pods()[ordinal], status });
+    }
+    await lab.pass(1);
+    apply('a', { replicas: 0, podManagementPolicy: policy });
+    await lab.pass(8);
+    expect(names()).toEqual(left);
+  });
 });
