@@ -22,7 +22,13 @@ import {
   type Rollout,
   type Told,
 } from './deployment-status.ts';
-import { historyWith, inheritedAnnotations, revisionAnnotation, revisionOf } from './revisions.ts';
+import {
+  historyWith,
+  inheritedAnnotations,
+  nextRevision,
+  revisionAnnotation,
+  revisionOf,
+} from './revisions.ts';
 import {
   boundsOf,
   desiredReplicasAnnotation,
@@ -134,14 +140,15 @@ class DeploymentReconciler {
 
   /** The replica set of the present template, made or brought up to date. undefined if the next look will find it. */
   async #ensureNewest(deployment: Deployment, { newest, old }: Sets): Promise<ReplicaSet | undefined> {
-    const revision = String(Math.max(0, ...old.map(revisionOf)) + 1);
+    const next = nextRevision(old);
+    const revision = String(next);
     const annotations = inheritedAnnotations(deployment);
     const { minReadySeconds = 0 } = deployment.spec;
     if (newest === undefined)
       return this.#createNewest(deployment, old, { ...annotations, [revisionAnnotation]: revision });
     const before = newest.metadata.annotations ?? {};
     // Going back to an older template makes it the newest revision again.
-    const isOlder = revisionOf(newest) < Number(revision);
+    const isOlder = revisionOf(newest) < next;
     const after = {
       ...before,
       ...annotations,
@@ -284,7 +291,7 @@ class DeploymentReconciler {
     const { revisionHistoryLimit = 10 } = deployment.spec;
     const byRevision = old
       .filter(({ metadata }) => metadata.deletionTimestamp === undefined)
-      .toSorted((a, b) => revisionOf(a) - revisionOf(b) || oldestFirst(a, b));
+      .toSorted((a, b) => Number(revisionOf(a) - revisionOf(b)) || oldestFirst(a, b));
     // Those that still have pods count, and stay.
     const tooMany = byRevision
       .slice(0, Math.max(0, byRevision.length - revisionHistoryLimit))

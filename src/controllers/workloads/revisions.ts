@@ -14,8 +14,20 @@ const notInherited = new Set([
   maxReplicasAnnotation,
 ]);
 
-export function revisionOf({ metadata }: ReplicaSet): number {
-  return Number(metadata.annotations?.[revisionAnnotation] ?? 0) || 0;
+/** Revisions are signed 64-bit integers, as in Kubernetes. */
+const revisionMax = 2n ** 63n - 1n;
+
+/** Returns 0 if the annotation is absent or is not a valid revision. */
+export function revisionOf({ metadata }: ReplicaSet): bigint {
+  const text = metadata.annotations?.[revisionAnnotation] ?? '';
+  const revision = /^\+?\d{1,19}$/.test(text) ? BigInt(text) : 0n;
+  return revision > revisionMax ? 0n : revision;
+}
+
+/** The revision that follows those of `sets`. It stays at the maximum instead of overflowing. */
+export function nextRevision(sets: readonly ReplicaSet[]): bigint {
+  const highest = sets.map(revisionOf).reduce((a, b) => (a > b ? a : b), 0n);
+  return highest < revisionMax ? highest + 1n : revisionMax;
 }
 
 /** The revisions that a replica set had before its present one. */

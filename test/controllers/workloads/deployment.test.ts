@@ -189,4 +189,23 @@ describe('a deployment', () => {
     }
     expect(bySize()).toEqual({ c: 0, d: 3 });
   });
+
+  it.each([
+    ['3546343826724305832', '3546343826724305833'],
+    ['9223372036854775807', '9223372036854775807'],
+    ['1e3', '2'],
+  ])('follows revision %s with %s', async (before, after) => {
+    const key = 'deployment.kubernetes.io/revision';
+    lab = new Lab(deployment, replicaSet);
+    apply('a');
+    await lab.pass(4);
+    const [set] = sets();
+    const annotations = { ...set.metadata.annotations, [key]: before };
+    lab.server.put('/apis/apps/v1/replicasets', { ...set, metadata: { ...set.metadata, annotations } });
+    await lab.pass(1);
+    apply('b');
+    await lab.pass(8);
+    expect(shown().metadata.annotations[key]).toBe(after);
+    expect(images()).toEqual(['b', 'b', 'b']);
+  });
 });
