@@ -1,5 +1,5 @@
 import { fnv1a32 } from '../../base/hash.ts';
-import { equalJson, isMap } from '../../api/json.ts';
+import { equalJson, sortedJson } from '../../api/json.ts';
 import type { PodTemplateSpec } from '../../api/types.ts';
 
 export const templateHashLabel = 'pod-template-hash';
@@ -11,7 +11,7 @@ const safe = 'bcdfghjklmnpqrstvwxz2456789';
 
 /** Names a template; another `collisionCount` gives another name. */
 export function templateHash(template: PodTemplateSpec, collisionCount: number): string {
-  const hash = fnv1a32(`${canonicalText(template)}${collisionCount === 0 ? '' : ` ${collisionCount}`}`);
+  const hash = fnv1a32(`${sortedJson(template)}${collisionCount === 0 ? '' : ` ${collisionCount}`}`);
   return [...String(hash)].map((digit) => safe[digit.charCodeAt(0) % safe.length]).join('');
 }
 
@@ -23,17 +23,4 @@ export function isSameTemplate(a: PodTemplateSpec, b: PodTemplateSpec): boolean 
 function withoutHash({ metadata = {}, spec }: PodTemplateSpec): unknown {
   const labels = Object.entries(metadata.labels ?? {}).filter(([name]) => name !== templateHashLabel);
   return { metadata: { ...metadata, labels: Object.fromEntries(labels) }, spec };
-}
-
-/** Keys in order, so that what is equal has one text. */
-function canonicalText(value: unknown): string {
-  return JSON.stringify(value, (_key, each: unknown) =>
-    isMap(each)
-      ? Object.fromEntries(
-          Object.keys(each)
-            .toSorted()
-            .map((key) => [key, each[key]]),
-        )
-      : each,
-  );
 }

@@ -1,4 +1,4 @@
-import { isMap, mapOf } from '../../api/json.ts';
+import { isMap, mapOf, sortedJson } from '../../api/json.ts';
 import { isApiError } from '../../api/status.ts';
 import type { PodTemplateSpec } from '../../api/types.ts';
 import type { ControllerRevision, RevisionedOwner } from '../../api/types/apps.ts';
@@ -98,13 +98,21 @@ export class TemplateHistory<O extends RevisionedOwner> {
             ...(annotations === undefined ? {} : { annotations }),
             ownerReferences: [controllerReference(owner)],
           },
-          data: { spec: { template: { ...template, $patch: 'replace' } } },
+          data: patchOf(template),
           revision,
         })
         .catch(taken);
       if (update !== undefined) return { update, all: [...known, update], collisionCount };
     }
   }
+}
+
+/**
+ * The strategic merge patch that restores a template. Its keys are sorted, because Go clients find the current
+ * revision by comparing these bytes with their own encoding of the template.
+ */
+function patchOf(template: PodTemplateSpec): ControllerRevision['data'] {
+  return JSON.parse(sortedJson({ spec: { template: { ...template, $patch: 'replace' } } }));
 }
 
 /** The template that a revision keeps. */

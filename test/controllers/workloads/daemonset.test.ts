@@ -134,4 +134,15 @@ describe('a daemon set', () => {
     await lab.pass(4);
     expect(places()).toEqual(['a 3', 'b 3', 'c 3', 'd 3']);
   });
+
+  it('records its template with sorted keys, as Go clients encode it', async () => {
+    lab = new Lab(daemonSet);
+    apply('a');
+    await lab.pass(2);
+    expect(
+      lab.server.objects('/apis/apps/v1/controllerrevisions').map(({ data }) => JSON.stringify(data)),
+    ).toEqual([
+      '{"spec":{"template":{"$patch":"replace","metadata":{"labels":{"app":"agent"}},"spec":{"containers":[{"image":"a","name":"main"}]}}}}',
+    ]);
+  });
 });
