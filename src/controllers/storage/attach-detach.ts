@@ -63,12 +63,21 @@ export const attachDetach: Controller = reconcilingController(
       return needed;
     };
 
+    /** Whether this controller would have created the attachment. Other clients may create their own. */
+    const isManaged = ({ metadata, spec }: VolumeAttachment): boolean => {
+      const volume = volumes.get(spec.source.persistentVolumeName ?? '');
+      // A volume can be deleted before it is detached. Then only the form of the name identifies its attachment.
+      if (volume === undefined) return /^csi-[0-9a-f]{64}$/.test(metadata.name);
+      const { csi } = volume.spec;
+      return csi !== undefined && metadata.name === attachmentName(csi, spec.nodeName);
+    };
+
     return async (nodeName) => {
       const node = nodes.get(nodeName);
       const isOut =
         node === undefined || (node.spec.taints ?? []).some(({ key }) => key === outOfServiceTaint);
       const needed = isOut ? new Map<string, VolumeAttachment['spec']>() : neededOn(nodeName);
-      const existing = known.list().filter(({ spec }) => spec.nodeName === nodeName);
+      const existing = known.list().filter((each) => each.spec.nodeName === nodeName && isManaged(each));
       const volumeOf = ({ spec }: VolumeAttachment): string | undefined =>
         volumeName(volumes.get(spec.source.persistentVolumeName ?? ''));
       const inUse = new Set(isOut ? [] : (node.status?.volumesInUse ?? []));

@@ -51,3 +51,25 @@ it('a CSI volume is attached for its pod, and detached when its kubelet has unmo
   expect(found()).toEqual([]);
   expect(node().status?.volumesAttached).toEqual([]);
 });
+
+it('leaves the attachments of other clients, and detaches its own after the volume is deleted', async () => {
+  lab = new Lab(attachDetach);
+  const { server } = lab;
+  server.put('/api/v1/nodes', { metadata: { name: 'n1' }, spec: {} });
+  const csi = { driver: 'disks.example.com', volumeHandle: 'disk-7' };
+  server.put('/api/v1/persistentvolumes', { metadata: { name: 'pv' }, spec: { csi } });
+  for (const [name, source] of [
+    ['existing-volume', { persistentVolumeName: 'pv' }],
+    ['inline', { inlineVolumeSpec: { csi } }],
+    ['missing-volume', { persistentVolumeName: 'none' }],
+    [`csi-${'a'.repeat(64)}`, { persistentVolumeName: 'deleted' }],
+  ]) {
+    server.put(attachments, { metadata: { name }, spec: { attacher: csi.driver, nodeName: 'n1', source } });
+  }
+  await lab.pass(3);
+  expect(server.objects(attachments).map(({ metadata }) => metadata.name)).toEqual([
+    'existing-volume',
+    'inline',
+    'missing-volume',
+  ]);
+});
