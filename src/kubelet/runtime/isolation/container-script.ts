@@ -88,6 +88,7 @@ export function outsideScript(script: ContainerScript, insidePath: string): stri
   return lines(
     complain,
     `complaints=${quote(complaintsFile(script.runFolder))}`,
+    'umask 022',
     `attempt mkdir -p ${quoteAll([...folders, ...ownFolders])}`,
     // Somebody above may have delegated already, and forbid us to: the limits tell.
     ...delegation.map(([file, value]) => `echo ${quote(value)} 2>/dev/null >${quote(file)}`),
@@ -110,6 +111,8 @@ export function insideScript(script: ContainerScript, fstabPath: string): string
     `echo ${quote(script.hostname)} >/proc/sys/kernel/hostname`,
     `attempt mount -a -T ${quote(fstabPath)}`,
     findUser(script.user, script.supplementalGroups, root),
+    // A user can reopen /dev/stdout only if it owns the pipe or terminal.
+    'for fd in 0 1 2; do if [ "$uid" != 0 ] && { [ -p /proc/self/fd/$fd ] || [ -t $fd ]; }; then chown "$uid" /proc/self/fd/$fd; fi; done',
     // For those who come in later; the container cannot reach it.
     `echo "$uid $gid $groups" >${quote(rightsFile(runFolder))}`,
     `cd ${quote(root)} && attempt pivot_root . dev/.host && cd / || exit`,

@@ -352,6 +352,7 @@ export class NamespaceIsolation implements Isolation {
       const containerPath = `/etc/${name}`;
       if (taken.has(containerPath)) continue;
       await this.#write(`${runFolder}/${name}`, text);
+      await this.#platform.files.setAccess(`${runFolder}/${name}`, { mode: 0o644 });
       mounts.push({ hostPath: `${runFolder}/${name}`, containerPath, readOnly: false, isFolder: false });
     }
     return mounts;
