@@ -150,7 +150,6 @@ export class Cluster {
         servers: this.#serversFrom(this.servers.indexOf(host)),
         tls: 'mutual',
         userAgent: `drydock-server/${name}`,
-        requestTimeoutMillis: 3000,
       });
       return this.#observeClient(client, { host: name, component, isElected: true });
     };

@@ -30,12 +30,11 @@ export interface ConnectionOptions {
   readonly master?: string;
   readonly userAgent: string;
   readonly logger: Logger;
-  readonly requestTimeoutMillis?: number;
 }
 
 /** A client of the cluster that a kubeconfig names, and a Platform that shows that user's certificate. @throws CliError */
 export function connect(options: ConnectionOptions): ApiConnection {
-  const { flag, kubeconfig, master = '', userAgent, logger, requestTimeoutMillis } = options;
+  const { flag, kubeconfig, master = '', userAgent, logger } = options;
   const context = kubeconfig === '' ? inCluster(flag, master) : readKubeconfig(flag, kubeconfig);
   const server = master === '' ? context.server : master;
   const [, scheme, name = '', port] =
@@ -51,7 +50,6 @@ export function connect(options: ConnectionOptions): ApiConnection {
     servers: [{ host: name.replaceAll(/[[\]]/g, ''), port: Number(port ?? (isSecure ? 443 : 80)) }],
     tls: isSecure ? 'mutual' : 'none',
     userAgent,
-    ...(requestTimeoutMillis !== undefined && { requestTimeoutMillis }),
     ...(kubeconfig === '' ? { token: podToken() } : context.token !== '' && { token: () => context.token }),
   });
   return { platform, client, ca: context.ca };

@@ -56,7 +56,6 @@ async function runControllerManager(given: GivenFlags<FlagName>, signal: AbortSi
     master: String(flags.master ?? ''),
     userAgent: 'drydock-controller-manager',
     logger,
-    requestTimeoutMillis: Math.max(1000, leaderElection.renewDeadlineMillis / 2),
   });
   const lease = {
     namespace: String(flags['leader-elect-resource-namespace']),

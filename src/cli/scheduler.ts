@@ -52,7 +52,6 @@ async function runScheduler(given: GivenFlags<FlagName>, signal: AbortSignal): P
     master: String(flags.master ?? ''),
     userAgent: 'drydock-scheduler',
     logger,
-    requestTimeoutMillis: Math.max(1000, timing.renewDeadlineMillis / 2),
   });
   const metrics = new SchedulerMetrics(processFacts);
   const listener = await serveComponentPages('kube-scheduler', { platform, client }, flags, {

@@ -93,4 +93,9 @@ export interface ApiClient {
   withToken?(token: () => string): ApiClient;
   /** The same for one turn of a leader: once that is over its writes are refused with a Conflict, however late they come. */
   inTurn?(turn: LeaseTurn): ApiClient;
+  /**
+   * A client with another request timeout, for leases. It shares the choice of server with this client, so a
+   * lease renewal that times out also moves this client's watches to the next server.
+   */
+  withTimeout?(timeoutMillis: number): ApiClient;
 }

@@ -93,7 +93,10 @@ export class EventRecorder {
       try {
         return await this.#postOnce(occurrence);
       } catch (error) {
-        if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
+        if (!(error instanceof ApiError || error instanceof NetworkError)) {
+          this.#platform.containment.contain('background-task', error, { task: 'event-recorder' });
+          return;
+        }
         if (error instanceof ApiError || attempt === attemptsMax) {
           const { reason, message } = occurrence;
           this.#platform.logger.warn('event dropped', { reason, message, error: error.message });

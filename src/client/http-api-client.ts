@@ -29,7 +29,7 @@ export interface ApiClientOptions {
   readonly userAgent: string;
   /** What the user shows besides a certificate, asked for each request; '': nothing. */
   readonly token?: () => string;
-  /** Default 10 000. For a leader elector's client at most half of its renew deadline. */
+  /** How long a response may be silent before its request fails. Default 60 000, the API server's own limit. */
   readonly requestTimeoutMillis?: number;
   /** A watch without even a bookmark for this long is broken off. Default 90 000: bookmarks come each minute. */
   readonly watchIdleMillis?: number;
@@ -41,27 +41,38 @@ export function createApiClient(platform: Platform, options: ApiClientOptions): 
     new ServerPool(platform, {
       servers: options.servers,
       tls,
-      requestTimeoutMillis: options.requestTimeoutMillis ?? 10_000,
+      userAgent: options.userAgent,
       watchIdleMillis: options.watchIdleMillis ?? 90_000,
     });
   const { userAgent } = options;
-  const clientWith = (pool: ServerPool, more: Headers, token: () => string): ApiClient => {
+  const clientWith = (route: Route, more: Headers, token: () => string): ApiClient => {
     const plain = { accept: 'application/json', 'user-agent': userAgent, ...more };
     const headers = (): Headers => {
       const shown = token();
       return shown === '' ? plain : { ...plain, authorization: `Bearer ${shown}` };
     };
     return {
-      resource: <T extends ApiObject>(ref: ResourceRef<T>) => new HttpResourceClient<T>(pool, ref, headers),
+      resource: <T extends ApiObject>(ref: ResourceRef<T>) => new HttpResourceClient<T>(route, ref, headers),
       async read(path, accept = 'application/json') {
         const request = { method: 'GET', path, headers: { ...headers(), accept }, body: emptyBytes };
-        return decodeAnswer(await pool.exchange(request, true));
+        return decodeAnswer(await route.pool.exchange(request, true, route.timeoutMillis));
       },
-      inTurn: (turn) => clientWith(pool, { ...more, [leaseTurnHeader]: turn }, token),
-      withToken: (other) => clientWith(poolOf(options.tls === 'none' ? 'none' : 'unnamed'), more, other),
+      inTurn: (turn) => clientWith(route, { ...more, [leaseTurnHeader]: turn }, token),
+      withToken: (other) =>
+        clientWith({ ...route, pool: poolOf(options.tls === 'none' ? 'none' : 'unnamed') }, more, other),
+      withTimeout: (timeoutMillis) => clientWith({ ...route, timeoutMillis }, more, token),
     };
   };
-  return clientWith(poolOf(options.tls), {}, options.token ?? (() => ''));
+  const timeoutMillis = options.requestTimeoutMillis ?? requestTimeoutMillisDefault;
+  return clientWith({ pool: poolOf(options.tls), timeoutMillis }, {}, options.token ?? (() => ''));
+}
+
+const requestTimeoutMillisDefault = 60_000;
+
+/** Where a client sends its requests, and how long it waits for each. */
+interface Route {
+  readonly pool: ServerPool;
+  readonly timeoutMillis: number;
 }
 
 const patchContentTypes: Readonly<Record<PatchType, string>> = {
@@ -79,11 +90,13 @@ type Query = Readonly<Record<string, string | number | boolean | undefined>>;
 
 class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
   readonly #pool: ServerPool;
+  readonly #timeoutMillis: number;
   readonly #ref: ResourceRef<T>;
   readonly #headers: () => Headers;
 
-  constructor(pool: ServerPool, ref: ResourceRef<T>, headers: () => Headers) {
+  constructor({ pool, timeoutMillis }: Route, ref: ResourceRef<T>, headers: () => Headers) {
     this.#pool = pool;
+    this.#timeoutMillis = timeoutMillis;
     this.#ref = ref;
     this.#headers = headers;
   }
@@ -95,7 +108,7 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
   async list(options: ListOptions = {}): Promise<ApiList<T>> {
     const { namespace, ...query } = options;
     const request = this.#reading(this.#path({ namespace }, query), 'PartialObjectMetadataList');
-    const list = decodeAnswer(await this.#pool.exchange(request, true)) as ApiList<T>;
+    const list = decodeAnswer(await this.#pool.exchange(request, true, this.#timeoutMillis)) as ApiList<T>;
     // kube-apiserver writes an empty list of metadata as null.
     const items = (list.items as readonly T[] | null) ?? [];
     return { ...list, items: items.map((item) => this.#typed(item)) };
@@ -105,7 +118,7 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
     const { namespace, signal, ...query } = options;
     const path = this.#path({ namespace }, { ...query, watch: true, allowWatchBookmarks: true });
     const request = this.#reading(path, 'PartialObjectMetadata');
-    const { status, body } = await this.#pool.open(request, signal);
+    const { status, body } = await this.#pool.open(request, signal, this.#timeoutMillis);
     if (status !== 200) throw apiErrorOf(status, decodeUtf8(await readAll({ body })));
     for await (const line of parseJsonLines(body)) {
       const event = line as WatchEvent<T> | { readonly type: 'ERROR'; readonly object: Status };
@@ -230,6 +243,7 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
     const answer = await this.#pool.exchange(
       this.#request(method, path, body, contentType),
       method === 'GET',
+      this.#timeoutMillis,
     );
     return decodeAnswer(answer);
   }

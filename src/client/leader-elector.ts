@@ -53,6 +53,7 @@ interface Outcome {
 }
 
 const retryJitter = 1.2;
+const leaseTimeoutMillisMin = 1000;
 
 /**
  * One leader at a time by a Lease (client-go's leaderelection). Clocks of different hosts are never
@@ -71,10 +72,12 @@ export class LeaderElector {
 
   constructor(platform: Platform, client: ApiClient, options: LeaderElectorOptions) {
     this.#platform = platform;
-    this.#leases = client.resource(leases);
     this.#options = options;
     this.#timing = options.timing ?? defaultLeaderElectionTiming;
     const { leaseDurationMillis, renewDeadlineMillis, retryPeriodMillis } = this.#timing;
+    // As in client-go, a request that hangs must leave time for a second one before the deadline.
+    const timeoutMillis = Math.max(leaseTimeoutMillisMin, renewDeadlineMillis / 2);
+    this.#leases = (client.withTimeout?.(timeoutMillis) ?? client).resource(leases);
     assert(renewDeadlineMillis < leaseDurationMillis, 'a leader must stop before its lease ends');
     assert(retryPeriodMillis * retryJitter < renewDeadlineMillis, 'a leader must be able to renew in time');
   }
@@ -160,11 +163,10 @@ export class LeaderElector {
       this.#observe(outcome.lease);
       return outcome.held;
     } catch (error) {
-      if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
-      this.#platform.logger.debug('lease attempt failed', {
-        lease: this.#options.name,
-        error: error.message,
-      });
+      const lease = this.#options.name;
+      if (error instanceof ApiError || error instanceof NetworkError)
+        this.#platform.logger.debug('lease attempt failed', { lease, error: error.message });
+      else this.#platform.containment.contain('background-task', error, { task: 'leader-election', lease });
       return false;
     } finally {
       timer.cancel();

@@ -1,5 +1,5 @@
 import { isApiError, ApiError } from '../api/status.ts';
-import type { ApiObject, WatchEvent } from '../api/types.ts';
+import type { ApiList, ApiObject, WatchEvent } from '../api/types.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
@@ -23,6 +23,10 @@ export interface ReflectorSink<T extends ApiObject> {
 
 /** The server ends a watch after 5 to 10 minutes, spread so that not all come back at once (client-go). */
 const watchSecondsMin = 300;
+/** Objects in one page of a list, as in client-go. */
+const pageSize = 500;
+/** A reflector logs at most one warning in this time. Further failures are logged at debug level. */
+const warningIntervalMillis = 30_000;
 
 /**
  * Mirrors a resource: lists once, then watches from the list's resourceVersion and resumes from the last
@@ -40,6 +44,8 @@ export class Reflector<T extends ApiObject> {
   #resumeFrom: string | undefined;
   /** The newest version seen: no list may be older (C2). */
   #newest = 0;
+  #warnedAtMillis = -Infinity;
+  readonly #resource: string;
 
   constructor(
     platform: Platform,
@@ -51,13 +57,14 @@ export class Reflector<T extends ApiObject> {
   ) {
     this.#platform = platform;
     this.#logger = platform.logger.with({ resource: ref.resource });
+    this.#resource = ref.resource;
     this.#client = client.resource(ref);
     this.#selection = selection;
     this.#sink = sink;
     this.#backoff = new Backoff(platform.random, backoff);
   }
 
-  /** Runs until `signal` aborts. Rejects only for bugs. */
+  /** Runs until `signal` aborts. Failures are retried with backoff. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       try {
@@ -65,16 +72,30 @@ export class Reflector<T extends ApiObject> {
         else if (await this.#watch(this.#resumeFrom, signal)) continue;
         else await this.#platform.clock.sleep(this.#backoff.nextMillis(), signal);
       } catch (error) {
-        if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
-        if (isApiError(error, 'Expired') || isApiError(error, 'Gone')) this.#resumeFrom = undefined;
-        this.#logger.debug('list or watch failed', { error: error.message });
+        this.#failed(error, signal);
         await this.#platform.clock.sleep(this.#backoff.nextMillis(), signal);
       }
     }
   }
 
+  #failed(error: unknown, signal: AbortSignal): void {
+    if (!(error instanceof ApiError || error instanceof NetworkError)) {
+      this.#platform.containment.contain('watch', error, { resource: this.#resource });
+      // The sink may have missed an event, so the watch cannot resume.
+      this.#resumeFrom = undefined;
+      return;
+    }
+    if (isExpired(error)) this.#resumeFrom = undefined;
+    const nowMillis = this.#platform.clock.monotonicMillis();
+    // An expired resourceVersion is routine, and so is a request that fails during shutdown.
+    const isRoutine = isExpired(error) || signal.aborted;
+    const warns = !isRoutine && nowMillis - this.#warnedAtMillis >= warningIntervalMillis;
+    if (warns) this.#warnedAtMillis = nowMillis;
+    this.#logger[warns ? 'warn' : 'debug']('list or watch failed', { error: error.message });
+  }
+
   async #list(signal: AbortSignal): Promise<void> {
-    const list = await this.#client.list(this.#selection);
+    const list = await listAllPages(this.#client, this.#selection, signal);
     if (signal.aborted) return;
     const version = versionOf(list.metadata.resourceVersion);
     if (version < this.#newest) {
@@ -105,6 +126,38 @@ export class Reflector<T extends ApiObject> {
     }
     return heard;
   }
+}
+
+/**
+ * Lists in pages, all at the resourceVersion of the first. If that version is compacted before the last page,
+ * lists again without pages, as client-go's pager does. The result is incomplete if `signal` aborted.
+ */
+export async function listAllPages<T extends ApiObject>(
+  client: ResourceClient<T>,
+  selection: Selection = {},
+  signal?: AbortSignal,
+): Promise<ApiList<T>> {
+  let page = await client.list({ ...selection, limit: pageSize });
+  const items = [...page.items];
+  for (
+    let token = page.metadata.continue;
+    token !== undefined && token !== '';
+    token = page.metadata.continue
+  ) {
+    if (signal?.aborted === true) break;
+    try {
+      page = await client.list({ ...selection, limit: pageSize, continue: token });
+    } catch (error) {
+      if (!isExpired(error)) throw error;
+      return client.list(selection);
+    }
+    for (const item of page.items) items.push(item);
+  }
+  return { ...page, items };
+}
+
+function isExpired(error: unknown): boolean {
+  return isApiError(error, 'Expired') || isApiError(error, 'Gone');
 }
 
 /** Since Kubernetes 1.35 clients may compare resourceVersions as integers. */

@@ -1,17 +1,17 @@
 import { must } from '../base/assert.ts';
-import { gatherBytes } from '../base/bytes.ts';
+import { emptyBytes, gatherBytes } from '../base/bytes.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { HttpRequest, HttpRequestOptions, HttpResponse } from '../platform/http.ts';
 import type { Address } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
+import { ServerWatchdog } from './server-watchdog.ts';
 import { StreamGuard } from './stream-guard.ts';
 
 export interface ServerPoolOptions {
   /** In order of preference. Who gives a function may change its answer while the pool is used. */
   readonly servers: readonly Address[] | (() => readonly Address[]);
   readonly tls: HttpRequestOptions['tls'];
-  /** A request that is not answered whole in this time has failed. */
-  readonly requestTimeoutMillis: number;
+  readonly userAgent: string;
   /** A stream that carries nothing for this long is taken for dead. */
   readonly watchIdleMillis: number;
 }
@@ -30,18 +30,23 @@ export interface StreamAnswer {
 
 const bodyBytesMax = 512 * 1024 * 1024;
 
+/** Flow control exempts this path, and the server responds to it without its store. */
+const probePath = '/livez?exclude=etcd';
+const probeTimeoutMillis = 2000;
+/** With a single server there is nothing to fail over to, so a server that is merely busy gets more time. */
+const onlyServerProbeTimeoutMillis = 9000;
+
 /**
  * The API servers, of which one is used as long as it works. A server that fails is left for the next
  * in order; streams that are still open on it are broken then, because whoever does not answer a
- * request will not tell of changes either.
+ * request will not tell of changes either. A ServerWatchdog finds dead servers before requests time out.
  */
 export class ServerPool {
   readonly #platform: Platform;
   readonly #options: ServerPoolOptions;
   /** The one in use. */
   #current: Address;
-  /** By server: the streams that are open on it. */
-  readonly #streams = new Map<Address, Set<StreamGuard>>();
+  readonly #watchdogs = new Map<Address, ServerWatchdog>();
 
   constructor(platform: Platform, options: ServerPoolOptions) {
     this.#platform = platform;
@@ -51,17 +56,18 @@ export class ServerPool {
 
   /**
    * Sends a request and reads the whole answer. `idempotent` requests are tried once on every server;
-   * others only while it is certain that no server has seen them (C1).
+   * others only while it is certain that no server has seen them (C1). An attempt fails when its response
+   * is silent for `timeoutMillis`, so a long body may take longer as a whole.
    *
    * @throws NetworkError
    */
-  async exchange(request: HttpRequest, idempotent: boolean): Promise<Answer> {
+  async exchange(request: HttpRequest, idempotent: boolean, timeoutMillis: number): Promise<Answer> {
     for (let attemptsLeft = this.#servers().length - 1; ; attemptsLeft--) {
       const server = this.#current;
       const { faults } = this.#platform;
       if (!idempotent) faults.reach('client.before-write');
       try {
-        const answer = await this.#exchangeWith(server, request);
+        const answer = await this.#exchangeWith(server, request, timeoutMillis);
         if (!idempotent) faults.reach('client.after-write');
         if (faults.rare('client.reconnect')) this.#fail(server, new NetworkError('ECONNRESET', 'just so'));
         if (!cannotServe(answer.status)) return answer;
@@ -76,21 +82,17 @@ export class ServerPool {
     }
   }
 
-  /** Opens a stream on the current server. @throws NetworkError */
-  async open(request: HttpRequest, signal: AbortSignal | undefined): Promise<StreamAnswer> {
+  /** Opens a stream on the current server. `timeoutMillis` limits the wait for its head. @throws NetworkError */
+  async open(
+    request: HttpRequest,
+    signal: AbortSignal | undefined,
+    timeoutMillis: number,
+  ): Promise<StreamAnswer> {
     const server = this.#current;
-    const streams = this.#streamsOf(server);
-    const stream = new StreamGuard(this.#platform.clock, this.#options.watchIdleMillis, signal, () =>
-      streams.delete(stream),
-    );
-    streams.add(stream);
+    const stream = this.#guard(server, this.#options.watchIdleMillis, signal);
     try {
-      const response = await this.#platform.network.http.request(server, request, {
-        tls: this.#options.tls,
-        isShared: true,
-        signal: stream.signal,
-        timeoutMillis: this.#options.requestTimeoutMillis,
-      });
+      const response = await this.#send(server, request, stream, timeoutMillis);
+      this.#watchdogOf(server).watching(stream);
       if (cannotServe(response.status)) this.#leave(server, `status ${response.status}`);
       return { status: response.status, body: this.#guarded(server, stream, response) };
     } catch (error) {
@@ -106,10 +108,7 @@ export class ServerPool {
     response: HttpResponse,
   ): AsyncGenerator<Uint8Array, void> {
     try {
-      for await (const chunk of chunksOf(response)) {
-        stream.heard();
-        yield chunk;
-      }
+      yield* this.#chunksOf(server, stream, response);
     } catch (error) {
       if (stream.endedByCaller && error instanceof NetworkError) return;
       throw this.#streamFailure(server, stream, error);
@@ -120,31 +119,80 @@ export class ServerPool {
 
   #streamFailure(server: Address, stream: StreamGuard, error: unknown): unknown {
     if (!(error instanceof NetworkError)) return error;
-    const failure =
-      stream.brokenBecause === undefined
-        ? error
-        : new NetworkError('ETIMEDOUT', stream.brokenBecause, { cause: error });
+    const failure = failureOf(stream, error);
     this.#fail(server, failure);
     return failure;
   }
 
-  async #exchangeWith(server: Address, request: HttpRequest): Promise<Answer> {
-    const { requestTimeoutMillis, tls } = this.#options;
-    const abort = new AbortController();
-    const timer = this.#platform.clock.setTimer(requestTimeoutMillis, () => abort.abort());
+  async #exchangeWith(server: Address, request: HttpRequest, timeoutMillis: number): Promise<Answer> {
+    const guard = this.#guard(server, timeoutMillis, undefined);
     try {
-      const response = await this.#platform.network.http.request(server, request, {
-        tls,
-        isShared: true,
-        signal: abort.signal,
-        timeoutMillis: requestTimeoutMillis,
-      });
-      return { status: response.status, body: await readAll(response) };
+      const response = await this.#send(server, request, guard, timeoutMillis);
+      const isWhole = response.body instanceof Uint8Array;
+      const body = await readAll(isWhole ? response : { body: this.#chunksOf(server, guard, response) });
+      guard.complete();
+      return { status: response.status, body };
     } catch (error) {
-      if (!abort.signal.aborted || !(error instanceof NetworkError)) throw error;
-      throw new NetworkError('ETIMEDOUT', `no answer in ${requestTimeoutMillis} ms`, { cause: error });
-    } finally {
-      timer.cancel();
+      guard.close();
+      throw error instanceof NetworkError ? failureOf(guard, error) : error;
+    }
+  }
+
+  #guard(server: Address, silenceMillis: number, signal: AbortSignal | undefined): StreamGuard {
+    const watchdog = this.#watchdogOf(server);
+    const guard = new StreamGuard(this.#platform.clock, silenceMillis, signal, () => watchdog.ended(guard));
+    watchdog.sent(guard);
+    return guard;
+  }
+
+  async #send(
+    server: Address,
+    request: HttpRequest,
+    guard: StreamGuard,
+    timeoutMillis: number,
+  ): Promise<HttpResponse> {
+    const response = await this.#platform.network.http.request(server, request, {
+      tls: this.#options.tls,
+      isShared: true,
+      signal: guard.signal,
+      timeoutMillis,
+    });
+    guard.heard();
+    this.#watchdogOf(server).received();
+    return response;
+  }
+
+  async *#chunksOf(
+    server: Address,
+    guard: StreamGuard,
+    { body }: HttpResponse,
+  ): AsyncGenerator<Uint8Array, void> {
+    const watchdog = this.#watchdogOf(server);
+    for await (const chunk of body instanceof Uint8Array ? [body] : body) {
+      guard.heard();
+      watchdog.received();
+      yield chunk;
+    }
+  }
+
+  /** Uses the connection that requests use, so that it also detects a connection that alone is dead. */
+  async #probe(server: Address): Promise<void> {
+    const { tls, userAgent } = this.#options;
+    const timeoutMillis = this.#servers().length > 1 ? probeTimeoutMillis : onlyServerProbeTimeoutMillis;
+    const request = {
+      method: 'GET',
+      path: probePath,
+      headers: { 'user-agent': userAgent },
+      body: emptyBytes,
+    };
+    const guard = new StreamGuard(this.#platform.clock, timeoutMillis, undefined, () => {});
+    try {
+      const options = { tls, isShared: true, signal: guard.signal, timeoutMillis };
+      await readAll(await this.#platform.network.http.request(server, request, options));
+      guard.complete();
+    } catch (error) {
+      guard.close();
+      throw error instanceof NetworkError ? failureOf(guard, error) : error;
     }
   }
 
@@ -153,12 +201,21 @@ export class ServerPool {
     return typeof servers === 'function' ? servers() : servers;
   }
 
-  #streamsOf(server: Address): Set<StreamGuard> {
-    const known = this.#streams.get(server);
+  #watchdogOf(server: Address): ServerWatchdog {
+    const known = this.#watchdogs.get(server);
     if (known !== undefined) return known;
-    const streams = new Set<StreamGuard>();
-    this.#streams.set(server, streams);
-    return streams;
+    const watchdog = new ServerWatchdog(this.#platform.clock, {
+      probe: () => this.#probe(server),
+      hasAlternative: () => this.#servers().length > 1,
+      unreachable: (error) => {
+        const reason = `API server ${server.host}:${server.port} is unreachable: ${error.message}`;
+        this.#leave(server, reason);
+        watchdog.breakRequests(reason);
+        watchdog.breakWatches(reason);
+      },
+    });
+    this.#watchdogs.set(server, watchdog);
+    return watchdog;
   }
 
   /** Many requests may fail together; only the first moves on, or they would walk past a good server. */
@@ -175,7 +232,7 @@ export class ServerPool {
   #fail(server: Address, error: NetworkError): void {
     this.#leave(server, error.message);
     if (server === this.#current) return;
-    for (const stream of this.#streamsOf(server)) stream.break('its server was left');
+    this.#watchdogOf(server).breakWatches('the client moved to another API server');
   }
 }
 
@@ -186,9 +243,9 @@ function cannotServe(status: number): boolean {
 
 async function* nothing(): AsyncGenerator<Uint8Array, void> {}
 
-async function* chunksOf(response: HttpResponse): AsyncGenerator<Uint8Array, void> {
-  if (response.body instanceof Uint8Array) yield response.body;
-  else yield* response.body;
+/** A request that its guard aborted has timed out, although the transport reports only the abort. */
+function failureOf({ brokenBecause }: StreamGuard, error: NetworkError): NetworkError {
+  return brokenBecause === undefined ? error : new NetworkError('ETIMEDOUT', brokenBecause, { cause: error });
 }
 
 /** The whole body. @throws NetworkError */

@@ -2,6 +2,7 @@ import { assert, unreachable } from '../base/assert.ts';
 import { deferred } from '../base/deferred.ts';
 import type { Deferred } from '../base/deferred.ts';
 import type { ApiObject, WatchEvent } from '../api/types.ts';
+import type { Containment } from '../platform/containment.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ApiClient, ResourceRef } from './api-client.ts';
 import { reflectorBackoff } from './backoff.ts';
@@ -37,11 +38,15 @@ class SharedInformer<T extends ApiObject> implements Informer<T> {
   readonly #handlers: ResourceEventHandler<T>[] = [];
   readonly #reflector: Reflector<T>;
   readonly #waiters = new Set<Deferred<boolean>>();
+  readonly #containment: Containment;
+  readonly #resource: string;
   #running = false;
   #synced = false;
 
   constructor(client: ApiClient, platform: Platform, ref: ResourceRef<T>, options: InformerOptions) {
     const { backoff, ...selection } = options;
+    this.#containment = platform.containment;
+    this.#resource = ref.resource;
     const sink = {
       replace: (objects: readonly T[]): void => this.#replace(objects),
       apply: (event: WatchEvent<T>): void => this.#apply(event),
@@ -73,7 +78,7 @@ class SharedInformer<T extends ApiObject> implements Informer<T> {
 
   addHandler(handler: ResourceEventHandler<T>): void {
     this.#handlers.push(handler);
-    for (const object of this.#store.list()) handler.added?.(object);
+    for (const object of this.#store.list()) this.#notify(object, () => handler.added?.(object));
   }
 
   async run(signal: AbortSignal): Promise<void> {
@@ -114,8 +119,9 @@ class SharedInformer<T extends ApiObject> implements Informer<T> {
     if (before?.metadata.resourceVersion === object.metadata.resourceVersion) return;
     this.#store.set(key, object);
     for (const handler of this.#handlers) {
-      if (before === undefined) handler.added?.(object);
-      else handler.updated?.(before, object);
+      this.#notify(object, () =>
+        before === undefined ? handler.added?.(object) : handler.updated?.(before, object),
+      );
     }
   }
 
@@ -124,7 +130,16 @@ class SharedInformer<T extends ApiObject> implements Informer<T> {
     const before = this.#store.get(key);
     if (before === undefined) return;
     this.#store.delete(key);
-    for (const handler of this.#handlers) handler.deleted?.(last ?? before);
+    for (const handler of this.#handlers) this.#notify(before, () => handler.deleted?.(last ?? before));
+  }
+
+  /** A handler that throws affects neither the cache, nor other handlers, nor other objects. */
+  #notify(object: T, call: () => void): void {
+    try {
+      call();
+    } catch (error) {
+      this.#containment.contain('watch', error, { resource: this.#resource, key: keyOf(object) });
+    }
   }
 }
 

@@ -12,7 +12,7 @@ export class StreamGuard {
   brokenBecause: string | undefined;
   endedByCaller = false;
 
-  /** `closed` is called by `close`. */
+  /** `closed` is called by `close` and `complete`. */
   constructor(clock: Clock, idleMillis: number, caller: AbortSignal | undefined, closed: () => void) {
     this.#clock = clock;
     this.#idleMillis = idleMillis;
@@ -40,9 +40,14 @@ export class StreamGuard {
 
   /** Frees the timer and the connection. Idempotent. */
   close(): void {
+    this.complete();
+    this.#abort.abort();
+  }
+
+  /** Frees the timer after the response was read to its end, when there is nothing to abort. */
+  complete(): void {
     this.#cancelTimer();
     this.#caller?.removeEventListener('abort', this.#onCaller);
-    this.#abort.abort();
     this.#closed();
   }
 
@@ -56,7 +61,7 @@ export class StreamGuard {
     const timer = this.#clock.setTimer(delayMillis, () => {
       const leftMillis = this.#heardMillis + this.#idleMillis - this.#clock.monotonicMillis();
       if (leftMillis > 0) this.#watchSilence(leftMillis);
-      else this.break(`heard nothing for ${this.#idleMillis} ms`);
+      else this.break(`no response from the API server for ${this.#idleMillis} ms`);
     });
     this.#cancelTimer = () => timer.cancel();
   }

@@ -53,7 +53,7 @@ export class Cluster {
     const notice = (_: string, { error }: LogFields = {}): void => {
       if (String(error).includes('forbidden')) this.refused.add(resource);
     };
-    const logger: Logger = { debug: notice, info() {}, warn() {}, error() {}, with: () => logger };
+    const logger: Logger = { debug: notice, info() {}, warn: notice, error() {}, with: () => logger };
     return logger;
   }
 

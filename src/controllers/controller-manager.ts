@@ -34,7 +34,6 @@ import type { ControllerTiming } from './timing.ts';
  */
 
 export interface ControllerManagerOptions extends ClusterFacts {
-  /** Its request timeout should not exceed half of the election's renew deadline. */
   readonly client: ApiClient;
   /** Names this process among the candidates; made unique to this life of it. */
   readonly identity: string;

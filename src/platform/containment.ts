@@ -7,6 +7,7 @@
  */
 
 import type { Metrics } from '../base/metrics.ts';
+import type { Clock } from './clock.ts';
 import type { LogFields } from './logger.ts';
 
 /** The units of work that can fail alone. They are the values of the metric's `site` label. */
@@ -38,6 +39,32 @@ export const noContainment: Containment = {
   },
   countOf: () => 0,
 };
+
+/** The delay before a failed task is started again. It doubles with each failure, up to the maximum. */
+const restartMillisMin = 1000;
+const restartMillisMax = 60_000;
+
+/**
+ * Runs a background task until it returns or `signal` aborts. After an exception, contains it and starts the
+ * task again with backoff. The task must therefore be safe to run more than once.
+ */
+export async function runContained(
+  { clock, containment }: { readonly clock: Clock; readonly containment: Containment },
+  task: string,
+  run: (signal: AbortSignal) => Promise<void>,
+  signal: AbortSignal,
+): Promise<void> {
+  for (let delayMillis = restartMillisMin; ; delayMillis = Math.min(2 * delayMillis, restartMillisMax)) {
+    const startedAtMillis = clock.monotonicMillis();
+    try {
+      return await run(signal);
+    } catch (error) {
+      containment.contain('background-task', error, { task });
+    }
+    if (clock.monotonicMillis() - startedAtMillis > restartMillisMax) delayMillis = restartMillisMin;
+    if (!(await clock.sleep(delayMillis, signal))) return;
+  }
+}
 
 /** Registers `drydock_contained_exceptions_total`. */
 export function addContainmentMetrics(metrics: Metrics, containment: Containment): void {

@@ -31,6 +31,10 @@ function setup(ports: readonly number[] = [1]) {
   return { clock, http, server, client };
 }
 
+function withoutProbes(requests: readonly string[]): readonly string[] {
+  return requests.filter((request) => !request.includes('GET /livez'));
+}
+
 async function outcomeOf(promise: Promise<unknown>): Promise<unknown> {
   return promise.then(
     () => 'resolved',
@@ -164,7 +168,7 @@ describe('several servers', () => {
     const creating = outcomeOf(client.resource(configMaps).create(settings));
     await clock.advance(3_000);
     expect(((await creating) as NetworkError).code).toBe('ETIMEDOUT');
-    expect(http.requests).toHaveLength(1);
+    expect(withoutProbes(http.requests)).toHaveLength(1);
     await client.resource(configMaps).create(settings);
     expect(http.requests.at(-1)).toMatch(/^2 POST/);
   });
@@ -191,7 +195,7 @@ describe('several servers', () => {
     const reading = outcomeOf(client.resource(nodes).get('n1'));
     await clock.advance(10_000);
     expect(((await reading) as NetworkError).code).toBe('ETIMEDOUT');
-    expect(http.requests).toHaveLength(3);
+    expect(withoutProbes(http.requests)).toHaveLength(3);
   });
 
   it('breaks the watches of a server that stopped answering requests', async () => {

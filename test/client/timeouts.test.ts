@@ -1,0 +1,135 @@
+import { describe, expect, it } from 'vitest';
+
+import { encodeUtf8 } from '../../src/base/bytes.ts';
+import { createApiClient } from '../../src/client/http-api-client.ts';
+import { LeaderElector } from '../../src/client/leader-elector.ts';
+import { configMaps } from '../../src/client/resources.ts';
+import { createInformer } from '../../src/client/shared-informer.ts';
+import { FakeApiServer } from './fake-api-server.ts';
+import { createFakePlatform } from './fake-platform.ts';
+
+const settings = {
+  apiVersion: 'v1',
+  kind: 'ConfigMap',
+  metadata: { namespace: 'default', name: 'settings' },
+};
+
+/** `delays` tells how long a server that is otherwise healthy takes for a request. */
+function setup(ports, delays = (_request, _port) => 0) {
+  const platform = createFakePlatform();
+  const { clock } = platform;
+  const { http } = platform.network;
+  const server = new FakeApiServer();
+  for (const port of ports) {
+    http.handlers.set(port, async (request) => {
+      const millis = delays(request, port);
+      if (millis > 0) await clock.sleep(millis);
+      return server.handle(request);
+    });
+  }
+  const servers = ports.map((port) => ({ host: 'server', port }));
+  const client = createApiClient(platform, { servers, tls: 'none', userAgent: 'test' });
+  return { platform, clock, http, server, client };
+}
+
+function track(promise) {
+  const state = { outcome: 'pending' };
+  promise.then(
+    () => (state.outcome = 'resolved'),
+    (error) => (state.outcome = error.code),
+  );
+  return state;
+}
+
+describe('a slow API server', () => {
+  it('may take as long for a write as a slow admission webhook does', async () => {
+    const { clock, client, http } = setup([1, 2], ({ method }) => (method === 'POST' ? 30_000 : 0));
+    const creating = track(client.resource(configMaps).create(settings));
+    await clock.advance(30_000);
+    expect(creating.outcome).toBe('resolved');
+    expect(http.requests.filter((request) => request.startsWith('2 '))).toEqual([]);
+  });
+
+  it('fails a request after a minute', async () => {
+    const { clock, client } = setup([1, 2], ({ method }) => (method === 'POST' ? 600_000 : 0));
+    const creating = track(client.resource(configMaps).create(settings));
+    await clock.advance(59_999);
+    expect(creating.outcome).toBe('pending');
+    await clock.advance(1);
+    expect(creating.outcome).toBe('ETIMEDOUT');
+  });
+
+  it.each([
+    [50_000, 'resolved'],
+    [70_000, 'ETIMEDOUT'],
+  ])('sends a list in chunks %i ms apart: %s', async (pauseMillis, outcome) => {
+    const { clock, client, http, server } = setup([1]);
+    async function* chunks() {
+      for (const part of ['{"metadata":', '{"resourceVersion":"1"},', '"items":[]}']) {
+        await clock.sleep(pauseMillis);
+        yield encodeUtf8(part);
+      }
+    }
+    http.handlers.set(1, async (request) =>
+      request.path.startsWith('/api') ? { status: 200, headers: {}, body: chunks() } : server.handle(request),
+    );
+    const listing = track(client.resource(configMaps).list());
+    await clock.advance(300_000);
+    expect(listing.outcome).toBe(outcome);
+  });
+
+  it('loses the lease requests of a leader after half the renew deadline', async () => {
+    let hangs = false;
+    const { platform, clock, client, http } = setup([1, 2], ({ path }, port) =>
+      hangs && port === 1 && path.includes('leases') ? 600_000 : 0,
+    );
+    const elector = new LeaderElector(platform, client, { namespace: 'default', name: 'l', identity: 'a' });
+    const stop = new AbortController();
+    const onStartedLeading = async (signal) => void (await clock.sleep(600_000, signal));
+    void elector.run({ onStartedLeading }, stop.signal);
+    await clock.advance(1000);
+    hangs = true;
+    await clock.advance(30_000);
+    expect(elector.isLeader).toBe(true);
+    expect(http.requests.at(-1)).toMatch(/^2 PUT .*leases/);
+    stop.abort();
+  });
+});
+
+describe('an API server whose host has lost power', () => {
+  it('fails a write within three seconds, and the next write goes elsewhere', async () => {
+    const { clock, client, http } = setup([1, 2]);
+    http.silent.add(1);
+    const creating = track(client.resource(configMaps).create(settings));
+    await clock.advance(3000);
+    expect(creating.outcome).toBe('ETIMEDOUT');
+    await client.resource(configMaps).create(settings);
+    expect(http.requests.at(-1)).toMatch(/^2 POST/);
+  });
+
+  it('fails a request within ten seconds if it is the only server', async () => {
+    const { clock, client, http } = setup([1]);
+    http.silent.add(1);
+    const creating = track(client.resource(configMaps).create(settings));
+    await clock.advance(9000);
+    expect(creating.outcome).toBe('pending');
+    await clock.advance(1000);
+    expect(creating.outcome).toBe('ETIMEDOUT');
+  });
+
+  it('is noticed by a client that only watches', async () => {
+    const { platform, clock, client, http, server } = setup([1, 2]);
+    const informer = createInformer(client, platform, configMaps);
+    const stop = new AbortController();
+    void informer.run(stop.signal);
+    await clock.advance(25_000);
+    expect(http.requests.filter((request) => request.startsWith('2 '))).toEqual([]);
+    http.silent.add(1);
+    await clock.advance(13_000);
+    expect(http.requests.at(-1)).toMatch(/^2 GET .*watch=true/);
+    server.put('/api/v1/configmaps', settings);
+    await clock.advance(0);
+    expect(informer.lister.list()).toHaveLength(1);
+    stop.abort();
+  });
+});
