@@ -8,6 +8,7 @@ import { createApiClient } from '../client/http-api-client.ts';
 import { runTogether } from '../client/run-together.ts';
 import { defaultEvictionThresholds, sharedEvictionThresholds } from '../kubelet/eviction/eviction.ts';
 import { Kubelet } from '../kubelet/kubelet.ts';
+import { runContained } from '../platform/containment.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import { mapServiceAddress } from '../proxy/service-address.ts';
@@ -123,7 +124,6 @@ export async function runAgent(
       servers: () => servers.all,
       tls: 'mutual',
       userAgent: `drydock-agent/${config.nodeName}`,
-      requestTimeoutMillis: 3000,
     });
   const client = clientOf(platform);
   const proxyClient = clientOf(
@@ -204,9 +204,21 @@ export async function runAgent(
       (ended: AbortSignal) => kubelet.run(ended),
       (ended: AbortSignal) => proxy.run(ended),
       (ended: AbortSignal) =>
-        keepTunnels(platform, { servers: () => servers.all, kubelet: config.kubeletListen }, ended),
+        runContained(
+          platform,
+          'tunnels',
+          (each) =>
+            keepTunnels(platform, { servers: () => servers.all, kubelet: config.kubeletListen }, each),
+          ended,
+        ),
       (ended: AbortSignal) =>
-        keepAgent(platform, { node: client, proxy: proxyClient }, { directory, config, servers }, ended),
+        runContained(
+          platform,
+          'keep-agent',
+          (each) =>
+            keepAgent(platform, { node: client, proxy: proxyClient }, { directory, config, servers }, each),
+          ended,
+        ),
       ...network.tasks,
     ];
     try {

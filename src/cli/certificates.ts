@@ -1,10 +1,18 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, renameSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { DiskError } from '../platform/errors.ts';
+import type { TlsPolicy } from '../platform/network.ts';
 import { loadTlsMaterial, nextSuffix, tlsFiles, type TlsMaterial } from '../platform/os/tls.ts';
+import type { Platform } from '../platform/platform.ts';
 import { CliError } from './cli-error.ts';
+
+/**
+ * For connections to API servers and store members. Earlier releases signed kubelet serving certificates with
+ * the cluster CA, for addresses that the node chose, so the CA's signature alone does not identify a server.
+ */
+export const rejectNodeServers: TlsPolicy = { rejectedServerGroup: 'system:nodes' };
 
 /**
  * Reads a process's certificate and checks that its parts belong together: a handshake that fails later could
@@ -41,7 +49,38 @@ export async function loadCertificate(owner: string, directory: string): Promise
       `${directory}/${tlsFiles.cert} was not signed by the authority in ${tlsFiles.ca} beside it: ${remedy}`,
     );
   }
-  return material;
+  return { ...material, policy: rejectNodeServers };
+}
+
+/** How soon a process uses a certificate that was renewed on disk. */
+const pollMillis = 10_000;
+
+/** Calls `use` whenever the certificate in `directory` has been renewed, so that no restart is needed. */
+export function watchCertificate(
+  { hostname, logger, containment }: Platform,
+  directory: string,
+  use: (renewed: TlsMaterial) => void,
+): void {
+  const modificationTimes = (): string =>
+    [tlsFiles.cert, tlsFiles.servingCert]
+      .map((name) => statSync(join(directory, name), { throwIfNoEntry: false })?.mtimeMs)
+      .join(' ');
+  let loaded = modificationTimes();
+  const poll = async (): Promise<void> => {
+    try {
+      const current = modificationTimes();
+      if (current === loaded) return;
+      use(await loadCertificate(hostname, directory));
+      loaded = current;
+      logger.info('loaded a renewed certificate', { pkiDirectory: directory });
+    } catch (error) {
+      // The renewal may be half written. The previous certificate is still valid.
+      if (error instanceof CliError)
+        logger.warn('failed to load a renewed certificate', { problem: error.message });
+      else containment.contain('background-task', error, { task: 'watch-certificate' });
+    }
+  };
+  setInterval(() => void poll(), pollMillis).unref();
 }
 
 /** Completes what a crash has left between a new key and its certificate, in this folder and below. */

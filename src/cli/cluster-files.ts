@@ -26,6 +26,9 @@ import {
 import { keptPlanSchema } from './config-schemas.ts';
 import { readConfig, writeConfig } from './config-file.ts';
 import { writeFileAtomically } from './atomic-file.ts';
+import { deriveCa, derivedCas, ensureCaCertificate } from './derived-cas.ts';
+import { ensureFrontProxyCertificate } from './front-proxy.ts';
+import { saveNodeCertificate } from './hosts/node-certificates.ts';
 import { keepTokenKey } from './token-key.ts';
 import { integerOption } from './options.ts';
 
@@ -113,9 +116,13 @@ function refuseOrphans(dataDirectory: string): void {
  */
 export async function prepareCertificates(dataDirectory: string, plan: ClusterPlan): Promise<TlsMaterial> {
   const authority = await prepareAuthority(join(dataDirectory, 'pki'));
-  const ensure = async (folder: string, commonName: string, organization?: string): Promise<TlsMaterial> => {
+  const ensure = async (
+    folder: string,
+    commonName: string,
+    organization?: string,
+    hosts: readonly string[] = [],
+  ): Promise<TlsMaterial> => {
     if (!existsSync(join(folder, tlsFiles.cert))) {
-      const hosts = ['127.0.0.1', 'localhost', commonName.split(':').at(-1)!];
       const material = await issueCertificate(authority, {
         commonName,
         organizations: organization === undefined ? [] : [organization],
@@ -131,21 +138,42 @@ export async function prepareCertificates(dataDirectory: string, plan: ClusterPl
     }
     return material;
   };
+  const clusterCa = {
+    cert: authority.certificatePem,
+    key: readFileSync(join(dataDirectory, 'pki', authorityKeyFile), 'utf8'),
+  };
   const tokenKey = keepTokenKey(join(dataDirectory, 'pki', tokenKeyFile));
-  const authorityKey = readFileSync(join(dataDirectory, 'pki', authorityKeyFile), 'utf8');
   for (const { name, pkiDirectory } of plan.servers) {
     writeFileAtomically(join(pkiDirectory, tokenKeyFile), tokenKey);
     // Whichever leads the controllers signs certificates for who asks.
-    writeFileAtomically(join(pkiDirectory, authorityKeyFile), authorityKey);
-    await ensure(pkiDirectory, serverUser(name), 'system:masters');
+    writeFileAtomically(join(pkiDirectory, authorityKeyFile), clusterCa.key);
+    await ensure(pkiDirectory, serverUser(name), 'system:masters', localHostsOf(name));
+    await ensureCaCertificate(pkiDirectory, clusterCa, derivedCas.kubeletServing);
+    await ensureFrontProxyCertificate(pkiDirectory, clusterCa);
     for (const component of serverComponents)
       await ensure(join(pkiDirectory, component), `system:${component}`);
   }
+  const kubeletCa = await deriveCa(clusterCa, derivedCas.kubeletServing);
   for (const { nodeName, pkiDirectory } of plan.agents) {
-    await ensure(pkiDirectory, `system:node:${nodeName}`, 'system:nodes');
+    const commonName = `system:node:${nodeName}`;
+    // The agent replaces the certificates of an earlier release itself, once all servers trust the new CA.
+    if (!existsSync(join(pkiDirectory, tlsFiles.cert))) {
+      const request = {
+        commonName,
+        organizations: ['system:nodes'],
+        hosts: localHostsOf(nodeName),
+        isServerOnly: true,
+      };
+      saveNodeCertificate(pkiDirectory, 'serving', await issueCertificate(kubeletCa, request));
+    }
+    await ensure(pkiDirectory, commonName, 'system:nodes');
     await ensure(join(pkiDirectory, proxyComponent), `system:${proxyComponent}`);
   }
   return ensure(join(dataDirectory, 'pki/admin'), 'kubernetes-admin', 'system:masters');
+}
+
+function localHostsOf(name: string): readonly string[] {
+  return ['127.0.0.1', 'localhost', name];
 }
 
 async function prepareAuthority(directory: string): Promise<Authority> {

@@ -5,6 +5,7 @@ import type { FirstObject } from '../apiserver/bootstrap/first-objects.ts';
 import type { ServerConfig } from './cluster-plan.ts';
 import { joinPath } from './hosts/join-service.ts';
 import { serverJoinersGroup } from './hosts/join-tokens.ts';
+import { kubeletCaConfigMap } from './hosts/kubelet-ca-rollout.ts';
 import { apiUrl } from './kubeconfig.ts';
 
 const rbac = { group: 'rbac.authorization.k8s.io', version: 'v1', resource: 'clusterrolebindings' };
@@ -150,6 +151,49 @@ function clusterInfo({ apiListen, serviceCidr, failover }: ClusterFacts, ca: str
   ];
 }
 
+/** Agents read the kubelet serving CA, and so may any client that connects to kubelets. */
+const kubeletCaReaders: readonly FirstObject[] = [
+  {
+    place: { ...rbac, resource: 'roles' },
+    metadata: { name: 'drydock:kubelet-serving-ca-reader', namespace: kubeletCaConfigMap.namespace },
+    fields: {
+      rules: [
+        {
+          apiGroups: [''],
+          resources: ['configmaps'],
+          resourceNames: [kubeletCaConfigMap.name],
+          verbs: ['get'],
+        },
+      ],
+    },
+  },
+  {
+    place: { ...rbac, resource: 'rolebindings' },
+    metadata: { name: 'drydock:kubelet-serving-ca-reader', namespace: kubeletCaConfigMap.namespace },
+    fields: {
+      roleRef: { apiGroup: rbac.group, kind: 'Role', name: 'drydock:kubelet-serving-ca-reader' },
+      subjects: [{ apiGroup: rbac.group, kind: 'Group', name: 'system:authenticated' }],
+    },
+  },
+];
+
+/** The certificate approver reads Nodes, so that it can deny a second host the name of an existing node. */
+const nodeNameCheck: readonly FirstObject[] = [
+  {
+    place: { ...rbac, resource: 'clusterroles' },
+    metadata: { name: 'drydock:node-name-checker' },
+    fields: { rules: [{ apiGroups: [''], resources: ['nodes'], verbs: ['get'] }] },
+  },
+  {
+    place: rbac,
+    metadata: { name: 'drydock:node-name-checker' },
+    fields: {
+      roleRef: { apiGroup: rbac.group, kind: 'ClusterRole', name: 'drydock:node-name-checker' },
+      subjects: [{ kind: 'ServiceAccount', name: 'certificate-controller', namespace: 'kube-system' }],
+    },
+  },
+];
+
 /** Claims that name no class get a folder on the node of their pod. */
 function localPathClass(path: string | undefined): FirstObject {
   return {
@@ -174,6 +218,8 @@ export function clusterFirstObjects(server: ClusterFacts, ca: string): readonly 
     ...proxying,
     ...serving,
     ...servingApproval,
+    ...kubeletCaReaders,
+    ...nodeNameCheck,
     ...clusterInfo(server, ca),
     localPathClass(server.volumesDirectory),
   ];

@@ -8,3 +8,4 @@ export { Scheduler } from '../scheduler/scheduler.ts';
 export { clusterFirstObjects } from './first-objects.ts';
 export { becomeVoter } from './hosts/become-voter.ts';
 export { withHttp2 } from './http2.ts';
+export { openServerTrust } from './server-trust.ts';

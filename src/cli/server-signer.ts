@@ -1,29 +1,32 @@
-import { createPrivateKey } from 'node:crypto';
-import { join } from 'node:path';
-
+import { kubeletServingSigner } from '../controllers/certificates/signers.ts';
 import type { SignCertificate } from '../platform/credentials.ts';
-import { authorityKeyFile } from '../platform/os/tls.ts';
-import { CliError } from './cli-error.ts';
-import { readTextIfThere } from './config-file.ts';
+import { deriveCa, derivedCas, type ClusterCa } from './derived-cas.ts';
+
+/** The lifetime of a kubelet serving certificate that the cluster CA signs during a rolling upgrade. */
+const transitionalLifeMillis = 60 * 60 * 1000;
 
 /**
- * Signs with the authority's key in `pkiDirectory`; undefined where there is none. What makes certificates is much to load, and a server
- * may never be asked for one: it is loaded then.
- *
- * @throws CliError when the key is damaged
+ * Signs CertificateSigningRequests: kubelet serving certificates with the kubelet serving CA, all others with the
+ * cluster CA. Until `isKubeletCaTrusted` returns true, the cluster CA also signs the former, but for one hour only.
  */
-export function openSigner(pkiDirectory: string, certificatePem: string): SignCertificate | undefined {
-  const path = join(pkiDirectory, authorityKeyFile);
-  const keyPem = readTextIfThere(path);
-  if (keyPem === undefined) return undefined;
-  try {
-    createPrivateKey(keyPem);
-  } catch (cause) {
-    throw new CliError(`${path} holds no private key: copy that of another server there`, { cause });
-  }
+export function createSigner(
+  cluster: ClusterCa,
+  isKubeletCaTrusted: () => Promise<boolean>,
+): SignCertificate {
   return async (request, terms) => {
+    // The X.509 library is slow to load, and a server may never have to sign.
     const { authorityOf } = await import('../platform/os/pki.ts');
     const { certificateSignerOf } = await import('../platform/os/os-certificate-signer.ts');
-    return certificateSignerOf(await authorityOf(certificatePem, keyPem))(request, terms);
+    const isServing = terms.signerName === kubeletServingSigner;
+    if (isServing && (await isKubeletCaTrusted())) {
+      return certificateSignerOf(await deriveCa(cluster, derivedCas.kubeletServing))(request, terms);
+    }
+    const notAfterMillis = isServing
+      ? Math.min(terms.notAfterMillis, terms.notBeforeMillis + transitionalLifeMillis)
+      : terms.notAfterMillis;
+    return certificateSignerOf(await authorityOf(cluster.cert, cluster.key))(request, {
+      ...terms,
+      notAfterMillis,
+    });
   };
 }

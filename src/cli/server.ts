@@ -6,6 +6,7 @@ import { Option, type Command } from 'commander';
 import type { ApiClient } from '../client/api-client.ts';
 import { createApiClient } from '../client/http-api-client.ts';
 import { runTogether } from '../client/run-together.ts';
+import { runContained } from '../platform/containment.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Address } from '../platform/network.ts';
 import { authorityKeyFile } from '../platform/os/tls.ts';
@@ -17,9 +18,10 @@ import { aborted, createComponentPlatform, runUntilSignal } from './component.ts
 import { writeFileAtomically } from './atomic-file.ts';
 import { consoleFiles } from './console-files.ts';
 import { decisionLogName, openDecisionLog } from './decision-log.ts';
+import { readClusterCa } from './derived-cas.ts';
 import { timingOf } from './failover.ts';
 import { tellFirstSteps } from './hosts/first-steps.ts';
-import { joinService, peerUrlOf } from './hosts/join-service.ts';
+import { joinService, nameOf, peerUrlOf } from './hosts/join-service.ts';
 import { defaultDataDirectory } from './hosts/machine-address.ts';
 import { keepServer } from './hosts/keep-server.ts';
 import { keepManifests, manifestsFolder } from './hosts/manifests.ts';
@@ -27,7 +29,6 @@ import { addServerRemoveCommand } from './hosts/server-remove.ts';
 import { writeUnit } from './hosts/systemd.ts';
 import { openServer, type ServerOptions } from './hosts/open-server.ts';
 import { checkPortsFree } from './ports.ts';
-import { openSigner } from './server-signer.ts';
 import { askMembers } from './store-members.ts';
 import { startStoreWorker } from './store-worker.ts';
 import { keepTokenKey, keyRingOf } from './token-key.ts';
@@ -105,15 +106,24 @@ Examples:
           userAgent: 'drydock-manifests',
         });
         const isFirst = isNew && config.hasJoined !== true;
+        const contained =
+          (task: string, run: (ended: AbortSignal) => Promise<void>) => (ended: AbortSignal) =>
+            runContained(platform, task, run, ended);
         const tasks = [
           (ended: AbortSignal) => runServer(directory, config, ended, options.etcdSocket),
-          (ended: AbortSignal) => keepManifests(platform, client, join(directory, manifestsFolder), ended),
+          contained('manifests', (ended) =>
+            keepManifests(platform, client, join(directory, manifestsFolder), ended),
+          ),
           // Those of `drydock up` have neither an address of their own nor an administrator's files.
           ...(config.bindHost === undefined
             ? []
-            : [(ended: AbortSignal) => keepServer(platform, directory, config, ended)]),
+            : [contained('keep-server', (ended) => keepServer(platform, directory, config, ended))]),
           ...(isFirst
-            ? [(ended: AbortSignal) => tellFirstSteps(platform, client, directory, config, ended)]
+            ? [
+                contained('first-steps', (ended) =>
+                  tellFirstSteps(platform, client, directory, config, ended),
+                ),
+              ]
             : []),
         ];
         await runUntilSignal((signal) => runTogether(tasks, signal));
@@ -147,6 +157,9 @@ const tokenIssuer = 'https://kubernetes.default.svc.cluster.local';
 /** Of the file that `drydock explain` reads; there are two. */
 const decisionLogMegabytesMax = 16;
 
+/** `drydock status` must respond promptly even if the store has no quorum. */
+const membersTimeoutMillis = 3000;
+
 /** How long giving up leases may hold up the end. */
 const releaseMillisMax = 500;
 
@@ -177,7 +190,7 @@ export async function runServer(
   const tokenKey = join(config.pkiDirectory, tokenKeyFile);
   const tokenKeys = await keyRingOf(tokenKey, keepTokenKey(tokenKey));
   const rootCa = readFileSync(join(config.pkiDirectory, 'ca.crt'), 'utf8');
-  const signCertificate = openSigner(config.pkiDirectory, rootCa);
+  const clusterCa = readClusterCa(config.pkiDirectory);
   const bindHost = (address: Address): Address => ({ ...address, host: config.bindHost ?? address.host });
   const apiListen = bindHost(config.apiListen);
   const peerListen = bindHost(self.peerAddress);
@@ -206,19 +219,26 @@ export async function runServer(
   // Most of the server is loaded while the store is opened, on its own thread.
   const [store, parts] = await Promise.all([starting, import('./server-parts.ts')]);
   const { ApiServer, ControllerManager, Scheduler } = parts;
-  if (signCertificate === undefined) {
+  if (clusterCa === undefined) {
     const remedy = `copy the cluster's ${authorityKeyFile} to ${config.pkiDirectory}`;
     platform.logger.warn('requests for certificates stay pending while this server leads', { remedy });
   }
   if (config.hasJoined === true) await parts.becomeVoter(platform, store.administration, config.name, signal);
-  const clientOf = (own: Platform): ApiClient =>
+  const clientOf = (own: Platform, requestTimeoutMillis?: number): ApiClient =>
     createApiClient(own, {
       servers: config.apiServers,
       tls: 'mutual',
       userAgent: `drydock-server/${config.name}`,
-      requestTimeoutMillis: 3000,
+      ...(requestTimeoutMillis !== undefined && { requestTimeoutMillis }),
     });
+  const trust = await parts.openServerTrust(platform, {
+    config,
+    clusterCa,
+    client: clientOf(platform),
+    listServers: async () => (await store.administration.members()).map(nameOf),
+  });
   const apiServer = new ApiServer(parts.withHttp2(platform), {
+    ...trust.apiServer,
     etcd: store.client,
     listen: apiListen,
     advertise: config.apiListen,
@@ -229,7 +249,7 @@ export async function runServer(
     enableBootstrapTokenAuth: true,
     // Without it the Node authorizer lets any node make any pod.
     admission: { enable: ['NodeRestriction'] },
-    firstObjects: parts.clusterFirstObjects(config, rootCa),
+    firstObjects: [...parts.clusterFirstObjects(config, rootCa), ...trust.firstObjects],
     ownPaths: joinService({
       config,
       administration: store.administration,
@@ -237,7 +257,7 @@ export async function runServer(
     isOnOneMachine: config.apiListen.host.startsWith('127.'),
     files: consoleFiles(),
     compress: parts.gzipIfLong,
-    storeMembers: () => askMembers(platform, config, clientOf(platform)),
+    storeMembers: () => askMembers(platform, config, clientOf(platform, membersTimeoutMillis)),
   });
   try {
     await apiServer.start();
@@ -266,9 +286,10 @@ export async function runServer(
       usesServiceAccounts: true,
       rootCa,
       tokenKeys,
-      signCertificate,
+      signCertificate: trust.signCertificate,
       clusterCidrs: config.clusterCidr?.split(','),
     }).run(stop.signal),
+    runContained(platform, 'kubelet-ca-rollout', trust.run, stop.signal),
   ]);
   const failure = await Promise.race([
     aborted(signal).then(() => undefined),

@@ -58,6 +58,8 @@ export type CheckCertificateRequest = (request: Uint8Array) => string | undefine
 
 /** What an authority writes into a certificate besides whom it was asked for. */
 export interface CertificateTerms {
+  /** The requested signer, such as `kubernetes.io/kubelet-serving`. Signers may have different CAs. */
+  readonly signerName?: string;
   /** In the words of certificates.k8s.io: `digital signature`, `client auth`. */
   readonly usages: readonly string[];
   /** By the wall clock. */

@@ -65,6 +65,8 @@ export interface TlsPolicy {
   readonly allowedHosts?: readonly string[];
   /** Whoever connects shows a certificate with one of these common names, or is cut off. */
   readonly allowedNames?: readonly string[];
+  /** A client rejects a server whose certificate has this group (subject O). */
+  readonly rejectedServerGroup?: string;
   /** Nobody's certificate is checked: encryption alone. */
   readonly unchecked?: boolean;
 }

@@ -4,7 +4,7 @@ import type { Node } from '../../api/types.ts';
 import { concatBytes, decodeUtf8 } from '../../base/bytes.ts';
 import { inParallel } from '../../base/parallel.ts';
 import { NetworkError } from '../../platform/errors.ts';
-import type { HttpRequest, HttpRequestOptions, HttpResponse } from '../../platform/http.ts';
+import type { Http, HttpRequest, HttpRequestOptions, HttpResponse } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { ByteStream, Dial, StreamEvents } from '../../platform/streams.ts';
@@ -25,6 +25,8 @@ export const tunnelStatusPath = '/debug/tunnels';
 
 export interface KubeletClientOptions {
   readonly tls: 'mutual' | 'none';
+  /** The client for kubelets, if they have a different CA than other servers. Defaults to the platform's. */
+  readonly http?: Http;
   /** Which of a node's addresses is used: the first kind that it has. Default: InternalIP, Hostname, ExternalIP. */
   readonly addressTypes?: readonly string[];
   /** For the head of an answer. Default: the platform's. */
@@ -85,7 +87,8 @@ export class KubeletClient {
       ...(timeoutMillis !== undefined && { timeoutMillis }),
       ...(dial !== undefined && { dial }),
     };
-    return this.#platform.network.http.request(address, request, options, accept);
+    const { http = this.#platform.network.http } = this.#options;
+    return http.request(address, request, options, accept);
   }
 
   /** What the kubelet answers with the status `expected`; anything else is told to the client. Rejects with ApiError. */

@@ -12,6 +12,7 @@ import type { HttpResponse } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { rejectNodeServers } from '../certificates.ts';
 import { CliError } from '../cli-error.ts';
 import { readKubeconfig } from '../kubeconfig-file.ts';
 import { apiUrl } from '../kubeconfig.ts';
@@ -51,7 +52,10 @@ export function administrator(options: AdministratorOptions): Administrator {
   }
   const { server, ca, client: tls, token } = readKubeconfig('kubeconfig', path);
   const address = parseServerUrl('--kubeconfig', server);
-  const platform = createOsPlatform({ hostname: machineName(), tls: { ca, ...tls } });
+  const platform = createOsPlatform({
+    hostname: machineName(),
+    tls: { ca, ...tls, policy: rejectNodeServers },
+  });
   const client = createApiClient(platform, {
     servers: [address],
     tls: 'mutual',

@@ -10,6 +10,7 @@ import type { HttpRequestOptions } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { rejectNodeServers } from '../certificates.ts';
 import { CliError } from '../cli-error.ts';
 import type { FailoverProfile } from '../failover.ts';
 import { apiUrl } from '../kubeconfig.ts';
@@ -61,7 +62,10 @@ export async function meetCluster(server: Address, token: JoinToken): Promise<In
       `${apiUrl(server)} is not of the cluster that the token is for (its authority is ${pinOf(ca).slice(0, 12)}…, the token names ${token.pin.slice(0, 12)}…): correct the address, or make a token there with \`drydock token create\``,
     );
   }
-  const platform = createOsPlatform({ hostname: hostname(), tls: { ca, cert: '', key: '' } });
+  const platform = createOsPlatform({
+    hostname: hostname(),
+    tls: { ca, cert: '', key: '', policy: rejectNodeServers },
+  });
   // Again, now that it is known who answers.
   const { serviceCidr, failover } = mapOf(
     JSON.parse(textOf((await askForInfo(platform, server, 'unnamed'))['drydock']) || '{}'),

@@ -1,20 +1,22 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
-
 import { ApiError } from '../../api/status.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { DiskError, NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
-import { tlsFiles } from '../../platform/os/tls.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { CliError } from '../cli-error.ts';
 import type { AgentConfig } from '../cluster-plan.ts';
-import { writeConfig } from '../config-file.ts';
 import { findApiServers } from './api-servers.ts';
-import { isDue, nodeCertificates, obtainCertificate } from './node-certificates.ts';
-import { agentConfigFile } from './open-agent.ts';
+import { isKubeletCaPublished } from './kubelet-ca-rollout.ts';
+import {
+  isDue,
+  isLegacyCertificate,
+  nodeCertificates,
+  obtainCertificate,
+  type NodeCertificate,
+} from './node-certificates.ts';
+import { updateAgentConfig } from './open-agent.ts';
 
-const lookAgainMillis = 30_000;
+const pollMillis = 30_000;
 
 /**
  * The API servers that an agent knows: those that were there when it started, and those that have come since. What is gone is forgotten,
@@ -42,10 +44,10 @@ export class KnownServers {
   }
 }
 
-/** Keeps what an agent needs to be one: its certificates, each renewed in time, and where the API servers are. */
+/** Renews an agent's certificates in time, and records where the API servers are. */
 export async function keepAgent(
   { clock, logger }: Platform,
-  /** The node's own asks for certificates; the proxy's sees where the API servers are. */
+  /** The node's client requests certificates. The proxy's client may read the API servers' endpoints. */
   clients: { readonly node: ApiClient; readonly proxy: ApiClient },
   {
     directory,
@@ -55,36 +57,33 @@ export async function keepAgent(
   signal: AbortSignal,
 ): Promise<void> {
   const { nodeName, pkiDirectory, kubeletListen } = config;
-  // An agent of `drydock up` got all it has from there.
-  if (!existsSync(join(pkiDirectory, tlsFiles.servingCert))) return;
+  const updateServers = async (): Promise<void> => {
+    const found = await findApiServers(clients.proxy);
+    if (found === undefined || !servers.learn(found)) return;
+    updateAgentConfig(directory, config, { apiServers: servers.all });
+    logger.info('updated the list of API servers', {
+      servers: servers.all.map(({ host }) => host).join(' '),
+    });
+  };
+  const needsRenewal = async (kind: NodeCertificate): Promise<boolean> =>
+    isDue(pkiDirectory, kind, clock.wallMillis()) ||
+    (isLegacyCertificate(pkiDirectory, kind) && (await isKubeletCaPublished(clients.node)));
   while (!signal.aborted) {
     try {
-      const found = await findApiServers(clients.proxy);
-      if (found !== undefined && servers.learn(found)) {
-        writeConfig(join(directory, agentConfigFile), { ...config, apiServers: servers.all });
-        logger.info('knows the API servers', { servers: servers.all.map(({ host }) => host).join(' ') });
-      }
+      await updateServers();
       for (const kind of nodeCertificates) {
-        if (!isDue(pkiDirectory, kind, clock.wallMillis())) continue;
-        await obtainCertificate(clients.node, kind, {
-          nodeName,
-          hosts: [nodeName, kubeletListen.host],
-          pkiDirectory,
-        });
+        if (!(await needsRenewal(kind))) continue;
+        const request = { nodeName, hosts: [nodeName, kubeletListen.host], pkiDirectory };
+        await obtainCertificate(clients.node, kind, request, signal);
+        if (signal.aborted) return;
         logger.info('has a new certificate', { kind });
       }
     } catch (error) {
-      if (
-        !(
-          error instanceof ApiError ||
-          error instanceof NetworkError ||
-          error instanceof DiskError ||
-          error instanceof CliError
-        )
-      )
-        throw error;
-      logger.warn('cannot look after its certificates now', { problem: error.message });
+      if (![ApiError, NetworkError, DiskError, CliError].some((type) => error instanceof type)) throw error;
+      logger.warn('failed to renew certificates or to find the API servers, retrying', {
+        problem: (error as Error).message,
+      });
     }
-    await clock.sleep(lookAgainMillis, signal);
+    await clock.sleep(pollMillis, signal);
   }
 }

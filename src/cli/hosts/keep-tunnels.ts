@@ -2,6 +2,7 @@ import { tunnelPath, tunnelProtocol } from '../../apiserver/kubelets/tunnels.ts'
 import { deferred } from '../../base/deferred.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import { Backoff } from '../../client/backoff.ts';
+import { runContained } from '../../platform/containment.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -43,7 +44,12 @@ export async function keepTunnels(
       if (kept.has(name)) continue;
       const ended = new AbortController();
       kept.set(name, ended);
-      void keepTunnel(platform, server, kubelet, ended.signal);
+      void runContained(
+        platform,
+        'tunnel',
+        (each) => keepTunnel(platform, server, kubelet, each),
+        ended.signal,
+      );
     }
     await platform.clock.sleep(lookAgainMillis, signal);
   }

@@ -22,7 +22,7 @@ const lookAgainMillis = 5_000;
  * no longer names stays as it is: a server whose folder is empty must not take away what another one's has made.
  */
 export async function keepManifests(
-  { clock, logger }: Platform,
+  { clock, containment, logger }: Platform,
   client: ApiClient,
   folder: string,
   signal: AbortSignal,
@@ -32,9 +32,9 @@ export async function keepManifests(
   while (!signal.aborted) {
     for (const name of filesIn(folder)) {
       const path = join(folder, name);
-      const changedMillis = statSync(path, { throwIfNoEntry: false })?.mtimeMs;
-      if (changedMillis === undefined || applied.get(path) === changedMillis) continue;
       try {
+        const changedMillis = statSync(path, { throwIfNoEntry: false })?.mtimeMs;
+        if (changedMillis === undefined || applied.get(path) === changedMillis) continue;
         const count = await apply(client, path);
         applied.set(path, changedMillis);
         logger.info('applied a manifest', { path, objects: count });
@@ -46,8 +46,11 @@ export async function keepManifests(
             error instanceof DiskError ||
             error instanceof ManifestError
           )
-        )
-          throw error;
+        ) {
+          // One file must not keep the later ones from being applied.
+          containment.contain('background-task', error, { task: 'manifests', path });
+          continue;
+        }
         // A server that is about to serve refuses for a while.
         if (`${path} ${error.message}` !== told)
           logger.warn('a manifest is not applied', { path, problem: error.message });

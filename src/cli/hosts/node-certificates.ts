@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { readFileSync, renameSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 
 import type { ApiClient } from '../../client/api-client.ts';
@@ -14,17 +14,18 @@ import { proxyComponent } from '../cluster-plan.ts';
  * Services and keeps its NetworkPolicies, and so reads more than a node may.
  */
 const kinds = {
-  client: {
-    folder: '',
-    signerName: 'kubernetes.io/kube-apiserver-client-kubelet',
-    usages: ['digital signature', 'client auth'],
-    files: [tlsFiles.cert, tlsFiles.key],
-  },
+  // First, because an agent of `drydock up` serves with its client certificate until it has this one.
   serving: {
     folder: '',
     signerName: 'kubernetes.io/kubelet-serving',
     usages: ['digital signature', 'server auth'],
     files: [tlsFiles.servingCert, tlsFiles.servingKey],
+  },
+  client: {
+    folder: '',
+    signerName: 'kubernetes.io/kube-apiserver-client-kubelet',
+    usages: ['digital signature', 'client auth'],
+    files: [tlsFiles.cert, tlsFiles.key],
   },
   proxy: {
     folder: proxyComponent,
@@ -42,7 +43,7 @@ const pollMillis = 50;
 
 /**
  * Asks the cluster for a certificate of the node, as whoever `client` is, waits for it and keeps it with its key in `pkiDirectory`. One
- * that was never fetched is forgotten by the cluster after a while.
+ * that was never fetched is forgotten by the cluster after a while. Returns without a certificate when `signal` aborts.
  *
  * @throws CliError when it is refused, or nobody approves it. Rejects with ApiError or NetworkError
  */
@@ -54,8 +55,9 @@ export async function obtainCertificate(
     hosts,
     pkiDirectory,
   }: { readonly nodeName: string; readonly hosts: readonly string[]; readonly pkiDirectory: string },
+  signal?: AbortSignal,
 ): Promise<void> {
-  const { folder, signerName, usages, files } = kinds[kind];
+  const { folder, signerName, usages } = kinds[kind];
   // What makes requests takes a fifth of a second to load, and an agent needs it once in months.
   const { requestCertificate } = await import('../../platform/os/pki.ts');
   const { request, key } = await requestCertificate({
@@ -73,9 +75,9 @@ export async function obtainCertificate(
   });
   const until = performance.now() + patienceMillis;
   for (;;) {
+    if (signal?.aborted === true) return;
     const { status } = await requests.get(metadata.name);
     if (status?.certificate !== undefined) {
-      const [certFile, keyFile] = files;
       const directory = join(pkiDirectory, folder);
       if (directory !== pkiDirectory) {
         writeFileAtomically(
@@ -83,10 +85,10 @@ export async function obtainCertificate(
           readFileSync(join(pkiDirectory, tlsFiles.ca), 'utf8'),
         );
       }
-      const next = join(directory, certFile + nextSuffix);
-      writeFileAtomically(next, Buffer.from(status.certificate, 'base64').toString());
-      writeFileAtomically(join(directory, keyFile), key);
-      renameSync(next, join(directory, certFile));
+      saveNodeCertificate(pkiDirectory, kind, {
+        cert: Buffer.from(status.certificate, 'base64').toString(),
+        key,
+      });
       return;
     }
     const refusal = status?.conditions?.find(({ type }) => type === 'Denied' || type === 'Failed');
@@ -106,12 +108,42 @@ export async function obtainCertificate(
   }
 }
 
+/** Replaces a certificate and its key. `finishRenewals` completes this after a crash. */
+export function saveNodeCertificate(
+  pkiDirectory: string,
+  kind: NodeCertificate,
+  { cert, key }: { readonly cert: string; readonly key: string },
+): void {
+  const { folder, files } = kinds[kind];
+  const certPath = join(pkiDirectory, folder, files[0]);
+  writeFileAtomically(certPath + nextSuffix, cert);
+  writeFileAtomically(join(pkiDirectory, folder, files[1]), key);
+  renameSync(certPath + nextSuffix, certPath);
+}
+
+/** The stored certificate, if there is one. */
+export function readNodeCertificate(
+  pkiDirectory: string,
+  kind: NodeCertificate,
+): X509Certificate | undefined {
+  const { folder, files } = kinds[kind];
+  const path = join(pkiDirectory, folder, files[0]);
+  return existsSync(path) ? new X509Certificate(readFileSync(path)) : undefined;
+}
+
+/** Whether clients of the cluster CA accept the certificate for a server, as they did before the kubelet serving CA. */
+export function isLegacyCertificate(pkiDirectory: string, kind: NodeCertificate): boolean {
+  const certificate = readNodeCertificate(pkiDirectory, kind);
+  const clusterCa = new X509Certificate(readFileSync(join(pkiDirectory, tlsFiles.ca)));
+  return certificate?.subjectAltName !== undefined && certificate.verify(clusterCa.publicKey);
+}
+
 /** Whether so much of a certificate's life is over that it should be renewed: between 70 and 90 %, so that not all nodes ask at once. */
 export function isDue(pkiDirectory: string, kind: NodeCertificate, nowMillis: number): boolean {
-  const { folder, files } = kinds[kind];
-  const { validFrom, validTo, serialNumber } = new X509Certificate(
-    readFileSync(join(pkiDirectory, folder, files[0])),
-  );
+  const certificate = readNodeCertificate(pkiDirectory, kind);
+  // Agents of `drydock up` from earlier releases have no serving certificate.
+  if (certificate === undefined) return true;
+  const { validFrom, validTo, serialNumber } = certificate;
   const [from, to] = [Date.parse(validFrom), Date.parse(validTo)];
   // Each certificate has a moment of its own.
   const share = 0.7 + 0.2 * (Number.parseInt(serialNumber.slice(-4), 16) / 0xffff);

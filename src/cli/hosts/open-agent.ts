@@ -31,6 +31,15 @@ export function readAgentConfig(directory: string): AgentConfig | undefined {
   );
 }
 
+/** Changes fields of agent.json and keeps the others as they are on disk. `running` is used if the file is gone. */
+export function updateAgentConfig(
+  directory: string,
+  running: AgentConfig,
+  changes: Partial<AgentConfig>,
+): void {
+  writeConfig(join(directory, agentConfigFile), { ...(readAgentConfig(directory) ?? running), ...changes });
+}
+
 /** The flags of `drydock agent`, as they were typed. */
 export interface AgentOptions {
   readonly server?: string;

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { AddressRange } from '../../apiserver/services/address-range.ts';
+import { must } from '../../base/assert.ts';
 import type { Authority } from '../../platform/os/pki.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { authorityKeyFile, tlsFiles } from '../../platform/os/tls.ts';
@@ -10,6 +11,8 @@ import { serverComponents, serverUser, tokenKeyFile, type ServerConfig } from '.
 import { CliError } from '../cli-error.ts';
 import { DirectoryInUseError, withDirectoryLocked } from '../component.ts';
 import { writeConfig } from '../config-file.ts';
+import { derivedCas, ensureCaCertificate, readClusterCa } from '../derived-cas.ts';
+import { issueFrontProxyCertificate } from '../front-proxy.ts';
 import { kubeconfig } from '../kubeconfig.ts';
 import { keepTokenKey } from '../token-key.ts';
 import { manifestsFolder } from './manifests.ts';
@@ -80,6 +83,9 @@ export async function issueServerCertificates(
       issue(join(pkiDirectory, component), `system:${component}`, [], []),
     ),
   ]);
+  const clusterCa = must(readClusterCa(pkiDirectory), 'the CA was loaded from this directory');
+  await ensureCaCertificate(pkiDirectory, clusterCa, derivedCas.kubeletServing);
+  await issueFrontProxyCertificate(pkiDirectory, clusterCa);
   makeFolder(join(directory, manifestsFolder));
   writeFileAtomically(join(directory, kubeconfigFile), kubeconfig([{ name, apiListen }], admin));
   // Last: its age tells when all are due, also after a crash in between.

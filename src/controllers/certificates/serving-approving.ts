@@ -53,9 +53,11 @@ export function servingProblem(
   if (/^kubernetes(\.default(\.|$)|$)/.test(own)) return `${own} is a name of the API server`;
   const foreign = dnsNames.find((name) => name !== own);
   if (foreign !== undefined) return `${foreign} is not its name`;
+  // The nodes of `drydock up` share one loopback address, which reaches no other machine.
+  const routable = new Set(ipAddresses.filter((address) => !address.startsWith('127.')));
   for (const { metadata, status } of known) {
     if (metadata.name === own) continue;
-    const taken = (status?.addresses ?? []).find(({ address }) => ipAddresses.includes(address));
+    const taken = (status?.addresses ?? []).find(({ address }) => routable.has(address));
     if (taken !== undefined) return `${taken.address} is the address of ${metadata.name}`;
   }
   return undefined;

@@ -5,7 +5,7 @@ import { emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
 import { certificateSigningRequests } from '../../client/resources.ts';
 import type { CertificateTerms } from '../../platform/credentials.ts';
 import type { Controller } from '../controller.ts';
-import { reconcilingController } from '../reconcile-loop.ts';
+import { isRefusal, reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
 import { writeStatus } from '../status.ts';
 import { decisionOf, hasFailed } from './request-state.ts';
@@ -37,7 +37,7 @@ export const certificateSigning: Controller = reconcilingController(
       if (decisionOf(request) !== 'Approved' || hasFailed(request)) return;
       const rule = signerRules.get(request.spec.signerName);
       if (rule === undefined) return;
-      const { usages = [], expirationSeconds } = request.spec;
+      const { signerName, usages = [], expirationSeconds } = request.spec;
       const bytes = requestBytes(request.spec.request) ?? emptyBytes;
       const requested = readRequest(bytes);
       const problem =
@@ -47,8 +47,14 @@ export const certificateSigning: Controller = reconcilingController(
       let refusal = problem;
       if (problem === undefined) {
         try {
-          signed = await signCertificate(bytes, { usages, ...validityOf(expirationSeconds, nowMillis) });
+          signed = await signCertificate(bytes, {
+            signerName,
+            usages,
+            ...validityOf(expirationSeconds, nowMillis),
+          });
         } catch (error) {
+          // A failed API request says nothing about the certificate request, so it is retried.
+          if (isRefusal(error)) throw error;
           refusal = (error as Error).message;
         }
       }

@@ -1,7 +1,8 @@
 // oxlint-disable-next-line import/no-unassigned-import -- imported for what it adds to Reflect
 import './reflect-metadata.ts';
 
-import { createPrivateKey, randomBytes, webcrypto } from 'node:crypto';
+import { createPrivateKey, createPublicKey, randomBytes, webcrypto } from 'node:crypto';
+import type { KeyObject } from 'node:crypto';
 import { mkdir, open, readFile, rename } from 'node:fs/promises';
 import { isIP } from 'node:net';
 
@@ -50,6 +51,8 @@ export interface CertificateRequest {
   readonly organizations: readonly string[];
   /** Names and addresses under which it serves. Empty: a client certificate only. */
   readonly hosts: readonly string[];
+  /** Leaves out the usage `client auth`. Requires `hosts`. */
+  readonly isServerOnly?: boolean;
 }
 
 /**
@@ -64,10 +67,37 @@ export async function createAuthority(directory: string, commonName = 'drydock-c
     throw new DiskError('EEXIST', keyPath, message);
   }
   const keys = await subtle.generateKey(signingAlgorithm, true, ['sign', 'verify']);
+  const authority = await selfSignedAuthority(commonName, keys, validity(authorityDays));
+  await writeAtomically(keyPath, await keyToPem(keys.privateKey), 0o600);
+  await writeAtomically(`${directory}/${tlsFiles.ca}`, authority.certificatePem, 0o644);
+  return authority;
+}
+
+/** Creates a root CA for a P-256 `key`, valid for the same period as the CA certificate `validAs` (PEM). */
+export async function createAuthorityForKey(
+  commonName: string,
+  key: KeyObject,
+  validAs: string,
+): Promise<Authority> {
+  const pkcs8 = key.export({ type: 'pkcs8', format: 'der' });
+  const spki = createPublicKey(key).export({ type: 'spki', format: 'der' });
+  const keys = {
+    privateKey: await subtle.importKey('pkcs8', pkcs8, signingAlgorithm, true, ['sign']),
+    publicKey: await subtle.importKey('spki', spki, signingAlgorithm, true, ['verify']),
+  };
+  const { notBefore, notAfter } = new X509Certificate(validAs);
+  return selfSignedAuthority(commonName, keys, { notBefore, notAfter });
+}
+
+async function selfSignedAuthority(
+  commonName: string,
+  keys: webcrypto.CryptoKeyPair,
+  period: ReturnType<typeof validity>,
+): Promise<Authority> {
   const certificate = await X509CertificateGenerator.createSelfSigned({
     serialNumber: randomSerialNumber(),
     name: [{ CN: [commonName] }],
-    ...validity(authorityDays),
+    ...period,
     keys,
     signingAlgorithm,
     extensions: [
@@ -76,10 +106,7 @@ export async function createAuthority(directory: string, commonName = 'drydock-c
       await SubjectKeyIdentifierExtension.create(keys.publicKey),
     ],
   });
-  const certificatePem = certificatePemOf(certificate);
-  await writeAtomically(keyPath, await keyToPem(keys.privateKey), 0o600);
-  await writeAtomically(`${directory}/${tlsFiles.ca}`, certificatePem, 0o644);
-  return { certificate, certificatePem, key: keys.privateKey };
+  return { certificate, certificatePem: certificatePemOf(certificate), key: keys.privateKey };
 }
 
 /** Reads what createAuthority wrote. Rejects with a DiskError. */
@@ -110,9 +137,10 @@ export async function issueCertificate(
 ): Promise<TlsMaterial> {
   const keys = await subtle.generateKey(signingAlgorithm, true, ['sign', 'verify']);
   const serves = request.hosts.length > 0;
-  const usages = serves
-    ? [ExtendedKeyUsage.serverAuth, ExtendedKeyUsage.clientAuth]
-    : [ExtendedKeyUsage.clientAuth];
+  const usages = [
+    ...(serves ? [ExtendedKeyUsage.serverAuth] : []),
+    ...(request.isServerOnly === true ? [] : [ExtendedKeyUsage.clientAuth]),
+  ];
   const certificate = await X509CertificateGenerator.create({
     serialNumber: randomSerialNumber(),
     subject: [{ CN: [request.commonName] }, ...request.organizations.map((name) => ({ O: [name] }))],

@@ -2,7 +2,7 @@ import { constants, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import type { Server } from 'node:net';
-import { DEFAULT_CIPHERS } from 'node:tls';
+import { checkServerIdentity, DEFAULT_CIPHERS } from 'node:tls';
 import type { ConnectionOptions, TLSSocket, TlsOptions } from 'node:tls';
 
 import type { ServerTls } from '../http.ts';
@@ -59,7 +59,26 @@ export function tlsOptions(tls: TlsMaterial): PolicyOptions & {
   readonly ALPNProtocols: string[];
 } {
   const minVersion = tls.policy?.maxVersion === 'TLSv1.2' ? 'TLSv1.2' : 'TLSv1.3';
-  return { ...pemOptions(tls), ...policyOptions(tls.policy, minVersion), ALPNProtocols: ['http/1.1'] };
+  return {
+    ...pemOptions(tls),
+    ...policyOptions(tls.policy, minVersion),
+    // Not in the return type, because the typings of ws declare this option incorrectly.
+    ...serverCheck(tls.policy),
+    ALPNProtocols: ['http/1.1'],
+  };
+}
+
+/** Client options that enforce `rejectedServerGroup` in addition to the host name check. */
+export function serverCheck(policy: TlsPolicy | undefined): Pick<ConnectionOptions, 'checkServerIdentity'> {
+  const group = policy?.rejectedServerGroup;
+  if (group === undefined) return {};
+  return {
+    checkServerIdentity(host, certificate) {
+      if (![certificate.subject?.O].flat().includes(group)) return checkServerIdentity(host, certificate);
+      const message = `the certificate of ${host} belongs to the group ${group}, not to a server`;
+      return Object.assign(new Error(message), { code: 'ERR_TLS_CERT_ALTNAME_INVALID' });
+    },
+  };
 }
 
 interface PolicyOptions {
@@ -168,6 +187,7 @@ export function clientTlsOptions(tls: TlsMaterial, protocol: string | undefined)
   return {
     ...pemOptions(tls),
     ...policyOptions(tls.policy, 'TLSv1.2'),
+    ...serverCheck(tls.policy),
     ...(protocol !== undefined && { ALPNProtocols: [protocol] }),
   };
 }
