@@ -283,3 +283,49 @@ it('a pod that waited only for its dependents is shown as it was when a second D
   const { metadata } = await h.must('DELETE', `${pods}/p?propagationPolicy=Background`);
   expect(metadata.finalizers).toEqual(['foregroundDeletion']);
 });
+
+describe('a pod whose grace period becomes 0', () => {
+  const eventsOf = (watch) =>
+    watch.events.map(({ type, object }) => [type, object['metadata'].deletionGracePeriodSeconds]);
+
+  it.each([
+    ['is not scheduled', {}, ['']],
+    ['is force deleted', { nodeName: 'n1' }, ['?gracePeriodSeconds=0']],
+    ['is already terminating', { nodeName: 'n1' }, ['?gracePeriodSeconds=9', '?gracePeriodSeconds=0']],
+  ])('is MODIFIED and then DELETED if it %s', async (_, spec, queries) => {
+    const h = await Harness.start();
+    await h.must('POST', pods, pod('p', { spec }));
+    const watch = await h.watch(`${pods}?watch=1`);
+    let response;
+    for (const query of queries) response = await h.must('DELETE', `${pods}/p${query}`);
+    await settle();
+    expect(eventsOf(watch).slice(queries.length)).toEqual([
+      ['MODIFIED', 0],
+      ['DELETED', 0],
+    ]);
+    expect(watch.events.at(-1).object).toEqual(response);
+    expect(response.metadata.deletionTimestamp).toBeDefined();
+  });
+
+  it('is not written by a dry run', async () => {
+    const h = await Harness.start();
+    const created = await h.must('POST', pods, pod('p'));
+    const response = await h.must('DELETE', `${pods}/p?dryRun=All`);
+    expect(response['metadata'].deletionGracePeriodSeconds).toBe(0);
+    expect(await h.must('GET', `${pods}/p`)).toEqual(created);
+  });
+
+  it('does not take with it a pod that is created between the two writes', async () => {
+    const h = await Harness.start();
+    const first = await h.must('POST', pods, pod('p'));
+    let second;
+    h.etcd.beforeTxn = async ({ success }) => {
+      if (success[0]?.type !== 'delete-range') return;
+      h.etcd.beforeTxn = undefined;
+      await h.must('DELETE', `${pods}/p`);
+      second = await h.must('POST', pods, pod('p'));
+    };
+    expect((await h.must('DELETE', `${pods}/p`))['metadata'].uid).toBe(first['metadata'].uid);
+    expect(await h.must('GET', `${pods}/p`)).toEqual(second);
+  });
+});

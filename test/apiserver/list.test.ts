@@ -269,3 +269,27 @@ recorded('refusals', () => {
     });
   }
 });
+
+describe('limit with resourceVersion=0', () => {
+  it('is ignored, also on a later page', async () => {
+    const h = await Harness.start();
+    for (const name of ['a', 'b', 'c']) await h.must('POST', configMaps, configMap(name));
+    await settle();
+    const query = `${configMaps}?limit=1&resourceVersion=0`;
+    expect(names(await h.must('GET', query))).toEqual(['a', 'b', 'c']);
+    const { metadata } = await h.must('GET', `${configMaps}?limit=1`);
+    expect(names(await h.must('GET', `${query}&continue=${metadata.continue}`))).toEqual(['b', 'c']);
+  });
+
+  it('applies to Events, for which kube-apiserver has no watch cache', async () => {
+    const h = await Harness.start();
+    const events = '/api/v1/namespaces/default/events';
+    for (const name of ['a', 'b', 'c'])
+      await h.must('POST', events, { metadata: { name }, involvedObject: { namespace: 'default' } });
+    await settle();
+    const query = `${events}?limit=1&resourceVersion=0`;
+    const first = await h.must('GET', query);
+    expect([names(first), first['metadata'].remainingItemCount]).toEqual([['a'], 2]);
+    expect(names(await h.must('GET', `${query}&continue=${first['metadata'].continue}`))).toEqual(['b']);
+  });
+});

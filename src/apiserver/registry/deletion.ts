@@ -44,10 +44,11 @@ export function decideDeletion(
   const marked = isMarked(current)
     ? shortened(cascading, asked ?? hadSeconds, nowMillis)
     : mark(cascading, resource, Math.min(wantedSeconds, graceSecondsMax), nowMillis);
-  // What knows no grace, or has none left to lose, goes as it was.
+  // A grace period that becomes 0 is written before the object is removed, so that watchers receive the
+  // deletionTimestamp in a MODIFIED event and again in the DELETED event.
   const losesGrace =
     resource.strategy.gracefulDeletion !== undefined && (!isMarked(current) || hadSeconds > 0);
-  if (isDoomed(marked)) return { type: 'delete', object: losesGrace ? marked : current };
+  if (isDoomed(marked) && !losesGrace) return { type: 'delete', object: current };
   return marked === current ? { type: 'keep' } : { type: 'write', object: marked };
 }
 

@@ -1,4 +1,5 @@
 import { badRequest, expired, timeoutTooLargeResourceVersion } from '../../api/errors.ts';
+import type { Resource } from '../../api/resource.ts';
 import { must } from '../../base/assert.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { ContinueToken } from '../storage/continue-token.ts';
@@ -23,8 +24,14 @@ export interface ListResult {
 export class Lister {
   readonly #storage: Storage;
   readonly #cache: WatchCache;
+  /**
+   * Whether `resourceVersion=0` returns all objects whatever the `limit`. kube-apiserver does so for resources
+   * that have a watch cache, which are all except Events.
+   */
+  readonly #ignoresLimitAtZero: boolean;
 
-  constructor(storage: Storage, cache: WatchCache) {
+  constructor({ kind, isCustom }: Resource, storage: Storage, cache: WatchCache) {
+    this.#ignoresLimitAtZero = kind !== 'Event' || isCustom === true;
     this.#storage = storage;
     this.#cache = cache;
   }
@@ -32,12 +39,13 @@ export class Lister {
   /** Objects in key order, with kube's matrix of resourceVersion, match, limit and continue. */
   async list(options: ListOptions): Promise<ListResult> {
     const { limit, continueToken, resourceVersion, resourceVersionMatch: match } = options;
-    if (continueToken !== undefined) return this.#listContinued(options, continueToken);
+    const cachedLimit = resourceVersion === 0 && this.#ignoresLimitAtZero ? 0 : limit;
+    if (continueToken !== undefined)
+      return this.#listContinued({ ...options, limit: cachedLimit }, continueToken);
     // Without `match`, a limit turns "not older than N" into "exactly N", so that pages agree.
     const exact = match === 'Exact' || (match === undefined && limit > 0 && (resourceVersion ?? 0) > 0);
     if (exact) return this.#listPage(options, { revision: resourceVersion ?? 0, start: undefined });
-    // Any state will do, and so will all of it at once.
-    if (resourceVersion === 0 && this.#cache.ready) return this.#listCached(options, 0);
+    if (resourceVersion === 0 && this.#cache.ready) return this.#listCached(options, cachedLimit);
 
     const atLeast = resourceVersion ?? 0;
     const current = await this.#storage.currentRevision();

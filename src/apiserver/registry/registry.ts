@@ -92,7 +92,7 @@ export class Registry {
     this.#platform = platform;
     this.#storage = parts.storage;
     this.#revisions = parts.revisions;
-    this.#lister = new Lister(parts.storage, parts.cache);
+    this.#lister = new Lister(resource, parts.storage, parts.cache);
     this.#preparation = new Preparation(platform, resource, parts.admission, parts.kinds);
     this.#hooks = parts.hooks;
   }
@@ -222,11 +222,36 @@ export class Registry {
       await this.#preparation.admitDeletion(current, deletion, options);
       const nowMillis = this.#platform.clock.wallMillis();
       const decision = decideDeletion(this.resource, current, deletion, nowMillis);
-      if (decision.type !== 'delete') return decision;
-      return { ...decision, claims: this.#hooks.release?.(current) ?? {} };
+      return decision.type === 'delete' ? this.#removalOf(current) : decision;
     };
     const { type, object } = await this.#modify(namespace, name, decide, options);
-    return { object, removed: type === 'deleted' };
+    const isGraceful = this.resource.strategy.gracefulDeletion !== undefined;
+    if (!isGraceful || type !== 'written' || !isDoomed(object.object))
+      return { object, removed: type === 'deleted' };
+    return { object: options.dryRun ? object : await this.#removeMarked(object, options), removed: true };
+  }
+
+  /**
+   * The second write of a deletion with a grace period of 0. If the server stops before it, the object stays
+   * marked until the kubelet or the pod garbage collector deletes it again, as in Kubernetes.
+   */
+  async #removeMarked(marked: EncodedObject, options: WriteOptions): Promise<EncodedObject> {
+    const { namespace, name, uid } = marked.object.metadata;
+    const decide = (current: ApiObject | undefined): Decision => {
+      if (current?.metadata.uid !== uid) throw notFound(this.resource, name);
+      return this.#removalOf(current);
+    };
+    try {
+      return (await this.#modify(namespace, name, decide, options, marked)).object;
+    } catch (error) {
+      // Another client saw the mark and removed the object first.
+      if (isApiError(error, 'NotFound')) return marked;
+      throw error;
+    }
+  }
+
+  #removalOf(object: ApiObject): Decision {
+    return { type: 'delete', object, claims: this.#hooks.release?.(object) ?? {} };
   }
 
   /**
@@ -298,10 +323,12 @@ export class Registry {
     name: string,
     decide: (current: ApiObject | undefined) => Decision | Promise<Decision>,
     { dryRun, fence }: WriteOptions,
+    justWritten?: EncodedObject,
   ): Promise<Settled> {
     const key = this.#storage.keyOf(namespace, name);
     for (let attempt = 0; attempt < claimAttemptsMax; attempt++) {
-      const outcome = await this.#storage.modify(key, decide, { dryRun, fence, known: this.cache.get(key) });
+      const known = justWritten ?? this.cache.get(key);
+      const outcome = await this.#storage.modify(key, decide, { dryRun, fence, known });
       if (outcome.type === 'contended') throw conflict(this.resource, name);
       if (outcome.type !== 'claimed') return outcome;
     }
