@@ -261,3 +261,48 @@ it('forwards no more ports in base64 than digits can name channels for', async (
   expect(await answerTo('1,2,3,4,5')).toBe('pod p does not have a host assigned');
   expect(await answerTo('1,2,3,4,5,6')).toBe('at most 5 ports can be forwarded at once in base64');
 });
+
+describe('the options of log, exec and attach', () => {
+  let h: Harness;
+  let kubeletPaths: string[];
+  beforeEach(async () => {
+    kubeletPaths = [];
+    h = await Harness.start({
+      platform: testPlatform(1, async (_, { path }) => {
+        kubeletPaths.push(path);
+        return { status: 200, headers: {}, body: new Uint8Array(0) };
+      }),
+    });
+    const status = {
+      addresses: [{ type: 'InternalIP', address: '10.0.0.7' }],
+      daemonEndpoints: { kubeletEndpoint: { Port: 10250 } },
+    };
+    await h.must('POST', '/api/v1/nodes', { metadata: { name: 'n1' }, status });
+    await h.must('POST', pods, pod('p', { spec: { nodeName: 'n1' } }));
+  });
+
+  it.each([
+    ['tailLines=-1&limitBytes=0', 422, ['tailLines', 'limitBytes']],
+    ['sinceSeconds=0', 422, ['sinceSeconds']],
+    ['sinceSeconds=1&sinceTime=2020-01-01T00:00:00Z', 422, ['[]']],
+    ['stream=Stdout', 422, ['stream']],
+    ['tailLines=', 400, undefined],
+    ['sinceSeconds=1.5', 400, undefined],
+    ['limitBytes=99999999999999999999', 400, undefined],
+    ['sinceTime=yesterday', 400, undefined],
+  ])('log?%s is rejected with %d before the kubelet is called', async (query, code, fields) => {
+    const { json } = await h.get(`${pods}/p/log?${query}`);
+    expect([json['code'], json['details']?.causes.map(({ field }) => field)]).toEqual([code, fields]);
+    expect(kubeletPaths).toEqual([]);
+  });
+
+  it.each([
+    ['log?follow=yes&previous=False&tailLines=%2B0', 'containerLogs/default/p/c?follow=true&tailLines=0'],
+    ['log?tailLines=9223372036854775807&sinceTime=', 'containerLogs/default/p/c?tailLines=999999999999999'],
+    ['exec?command=ls&stdout=True&stdin=0', 'exec/default/p/c?command=ls&output=1'],
+    ['attach?command=ls&stderr', 'attach/default/p/c?error=1'],
+  ])('%s reaches the kubelet as %s', async (sent, received) => {
+    await h.get(`${pods}/p/${sent}`, { connection: 'Upgrade', upgrade: 'SPDY/3.1' });
+    expect(kubeletPaths).toEqual([`/${received}`]);
+  });
+});

@@ -1,7 +1,8 @@
-import { badRequest, invalid } from '../../api/errors.ts';
+import { invalid } from '../../api/errors.ts';
 import type { FieldError } from '../../api/field-error.ts';
 import { listOf, mapOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
+import { integerParameter } from './query-parameters.ts';
 import { isTrue } from './request-info.ts';
 import { dryRunProblems } from './write-options.ts';
 
@@ -52,14 +53,11 @@ export function deleteOptionsOf(options: JsonMap): DeleteOptions {
 
 /** What a query says of a deletion, as a body would say it. @throws ApiError BadRequest */
 export function deleteOptionsIn(query: URLSearchParams): JsonMap {
-  const grace = query.get('gracePeriodSeconds');
-  if (grace !== null && !/^[+-]?\d+$/.test(grace)) {
-    throw badRequest(`strconv.ParseInt: parsing ${JSON.stringify(grace)}: invalid syntax`);
-  }
+  const grace = integerParameter(query, 'gracePeriodSeconds');
   const orphans = query.get('orphanDependents');
   const policy = query.get('propagationPolicy');
   return {
-    ...(grace !== null && { gracePeriodSeconds: Number(grace) }),
+    ...(grace !== undefined && { gracePeriodSeconds: grace }),
     ...(orphans !== null && { orphanDependents: isTrue(orphans) }),
     ...(policy !== null && { propagationPolicy: policy }),
     preconditions: { uid: query.get('uid'), resourceVersion: query.get('resourceVersion') },

@@ -5,6 +5,7 @@ import type { Resource } from '../../api/resource.ts';
 import { fieldPinOf, parseFieldSelector, parseLabelSelector } from '../../api/selector.ts';
 import type { FieldPin, Selectable } from '../../api/selector.ts';
 import type { ApiObject } from '../../api/types.ts';
+import { integerParameter } from './query-parameters.ts';
 import { isTrue } from './request-info.ts';
 
 /** meta/v1 ListOptions: what the query of a list or a watch asks for, checked. */
@@ -84,13 +85,10 @@ export function resourceVersionOf(text: string | null | undefined): number | und
   return Math.min(Number(text), Number.MAX_SAFE_INTEGER);
 }
 
+/** Negative values count as 0. */
 function integerOf(query: URLSearchParams, name: string): number | undefined {
-  const text = query.get(name);
-  if (text === null) return undefined;
-  if (!/^[+-]?\d+$/.test(text)) throw badRequest(`strconv.ParseInt: parsing "${text}": invalid syntax`);
-  if (Math.abs(Number(text)) > 2 ** 63)
-    throw badRequest(`strconv.ParseInt: parsing "${text}": value out of range`);
-  return Math.max(0, Number(text));
+  const value = integerParameter(query, name);
+  return value === undefined ? undefined : Math.max(0, value);
 }
 
 const versionMatches = ['Exact', 'NotOlderThan'] as const;

@@ -3,36 +3,21 @@ import { encodeBase64 } from '../../base/base64.ts';
 import { emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
 import { bodyInWebSocket } from '../../streaming/body-socket.ts';
 import { webSocketHeaders } from '../../streaming/web-socket.ts';
+import { kubeletLogQuery } from './log-options.ts';
 import { containerOf, nodeOfPod } from './pod-target.ts';
 import type { SubresourceHandler } from './subresources.ts';
 
 const base64Protocol = 'base64.binary.k8s.io';
 
-/** What is handed on to the kubelet. */
-const logParameters = [
-  'follow',
-  'previous',
-  'sinceSeconds',
-  'sinceTime',
-  'timestamps',
-  'tailLines',
-  'limitBytes',
-];
-
 /** GET pods/NAME/log: the kubelet of the pod's node has the log; its answer is streamed through. @throws ApiError */
 export const log: SubresourceHandler = async (call) => {
   const { kubelets, registries } = call.parts;
   const { namespace, query } = call.info;
+  const text = kubeletLogQuery(query, call.name).toString();
   const pod = (await call.registry.get(namespace, call.name)) as Pod;
   const container = containerOf(pod, query.get('container') ?? '');
   if ((pod.spec.nodeName ?? '') === '') return { status: 204, headers: {}, body: emptyBytes };
   const node = await nodeOfPod(registries, pod);
-  const parameters = new URLSearchParams();
-  for (const name of logParameters) {
-    const value = query.get(name);
-    if (value !== null) parameters.set(name, value);
-  }
-  const text = parameters.toString();
   const path = `/containerLogs/${pod.metadata.namespace}/${call.name}/${container}${text === '' ? '' : `?${text}`}`;
   const request = { method: 'GET', path, headers: {}, body: emptyBytes };
   const { body } = await kubelets.ask(node, request, 200);

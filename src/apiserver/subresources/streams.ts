@@ -1,11 +1,12 @@
 import { badRequest } from '../../api/errors.ts';
-import type { Pod } from '../../api/types.ts';
+import type { Node, Pod } from '../../api/types.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import type { HttpResponse } from '../../platform/http.ts';
 import type { ByteStream, StreamEvents } from '../../platform/streams.ts';
 import { Tunnel } from '../../streaming/tunnel.ts';
 import { WebSocket, webSocketHeaders } from '../../streaming/web-socket.ts';
 import { attributesOf } from '../authorization/authorization.ts';
+import { isTrue } from '../requests/request-info.ts';
 import type { ResourceCall } from '../requests/resource-call.ts';
 import { containerOf, nodeOfPod } from './pod-target.ts';
 import { Relay } from './relay.ts';
@@ -33,7 +34,7 @@ const streamParameters = [
 export const command: SubresourceHandler = async (call, { name: root }) => {
   await requireCreate(call);
   const { query } = call.info;
-  const isAsked = (name: string): boolean => ['true', '1'].includes(query.get(name) ?? '');
+  const isAsked = (name: string): boolean => isTrue(query.get(name));
   await call.admit('CONNECT', {
     kind: root === 'exec' ? 'PodExecOptions' : 'PodAttachOptions',
     apiVersion: 'v1',
@@ -43,13 +44,14 @@ export const command: SubresourceHandler = async (call, { name: root }) => {
   });
   const pod = (await call.registry.get(call.info.namespace, call.name)) as Pod;
   const container = containerOf(pod, query.get('container') ?? '');
+  const node = await nodeOfPod(call.parts.registries, pod);
   const parameters = new URLSearchParams();
-  for (const word of query.getAll('command')) parameters.append('command', word);
+  if (root === 'exec') for (const word of query.getAll('command')) parameters.append('command', word);
   const wanted = streamParameters.filter(([name]) => isAsked(name));
   for (const [, name] of wanted) parameters.set(name, '1');
   const path = `/${root}/${pod.metadata.namespace}/${call.name}/${container}?${parameters.toString()}`;
   const socket = webSocketHeaders(call.request.headers, commandProtocols);
-  if (socket === undefined) return tunnel(call, pod, path);
+  if (socket === undefined) return tunnel(call, node, path);
   const relay = new Relay(
     socket.protocol,
     commandStreams(
@@ -58,7 +60,7 @@ export const command: SubresourceHandler = async (call, { name: root }) => {
     ),
   );
   // In SPDY v5 is v4.
-  await upgradeKubelet(call, pod, path, 'v4.channel.k8s.io', relay.kubelet);
+  await upgradeKubelet(call, node, path, 'v4.channel.k8s.io', relay.kubelet);
   return { status: 101, headers: socket.headers, body: emptyBytes, upgrade: relay.client };
 };
 
@@ -74,17 +76,18 @@ export const portForward: SubresourceHandler = async (call) => {
   const pod = (await call.registry.get(call.info.namespace, call.name)) as Pod;
   const path = `/portForward/${pod.metadata.namespace}/${call.name}`;
   const socket = webSocketHeaders(call.request.headers, [tunnelProtocol, ...v4Protocols, '']);
-  if (socket === undefined) return tunnel(call, pod, path);
+  if (socket?.protocol.includes('base64') === true && ports.length > base64PortsMax)
+    throw badRequest(`at most ${base64PortsMax} ports can be forwarded at once in base64`);
+  const node = await nodeOfPod(call.parts.registries, pod);
+  if (socket === undefined) return tunnel(call, node, path);
   if (socket.protocol !== tunnelProtocol) {
     if (ports.length === 0) throw badRequest('query parameter "port" is required');
-    if (socket.protocol.includes('base64') && ports.length > base64PortsMax)
-      throw badRequest(`at most ${base64PortsMax} ports can be forwarded at once in base64`);
     const relay = new Relay(socket.protocol, portStreams(ports));
-    await upgradeKubelet(call, pod, path, 'portforward.k8s.io', relay.kubelet);
+    await upgradeKubelet(call, node, path, 'portforward.k8s.io', relay.kubelet);
     return { status: 101, headers: socket.headers, body: emptyBytes, upgrade: relay.client };
   }
   const bytes = new Tunnel();
-  await upgradeKubelet(call, pod, path, 'portforward.k8s.io', bytes.first);
+  await upgradeKubelet(call, node, path, 'portforward.k8s.io', bytes.first);
   return {
     status: 101,
     headers: socket.headers,
@@ -112,23 +115,22 @@ export async function requireCreate({ parts, user, info }: ResourceCall): Promis
 }
 
 /** A client that speaks SPDY is connected with the kubelet as it is. */
-async function tunnel(call: ResourceCall, pod: Pod, path: string): Promise<HttpResponse> {
+async function tunnel(call: ResourceCall, node: Node, path: string): Promise<HttpResponse> {
   const { headers } = call.request;
   if (headers['upgrade']?.toLowerCase() !== 'spdy/3.1') throw badRequest('Upgrade request required');
   const bytes = new Tunnel();
   const protocol = headers['x-stream-protocol-version'] ?? '';
-  const answer = await upgradeKubelet(call, pod, path, protocol, bytes.first);
+  const answer = await upgradeKubelet(call, node, path, protocol, bytes.first);
   return { status: 101, headers: answer.headers, body: emptyBytes, upgrade: bytes.second };
 }
 
-async function upgradeKubelet(
+function upgradeKubelet(
   { parts }: ResourceCall,
-  pod: Pod,
+  node: Node,
   path: string,
   protocol: string,
   accept: (stream: ByteStream) => StreamEvents,
 ): Promise<HttpResponse> {
-  const node = await nodeOfPod(parts.registries, pod);
   const headers = { connection: 'Upgrade', upgrade: 'SPDY/3.1', 'x-stream-protocol-version': protocol };
   const request = { method: 'POST', path, headers, body: emptyBytes };
   return parts.kubelets.ask(node, request, 101, { accept });
