@@ -54,6 +54,23 @@ describe('the components of a custom resource', () => {
     expect(boxOf(holding(open), v2)).not.toHaveProperty('properties.part.type');
   });
 
+  it('have only a type and a kind in v2 if the root preserves unknown fields', () => {
+    const open = { description: 'A box.', type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
+    expect(boxOf(open, v2)).toEqual({
+      type: 'object',
+      'x-kubernetes-group-version-kind': [{ group: 'example.com', kind: 'Box', version: 'v1' }],
+    });
+  });
+
+  it('describe the common fields with the phrases that the conformance suite matches', () => {
+    const components = componentsOf(holding({ type: 'string' }), v3);
+    const { apiVersion, metadata } = components['com.example.v1.Box'].properties;
+    const { creationTimestamp } = components['io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta'].properties;
+    expect(apiVersion.description).toContain('APIVersion defines');
+    expect(metadata.description).toContain("Standard object's metadata");
+    expect(creationTimestamp.description).toContain('CreationTimestamp is a timestamp');
+  });
+
   it('have defaults in v3 only', () => {
     const schema = holding({ type: 'string', default: '\x7f' });
     expect(boxOf(schema, v2)).not.toHaveProperty('properties.part.default');

@@ -7,6 +7,16 @@ const onlyInV3: ReadonlySet<string> = new Set(['allOf', 'anyOf', 'default', 'not
 const parts: ReadonlySet<string> = new Set(['items', 'properties']);
 
 /**
+ * The OpenAPI v2 form of a custom resource's root schema. If the root preserves unknown fields, nothing is
+ * published except its type, because kubectl would reject every field that is not listed.
+ */
+export function customRootSchemaV2(schema: JsonMap): JsonMap {
+  return schema['x-kubernetes-preserve-unknown-fields'] === true
+    ? { type: 'object' }
+    : customSchemaV2(schema);
+}
+
+/**
  * A custom resource's schema as far as OpenAPI v2 can say it, and its clients bear it (apiextensions' `ToStructuralOpenAPIV2`): where
  * null or unknown fields are allowed, anything is.
  */

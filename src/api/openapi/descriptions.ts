@@ -6,9 +6,9 @@ import { must } from '../../base/assert.ts';
  */
 const text = `
 *
-  apiVersion The group and version of the kind: v1, apps/v1.
+  apiVersion APIVersion defines the API group and version that this object is written in, such as v1 or apps/v1.
   kind The kind of the object, in CamelCase.
-  metadata Its name, labels, owners and all else that every object has.
+  metadata Standard object's metadata: the name, labels, annotations, owners and other fields common to all kinds.
   items The objects.
   spec What is wanted.
   status What is the case, as last seen.
@@ -22,7 +22,7 @@ meta/v1.ObjectMeta What every object has, whatever its kind.
   uid Tells this object from all others of its name, before and after it.
   resourceVersion Changes with every write. Send it back to write only if nobody else has.
   generation Counts the changes of what is wanted.
-  creationTimestamp When it was made.
+  creationTimestamp CreationTimestamp is a timestamp that the API server sets when it creates the object. Read-only.
   deletionTimestamp When it is to be gone. Set by a DELETE that has to wait.
   deletionGracePeriodSeconds How long it has to end.
   labels Keys and values that selectors choose by.

@@ -1,5 +1,5 @@
 import type { Json } from '../discovery.ts';
-import { customSchemaV2 } from './custom-schema.ts';
+import { customRootSchemaV2 } from './custom-schema.ts';
 import { componentName } from './names.ts';
 
 /** Where the two versions of OpenAPI differ. */
@@ -55,7 +55,7 @@ export const v2: Dialect = {
   }),
   response: (description, schema) => ({ description, schema }),
   annotated: (ref, more) => ({ ...ref, ...more }),
-  custom: customSchemaV2,
+  custom: customRootSchemaV2,
   hasDefaults: false,
   intOrString: { type: 'string', format: 'int-or-string' },
 };
