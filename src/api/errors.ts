@@ -212,13 +212,6 @@ export function noRepresentation(offered: readonly string[]): ApiError {
   return failure(406, 'NotAcceptable', message, {});
 }
 
-/** 406: a type that has no protobuf was asked for as protobuf; `type` is Go's name of it. */
-export function notMarshalable(type: string): ApiError {
-  const why =
-    'does not implement the protobuf marshalling interface and cannot be encoded to a protobuf message';
-  return failure(406, 'NotAcceptable', `object ${type} ${why}`);
-}
-
 /** 409: a POST of a name that cannot be made unique. Retry: the next random suffix may be free. */
 export function generateNameConflict(resource: ResourceName, name: string): ApiError {
   const message = `The  "${name}" of ${qualified(resource)} already exists; the server was unable to generate a unique name`;

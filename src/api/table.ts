@@ -8,7 +8,12 @@ export type Tabular = Pick<
   'group' | 'version' | 'kind' | 'columns' | 'cellsOf' | 'rowConditionsOf'
 >;
 
+/** The versions in which Tables and PartialObjectMetadata are served. They have the same fields. */
+export type MetaVersion = 'meta.k8s.io/v1' | 'meta.k8s.io/v1beta1';
+
 export interface TableOptions {
+  /** Default meta.k8s.io/v1. */
+  readonly apiVersion?: MetaVersion;
   readonly includeObject: 'None' | 'Metadata' | 'Object';
   /** What ages are measured against, in milliseconds. */
   readonly now: number;
@@ -19,7 +24,7 @@ export interface TableOptions {
 /** meta.k8s.io/v1 Table: what `kubectl get` prints. */
 export interface Table {
   readonly kind: 'Table';
-  readonly apiVersion: 'meta.k8s.io/v1';
+  readonly apiVersion: MetaVersion;
   readonly metadata: Partial<ListMeta>;
   readonly columnDefinitions: readonly Column[] | null;
   readonly rows: readonly TableRow[];
@@ -40,12 +45,12 @@ export function toTable(
 ): Table {
   return {
     kind: 'Table',
-    apiVersion: 'meta.k8s.io/v1',
+    apiVersion: options.apiVersion ?? 'meta.k8s.io/v1',
     metadata: listMeta,
     columnDefinitions: options.columnDefinitions === false ? null : resource.columns,
     rows: objects.map((object) => ({
       ...rowOf(resource, object, options.now),
-      ...rowObject(resource, object, options.includeObject),
+      ...rowObject(resource, object, options),
     })),
   };
 }
@@ -60,19 +65,22 @@ export function rowOf(resource: Tabular, object: ApiObject, nowMillis: number): 
 function rowObject(
   resource: Tabular,
   object: ApiObject,
-  includeObject: TableOptions['includeObject'],
+  { includeObject, apiVersion }: TableOptions,
 ): { readonly object?: unknown } {
   switch (includeObject) {
     case 'None':
       return { object: null };
     case 'Metadata':
-      return { object: partialMetadata(object) };
+      return { object: partialMetadata(object, apiVersion) };
     case 'Object':
       return { object: { ...object, kind: resource.kind, apiVersion: apiVersionOf(resource) } };
   }
 }
 
-/** meta.k8s.io/v1 PartialObjectMetadata of an object. */
-export function partialMetadata(object: ApiObject): Record<string, unknown> {
-  return { kind: 'PartialObjectMetadata', apiVersion: 'meta.k8s.io/v1', metadata: object.metadata };
+/** The PartialObjectMetadata of an object. */
+export function partialMetadata(
+  object: ApiObject,
+  apiVersion: MetaVersion = 'meta.k8s.io/v1',
+): Record<string, unknown> {
+  return { kind: 'PartialObjectMetadata', apiVersion, metadata: object.metadata };
 }

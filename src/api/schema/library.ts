@@ -1,6 +1,7 @@
 import { assert, must } from '../../base/assert.ts';
 import { compareStrings } from '../../base/order.ts';
 import { schemaTexts } from './generated/index.ts';
+import { responseTypeTexts } from './response-types.ts';
 import { isAlwaysWritten, makeStruct } from './schema.ts';
 import type { Field, FieldType, Inline, Scalar, Struct, StructType, VariantType } from './schema.ts';
 
@@ -90,7 +91,7 @@ function blocksOf(groupVersion: string): ReadonlyMap<string, Block> {
   const known = blocks.get(groupVersion);
   if (known !== undefined) return known;
   const result = new Map<string, Block>();
-  for (const text of (schemaTexts.get(groupVersion) ?? '').trim().split(/\n(?! )/)) {
+  for (const text of (schemaTextOf(groupVersion) ?? '').trim().split(/\n(?! )/)) {
     const [header = '', ...rows] = text.split('\n');
     result.set(header.split(' ')[0]!, { header, rows });
   }
@@ -100,7 +101,11 @@ function blocksOf(groupVersion: string): ReadonlyMap<string, Block> {
 
 function blockNamed(name: string): Block | undefined {
   const { home, short } = split(name);
-  return schemaTexts.has(home) ? blocksOf(home).get(short) : undefined;
+  return schemaTextOf(home) === undefined ? undefined : blocksOf(home).get(short);
+}
+
+function schemaTextOf(groupVersion: string): string | undefined {
+  return schemaTexts.get(groupVersion) ?? responseTypeTexts.get(groupVersion);
 }
 
 function isStruct({ header }: Block): boolean {

@@ -3,7 +3,7 @@ import { must } from '../../base/assert.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import { ProtoWriter } from '../../base/protobuf.ts';
-import { isMap } from '../json.ts';
+import { escapedAsByGo, isMap } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { parseTime } from '../time.ts';
 import { variantNumbers } from './protobuf-reader.ts';
@@ -146,7 +146,7 @@ function writeScalar(writer: ProtoWriter, number: number, type: ScalarType, valu
       if (typeof value === 'string') writeTime(writer, value, Number(value.slice(20, 26)) * 1000);
       break;
     default:
-      if (value !== null) writer.elementBytes(1, encodeUtf8(JSON.stringify(value)));
+      if (value !== null) writer.elementBytes(1, encodeUtf8(escapedAsByGo(JSON.stringify(value))));
   }
   writer.end(start);
 }

@@ -5,12 +5,12 @@ import {
   apiResourceList,
   apiVersions,
 } from '../../api/discovery.ts';
-import type { AggregatedVersion, GroupVersion, Json } from '../../api/discovery.ts';
+import type { GroupVersion, Json } from '../../api/discovery.ts';
 import type { JsonMap } from '../../api/json.ts';
 import type { ServedResource } from '../../api/resource.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
-import { rangesOf } from '../serialization/negotiation.ts';
+import { negotiateDiscovery } from '../serialization/negotiation.ts';
 import { Document, hasCurrent, notModified } from './document.ts';
 
 /** Which resources there are: /api, /apis and what is below them, each in the old form, the two roots also in the aggregated one. */
@@ -26,23 +26,22 @@ export class DiscoveryDocuments {
     this.#advertise = advertise;
   }
 
-  /** `parts` of the path. undefined when there is nothing. */
+  /** `parts` of the path. undefined when there is nothing. @throws ApiError NotAcceptable */
   handle(request: HttpRequest, parts: readonly string[], query: URLSearchParams): HttpResponse | undefined {
     const [root, ...below] = parts;
     if (root !== 'api' && root !== 'apis') return undefined;
-    const version = below.length === 0 ? aggregatedVersionOf(request) : undefined;
-    if (version === undefined) {
-      const document = this.#document(parts.join('/'), () => this.#legacy(root, below));
-      return document?.answerObject(request, query);
-    }
+    const plain = this.#document(parts.join('/'), () => this.#legacy(root, below));
+    if (plain === undefined) return undefined;
+    const { serializer, aggregated: version } = negotiateDiscovery(request, query, below.length === 0);
+    if (version === undefined) return plain.answerWith(serializer);
     const document = this.#document(`${root} ${version}`, () =>
       aggregatedDiscovery(this.#resources, root, version, this.#stale),
     )!;
     const etag = `"${document.hash}"`;
     const caching = { 'cache-control': 'public', etag, vary: 'Accept' };
     if (hasCurrent(request, etag)) return notModified(caching);
-    const type = `application/json;g=apidiscovery.k8s.io;v=${version};as=APIGroupDiscoveryList`;
-    return document.answer(request, query, { 'content-type': type, ...caching });
+    const type = `${serializer.contentType};g=apidiscovery.k8s.io;v=${version};as=APIGroupDiscoveryList`;
+    return document.answerWith(serializer, { 'content-type': type, ...caching });
   }
 
   /** Bounded by what is served: what is not, is not remembered. */
@@ -73,17 +72,4 @@ export class DiscoveryDocuments {
         return undefined;
     }
   }
-}
-
-/** The aggregated form that the client likes best; undefined: it prefers the old one. */
-function aggregatedVersionOf({ headers }: HttpRequest): AggregatedVersion | undefined {
-  for (const { type, parameters } of rangesOf(headers['accept'] ?? '')) {
-    if (type !== 'application/json') continue;
-    if (!parameters.has('as')) return undefined;
-    const version = parameters.get('v');
-    const isKnown = version === 'v2' || version === 'v2beta1';
-    const isDiscovery = parameters.get('g') === 'apidiscovery.k8s.io';
-    if (isDiscovery && isKnown && parameters.get('as') === 'APIGroupDiscoveryList') return version;
-  }
-  return undefined;
 }

@@ -5,6 +5,8 @@ import type { ServedResource } from '../../api/resource.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
+import { json } from '../serialization/json.ts';
+import { negotiateMediaType } from '../serialization/negotiation.ts';
 import { DiscoveryDocuments } from './discovery-documents.ts';
 import { Document } from './document.ts';
 import { OpenApiDocuments } from './openapi-documents.ts';
@@ -55,7 +57,7 @@ export class DocumentHandler {
     this.#discovery = new DiscoveryDocuments([], [], options.advertise);
   }
 
-  /** undefined when there is no such document. */
+  /** undefined when there is no such document. Rejects with ApiError NotAcceptable. */
   async handle(
     request: HttpRequest,
     path: string,
@@ -67,7 +69,9 @@ export class DocumentHandler {
       case undefined:
         return new Document({ paths: this.#paths(resources) }).answer(request, query);
       case 'version':
-        return parts.length === 1 ? this.#version.answer(request, query) : undefined;
+        if (parts.length > 1) return undefined;
+        negotiateMediaType(request, [json.contentType]);
+        return this.#version.answer(request, query);
       case 'openapi': {
         const now = this.#clock.wallMillis();
         const below = parts.slice(1).join('/');

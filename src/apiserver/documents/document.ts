@@ -4,8 +4,8 @@ import type { JsonMap } from '../../api/json.ts';
 import { toHex } from '../../base/bytes.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
 import { json } from '../serialization/json.ts';
-import { jsonFor, negotiateOrJson } from '../serialization/negotiation.ts';
-import { protobuf } from '../serialization/protobuf.ts';
+import { jsonFor } from '../serialization/negotiation.ts';
+import type { Serializer } from '../serialization/serializer.ts';
 
 /** JSON that is made once and sent often. */
 export class Document {
@@ -26,23 +26,16 @@ export class Document {
     return (this.#hash ??= toHex(sha512(this.bytes)).toUpperCase());
   }
 
-  /** The same for documents that are objects of the API: in whatever form the client asks for. */
-  answerObject(request: HttpRequest, query: URLSearchParams): HttpResponse {
-    const serializer = negotiateOrJson(request, query);
-    if (serializer !== protobuf) return this.answer(request, query);
-    return {
-      status: 200,
-      headers: { 'content-type': serializer.contentType },
-      body: serializer.encode(this.value),
-    };
+  /** The document as JSON, indented if the client asks for that. */
+  answer(request: HttpRequest, query: URLSearchParams, headers: HttpResponse['headers'] = {}): HttpResponse {
+    return this.answerWith(jsonFor(request, query), headers);
   }
 
-  /** The document as JSON, for a program or for a person. */
-  answer(request: HttpRequest, query: URLSearchParams, headers: HttpResponse['headers'] = {}): HttpResponse {
-    const serializer = jsonFor(request, query);
+  /** The document in any media type. Protobuf requires it to be an API object. */
+  answerWith(serializer: Serializer, headers: HttpResponse['headers'] = {}): HttpResponse {
     return {
       status: 200,
-      headers: { 'content-type': json.contentType, ...headers },
+      headers: { 'content-type': serializer.contentType, ...headers },
       body: serializer === json ? this.bytes : serializer.encode(this.value),
     };
   }

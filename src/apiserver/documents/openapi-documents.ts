@@ -9,6 +9,8 @@ import {
 } from '../../api/openapi/protobuf.ts';
 import type { ServedResource } from '../../api/resource.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
+import { json } from '../serialization/json.ts';
+import { negotiateMediaType } from '../serialization/negotiation.ts';
 import { Document, hasCurrent, notModified } from './document.ts';
 
 /** A document of /openapi/v3 and what it was made of. */
@@ -48,8 +50,9 @@ export class OpenApiDocuments {
       this.#foreign = foreign;
       this.#forgetV2();
     }
+    const offered = [json.contentType, openApiV2ProtobufRange, openApiV2ProtobufType];
+    const wantsProtobuf = negotiateMediaType(request, offered) !== json.contentType;
     this.#v2 ??= new Document(openApiV2(this.#resources, foreign));
-    const wantsProtobuf = (request.headers['accept'] ?? '').includes(openApiV2ProtobufRange);
     const type = wantsProtobuf ? { 'content-type': openApiV2ProtobufType } : {};
     const answer = this.#cached(request, query, this.#v2, type);
     if (!wantsProtobuf || answer.status !== 200) return answer;
@@ -72,6 +75,7 @@ export class OpenApiDocuments {
     const path = below.startsWith('v3/') ? below.slice('v3/'.length) : '';
     const document = this.#document(path);
     if (document === undefined) return undefined;
+    negotiateMediaType(request, [json.contentType]);
     const asked = query.get('hash');
     if (asked === null || asked === '') return this.#cached(request, query, document, {});
     if (asked !== document.hash) {

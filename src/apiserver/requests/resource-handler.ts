@@ -166,13 +166,16 @@ export class ResourceHandler {
 /** Subresources that answer in a form of their own: only their refusals are negotiated. */
 const streamed: ReadonlySet<string | undefined> = new Set(['attach', 'exec', 'log', 'portforward', 'proxy']);
 
+/** Subresources whose response is a Status or a token. */
+const withoutTable: ReadonlySet<string | undefined> = new Set(['binding', 'eviction', 'token']);
+
 /** Tables and metadata-only views are for reading objects. */
 function shownAs(request: HttpServerRequest, info: ResourceRequest, { isCustom = false }: Resource) {
   if (streamed.has(info.subresource)) {
     return { form: 'object', serializer: negotiateOrJson(request, info.query) } as const;
   }
   const shape = info.verb === 'list' || info.verb === 'watch' ? info.verb : 'object';
-  return negotiate(request, info.query, { shape, isCustom });
+  return negotiate(request, info.query, { shape, isCustom, hasTable: !withoutTable.has(info.subresource) });
 }
 
 /** It has no verb: only who may use all of them gets here. */

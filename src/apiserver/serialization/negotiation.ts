@@ -1,4 +1,6 @@
-import { noRepresentation, notAcceptable, notMarshalable } from '../../api/errors.ts';
+import type { AggregatedVersion } from '../../api/discovery.ts';
+import { noRepresentation, notAcceptable } from '../../api/errors.ts';
+import type { MetaVersion } from '../../api/table.ts';
 import { memoized } from '../../base/memo.ts';
 import type { HttpRequest } from '../../platform/http.ts';
 import { json, prettyJson } from './json.ts';
@@ -7,13 +9,23 @@ import type { Serializer } from './serializer.ts';
 import { yaml } from './yaml.ts';
 
 /** How the client wants objects shown: whole, as a Table for people, or their metadata alone. */
-export type Form = 'object' | 'table' | 'metadata';
+type Form = 'object' | 'table' | 'metadata';
+
+/** The result of content negotiation. */
+export interface Representation {
+  readonly serializer: Serializer;
+  readonly form: Form;
+  /** The version of a Table or of metadata. Default meta.k8s.io/v1. */
+  readonly metaVersion?: MetaVersion;
+}
 
 /** What is asked for decides which forms there are. */
 export interface Endpoint {
   readonly shape: 'object' | 'list' | 'watch';
   /** Of a custom resource: there is no protobuf of it. */
   readonly isCustom: boolean;
+  /** False where the response is not an object with columns, such as a review or a token. Default true. */
+  readonly hasTable?: boolean;
 }
 
 /** In the order in which the real server offers them. */
@@ -29,13 +41,9 @@ interface Range {
 /**
  * The first range of the Accept header that can be served, best quality first. @throws ApiError NotAcceptable
  */
-export function negotiate(
-  request: HttpRequest,
-  query: URLSearchParams,
-  endpoint: Endpoint,
-): { readonly serializer: Serializer; readonly form: Form } {
+export function negotiate(request: HttpRequest, query: URLSearchParams, endpoint: Endpoint): Representation {
   const { accept = '' } = request.headers;
-  const { shape, isCustom } = endpoint;
+  const { shape, isCustom, hasTable = true } = endpoint;
   const offered = isCustom ? serializers.filter((one) => one !== protobuf) : serializers;
   const ranges = rangesOf(accept);
   // The real server has two gates, with two sentences: the first knows whole types only.
@@ -51,14 +59,53 @@ export function negotiate(
     if (stream !== undefined && (stream !== 'watch' || shape !== 'watch')) continue;
     const form = formOf(parameters, shape);
     if (form === undefined) continue;
-    if (form === 'table' && serializer === protobuf) throw notMarshalable('*v1.Table');
+    if (form === 'table' && (!hasTable || serializer === protobuf)) continue;
     return {
       serializer: serializer === json && shape !== 'watch' ? jsonFor(request, query) : serializer,
       form,
+      metaVersion: parameters.get('v') === 'v1beta1' ? 'meta.k8s.io/v1beta1' : 'meta.k8s.io/v1',
     };
   }
   // All of them, even for custom resources, which have no protobuf.
   throw notAcceptable(serializers.map(({ contentType }) => contentType));
+}
+
+/**
+ * Negotiates a discovery document. `aggregated` is the version of APIGroupDiscoveryList that the client
+ * prefers to the plain document; only `/api` and `/apis` have one (`isRoot`).
+ *
+ * @throws ApiError NotAcceptable
+ */
+export function negotiateDiscovery(
+  request: HttpRequest,
+  query: URLSearchParams,
+  isRoot: boolean,
+): { readonly serializer: Serializer; readonly aggregated?: AggregatedVersion } {
+  for (const { type, parameters } of rangesOf(request.headers['accept'] ?? '')) {
+    const found = serializers.find((one) => matches(type, one));
+    if (found === undefined) continue;
+    const serializer = found === json ? jsonFor(request, query) : found;
+    if (!parameters.has('as')) return { serializer };
+    const version = parameters.get('v');
+    const isAggregated =
+      parameters.get('g') === 'apidiscovery.k8s.io' && parameters.get('as') === 'APIGroupDiscoveryList';
+    if (isRoot && isAggregated && (version === 'v2' || version === 'v2beta1'))
+      return { serializer, aggregated: version };
+  }
+  throw notAcceptable(serializers.map(({ contentType }) => contentType));
+}
+
+/**
+ * The media type in `offered` that the client prefers. Parameters of the Accept header are ignored.
+ *
+ * @throws ApiError NotAcceptable
+ */
+export function negotiateMediaType(request: HttpRequest, offered: readonly string[]): string {
+  for (const { type } of rangesOf(request.headers['accept'] ?? '')) {
+    const found = offered.find((contentType) => matches(type, { contentType }));
+    if (found !== undefined) return found;
+  }
+  throw noRepresentation(offered);
 }
 
 /** For what has one form only, refusals first of all: what was asked for if it can be had, else JSON. */
@@ -93,7 +140,7 @@ export const rangesOf = memoized({ textsMax: 64, lengthMax: 256 }, (accept): rea
     .toSorted((a, b) => b.quality - a.quality);
 });
 
-function matches(type: string, { contentType }: Serializer): boolean {
+function matches(type: string, { contentType }: Pick<Serializer, 'contentType'>): boolean {
   return type === contentType || type === '*/*' || type === 'application/*';
 }
 
@@ -101,7 +148,8 @@ function matches(type: string, { contentType }: Serializer): boolean {
 function formOf(parameters: ReadonlyMap<string, string>, shape: Endpoint['shape']): Form | undefined {
   const as = parameters.get('as');
   if (as === undefined) return 'object';
-  if (parameters.get('g') !== 'meta.k8s.io' || parameters.get('v') !== 'v1') return undefined;
+  const version = parameters.get('v');
+  if (parameters.get('g') !== 'meta.k8s.io' || (version !== 'v1' && version !== 'v1beta1')) return undefined;
   if (as === 'Table') return 'table';
   return as === (shape === 'list' ? 'PartialObjectMetadataList' : 'PartialObjectMetadata')
     ? 'metadata'

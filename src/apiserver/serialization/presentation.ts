@@ -3,12 +3,12 @@ import type { JsonMap } from '../../api/json.ts';
 import { apiVersionOf, listKindOf } from '../../api/resource.ts';
 import type { Resource } from '../../api/resource.ts';
 import { partialMetadata, rowOf, toTable } from '../../api/table.ts';
-import type { TableOptions, Tabular } from '../../api/table.ts';
+import type { MetaVersion, TableOptions, Tabular } from '../../api/table.ts';
 import type { ApiObject, ListMeta } from '../../api/types.ts';
 import type { SeenEvent } from '../watch/cache-event.ts';
 import type { EncodedObject } from './encoded-object.ts';
 import { json, tablePieces } from './json.ts';
-import type { Form } from './negotiation.ts';
+import type { Representation } from './negotiation.ts';
 import type { Serializer } from './serializer.ts';
 
 /** What one request's objects are shown as, in its media type: whole, as a Table, or as metadata alone. */
@@ -27,14 +27,9 @@ export interface Presentation {
 /** What must be known of what is shown. */
 type Kind = Tabular & Pick<Resource, 'isCustom' | 'listKind'>;
 
-interface Shown {
-  readonly form: Form;
-  readonly serializer: Serializer;
-}
-
 /** @throws ApiError BadRequest for an unknown `includeObject` */
 export function presentationOf(
-  { form, serializer }: Shown,
+  { form, serializer, metaVersion = 'meta.k8s.io/v1' }: Representation,
   kind: Kind,
   query: URLSearchParams,
   nowMillis: () => number,
@@ -43,9 +38,14 @@ export function presentationOf(
     case 'object':
       return wholeObjects(serializer, kind);
     case 'metadata':
-      return metadataOnly(serializer);
+      return metadataOnly(serializer, metaVersion);
     case 'table':
-      return tables(serializer, kind, includeObjectOf(query), nowMillis);
+      return tables(
+        serializer,
+        kind,
+        { includeObject: includeObjectOf(query), apiVersion: metaVersion },
+        nowMillis,
+      );
   }
 }
 
@@ -70,28 +70,29 @@ function wholeObjects(serializer: Serializer, kind: Kind): Presentation {
   };
 }
 
-function metadataOnly(serializer: Serializer): Presentation {
+function metadataOnly(serializer: Serializer, apiVersion: MetaVersion): Presentation {
+  const partial = (object: ApiObject): JsonMap => partialMetadata(object, apiVersion);
   return {
     serializer,
-    object: ({ object }) => serializer.encode(partialMetadata(object)),
-    value: (object) => serializer.encode(partialMetadata(object)),
+    object: ({ object }) => serializer.encode(partial(object)),
+    value: (object) => serializer.encode(partial(object)),
     list: (objects, metadata) => [
       serializer.encode({
         kind: 'PartialObjectMetadataList',
-        apiVersion: 'meta.k8s.io/v1',
+        apiVersion,
         metadata,
-        items: objects.map(({ object }) => partialMetadata(object)),
+        items: objects.map(({ object }) => partial(object)),
       }),
     ],
-    event: ({ type, object }) => frameOf(serializer, type, partialMetadata(object.object)),
-    bookmark: (object) => frameOf(serializer, 'BOOKMARK', partialMetadata(object)),
+    event: ({ type, object }) => frameOf(serializer, type, partial(object.object)),
+    bookmark: (object) => frameOf(serializer, 'BOOKMARK', partial(object)),
   };
 }
 
 function tables(
   serializer: Serializer,
   kind: Kind,
-  includeObject: TableOptions['includeObject'],
+  shape: Pick<TableOptions, 'includeObject' | 'apiVersion'>,
   nowMillis: () => number,
 ): Presentation {
   // The client of a watch keeps the columns of the first event.
@@ -101,11 +102,11 @@ function tables(
     metadata: Partial<ListMeta>,
     options: Partial<TableOptions> = {},
   ): JsonMap =>
-    toTable(kind, objects, { includeObject, now: nowMillis(), ...options }, metadata) as unknown as JsonMap;
+    toTable(kind, objects, { ...shape, now: nowMillis(), ...options }, metadata) as unknown as JsonMap;
   const one = (object: ApiObject, options?: Partial<TableOptions>): JsonMap =>
     tableOf([object], { resourceVersion: object.metadata.resourceVersion }, options);
-  const next = (type: string, object: ApiObject): Uint8Array => {
-    const frame = frameOf(serializer, type, one(object, { columnDefinitions }));
+  const next = (type: string, object: ApiObject, options?: Partial<TableOptions>): Uint8Array => {
+    const frame = frameOf(serializer, type, one(object, { ...options, columnDefinitions }));
     columnDefinitions = false;
     return frame;
   };
@@ -114,7 +115,7 @@ function tables(
     object: ({ object }) => serializer.encode(one(object)),
     value: (object) => serializer.encode(one(object)),
     list(objects, metadata) {
-      if (serializer !== json || includeObject !== 'Metadata')
+      if (serializer !== json || shape.includeObject !== 'Metadata' || shape.apiVersion !== 'meta.k8s.io/v1')
         return [
           serializer.encode(
             tableOf(
@@ -127,7 +128,11 @@ function tables(
       return tablePieces(tableOf([], metadata), objects, (object) => rowOf(kind, object, now));
     },
     event: ({ type, object }) => next(type, object.object),
-    bookmark: (object) => next('BOOKMARK', object),
+    bookmark(object) {
+      // The client needs the annotation that marks the end of the initial events.
+      const needsMetadata = shape.includeObject === 'None' && object.metadata.annotations !== undefined;
+      return next('BOOKMARK', object, needsMetadata ? { includeObject: 'Metadata' } : {});
+    },
   };
 }
 

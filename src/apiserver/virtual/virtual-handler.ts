@@ -1,13 +1,15 @@
 import { methodNotAllowed, unknownResource } from '../../api/errors.ts';
 import type { JsonMap } from '../../api/json.ts';
 import type { ServedResource } from '../../api/resource.ts';
+import { partialMetadata } from '../../api/table.ts';
+import type { ApiObject } from '../../api/types.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { User } from '../authentication/user.ts';
 import { asObjectOf, decodeBody, schemaTypeOf } from '../requests/body.ts';
 import type { ResourceRequest } from '../requests/request-info.ts';
 import { valueResponse, withWarnings } from '../requests/responses.ts';
-import { negotiateOrJson } from '../serialization/negotiation.ts';
+import { negotiate } from '../serialization/negotiation.ts';
 import { managerOf, writeParametersOf } from '../requests/write-options.ts';
 import { completeAnswer, withAsker } from './answer.ts';
 import { readObjects } from './reading.ts';
@@ -70,6 +72,7 @@ export class VirtualHandler {
   ): Promise<HttpResponse> {
     const { namespace, query } = info;
     if (info.verb !== 'create' || info.name !== undefined) throw methodNotAllowed();
+    const representation = negotiate(request, query, { shape: 'object', isCustom: false, hasTable: false });
     const { fieldValidation, fieldManager } = writeParametersOf(query, 'create');
     const decoded = decodeBody(request, schemaTypeOf(served), fieldValidation);
     const asked = asObjectOf(served, decoded.object, { namespace }) as unknown as JsonMap;
@@ -77,10 +80,9 @@ export class VirtualHandler {
     const manager = fieldManager || managerOf(request.headers['user-agent']);
     const object = withAsker(asked, served, { manager, subresource: '', nowMillis });
     const answer = completeAnswer(await create({ object, user, nowMillis }), served);
-    return withWarnings(
-      valueResponse(201, answer, negotiateOrJson(request, query)),
-      new Set(decoded.warnings),
-    );
+    const { form, metaVersion, serializer } = representation;
+    const shown = form === 'metadata' ? partialMetadata(answer as unknown as ApiObject, metaVersion) : answer;
+    return withWarnings(valueResponse(201, shown, serializer), new Set(decoded.warnings));
   }
 }
 

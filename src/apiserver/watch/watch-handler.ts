@@ -73,8 +73,7 @@ export async function startWatch(
     backlog = [];
   } else {
     const endsWithBookmark = sendInitialEvents === true && options.allowWatchBookmarks;
-    const end = endsWithBookmark ? [bookmarkAt(cache.revision, { [initialEventsEnd]: 'true' })] : [];
-    backlog = initialFrames(cache.snapshot(prefix).objects, end);
+    backlog = initialFrames(cache.snapshot(prefix).objects, endsWithBookmark);
   }
 
   const { clock, random } = platform;
@@ -117,12 +116,13 @@ export async function startWatch(
 
   function* initialFrames(
     objects: readonly EncodedObject[],
-    end: readonly Uint8Array[],
+    endsWithBookmark: boolean,
   ): Generator<Uint8Array, void> {
     for (const object of objects) {
       if (matches?.(object.object) ?? true) yield presentation.event(new SeenEvent('ADDED', object));
     }
-    yield* end;
+    // Encoded last, because the first frame that is encoded carries the column definitions of a Table.
+    if (endsWithBookmark) yield bookmarkAt(startRevision, { [initialEventsEnd]: 'true' });
   }
 }
 

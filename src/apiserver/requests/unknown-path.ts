@@ -1,0 +1,17 @@
+import { unknownResource } from '../../api/errors.ts';
+import { allResourceFacts } from '../../api/schema/resource-facts.ts';
+import type { HttpResponse } from '../../platform/http.ts';
+import { textResponse } from './responses.ts';
+
+/**
+ * The 404 for a path that is not served. As in kube-apiserver, it is a Status below `/api`, `/version` and the
+ * built-in groups, and plain text elsewhere.
+ *
+ * @throws ApiError NotFound where the response is a Status
+ */
+export function unknownPathResponse(path: string): HttpResponse {
+  const [, root, group] = path.split('/');
+  const isBuiltInGroup = root === 'apis' && allResourceFacts().some((one) => one.group === group);
+  if (root === 'api' || root === 'version' || isBuiltInGroup) throw unknownResource();
+  return textResponse(404, '404 page not found\n');
+}
