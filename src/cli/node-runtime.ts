@@ -48,7 +48,7 @@ export async function openNodeRuntime(
   const network =
     options.network ?? (await LoopbackNetwork.open(platform.disk, join(directory, 'addresses'), podCidr));
   try {
-    const { isolation, refusals } = await chooseIsolation(platform, {
+    const { isolation, refusals, problems } = await chooseIsolation(platform, {
       directory: join(directory, 'isolation'),
       toolPath: programPath,
       ...(level !== undefined && { level }),
@@ -57,6 +57,11 @@ export async function openNodeRuntime(
       platform.logger.info('stronger isolation is not to be had here', {
         refusals: refusals.join('; '),
       });
+    for (const [feature, problem] of Object.entries(problems)) {
+      // An agent without root is expected to have no limits, and its node reports that.
+      const severity = feature === 'limits' && isolation.level !== 'namespaces' ? 'info' : 'warn';
+      platform.logger[severity]('container runtime feature is unavailable', { feature, problem });
+    }
     const images = await openImages(platform, directory, programPath);
     return {
       runtime: await EmbeddedRuntime.open(platform, { directory, network, isolation, images, programPath }),

@@ -17,5 +17,5 @@ export function signalWord(signal: string): string {
 
 /** `script` gives a program a terminal, and hands on how it ended. */
 export function inTerminal(command: readonly string[]): readonly [string, ...string[]] {
-  return ['script', '-qefc', quoteAll(command), '/dev/null'];
+  return ['script', '-qefc', `exec ${quoteAll(command)}`, '/dev/null'];
 }

@@ -67,7 +67,9 @@ describe.skipIf(!isRoot).each(['namespaces', 'user-namespaces'] as const)('isola
   }
 
   it('shows a container nothing but its own processes, and its own name', async () => {
-    const { log } = await run('echo $$; hostname; ls /proc | grep -c "^[0-9]"; ls -a /dev/.host | wc -l');
+    const { log } = await run(
+      'echo $$; hostname; ls /proc | grep -c "^[0-9]"; ls -a /.drydock/stage | wc -l',
+    );
     expect(log).toMatch(/^1\nweb-0\n[2-5]\n2\n$/);
   });
 
@@ -212,7 +214,7 @@ describe.skipIf(!isRoot).each(['namespaces', 'user-namespaces'] as const)('isola
     expect(await said(id, 'echo $LANGCHAIN_KEY')).toBe('hush');
     const words = spawn.mock.calls.flatMap(([{ command }]) => command);
     spawn.mockRestore();
-    expect(words).toContain('nsenter');
+    expect(words.join(' ')).toContain('nsenter');
     expect(words.join(' ')).not.toContain('hush');
     await runtime.stopContainer(id, 0);
   });
@@ -239,8 +241,8 @@ describe.skipIf(!isRoot).each(['namespaces', 'user-namespaces'] as const)('isola
   });
 
   it('refuses mounts on its own tools, and a NUL, which a shell would drop', async () => {
-    const mounts = [{ hostPath: '/tmp', containerPath: '/mnt/../dev/.tools', readOnly: true }];
-    await expect(start('true', { mounts })).rejects.toThrow('a mount at /mnt/../dev/.tools');
+    const mounts = [{ hostPath: '/tmp', containerPath: '/mnt/../.drydock', readOnly: true }];
+    await expect(start('true', { mounts })).rejects.toThrow('a mount at /mnt/../.drydock');
     await expect(start('tr\0ue')).rejects.toThrow('holds a NUL');
   });
 

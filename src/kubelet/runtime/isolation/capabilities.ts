@@ -1,51 +1,42 @@
 import type { ContainerSecurity } from '../runtime.ts';
 
+/** All capabilities, in the order of their numbers in linux/capability.h. */
+const known = `CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETUID SETPCAP LINUX_IMMUTABLE
+  NET_BIND_SERVICE NET_BROADCAST NET_ADMIN NET_RAW IPC_LOCK IPC_OWNER SYS_MODULE SYS_RAWIO SYS_CHROOT SYS_PTRACE
+  SYS_PACCT SYS_ADMIN SYS_BOOT SYS_NICE SYS_RESOURCE SYS_TIME SYS_TTY_CONFIG MKNOD LEASE AUDIT_WRITE AUDIT_CONTROL
+  SETFCAP MAC_OVERRIDE MAC_ADMIN SYSLOG WAKE_ALARM BLOCK_SUSPEND AUDIT_READ PERFMON BPF CHECKPOINT_RESTORE`.split(
+  /\s+/,
+);
+
 /**
- * What a container may do when its pod says nothing: the list that containerd and Docker give, without MKNOD. They keep devices away with a
- * BPF program, which needs more than a shell.
+ * The default capabilities of containerd, without MKNOD. containerd can grant MKNOD because it blocks access to
+ * devices with a BPF program, which a shell cannot load.
  */
-const usual = [
-  'AUDIT_WRITE',
-  'CHOWN',
-  'DAC_OVERRIDE',
-  'FOWNER',
-  'FSETID',
-  'KILL',
-  'NET_BIND_SERVICE',
-  'NET_RAW',
-  'SETFCAP',
-  'SETGID',
-  'SETPCAP',
-  'SETUID',
-  'SYS_CHROOT',
-];
+const defaults =
+  `AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL NET_BIND_SERVICE NET_RAW SETFCAP SETGID SETPCAP
+  SETUID SYS_CHROOT`.split(/\s+/);
 
-/** The bounding set as setpriv takes it. */
-export function boundingSet({
-  privileged,
-  addCapabilities = [],
-  dropCapabilities = [],
-}: ContainerSecurity): string {
-  const added = addCapabilities.map(plain);
-  const dropped = dropCapabilities.map(plain);
-  if (privileged === true) return '+all';
-  if (added.includes('ALL')) {
-    return [
-      '+all',
-      ...dropped.filter((name) => name !== 'ALL').map((name) => `-${name.toLowerCase()}`),
-    ].join();
-  }
-  const kept = dropped.includes('ALL') ? [] : usual.filter((name) => !dropped.includes(name));
-  return ['-all', ...new Set([...kept, ...added].map((name) => `+${name.toLowerCase()}`))].join();
+/**
+ * Returns the container's bounding set in the syntax of setpriv. It uses numbers, because older versions of setpriv
+ * do not know all names. Unknown names are ignored, as runc does. `hostMask` is the agent's own bounding set.
+ */
+export function boundingSet(security: ContainerSecurity, hostMask: bigint): string {
+  const granted = known.flatMap((name, number) =>
+    mayHave(security, name) && ((hostMask >> BigInt(number)) & 1n) === 1n ? [`+cap_${number}`] : [],
+  );
+  return ['-all', ...granted].join();
 }
 
-/** Whether the bounding set has it; `name` without `CAP_`. */
+/** Returns whether the container is granted a capability, named without `CAP_`. The precedence is containerd's. */
 export function mayHave(security: ContainerSecurity, name: string): boolean {
-  const set = boundingSet(security).split(',');
-  const own = name.toLowerCase();
-  return set.includes(`+${own}`) || (set[0] === '+all' && !set.includes(`-${own}`));
+  if (security.privileged === true) return true;
+  const added = new Set((security.addCapabilities ?? []).map(normalize));
+  const dropped = new Set((security.dropCapabilities ?? []).map(normalize));
+  if (dropped.has(name)) return false;
+  if (added.has(name)) return true;
+  return !dropped.has('ALL') && (added.has('ALL') || defaults.includes(name));
 }
 
-function plain(capability: string): string {
+function normalize(capability: string): string {
   return capability.toUpperCase().replace(/^CAP_/, '');
 }

@@ -1,138 +1,227 @@
-import { decodeUtf8, encodeUtf8 } from '../../../base/bytes.ts';
+import { encodeUtf8 } from '../../../base/bytes.ts';
 import type { Disk } from '../../../platform/disk.ts';
 import { DiskError } from '../../../platform/errors.ts';
-import { openIfThere } from '../files.ts';
+import type { Platform } from '../../../platform/platform.ts';
 import type { ContainerResources, ContainerStats } from '../runtime.ts';
+import { readKernelFile } from './host-access.ts';
+import { readMountTable } from './mount-table.ts';
 
-const root = '/sys/fs/cgroup';
-const controllers = ['memory', 'cpu', 'cpuacct', 'pids'] as const;
-const fileBytesMax = 64 * 1024;
+export const cgroupRoot = '/sys/fs/cgroup';
+const controllersV1 = ['memory', 'cpu', 'cpuacct', 'pids'];
+const controllersV2 = ['memory', 'cpu', 'pids'];
 const quotaPeriodMicros = 100_000;
+/** The kernel needs a short time to release a cgroup after its last process has exited. */
+const removalWaitsMillis = [10, 50, 200, 1000];
 
-/** A file of a cgroup and what is to be written there. */
-export type CgroupWrite = readonly [file: string, value: string];
+export interface CgroupWrite {
+  readonly file: string;
+  readonly value: string;
+  /** The write is skipped if the file does not exist. A kernel without swap accounting has no swap files. */
+  readonly isOptional?: boolean;
+}
+
+/** A cgroup directory of the host, and its name below /sys/fs/cgroup in a container (empty for cgroup v2). */
+export interface CgroupView {
+  readonly source: string;
+  readonly name: string;
+}
+
+/** A cgroup v1 hierarchy, and the directory of the agent's own cgroup in it. */
+interface Hierarchy {
+  readonly name: string;
+  readonly agentDirectory: string;
+}
 
 /**
- * The host's control groups, in the layout it has: one hierarchy (v2), one for each controller (v1), or v1 with a v2 hierarchy beside
- * them that has no controllers (hybrid). `path` is a cgroup's name below the root, as `/kubepods/burstable/podUID/CONTAINER`.
+ * The host's cgroups, version 1 or 2. A hybrid host counts as version 1, because its v2 hierarchy has no
+ * controllers. `path` is always the name of a cgroup below the root, such as `/kubepods/podUID/CONTAINER`.
  */
 export class Cgroups {
-  readonly #disk: Disk;
-  readonly #isUnified: boolean;
+  readonly isUnified: boolean;
+  /** The controllers that the runtime uses but the kernel does not offer. Their limits are not enforced. */
+  readonly missingControllers: readonly string[];
+  readonly #platform: Platform;
+  readonly #controllers: readonly string[];
+  readonly #hierarchies: readonly Hierarchy[];
 
-  /** Undefined where the host has none. */
-  static async detect(disk: Disk): Promise<Cgroups | undefined> {
-    if (await disk.exists(`${root}/cgroup.controllers`)) return new Cgroups(disk, true);
-    if (await disk.exists(`${root}/memory/cgroup.procs`)) return new Cgroups(disk, false);
-    return undefined;
+  /** Returns undefined if the host has no cgroups. */
+  static async detect(platform: Platform): Promise<Cgroups | undefined> {
+    const offered = await readKernelFile(platform.disk, `${cgroupRoot}/cgroup.controllers`);
+    if (offered !== undefined) return new Cgroups(platform, offered.trim().split(' '), undefined);
+    const hierarchies = await findHierarchies(platform.disk);
+    const names = hierarchies.flatMap(({ name }) => name.split(','));
+    return names.length === 0 ? undefined : new Cgroups(platform, names, hierarchies);
   }
 
-  private constructor(disk: Disk, isUnified: boolean) {
-    this.#disk = disk;
-    this.#isUnified = isUnified;
+  private constructor(
+    platform: Platform,
+    offered: readonly string[],
+    hierarchies: readonly Hierarchy[] | undefined,
+  ) {
+    this.#platform = platform;
+    this.isUnified = hierarchies === undefined;
+    this.#hierarchies = hierarchies ?? [];
+    const wanted = this.isUnified ? controllersV2 : controllersV1;
+    this.#controllers = wanted.filter((name) => offered.includes(name));
+    this.missingControllers = wanted.filter((name) => !offered.includes(name));
   }
 
-  folders(path: string): readonly string[] {
-    return this.#isUnified ? [`${root}${path}`] : controllers.map((name) => `${root}/${name}${path}`);
+  directories(path: string): readonly string[] {
+    if (this.isUnified) return [`${cgroupRoot}${path}`];
+    return this.#hierarchies
+      .filter((hierarchy) => this.#isManaged(hierarchy))
+      .map(({ name }) => `${cgroupRoot}/${name}${path}`);
   }
 
-  /** What must be written above a cgroup before it can limit anything. */
+  /**
+   * Returns what a container sees of its cgroups. With version 1 that includes the hierarchies in which it stays in
+   * the agent's cgroup, because Java ignores all limits unless it also finds cpuset and blkio.
+   */
+  views(path: string): readonly CgroupView[] {
+    if (this.isUnified) return [{ source: `${cgroupRoot}${path}`, name: '' }];
+    return this.#hierarchies.map((hierarchy) => ({
+      source: this.#isManaged(hierarchy)
+        ? `${cgroupRoot}/${hierarchy.name}${path}`
+        : hierarchy.agentDirectory,
+      name: hierarchy.name,
+    }));
+  }
+
+  /** Returns the writes that enable the controllers, one each, because a write of several fails as a whole. */
   delegation(path: string): readonly CgroupWrite[] {
-    if (!this.#isUnified) return [];
+    if (!this.isUnified) return [];
     const names = path.split('/').slice(0, -1);
-    return names.map((_name, i) => [
-      `${root}${names.slice(0, i + 1).join('/')}/cgroup.subtree_control`,
-      '+memory +cpu +pids',
-    ]);
+    return names.flatMap((_name, i) => {
+      const file = `${cgroupRoot}${names.slice(0, i + 1).join('/')}/cgroup.subtree_control`;
+      return this.#controllers.map((controller) => ({ file, value: `+${controller}` }));
+    });
   }
 
-  limits(path: string, resources: ContainerResources): readonly CgroupWrite[] {
-    const { cpuShares, cpuQuotaMicros, memoryLimitBytes } = resources;
-    const writes: (CgroupWrite | false)[] = this.#isUnified
-      ? [
-          cpuShares !== undefined && [`${path}/cpu.weight`, String(weightOf(cpuShares))],
-          cpuQuotaMicros !== undefined && [`${path}/cpu.max`, `${cpuQuotaMicros} ${quotaPeriodMicros}`],
-          memoryLimitBytes !== undefined && [`${path}/memory.max`, String(memoryLimitBytes)],
-        ]
-      : [
-          cpuShares !== undefined && [`/cpu${path}/cpu.shares`, String(cpuShares)],
-          cpuQuotaMicros !== undefined && [`/cpu${path}/cpu.cfs_quota_us`, String(cpuQuotaMicros)],
-          memoryLimitBytes !== undefined && [
-            `/memory${path}/memory.limit_in_bytes`,
-            String(memoryLimitBytes),
-          ],
-        ];
-    return writes.filter((write) => write !== false).map(([file, value]) => [`${root}${file}`, value]);
+  /** Returns the writes for all limits except the CPU quota, in order. Containers get no swap. */
+  limits(path: string, { cpuShares, memoryLimitBytes }: ContainerResources): readonly CgroupWrite[] {
+    const writes: CgroupWrite[] = [];
+    if (cpuShares !== undefined && this.#controllers.includes('cpu')) {
+      const [name, value] = this.isUnified ? ['cpu.weight', weightOf(cpuShares)] : ['cpu.shares', cpuShares];
+      writes.push({ file: this.#file(path, name), value: String(value) });
+    }
+    if (!this.#controllers.includes('memory')) return writes;
+    if (this.isUnified)
+      writes.push({ file: this.#file(path, 'memory.swap.max'), value: '0', isOptional: true });
+    if (memoryLimitBytes === undefined) return writes;
+    const value = String(memoryLimitBytes);
+    if (this.isUnified) return [...writes, { file: this.#file(path, 'memory.max'), value }];
+    // The kernel rejects a memory limit above the limit for memory plus swap, so that limit is lifted first.
+    const withSwap = this.#file(path, 'memory.memsw.limit_in_bytes');
+    return [
+      ...writes,
+      { file: withSwap, value: '-1', isOptional: true },
+      { file: this.#file(path, 'memory.limit_in_bytes'), value },
+      { file: withSwap, value, isOptional: true },
+    ];
+  }
+
+  cpuQuota(path: string, { cpuQuotaMicros }: ContainerResources): CgroupWrite | undefined {
+    if (cpuQuotaMicros === undefined || !this.#controllers.includes('cpu')) return undefined;
+    return this.isUnified
+      ? { file: this.#file(path, 'cpu.max'), value: `${cpuQuotaMicros} ${quotaPeriodMicros}` }
+      : { file: this.#file(path, 'cpu.cfs_quota_us'), value: String(cpuQuotaMicros) };
   }
 
   async update(path: string, resources: ContainerResources): Promise<void> {
-    for (const [name, value] of this.limits(path, resources)) {
-      const file = await this.#disk.open(name, 'update');
+    const { disk } = this.#platform;
+    for (const write of [this.cpuQuota(path, resources), ...this.limits(path, resources)]) {
+      if (write === undefined || (write.isOptional === true && !(await disk.exists(write.file)))) continue;
+      const file = await disk.open(write.file, 'update');
       try {
-        await file.write(0, encodeUtf8(value));
+        await file.write(0, encodeUtf8(write.value));
       } finally {
         await file.close();
       }
     }
   }
 
-  /** Undefined when the cgroup is gone. */
+  /** Returns undefined if the cgroup no longer exists. Without the memory controller, the working set is 0. */
   async usage(path: string): Promise<Omit<ContainerStats, 'containerId' | 'atMillis'> | undefined> {
-    const [cpu, memory, details] = this.#isUnified
-      ? [`${path}/cpu.stat`, `${path}/memory.current`, `${path}/memory.stat`]
-      : [
-          `/cpuacct${path}/cpuacct.usage`,
-          `/memory${path}/memory.usage_in_bytes`,
-          `/memory${path}/memory.stat`,
-        ];
-    const [time, used, inactive] = [
-      await this.#read(cpu),
-      await this.#read(memory),
-      await this.#read(details),
-    ];
+    const time = await this.#read(path, this.isUnified ? 'cpu.stat' : 'cpuacct.usage');
+    const used = this.#controllers.includes('memory')
+      ? await this.#read(path, this.isUnified ? 'memory.current' : 'memory.usage_in_bytes')
+      : '0';
     if (time === undefined || used === undefined) return undefined;
-    const nanos = this.#isUnified ? valueOf(time, 'usage_usec') * 1000 : Number(time);
-    const inactiveBytes = valueOf(inactive ?? '', this.#isUnified ? 'inactive_file' : 'total_inactive_file');
-    const count = await this.#read(`${this.#isUnified ? '' : '/pids'}${path}/pids.current`);
+    const details = (await this.#read(path, 'memory.stat')) ?? '';
+    const inactiveBytes = valueOf(details, this.isUnified ? 'inactive_file' : 'total_inactive_file');
+    const count = await this.#read(path, 'pids.current');
     return {
-      cpuUsageNanos: nanos,
+      cpuUsageNanos: this.isUnified ? valueOf(time, 'usage_usec') * 1000 : Number(time),
       workingSetBytes: Math.max(0, Number(used) - inactiveBytes),
       ...(count !== undefined && { processCount: Number(count) }),
     };
   }
 
-  /** Whether the kernel has killed something in it because its memory was used up. */
+  /** Returns whether the OOM killer has killed a process of the cgroup. */
   async isOutOfMemory(path: string): Promise<boolean> {
-    const text = await this.#read(
-      this.#isUnified ? `${path}/memory.events` : `/memory${path}/memory.oom_control`,
-    );
+    const text = await this.#read(path, this.isUnified ? 'memory.events' : 'memory.oom_control');
     return valueOf(text ?? '', 'oom_kill') > 0;
   }
 
-  async #read(file: string): Promise<string | undefined> {
-    try {
-      const open = await openIfThere(this.#disk, `${root}${file}`);
-      if (open === undefined) return undefined;
+  /** Removes an empty cgroup. One that stays busy is left behind, which is harmless. */
+  async remove(path: string): Promise<void> {
+    await Promise.all(this.directories(path).map((directory) => this.#removeDirectory(directory)));
+  }
+
+  async #removeDirectory(directory: string): Promise<void> {
+    const { files, clock } = this.#platform;
+    for (const waitMillis of [...removalWaitsMillis, undefined]) {
       try {
-        return decodeUtf8(await open.read(0, fileBytesMax));
-      } finally {
-        await open.close();
+        await files.removeDirectory(directory);
+        return;
+      } catch (error) {
+        if (!(error instanceof DiskError)) throw error;
+        if (error.code === 'ENOENT' || waitMillis === undefined) return;
+        await clock.sleep(waitMillis);
       }
-    } catch (error) {
-      // ENODEV: it was removed while it was open.
-      if (error instanceof DiskError) return undefined;
-      throw error;
     }
+  }
+
+  #isManaged({ name }: Hierarchy): boolean {
+    return name.split(',').some((controller) => this.#controllers.includes(controller));
+  }
+
+  /** The name of a cgroup file begins with its controller, which selects the hierarchy in version 1. */
+  #file(path: string, name: string): string {
+    if (this.isUnified) return `${cgroupRoot}${path}/${name}`;
+    const [controller = ''] = name.split('.');
+    const hierarchy = this.#hierarchies.find((each) => each.name.split(',').includes(controller));
+    return `${cgroupRoot}/${hierarchy?.name ?? controller}${path}/${name}`;
+  }
+
+  #read(path: string, name: string): Promise<string | undefined> {
+    return readKernelFile(this.#platform.disk, this.#file(path, name));
   }
 }
 
-/** The value of a line `name value`; 0 when there is none. */
+async function findHierarchies(disk: Disk): Promise<readonly Hierarchy[]> {
+  const memberships = ((await readKernelFile(disk, '/proc/self/cgroup')) ?? '').split('\n');
+  const found = new Map<string, Hierarchy>();
+  for (const { type, path, root, options } of await readMountTable(disk)) {
+    if (type !== 'cgroup' || !path.startsWith(`${cgroupRoot}/`)) continue;
+    for (const membership of memberships) {
+      const [, controller = '', own = ''] = /^\d+:([^:,]+)[^:]*:(.*)$/.exec(membership) ?? [];
+      if (!options.includes(controller)) continue;
+      const name = path.slice(cgroupRoot.length + 1);
+      const below = own.startsWith(root) ? own.slice(root.length) : '';
+      found.set(name, { name, agentDirectory: `${path}/${below}` });
+    }
+  }
+  return [...found.values()];
+}
+
+/** Returns the value of the line `name value`, or 0 if there is none. */
 function valueOf(text: string, name: string): number {
   const line = text.split('\n').find((each) => each.startsWith(`${name} `));
   return line === undefined ? 0 : Number(line.slice(name.length + 1));
 }
 
-/** cgroup v2's weight for v1's shares, as runc and crun have always turned 2..262144 into 1..10000. */
+/** Converts cgroup v1 shares (2..262144) to a v2 weight (1..10000) by the linear formula of runc 1.1. */
 function weightOf(shares: number): number {
   return Math.floor(1 + ((Math.max(2, Math.min(shares, 262_144)) - 2) * 9999) / 262_142);
 }

@@ -1,110 +1,117 @@
-import type { Platform } from '../../../platform/platform.ts';
 import { ProcessError } from '../../../platform/errors.ts';
+import type { Platform } from '../../../platform/platform.ts';
+import { Seccomp } from '../seccomp/seccomp.ts';
 import { Cgroups } from './cgroups.ts';
-import { isolationLevels } from './isolation.ts';
-import type { Isolation, IsolationLevel } from './isolation.ts';
+import { readKernelFile } from './host-access.ts';
 import { prepareBase } from './isolation-base.ts';
+import type { IsolationBase } from './isolation-base.ts';
+import { probeIsolation, probeLayerCount } from './isolation-probe.ts';
+import type { Isolation, IsolationLevel } from './isolation.ts';
 import { NamespaceIsolation } from './namespace-isolation.ts';
 import { ProcessIsolation } from './process-isolation.ts';
-import { Seccomp } from '../seccomp/seccomp.ts';
+
+/** What does not work at the chosen level, with the cause. A feature that works is absent. */
+export type IsolationProblems = Partial<Record<'limits' | 'layers' | 'exec' | 'seccomp', string>>;
 
 export interface IsolationChoice {
   readonly isolation: Isolation;
-  /** Why the stronger levels are not to be had here, one sentence each. */
+  /** Why each stronger level is unavailable. */
   readonly refusals: readonly string[];
+  readonly problems: IsolationProblems;
 }
 
 export interface IsolationRequest {
-  /** For this alone; absolute. */
+  /** An absolute path that is used for nothing else. */
   readonly directory: string;
-  /** PATH of the host's tools. */
+  /** The PATH of the host's tools. */
   readonly toolPath: string;
-  /** Default: the strongest that works. */
+  /** Defaults to the strongest level that works. */
   readonly level?: IsolationLevel;
-  /** Where `Localhost` seccomp profiles are. Default: where the real kubelet has them. */
+  /** The directory of `Localhost` seccomp profiles. Defaults to that of the upstream kubelet. */
   readonly profileDirectory?: string;
 }
 
-/** Tries the levels on a program that does nothing, the strongest first. Rejects when the one that was asked for does not work. */
+/** The sysctls with which distributions forbid user namespaces, each with the value that does so. */
+const userNamespaceSwitches = [
+  { name: 'kernel.apparmor_restrict_unprivileged_userns', forbids: '1', allows: '0' },
+  { name: 'kernel.unprivileged_userns_clone', forbids: '0', allows: '1' },
+  { name: 'user.max_user_namespaces', forbids: '0', allows: '15000' },
+];
+
+/** Probes the levels, the strongest first. Rejects with a ProcessError if the requested level does not work. */
 export async function chooseIsolation(
   platform: Platform,
   request: IsolationRequest,
 ): Promise<IsolationChoice> {
   const refusals: string[] = [];
-  const wanted = isolationLevels.filter((level) => request.level === undefined || level === request.level);
-  for (const level of wanted) {
-    if (level === 'process') break;
-    const isolation = await build(platform, request, level, (problem) =>
-      refusals.push(`${level}: ${problem}`),
-    );
-    if (isolation !== undefined) return { isolation, refusals };
-  }
-  if (!wanted.includes('process')) {
-    throw new ProcessError(
-      'EOTHER',
-      `this host does not allow the isolation that was asked for: ${refusals.join('; ')}`,
-    );
-  }
-  return { isolation: new ProcessIsolation(platform), refusals };
-}
-
-async function build(
-  platform: Platform,
-  { directory, toolPath, profileDirectory }: IsolationRequest,
-  level: Exclude<IsolationLevel, 'process'>,
-  refuse: (problem: string) => void,
-): Promise<Isolation | undefined> {
-  const { disk, processes } = platform;
-  const base = await prepareBase(platform, directory, toolPath, refuse);
-  if (base === undefined) return undefined;
-  const hasUserNamespace = level === 'user-namespaces';
-  const seccomp = await Seccomp.detect(
-    platform,
-    toolPath,
-    (problem) => refuse(`seccomp: ${problem}`),
-    profileDirectory,
-  );
-  const cgroups = hasUserNamespace ? undefined : await Cgroups.detect(disk);
-  for (const limits of cgroups === undefined ? [undefined] : [cgroups, undefined]) {
-    const isolation = new NamespaceIsolation(platform, {
-      base,
-      hasUserNamespace,
-      seccomp,
-      cgroups: limits,
-      toolPath,
-    });
-    const trial = `${directory}/trial`;
-    await disk.removeTree(trial);
-    await disk.makeDirectory(`${trial}/work`);
-    const pod = { namespace: '', name: 'trial', uid: `trial-${platform.hostname}` };
-    const { launch, place } = await isolation.prepare({
-      id: 'trial',
-      pod,
-      ip: '127.0.0.1',
-      networkPath: undefined,
-      layers: undefined,
-      command: ['true'],
-      environment: { PATH: toolPath },
-      workingDirectory: '/',
-      runFolder: trial,
-      workFolder: `${trial}/work`,
-      stopSignal: 'SIGTERM',
-      user: '',
-      config: { name: 'trial', attempt: 0, image: 'host', command: ['true'], environment: {} },
-    });
+  for (const level of ['namespaces', 'user-namespaces'] as const) {
+    if (request.level !== undefined && request.level !== level) continue;
     try {
-      const program = await processes.launch({ folder: trial, ...launch });
-      await program.exited;
-      program.release();
-      return isolation;
+      const base = await prepareBase(platform, request.directory, request.toolPath);
+      return { ...(await probeLevel(platform, request, base, level === 'user-namespaces')), refusals };
     } catch (error) {
       if (!(error instanceof ProcessError)) throw error;
-      refuse(error.message);
-    } finally {
-      await isolation.finish(place);
-      await isolation.removePod(pod);
-      await disk.removeTree(trial);
+      const remedies = level === 'user-namespaces' ? await findUserNamespaceRemedies(platform) : [];
+      refusals.push([`${level}: ${error.message}`, ...remedies].join('; '));
     }
   }
-  return undefined;
+  if (request.level !== undefined && request.level !== 'process') {
+    const message = `this host does not allow the isolation that was asked for: ${refusals.join('; ')}`;
+    throw new ProcessError('EOTHER', message);
+  }
+  return { isolation: new ProcessIsolation(platform), refusals, problems: {} };
+}
+
+/** A healthy host needs one probe. If that fails, further probes find the feature that causes it. */
+async function probeLevel(
+  platform: Platform,
+  { directory, toolPath, profileDirectory }: IsolationRequest,
+  base: IsolationBase,
+  hasUserNamespace: boolean,
+): Promise<Omit<IsolationChoice, 'refusals'>> {
+  const problems: IsolationProblems = {};
+  const report = (problem: string): void => void (problems.seccomp = problem);
+  const seccomp = await Seccomp.detect(platform, toolPath, report, profileDirectory);
+  const create = (cgroups: Cgroups | undefined): Isolation =>
+    new NamespaceIsolation(platform, { base, hasUserNamespace, seccomp, cgroups, toolPath });
+  const probe = (isolation: Isolation, layerCount: number) =>
+    probeIsolation(platform, isolation, { directory: `${directory}/probe`, toolPath, layerCount });
+
+  const cgroups = hasUserNamespace ? undefined : await Cgroups.detect(platform);
+  const missing = cgroups?.missingControllers ?? [];
+  if (cgroups === undefined) {
+    problems.limits = hasUserNamespace
+      ? 'limits need an agent that runs as root'
+      : '/sys/fs/cgroup is not mounted';
+  } else if (missing.length > 0) {
+    const remedy = missing.includes('memory') ? '; boot the kernel with cgroup_enable=memory' : '';
+    problems.limits = `missing cgroup controllers: ${missing.join(', ')}${remedy}`;
+  }
+  let isolation = create(cgroups);
+  let result = await probe(isolation, probeLayerCount);
+  if (result.start !== undefined) {
+    const unlimited = create(undefined);
+    result = await probe(unlimited, 0);
+    if (result.start !== undefined) throw new ProcessError('EOTHER', result.start);
+    const [layers, limits] = [await probe(unlimited, probeLayerCount), await probe(isolation, 0)];
+    if (layers.start !== undefined) problems.layers = layers.start;
+    if (limits.start !== undefined) {
+      problems.limits = `${limits.start}; /sys/fs/cgroup must be writable, with the controllers delegated to it`;
+      isolation = unlimited;
+    }
+  }
+  if (result.exec !== undefined) problems.exec = result.exec;
+  return { isolation, problems };
+}
+
+async function findUserNamespaceRemedies({ disk }: Platform): Promise<readonly string[]> {
+  const remedies: string[] = [];
+  for (const { name, forbids, allows } of userNamespaceSwitches) {
+    const value = await readKernelFile(disk, `/proc/sys/${name.replaceAll('.', '/')}`);
+    if (value?.trim() !== forbids) continue;
+    remedies.push(
+      `${name}=${forbids} forbids user namespaces: run as root, or run "sysctl -w ${name}=${allows}"`,
+    );
+  }
+  return remedies;
 }

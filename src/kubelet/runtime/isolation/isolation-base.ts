@@ -1,19 +1,46 @@
-import { concatBytes, decodeUtf8 } from '../../../base/bytes.ts';
+import { ProcessError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import { devices } from './container-script.ts';
-import type { IsolationBase } from './container-script.ts';
+import { kernelPaths } from './kernel-paths.ts';
+import { readKernelFile, runScript } from './host-access.ts';
 
-const readOnlyProc = ['bus', 'fs', 'irq', 'sys', 'sysrq-trigger'];
-const hiddenProc = ['kcore', 'keys', 'timer_list'];
-/** Of the host's root; a container has its own of them. */
-const ownFolders = new Set(['dev', 'proc', 'run', 'sys', 'tmp', 'lost+found']);
+/** The files that a node prepares once for all its containers, and what it has found out about the host. */
+export interface IsolationBase {
+  /** The programs that run inside a container before its command, with their libraries. */
+  readonly toolsDirectory: string;
+  /** The lowest layer of every root. It provides /etc and /tmp. */
+  readonly bottomLayer: string;
+  readonly emptyLayer: string;
+  /** The symbolic links of /dev. */
+  readonly deviceLinks: string;
+  /** The device nodes of /dev. Undefined if the agent may not create any: then the host's are bind-mounted. */
+  readonly deviceNodes: string | undefined;
+  /** The root of image "host": the links and empty directories of the host's root. */
+  readonly hostLayer: string;
+  /** The top-level directories of the host that image "host" shows. */
+  readonly hostDirectories: readonly { readonly name: string; readonly hasMounts: boolean }[];
+  /** Those of `kernelPaths` that this kernel has. */
+  readonly readOnlyPaths: readonly string[];
+  readonly maskedPaths: readonly { readonly path: string; readonly isDirectory: boolean }[];
+  readonly hasMessageQueues: boolean;
+  /** The agent's capability bounding set, as a bit mask. */
+  readonly capabilityMask: bigint;
+}
 
-/** Made once in `directory`, and kept there; then only the host's root is looked at again. */
+/** The character devices of every container, with their major and minor numbers. */
+export const devices = { null: '1 3', zero: '1 5', full: '1 7', random: '1 8', urandom: '1 9', tty: '5 0' };
+
+/** Running containers keep using the files that they started with, so a changed layout gets a new directory. */
+const layout = 'v2';
+/** Image "host" does not show these directories of the host. */
+const privateDirectories = new Set(['dev', 'proc', 'run', 'sys', 'tmp', 'lost+found']);
+
+/** Creates the files on its first run. Every run prints the host's top-level directories. */
 const script = `
 set -e
+umask 022
 cd "$1"
 keep() {
-  path=$(command -v "$1")
+  path=$(command -v "$1") || { echo "$1 is not installed" >&2; exit 1; }
   ldd "$path" | while read -r name arrow file rest; do
     case $name:$arrow in
       */ld-*) [ -e tools/ld.so ] || cp -L "$name" tools/ld.so ;;
@@ -21,34 +48,34 @@ keep() {
     esac
   done
   cp -L "$path" tools/
+  chmod 755 "tools/$1"
 }
 if ! [ -e ready ]; then
-  rm -rf sealed tools bottom devices host
-  mkdir -p tools bottom/dev bottom/proc bottom/sys bottom/etc bottom/tmp devices/.host devices/.tools devices/pts devices/shm host
-  chmod 1777 bottom/tmp
-  chmod 755 . tools bottom bottom/* devices devices/* host
-  for tool in mount umount mkdir setpriv env; do keep "$tool"; done
-  for device in ${devices.join(' ')}; do : >"devices/$device"; done
-  ln -s /proc/self/fd devices/fd
-  ln -s /proc/self/fd/0 devices/stdin
-  ln -s /proc/self/fd/1 devices/stdout
-  ln -s /proc/self/fd/2 devices/stderr
-  ln -s pts/ptmx devices/ptmx
+  rm -rf tools bottom empty links nodes host
+  mkdir -p tools/stage bottom/etc bottom/tmp empty links nodes host
+  for tool in mount umount mkdir chown realpath setpriv env; do keep "$tool"; done
+  # The tools run among a container's files with the host's privileges. These two files would name libraries to load.
+  for file in tools/ld.so tools/libc.so.*; do
+    [ -e "$file" ] || continue
+    LC_ALL=C sed -i 's,/etc/ld[.]so[.]preload,/.drydock/no-file1,; s,/etc/nsswitch[.]conf,/.drydock/no-file2,' "$file"
+  done
+  { ${Object.entries(devices)
+    .map(([name, numbers]) => `mknod -m 666 nodes/${name} c ${numbers}`)
+    .join(' && ')}; } 2>/dev/null || rm -r nodes
+  ln -s /proc/self/fd links/fd
+  ln -s /proc/self/fd/0 links/stdin
+  ln -s /proc/self/fd/1 links/stdout
+  ln -s /proc/self/fd/2 links/stderr
+  ln -s pts/ptmx links/ptmx
+  if [ -e /proc/kcore ]; then ln -s /proc/kcore links/core; fi
   for entry in /*; do
     if [ -L "$entry" ]; then cp -P "$entry" host/; elif [ -d "$entry" ]; then mkdir "host$entry"; fi
   done
-  chmod 1777 host/tmp
+  mkdir -p host/tmp
+  chmod 1777 bottom/tmp host/tmp
   : >ready
 fi
-# They run among a container's files with the host's rights, and these two files would name libraries for them to load.
-if ! [ -e sealed ]; then
-  for file in tools/ld.so tools/libc.so.*; do
-    [ -e "$file" ] || continue
-    LC_ALL=C sed -i 's,/etc/ld[.]so[.]preload,/dev/.tools/absent,; s,/etc/nsswitch[.]conf,/dev/.tools/absent,' "$file"
-  done
-  : >sealed
-fi
-# Only seccomp needs it (seccomp/seccomp.ts); it may be installed later.
+# perl is optional (seccomp/seccomp.ts), and may be installed later.
 if ! [ -e tools/perl ] && command -v perl >/dev/null; then keep perl; fi
 mounts=$(cat /proc/self/mountinfo)
 for entry in host/*; do
@@ -58,37 +85,37 @@ for entry in host/*; do
 done
 `;
 
-/** Rejects with a ProcessError; undefined when something is missing: then `complain` is told what. */
+/** Rejects with a ProcessError that names the missing tool. */
 export async function prepareBase(
-  { disk, processes }: Platform,
-  directory: string,
-  path: string,
-  complain: (problem: string) => void,
-): Promise<IsolationBase | undefined> {
+  { disk, files, processes }: Platform,
+  parent: string,
+  toolPath: string,
+): Promise<IsolationBase> {
+  const directory = `${parent}/${layout}`;
   await disk.makeDirectory(directory);
-  const output: Record<'stdout' | 'stderr', Uint8Array[]> = { stdout: [], stderr: [] };
-  const shell = await processes.spawn({
-    command: ['sh', '-c', script, 'drydock-isolation', directory],
-    environment: { PATH: path },
-    workingDirectory: '/',
-    output: (stream, bytes) => void output[stream].push(bytes),
-  });
-  const { exitCode } = await shell.exited;
-  if (exitCode !== 0) {
-    complain(decodeUtf8(concatBytes(output.stderr)).trim());
-    return undefined;
-  }
-  const names = decodeUtf8(concatBytes(output.stdout)).split('\n');
-  const proc = await disk.list('/proc');
+  const { exitCode, stdout, stderr } = await runScript(processes, toolPath, script, directory);
+  if (exitCode !== 0) throw new ProcessError('EOTHER', stderr);
+  const findExisting = async (paths: readonly string[]) => {
+    const found = await Promise.all(paths.map((path) => files.describe(path)));
+    return paths.flatMap((path, i) =>
+      found[i] ? [{ path, isDirectory: found[i].type === 'directory' }] : [],
+    );
+  };
+  const status = (await readKernelFile(disk, '/proc/self/status')) ?? '';
   return {
-    toolsFolder: `${directory}/tools`,
+    toolsDirectory: `${directory}/tools`,
     bottomLayer: `${directory}/bottom`,
-    devicesLayer: `${directory}/devices`,
+    emptyLayer: `${directory}/empty`,
+    deviceLinks: `${directory}/links`,
+    deviceNodes: (await disk.exists(`${directory}/nodes`)) ? `${directory}/nodes` : undefined,
     hostLayer: `${directory}/host`,
-    hostFolders: names
+    hostDirectories: stdout
+      .split('\n')
       .map((name) => ({ name: name.replace(/\/$/, ''), hasMounts: name.endsWith('/') }))
-      .filter(({ name }) => name !== '' && !ownFolders.has(name)),
-    readOnlyProc: readOnlyProc.filter((name) => proc.includes(name)),
-    hiddenProc: hiddenProc.filter((name) => proc.includes(name)),
+      .filter(({ name }) => name !== '' && !privateDirectories.has(name)),
+    readOnlyPaths: (await findExisting(kernelPaths.readonlyPaths)).map(({ path }) => path),
+    maskedPaths: await findExisting(kernelPaths.maskedPaths),
+    hasMessageQueues: /\bmqueue$/m.test((await readKernelFile(disk, '/proc/filesystems')) ?? ''),
+    capabilityMask: BigInt(`0x${/^CapBnd:\s*(\w+)/m.exec(status)?.[1] ?? '0'}`),
   };
 }

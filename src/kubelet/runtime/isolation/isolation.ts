@@ -62,12 +62,14 @@ export interface ContainerPlan {
   readonly networkPath: string | undefined;
   /** Image layers as folders, the top one first; undefined: the host's own files. */
   readonly layers: readonly string[] | undefined;
+  /** Image volumes. `config.mounts` does not contain them. */
+  readonly imageMounts?: readonly ImageMount[];
   readonly command: readonly [string, ...string[]];
   readonly environment: Readonly<Record<string, string>>;
   readonly workingDirectory: string;
   /** The container's alone, until its end is written down. */
   readonly runFolder: string;
-  /** What all containers of the pod find at the same path. */
+  /** A directory that the pod's containers of image "host" share, at the same path as on the host. */
   readonly workFolder: string;
   readonly stopSignal: string;
   /** `user`, `user:group`, numbers or names; empty: root. */
@@ -75,6 +77,15 @@ export interface ContainerPlan {
   /** Of the pod. */
   readonly ip: string;
   readonly config: ContainerConfig;
+}
+
+/** A read-only volume with the content of an image. */
+export interface ImageMount {
+  readonly containerPath: string;
+  /** Layer directories, the top one first. The list may be empty. */
+  readonly layers: readonly string[];
+  /** A relative path of a directory in the merged layers, without symbolic links or `..`. Empty for the root. */
+  readonly subPath: string;
 }
 
 export interface PreparedContainer {
@@ -94,6 +105,8 @@ export interface ContainerPlace {
   readonly noNewPrivileges?: boolean;
   readonly filter?: SeccompFilter;
   readonly runFolder?: string;
+  /** Where the tools are inside it. Absent if an older release started it: then they are in /dev/.tools. */
+  readonly toolsPath?: string;
   readonly input?: ContainerConfig['input'];
   /** Its program is a child of `script`. */
   readonly terminal?: boolean;

@@ -1,70 +1,51 @@
 import { must } from '../../../base/assert.ts';
-import { decodeUtf8, encodeUtf8 } from '../../../base/bytes.ts';
-import { DiskError } from '../../../platform/errors.ts';
+import { decodeUtf8 } from '../../../base/bytes.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { ChildProcess, KeptProcess } from '../../../platform/processes.ts';
-import { openEmpty, readWhole } from '../files.ts';
+import { readWhole } from '../files.ts';
 import { RuntimeError } from '../runtime.ts';
 import type {
   ContainerConfig,
   ContainerResources,
   ContainerStats,
   ExecOptions,
-  Mount,
   PodSandboxConfig,
 } from '../runtime.ts';
+import type { Seccomp } from '../seccomp/seccomp.ts';
 import { inTerminal, quoteAll, signalWord } from '../shell.ts';
 import { boundingSet } from './capabilities.ts';
 import type { Cgroups } from './cgroups.ts';
-import {
-  fstab,
-  insideScript,
-  outsideScript,
-  ownFstab,
-  ownFstabFile,
-  rightsFile,
-  tools,
-} from './container-script.ts';
-import type { ContainerScript, IsolationBase, ScriptMount } from './container-script.ts';
+import { buildMountTables } from './container-mounts.ts';
+import { identityFile, insideScript, outsideScript } from './container-script.ts';
+import { toolsPath } from './container-spec.ts';
+import type { ContainerSpec } from './container-spec.ts';
+import { cleanPath, isReservedPath, prepareVolumes } from './container-volumes.ts';
+import { buildExecCommand } from './exec-command.ts';
+import { readKernelFile, runScript, writeText } from './host-access.ts';
+import type { IsolationBase } from './isolation-base.ts';
 import type { ContainerPlace, ContainerPlan, Isolation, PreparedContainer } from './isolation.ts';
+import { PodNamespaces } from './pod-namespaces.ts';
+import type { Privileges } from './privileges.ts';
 import { ProcessIsolation } from './process-isolation.ts';
-import { installing } from '../seccomp/seccomp.ts';
-import type { Seccomp } from '../seccomp/seccomp.ts';
 
 export interface NamespaceIsolationOptions {
   readonly base: IsolationBase;
-  /** Without root: the container's root is this user. */
+  /** Maps the container's root to the agent's user, so that the agent does not need root. */
   readonly hasUserNamespace: boolean;
-  /** Undefined: nothing is limited. */
+  /** If undefined, resources are not limited. */
   readonly cgroups: Cgroups | undefined;
-  /** Undefined: containers may call all that the kernel has. */
+  /** If undefined, system calls are not filtered. */
   readonly seccomp: Seccomp | undefined;
-  /** PATH of the host's own tools. */
+  /** The PATH of the host's tools. */
   readonly toolPath: string;
 }
 
-/** Variables that change what the host's own tools do, before a program has lost their rights (I2). */
-const loaderVariable =
-  /^(LD_|GLIBC_|GCONV_|LOCPATH|NLSPATH|MALLOC_|PERL|BASH_|LC_|(PATH|ENV|PS4|(BASH|SHELL)(OPTS)?|LANG(UAGE)?)$)/;
-/** Where the tools and the host's root are while a container is made (container-script.ts). */
-const ownPlace = /(^|\/)dev\/(.*\/)?\.(tools|host)(\/|$)/;
-
-const complaintLength = 200;
-const cgroupWaitsMillis = [10, 50, 200, 1000];
-/** What the last tool before a program says when there is none. */
+/** How much of the output of `exec` is searched for `notStarted`. */
+const startErrorLength = 200;
+/** The message of the last tool before a program that does not exist. */
 const notStarted = /^\S*(setpriv: failed to execute|env: .*: No such file|cannot execute )/;
 
-/** A program of `toolsFolder`, from inside a container. */
-function tool(name: string): readonly string[] {
-  return `${tools}/${name}`.split(' ');
-}
-
-/** What is mounted inside another mount must come after it. */
-function depthOf({ containerPath }: ScriptMount): number {
-  return containerPath.split('/').filter((name) => name !== '').length;
-}
-
-/** A container is a process tree with its own root, made of overlays, mounts and namespaces by the host's own tools. */
+/** Runs a container as a process tree with its own root, built with the host's util-linux and coreutils. */
 export class NamespaceIsolation implements Isolation {
   readonly level: 'namespaces' | 'user-namespaces';
   readonly description: string;
@@ -74,17 +55,26 @@ export class NamespaceIsolation implements Isolation {
   readonly #platform: Platform;
   readonly #options: NamespaceIsolationOptions;
   readonly #plain: ProcessIsolation;
+  readonly #pods: PodNamespaces | undefined;
 
   constructor(platform: Platform, options: NamespaceIsolationOptions) {
+    const { base, cgroups, hasUserNamespace, seccomp, toolPath } = options;
     this.#platform = platform;
     this.#options = options;
     this.#plain = new ProcessIsolation(platform);
-    this.level = options.hasUserNamespace ? 'user-namespaces' : 'namespaces';
-    this.withholds = options.cgroups === undefined ? ['resources'] : [];
-    const limits = options.cgroups === undefined ? 'no limits on CPU and memory' : 'limits on CPU and memory';
-    const users = options.hasUserNamespace ? 'one user' : 'users and capabilities';
-    const calls = options.seccomp === undefined ? 'no seccomp' : 'seccomp';
-    this.filtersCalls = options.seccomp !== undefined;
+    this.#pods = hasUserNamespace ? undefined : new PodNamespaces(platform, toolPath, base.toolsDirectory);
+    this.level = hasUserNamespace ? 'user-namespaces' : 'namespaces';
+    const limited = ['CPU', 'memory'].filter(
+      (name) => cgroups !== undefined && !cgroups.missingControllers.includes(name.toLowerCase()),
+    );
+    this.withholds = limited.length === 2 ? [] : ['resources'];
+    const limits =
+      limited.length === 0
+        ? 'no limits on CPU and memory'
+        : `limits on ${limited.join(' and ')}${limited.length === 1 ? ' only' : ''}`;
+    const users = hasUserNamespace ? 'one user' : 'users and capabilities';
+    const calls = seccomp === undefined ? 'no seccomp' : 'seccomp';
+    this.filtersCalls = seccomp !== undefined;
     this.description = `containers have their own files, processes and host name, ${users}, ${calls}, ${limits}`;
   }
 
@@ -97,160 +87,87 @@ export class NamespaceIsolation implements Isolation {
     );
     return [
       hasUserNamespace && others.length > 0 && 'users and groups other than root',
+      hasUserNamespace &&
+        mounts.some(({ propagation }) => propagation === 'Bidirectional') &&
+        'Bidirectional mount propagation',
       seccomp === undefined &&
         seccompProfile !== undefined &&
         `the seccomp profile ${seccompProfile} (is perl installed?)`,
-      ...mounts.map(({ containerPath }) => ownPlace.test(containerPath) && `a mount at ${containerPath}`),
+      ...mounts.map(({ containerPath }) => isReservedPath(containerPath) && `a mount at ${containerPath}`),
     ].filter((refused) => refused !== false);
   }
 
   async prepare(plan: ContainerPlan): Promise<PreparedContainer> {
-    const { pod, config, workFolder, environment, workingDirectory, stopSignal } = plan;
-    // Links lead elsewhere once the host's root is gone.
-    const runFolder = await this.#platform.files.resolve(plan.runFolder);
-    const { cgroups, hasUserNamespace, base, toolPath } = this.#options;
-    const { security = {}, resources = {}, mounts = [] } = config;
-    const cgroup = `${pod.cgroupParent ?? `/kubepods/pod${pod.uid}`}/${plan.id}`;
-    const hostname = pod.hostname ?? pod.name;
-    const filter = await this.#options.seccomp?.filterFor(security);
-    const script: ContainerScript = {
-      base,
-      hasUserNamespace,
-      runFolder,
-      layers: plan.layers,
-      hostname,
-      shares: {
-        network: pod.host?.network === true,
-        pid: pod.host?.pid === true,
-        ipc: pod.host?.ipc === true,
-      },
-      networkPath: plan.networkPath,
-      cgroup: {
-        folders: cgroups?.folders(cgroup) ?? [],
-        delegation: cgroups?.delegation(cgroup) ?? [],
-        limits: cgroups?.limits(cgroup, resources) ?? [],
-      },
-      oomScoreAdjust: resources.oomScoreAdjust,
-      mounts: [
-        await this.#findMount({ hostPath: workFolder, containerPath: workFolder, readOnly: false }),
-        ...(await this.#networkFiles(plan, runFolder, hostname)),
-        ...(await Promise.all(mounts.map((mount) => this.#findMount(mount)))),
-      ].toSorted((a, b) => depthOf(a) - depthOf(b)),
-      isPrivileged: security.privileged === true,
-      readOnlyRoot: security.readOnlyRoot === true,
-      noNewPrivileges: security.noNewPrivileges === true,
-      filter,
-      mustNotBeRoot: security.mustNotBeRoot === true,
-      boundingSet: boundingSet(security),
-      user: plan.user,
-      supplementalGroups: security.supplementalGroups ?? [],
-      workingDirectory,
-      environment,
-      command: plan.command,
-    };
-    await this.#write(`${runFolder}/fstab`, fstab(script));
-    await this.#write(ownFstabFile(runFolder), ownFstab(script));
-    await this.#write(`${runFolder}/inside.sh`, insideScript(script, `${runFolder}/fstab`));
-    await this.#write(`${runFolder}/outside.sh`, outsideScript(script, `${runFolder}/inside.sh`));
-    const outside = ['sh', `${runFolder}/outside.sh`] as const;
-    const before = ['sh', `${runFolder}/terminal.sh`] as const;
-    if (config.terminal === true) await this.#write(before[1], `exec ${quoteAll(inTerminal(outside))}\n`);
+    const spec = await this.#buildSpec(plan);
+    const { runDirectory, workingDirectory, environment, privileges } = spec;
+    const { filter } = privileges;
     return {
       launch: {
-        command: config.terminal === true ? before : outside,
-        environment: { PATH: toolPath },
+        command: await this.#writeFiles(spec),
+        environment: { PATH: this.#options.toolPath },
         workingDirectory: '/',
         prepares: true,
       },
       place: {
         environment,
         workingDirectory,
-        stopSignal,
-        boundingSet: script.boundingSet,
-        noNewPrivileges: script.noNewPrivileges,
+        stopSignal: plan.stopSignal,
+        boundingSet: privileges.boundingSet,
+        noNewPrivileges: privileges.noNewPrivileges,
         ...(filter !== undefined && { filter }),
-        runFolder,
-        ...(cgroups !== undefined && { cgroup }),
+        runFolder: runDirectory,
+        toolsPath,
+        ...(spec.cgroup !== undefined && { cgroup: cgroupOf(plan) }),
       },
     };
   }
 
   async exec(place: ContainerPlace, program: KeptProcess, options: ExecOptions): Promise<ChildProcess> {
-    const { terminal, command, output, talks } = options;
-    const { cgroups, hasUserNamespace, toolPath } = this.#options;
-    const first = await this.#firstProcess(place, program);
-    const identity = await readWhole(this.#platform.disk, rightsFile(must(place.runFolder)));
-    if (first === undefined || identity === undefined)
+    const { disk, processes } = this.#platform;
+    const { cgroups, toolPath } = this.#options;
+    const pid = await this.#firstProcess(place, program);
+    const identity = await readWhole(disk, identityFile(must(place.runFolder)));
+    if (pid === undefined || identity === undefined || identity.length === 0) {
       throw new RuntimeError('NotFound', 'the container has just ended');
-    const environment = terminal ? { TERM: 'xterm', ...place.environment } : place.environment;
-    const variables = Object.entries(environment);
-    const late = variables
-      .filter(([name]) => loaderVariable.test(name))
-      .map(([name, value]) => `${name}=${value}`);
-    const [uid, gid, groups] = decodeUtf8(identity).trim().split(' ');
-    const enter = [
-      'nsenter',
-      `--target=${first}`,
-      ...(hasUserNamespace ? ['--user', '--preserve-credentials'] : []),
-      '--mount',
-      '--uts',
-      '--ipc',
-      '--net',
-      '--pid',
-      '--root',
-      `--wdns=${place.workingDirectory}`,
-    ];
-    const rights = [
-      ...(hasUserNamespace ? [] : [`--reuid=${uid}`, `--regid=${gid}`, `--groups=${groups}`]),
-      ...(place.noNewPrivileges === true ? ['--no-new-privs'] : []),
-      '--inh-caps=-all',
-      `--bounding-set=${must(place.boundingSet)}`,
-    ];
-    const { filter, noNewPrivileges = false } = place;
-    const setRights = [...tool('setpriv'), ...rights];
-    const setVariables = late.length === 0 ? [] : [...tool('env'), '--', ...late];
-    // In the order of the container's own program (container-script.ts).
-    const steps =
-      filter === undefined
-        ? [...setRights, ...setVariables]
-        : noNewPrivileges
-          ? [...setRights, ...tool('perl'), ...installing(filter, { isPrivileged: false, late })]
-          : [...tool('perl'), ...installing(filter, { isPrivileged: true }), ...setRights, ...setVariables];
-    const own = [...enter, ...steps, ...command];
-    const folders = place.cgroup === undefined ? [] : (cgroups?.folders(place.cgroup) ?? []);
-    const script = [...folders.map((folder) => `echo $$ >${folder}/cgroup.procs`), 'exec "$@"'].join('\n');
-    const inside: readonly [string, ...string[]] = ['/bin/sh', '-c', script, 'drydock-exec', ...own];
-    let said = '';
-    const child = await this.#platform.processes.spawn({
-      command: terminal ? inTerminal(inside) : inside,
-      environment: {
-        ...Object.fromEntries(variables.filter(([name]) => !loaderVariable.test(name))),
-        PATH: toolPath,
-        ...(filter !== undefined && { PERL_BADLANG: '0' }),
-      },
+    }
+    const target = {
+      place,
+      pid,
+      identity: decodeUtf8(identity),
+      cgroupDirectories: place.cgroup === undefined ? [] : (cgroups?.directories(place.cgroup) ?? []),
+      privileges: this.#privileges(must(place.boundingSet), place.noNewPrivileges, place.filter),
+    };
+    const { command, environment } = buildExecCommand(target, options);
+    let firstOutput = '';
+    const child = await processes.spawn({
+      command,
+      environment: { ...environment, PATH: toolPath },
       workingDirectory: '/',
       output: (stream, bytes) => {
-        // It comes in pieces.
-        if (said.length < complaintLength) said += decodeUtf8(bytes.subarray(0, complaintLength));
-        output(stream, bytes);
+        if (firstOutput.length < startErrorLength)
+          firstOutput += decodeUtf8(bytes.subarray(0, startErrorLength));
+        options.output(stream, bytes);
       },
-      talks,
+      talks: options.talks,
     });
     const exited = child.exited.then((status) => {
-      if (status.exitCode < 126 || !notStarted.test(said)) return status;
-      throw new RuntimeError('StartFailed', `cannot start ${command[0]}: no such program in the container`);
+      if (status.exitCode < 126 || !notStarted.test(firstOutput)) return status;
+      const message = `cannot start ${options.command[0]}: no such program in the container`;
+      throw new RuntimeError('StartFailed', message);
     });
     return { ...child, signal: (signal) => child.signal(signal), exited };
   }
 
   async signal(place: ContainerPlace, program: KeptProcess, how: 'stop' | 'kill'): Promise<void> {
+    const { processes } = this.#platform;
     const first = await this.#firstProcess(place, program);
     if (first === undefined) {
-      // It is still being prepared, or gone.
-      await this.#platform.processes.signal(program.pid, program.startId, 'SIGKILL');
+      // The container is still being prepared, or has exited.
+      await processes.signal(program.pid, program.startId, 'SIGKILL');
       return;
     }
-    await this.#run('sh', '-c', `kill -s ${signalWord(how === 'kill' ? 'KILL' : place.stopSignal)} ${first}`);
+    const signal = signalWord(how === 'kill' ? 'KILL' : place.stopSignal);
+    await runScript(processes, this.#options.toolPath, `kill -s ${signal} ${first}`);
   }
 
   async stats(
@@ -258,10 +175,14 @@ export class NamespaceIsolation implements Isolation {
   ): Promise<readonly Omit<ContainerStats, 'atMillis'>[]> {
     const { cgroups } = this.#options;
     if (cgroups === undefined) return await this.#plain.stats(containers);
+    // Without the memory controller, memory is measured from the processes.
+    const measured = cgroups.missingControllers.includes('memory') ? await this.#plain.stats(containers) : [];
     const stats: Omit<ContainerStats, 'atMillis'>[] = [];
     for (const [containerId, { place }] of containers) {
       const usage = place.cgroup === undefined ? undefined : await cgroups.usage(place.cgroup);
-      if (usage !== undefined) stats.push({ containerId, ...usage });
+      if (usage === undefined) continue;
+      const { workingSetBytes } = measured.find((each) => each.containerId === containerId) ?? usage;
+      stats.push({ containerId, ...usage, workingSetBytes });
     }
     return stats;
   }
@@ -274,118 +195,114 @@ export class NamespaceIsolation implements Isolation {
     const { cgroups } = this.#options;
     if (cgroups === undefined || cgroup === undefined) return { isOutOfMemory: false };
     const isOutOfMemory = await cgroups.isOutOfMemory(cgroup);
-    await this.#removeCgroup(cgroup);
+    await cgroups.remove(cgroup);
     return { isOutOfMemory };
   }
 
-  async removePod({ cgroupParent, uid }: PodSandboxConfig): Promise<void> {
-    if (this.#options.cgroups !== undefined) await this.#removeCgroup(cgroupParent ?? `/kubepods/pod${uid}`);
+  async removePod(pod: PodSandboxConfig): Promise<void> {
+    await Promise.all([this.#pods?.remove(pod), this.#options.cgroups?.remove(podCgroupOf(pod))]);
   }
 
-  async #removeCgroup(cgroup: string): Promise<void> {
-    await Promise.all(
-      (this.#options.cgroups?.folders(cgroup) ?? []).map((folder) => this.#removeCgroupFolder(folder)),
-    );
-  }
-
-  /** The kernel takes a moment to let go of a group whose last process has just ended. */
-  async #removeCgroupFolder(folder: string): Promise<void> {
-    const { files, clock } = this.#platform;
-    for (const waitMillis of [...cgroupWaitsMillis, undefined]) {
-      try {
-        await files.removeDirectory(folder);
-        return;
-      } catch (error) {
-        if (!(error instanceof DiskError)) throw error;
-        // What is left of it does no harm.
-        if (error.code === 'ENOENT' || waitMillis === undefined) return;
-        await clock.sleep(waitMillis);
-      }
+  async #buildSpec(plan: ContainerPlan): Promise<ContainerSpec> {
+    const { base, cgroups, seccomp } = this.#options;
+    const { pod, config, networkPath } = plan;
+    const { security = {}, resources = {} } = config;
+    const sysctls = Object.keys(pod.sysctls ?? {});
+    if (this.#pods === undefined && sysctls.length > 0) {
+      throw new RuntimeError('Unsupported', `cannot set sysctl ${sysctls.join(', ')}: the agent needs root`);
     }
+    const runDirectory = await this.#platform.files.resolve(plan.runFolder);
+    const shared = await this.#pods?.ensure(pod, networkPath);
+    const cgroup = cgroupOf(plan);
+    return {
+      base,
+      runDirectory,
+      root: shared?.rootMountPoint ?? `${runDirectory}/root`,
+      layers: plan.layers,
+      hostname: pod.hostname ?? pod.name,
+      shares: { pid: pod.host?.pid === true, ipc: pod.host?.ipc === true },
+      networkPath,
+      pod: shared,
+      cgroup: cgroups && {
+        isUnified: cgroups.isUnified,
+        directories: cgroups.directories(cgroup),
+        views: cgroups.views(cgroup),
+        delegation: cgroups.delegation(cgroup),
+        limits: cgroups.limits(cgroup, resources),
+        cpuQuota: cgroups.cpuQuota(cgroup, resources),
+      },
+      oomScoreAdjust: resources.oomScoreAdjust,
+      volumes: await prepareVolumes(this.#platform, plan, runDirectory),
+      hasTerminal: config.terminal === true,
+      isPrivileged: security.privileged === true,
+      readOnlyRoot: security.readOnlyRoot === true,
+      mustNotBeRoot: security.mustNotBeRoot === true,
+      privileges: this.#privileges(
+        boundingSet(security, base.capabilityMask),
+        security.noNewPrivileges,
+        await seccomp?.filterFor(security),
+      ),
+      user: plan.user,
+      supplementalGroups: security.supplementalGroups ?? [],
+      workingDirectory: cleanPath(plan.workingDirectory),
+      environment: plan.environment,
+      command: plan.command,
+    };
   }
 
-  /** The process that has pid 1 inside, by its pid on the host. */
+  #privileges(
+    bounding: string,
+    noNewPrivileges: boolean | undefined,
+    filter: Privileges['filter'],
+  ): Privileges {
+    const { hasUserNamespace, seccomp } = this.#options;
+    return {
+      hasUserNamespace,
+      boundingSet: bounding,
+      noNewPrivileges: noNewPrivileges === true,
+      filter,
+      capset: seccomp?.capset,
+    };
+  }
+
+  /** Writes the mount tables and scripts to the run directory, and returns the command that starts them. */
+  async #writeFiles(spec: ContainerSpec): Promise<readonly [string, ...string[]]> {
+    const { disk, files } = this.#platform;
+    const directory = spec.runDirectory;
+    const tables = buildMountTables(spec);
+    const outside = ['sh', `${directory}/outside.sh`] as const;
+    const contents = {
+      fstab: tables.system,
+      'stage/directories': tables.directories,
+      'stage/files': tables.files,
+      'inside.sh': insideScript(spec, tables),
+      'outside.sh': outsideScript(spec),
+      ...(tables.devices.table !== '' && { 'fstab.devices': tables.devices.table }),
+      ...(spec.hasTerminal && { 'terminal.sh': `exec ${quoteAll(inTerminal(outside))}\n` }),
+    };
+    await Promise.all(['layers', 'stage'].map((name) => disk.makeDirectory(`${directory}/${name}`)));
+    await Promise.all(tables.layerLinks.map((layer, i) => files.makeLink(`${directory}/layers/${i}`, layer)));
+    for (const [name, text] of Object.entries(contents)) await writeText(disk, `${directory}/${name}`, text);
+    return spec.hasTerminal ? ['sh', `${directory}/terminal.sh`] : outside;
+  }
+
+  /** Returns the host's PID of the container's first process. */
   async #firstProcess({ terminal }: ContainerPlace, { pid }: KeptProcess): Promise<number | undefined> {
     const outer = terminal === true ? await this.#firstChild(pid) : pid;
     return outer === undefined ? undefined : await this.#firstChild(outer);
   }
 
   async #firstChild(pid: number): Promise<number | undefined> {
-    const text = await this.#readProc(`/proc/${pid}/task/${pid}/children`);
+    const text = await readKernelFile(this.#platform.disk, `/proc/${pid}/task/${pid}/children`);
     const first = text?.split(' ')[0];
     return first === undefined || first === '' ? undefined : Number(first);
   }
+}
 
-  async #readProc(path: string): Promise<string | undefined> {
-    try {
-      const file = await this.#platform.disk.open(path, 'read');
-      return decodeUtf8(await file.read(0, 16 * 1024).finally(() => file.close()));
-    } catch (error) {
-      // ENOENT, or ESRCH when the process ends just now.
-      if (error instanceof DiskError && (error.code === 'ENOENT' || error.code === 'EOTHER'))
-        return undefined;
-      throw error;
-    }
-  }
+function podCgroupOf({ cgroupParent, uid }: PodSandboxConfig): string {
+  return cleanPath(cgroupParent ?? `/kubepods/pod${uid}`);
+}
 
-  /** /etc/hosts, /etc/hostname and /etc/resolv.conf, unless the pod brings its own. */
-  async #networkFiles({ pod, config, ip }: ContainerPlan, runFolder: string, hostname: string) {
-    const { disk } = this.#platform;
-    const dns = pod.dns;
-    const resolver =
-      dns === undefined
-        ? decodeUtf8((await readWhole(disk, '/etc/resolv.conf')) ?? new Uint8Array(0))
-        : [
-            ...dns.servers.map((server) => `nameserver ${server}`),
-            ...(dns.searches.length > 0 ? [`search ${dns.searches.join(' ')}`] : []),
-            ...(dns.options.length > 0 ? [`options ${dns.options.join(' ')}`] : []),
-            '',
-          ].join('\n');
-    const files = {
-      'resolv.conf': resolver,
-      hostname: `${hostname}\n`,
-      hosts: `127.0.0.1\tlocalhost\n::1\tlocalhost\n${ip}\t${hostname}\n`,
-    };
-    const taken = new Set(config.mounts?.map(({ containerPath }) => containerPath));
-    const mounts = [];
-    for (const [name, text] of Object.entries(files)) {
-      const containerPath = `/etc/${name}`;
-      if (taken.has(containerPath)) continue;
-      await this.#write(`${runFolder}/${name}`, text);
-      await this.#platform.files.setAccess(`${runFolder}/${name}`, { mode: 0o644 });
-      mounts.push({ hostPath: `${runFolder}/${name}`, containerPath, readOnly: false, isFolder: false });
-    }
-    return mounts;
-  }
-
-  async #findMount({ hostPath, containerPath, readOnly }: Mount): Promise<ScriptMount> {
-    const { files } = this.#platform;
-    const facts = await files.describe(hostPath);
-    // What is not there `mount` complains of.
-    const path = facts === undefined ? hostPath : await files.resolve(hostPath);
-    return { hostPath: path, isFolder: facts?.type === 'directory', containerPath, readOnly };
-  }
-
-  async #write(path: string, text: string): Promise<void> {
-    // A shell drops it, and then reads other words than were checked.
-    if (text.includes('\0'))
-      throw new RuntimeError('StartFailed', 'a command, a variable or a path of the container holds a NUL');
-    const file = await openEmpty(this.#platform.disk, path);
-    try {
-      await file.write(0, encodeUtf8(text));
-    } finally {
-      await file.close();
-    }
-  }
-
-  async #run(...command: readonly [string, ...string[]]): Promise<void> {
-    const environment = { PATH: this.#options.toolPath };
-    const child = await this.#platform.processes.spawn({
-      command,
-      environment,
-      workingDirectory: '/',
-      output: () => {},
-    });
-    await child.exited;
-  }
+function cgroupOf({ pod, id }: ContainerPlan): string {
+  return `${podCgroupOf(pod)}/${id}`;
 }

@@ -33,6 +33,10 @@ export class ProcessIsolation implements Isolation {
   async prepare(plan: ContainerPlan): Promise<PreparedContainer> {
     const { config, command, workingDirectory, stopSignal } = plan;
     await Promise.resolve();
+    const sysctls = Object.keys(plan.pod.sysctls ?? {});
+    if (sysctls.length > 0) {
+      throw new RuntimeError('Unsupported', `cannot set sysctl ${sysctls.join(', ')}: ${this.description}`);
+    }
     const places = (config.mounts ?? []).map(({ insteadVariable = '', hostPath }) => [
       insteadVariable,
       hostPath,

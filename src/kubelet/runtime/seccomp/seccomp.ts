@@ -2,7 +2,7 @@
  * seccomp/: which system calls a container has (`securityContext.seccompProfile`).
  *
  * Node cannot install a filter, and one holds only for who installs it and what comes after. So the last step before a container's program
- * is a few lines of perl, which Debian always has: they install the filter and become the program. profile.ts reads profiles,
+ * is a few lines of perl (last-step.ts), which Debian always has: they install the filter and become the program. profile.ts reads profiles,
  * default-profile.ts is `RuntimeDefault`, filter.ts writes them for the kernel.
  *
  * Invariant
@@ -17,6 +17,7 @@ import { RuntimeError } from '../runtime.ts';
 import type { ContainerSecurity } from '../runtime.ts';
 import { defaultProfile } from './default-profile.ts';
 import { compileFilter } from './filter.ts';
+import { lastStepArguments } from './last-step.ts';
 import { parseProfile } from './profile.ts';
 import type { SeccompProfile } from './profile.ts';
 import { architectures } from './system-calls.ts';
@@ -62,9 +63,10 @@ export class Seccomp {
       return undefined;
     }
     const filter = { program: allowAll, prctl: must(architecture.callNumbers.get('prctl')) };
-    const { exitCode, said } = await run('perl', ...installing(filter, { isPrivileged: false }), 'true');
+    const perl = ['setpriv', '--no-new-privs', 'perl'] as const;
+    const { exitCode, said } = await run(...perl, ...lastStepArguments({ filter }), 'true');
     if (exitCode === 0) return new Seccomp(platform, architecture, directory);
-    complain(exitCode === 127 ? 'perl is not there, which installs them' : said);
+    complain(exitCode === 127 ? 'perl, which installs the filters, is not installed' : said);
     return undefined;
   }
 
@@ -72,6 +74,11 @@ export class Seccomp {
     this.#platform = platform;
     this.#architecture = architecture;
     this.#directory = directory;
+  }
+
+  /** The number of capset(2) on this machine. */
+  get capset(): number {
+    return must(this.#architecture.callNumbers.get('capset'));
   }
 
   /** Undefined: the container may call all. Rejects with 'InvalidArgument' when its profile cannot be read. */
@@ -95,37 +102,5 @@ export class Seccomp {
   }
 }
 
-export interface FilterInstallation {
-  /** Root of its namespace may install it as it is. Others give up gaining privileges for ever (no-new-privileges): the kernel wants it. */
-  readonly isPrivileged: boolean;
-  /** Variables that are set only now, as `NAME=VALUE`. */
-  readonly late?: readonly string[];
-}
-
-/** Arguments of perl, before the command that is to run with the filter. */
-export function installing(
-  { program, prctl }: SeccompFilter,
-  { isPrivileged, late = [] }: FilterInstallation,
-): readonly string[] {
-  return ['-e', installer, String(prctl), isPrivileged ? '' : '1', program, String(late.length), ...late];
-}
-
 /** One instruction: SECCOMP_RET_ALLOW. */
 const allowAll = '060000000000ff7f';
-
-/**
- * PR_SET_NO_NEW_PRIVS is 38, PR_SET_SECCOMP 22, SECCOMP_MODE_FILTER 2; `struct sock_fprog` is a length and a pointer. Once the filter
- * is there only execve is called, so a profile need not allow more than its program wants. Without PERL_BADLANG=0 perl complains of
- * locales that an image does not have.
- */
-const installer = `
-my ($prctl, $unprivileged, $filter, $late) = splice @ARGV, 0, 4;
-delete $ENV{PERL_BADLANG};
-while ($late-- > 0) { my ($name, $value) = split /=/, shift @ARGV, 2; $ENV{$name} = $value }
-$filter = pack "H*", $filter;
-my $program = pack "S x6 P", length($filter) / 8, $filter;
-syscall($prctl + 0, 38, 1, 0, 0, 0) if $unprivileged;
-syscall($prctl + 0, 22, 2, $program, 0, 0) == 0 or die "no seccomp filter can be installed: $!\n";
-exec { $ARGV[0] } @ARGV;
-print STDERR "cannot execute $ARGV[0]: $!\n";
-exit 127`;

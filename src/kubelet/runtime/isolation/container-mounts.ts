@@ -1,0 +1,205 @@
+/**
+ * The mount tables of a container, in the format of fstab(5), so that one `mount` process makes many mounts.
+ *
+ * Invariants
+ *   M1  Mount options contain no path from outside. Overlay layers are numbered links in the run directory, so
+ *       the options of 127 layers take 400 bytes, and a comma or colon in a path has no effect.
+ *   M2  Before `pivot_root`, no mount target depends on the content of the image. Volumes wait in the stage.
+ *   M3  No mount is shared with the host, except Bidirectional volumes.
+ */
+
+import { cgroupRoot } from './cgroups.ts';
+import { isFileVolume, stagePath, toolsPath } from './container-spec.ts';
+import type { ContainerSpec, Volume } from './container-spec.ts';
+import { devices } from './isolation-base.ts';
+
+export interface MountTables {
+  /** The targets of the links `layers/0`, `layers/1`, ... The system table is mounted from that directory. */
+  readonly layerLinks: readonly string[];
+  /** The root, the kernel's file systems and the staged volumes. */
+  readonly system: string;
+  /** Bind mounts of the host's devices, by their names in /dev. */
+  readonly devices: { readonly names: readonly string[]; readonly table: string };
+  /** These two bind the staged volumes to their places after `pivot_root`. Files come last: they contain no mounts. */
+  readonly directories: string;
+  readonly files: string;
+}
+
+const restricted = ['nosuid', 'nodev', 'noexec'];
+const propagationOptions = { None: 'rprivate', HostToContainer: 'rslave', Bidirectional: 'rshared' };
+
+export function buildMountTables(spec: ContainerSpec): MountTables {
+  const layerLinks: string[] = [];
+  const lowerOption: LowerOption = (layers) => {
+    // overlayfs rejects a directory that occurs twice. The upper occurrence hides the lower one anyway.
+    const numbers = [...new Set(layers)].map((layer) => layerLinks.push(layer) - 1);
+    return [`lowerdir=${numbers.join(':')}`, ...(spec.privileges.hasUserNamespace ? ['userxattr'] : [])];
+  };
+  const system = [
+    ...rootEntries(spec, lowerOption),
+    ...deviceEntries(spec),
+    ...kernelEntries(spec),
+    ...cgroupEntries(spec),
+    ...stageEntries(spec, lowerOption),
+  ];
+  const places = (isFile: boolean): string =>
+    spec.volumes.map((volume, i) => (isFileVolume(volume) === isFile ? placeEntry(volume, i) : '')).join('');
+  return {
+    layerLinks,
+    system: system.join(''),
+    devices: hostDeviceMounts(spec),
+    directories: places(false),
+    files: places(true),
+  };
+}
+
+type LowerOption = (layers: readonly string[]) => readonly string[];
+
+function rootEntries(spec: ContainerSpec, lowerOption: LowerOption): readonly string[] {
+  const { base, root, layers, privileges } = spec;
+  const overlay = (target: string, lower: readonly string[], upper: string): string =>
+    entry(
+      'overlay',
+      target,
+      'overlay',
+      ...lowerOption(lower),
+      `upperdir=../${upper}`,
+      `workdir=../${upper}.work`,
+    );
+  return [
+    overlay(root, [...(layers ?? [base.hostLayer]), base.bottomLayer], 'up'),
+    ...(layers === undefined ? base.hostDirectories : []).map(({ name, hasMounts }, i) =>
+      // A user namespace may not uncover what is below a mount, so such a directory is not copy-on-write.
+      privileges.hasUserNamespace && hasMounts
+        ? entry(`/${name}`, `${root}/${name}`, 'none', 'rbind', 'rprivate')
+        : overlay(`${root}/${name}`, [`/${name}`], `host/${i}`),
+    ),
+  ];
+}
+
+function deviceEntries(spec: ContainerSpec): readonly string[] {
+  const { base, root, pod, shares } = spec;
+  const shm = shares.ipc ? '/dev/shm' : pod?.shmDirectory;
+  // Group 5 is tty. A user namespace, which is the case without pod resources, does not map it.
+  const terminals = ['newinstance', 'ptmxmode=0666', 'mode=0620', ...(pod === undefined ? [] : ['gid=5'])];
+  return [
+    filesystem(spec, '/dev', 'tmpfs', 'nosuid', 'strictatime', 'mode=755', 'size=65536k'),
+    filesystem(spec, '/dev/pts', 'devpts', 'nosuid', 'noexec', ...terminals, 'X-mount.mkdir'),
+    shm === undefined
+      ? entry('shm', `${root}/dev/shm`, 'tmpfs', ...restricted, 'mode=1777', 'size=65536k', 'X-mount.mkdir')
+      : entry(shm, `${root}/dev/shm`, 'none', 'rbind', 'rprivate', 'X-mount.mkdir'),
+    // Only the user namespace that owns an IPC namespace can mount its queues.
+    base.hasMessageQueues && (pod !== undefined || !shares.ipc)
+      ? filesystem(spec, '/dev/mqueue', 'mqueue', ...restricted, 'X-mount.mkdir')
+      : '',
+  ];
+}
+
+function hostDeviceMounts({ base, root, privileges, hasTerminal }: ContainerSpec): MountTables['devices'] {
+  const names = base.deviceNodes === undefined || privileges.hasUserNamespace ? Object.keys(devices) : [];
+  const sources = [
+    ...names.map((name) => [`/dev/${name}`, name] as const),
+    ...(hasTerminal ? [['/proc/self/fd/0', 'console'] as const] : []),
+  ];
+  return {
+    names: sources.map(([, name]) => name),
+    table: sources.map(([source, name]) => bind(source, `${root}/dev/${name}`)).join(''),
+  };
+}
+
+function kernelEntries(spec: ContainerSpec): readonly string[] {
+  const { base, root, shares, privileges, isPrivileged } = spec;
+  const proc = entry('proc', `${root}/proc`, 'proc', ...restricted);
+  if (privileges.hasUserNamespace) {
+    // A user namespace cannot mount these for the host's namespaces. It has no privileges in them either.
+    const bindTree = (path: string): string => entry(path, `${root}${path}`, 'none', 'rbind', 'rprivate');
+    return [shares.pid ? bindTree('/proc') : proc, bindTree('/sys')];
+  }
+  // A new sysfs shows the interfaces of the pod's network namespace.
+  const sys = filesystem(spec, '/sys', 'sysfs', ...restricted, isPrivileged ? 'rw' : 'ro');
+  if (isPrivileged) return [proc, sys];
+  return [
+    proc,
+    sys,
+    ...base.readOnlyPaths.map((path) => bind(`${root}${path}`, `${root}${path}`, 'ro', ...restricted)),
+    ...base.maskedPaths.map(({ path, isDirectory }) =>
+      isDirectory ? filesystem(spec, path, 'tmpfs', 'ro') : bind('/dev/null', `${root}${path}`, 'ro'),
+    ),
+  ];
+}
+
+function cgroupEntries(spec: ContainerSpec): readonly string[] {
+  const { root, cgroup, isPrivileged } = spec;
+  if (cgroup === undefined) return [];
+  const target = `${root}${cgroupRoot}`;
+  const options = [...restricted, isPrivileged ? 'rw' : 'ro'];
+  // Mounting cgroup2 again could change the options of the host's hierarchy, so it is bind-mounted too. A
+  // privileged container has no cgroup namespace and sees all of it, as with containerd.
+  if (cgroup.isUnified && isPrivileged) return [bind(cgroupRoot, target, ...options)];
+  return [
+    cgroup.isUnified ? '' : filesystem(spec, cgroupRoot, 'tmpfs', ...restricted, 'mode=755'),
+    ...cgroup.views.map(({ source, name }) => bind(source, `${target}/${name}`, ...options, 'X-mount.mkdir')),
+  ];
+}
+
+function stageEntries(spec: ContainerSpec, lowerOption: LowerOption): readonly string[] {
+  const { base, root, runDirectory, volumes, privileges } = spec;
+  // A user namespace must keep the other flags of a mount, so the script makes these read-only with a remount.
+  const readOnly = privileges.hasUserNamespace ? [] : ['ro'];
+  return [
+    bind(base.toolsDirectory, `${root}${toolsPath}`, ...readOnly),
+    bind(`${runDirectory}/stage`, `${root}${stagePath}`, ...readOnly),
+    ...volumes.map((volume, i) => {
+      const target = `${root}${stagePath}/${i}`;
+      if ('layers' in volume) {
+        const options = ['ro', 'nosuid', 'nodev'];
+        if (volume.layers.length === 0) return entry('tmpfs', target, 'tmpfs', ...options, 'mode=755');
+        // An overlay without an upper directory needs at least two lower ones.
+        const lower = lowerOption([...volume.layers, base.emptyLayer]);
+        return entry('overlay', target, 'overlay', ...options, ...lower);
+      }
+      const propagation = propagationOptions[volume.propagation ?? 'None'];
+      return entry(
+        volume.hostPath,
+        target,
+        'none',
+        'rbind',
+        propagation,
+        ...(volume.readOnly ? readOnly : []),
+      );
+    }),
+  ];
+}
+
+function placeEntry(volume: Volume, index: number): string {
+  const source = `${stagePath}/${index}${'layers' in volume ? `/${volume.subPath}` : ''}`;
+  return entry(
+    source,
+    volume.containerPath,
+    'none',
+    'rbind',
+    ...(isFileVolume(volume) ? [] : ['X-mount.mkdir']),
+  );
+}
+
+/**
+ * Mounts a new file system. `mount -a` skips a volume if its target has a mount with the same source name, as a
+ * hostPath /sys would. So a file system that a volume covers gets another name.
+ */
+function filesystem(spec: ContainerSpec, path: string, type: string, ...options: readonly string[]): string {
+  const isCovered = spec.volumes.some(({ containerPath }) => containerPath === path);
+  return entry(isCovered ? 'covered' : type, `${spec.root}${path}`, type, ...options);
+}
+
+function bind(source: string, target: string, ...options: readonly string[]): string {
+  return entry(source, target, 'none', 'bind', 'private', ...options);
+}
+
+function entry(source: string, target: string, type: string, ...options: readonly string[]): string {
+  const escape = (field: string): string =>
+    field.replaceAll(
+      /[\\ \t-\r]/g,
+      (character) => `\\${character.charCodeAt(0).toString(8).padStart(3, '0')}`,
+    );
+  return `${[source, target, type, options.join()].map(escape).join(' ')} 0 0\n`;
+}

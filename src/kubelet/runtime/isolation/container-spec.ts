@@ -1,0 +1,67 @@
+import type { Mount } from '../runtime.ts';
+import type { CgroupView, CgroupWrite } from './cgroups.ts';
+import type { IsolationBase } from './isolation-base.ts';
+import type { ImageMount } from './isolation.ts';
+import type { PodResources } from './pod-namespaces.ts';
+import type { Privileges } from './privileges.ts';
+
+/** Everything that the mount tables (container-mounts.ts) and scripts (container-script.ts) are generated from. */
+export interface ContainerSpec {
+  readonly base: IsolationBase;
+  /** Free of symbolic links. */
+  readonly runDirectory: string;
+  /** The empty directory on which the container's root is assembled. */
+  readonly root: string;
+  /** The top layer first. Undefined for image "host". */
+  readonly layers: readonly string[] | undefined;
+  readonly hostname: string;
+  /** The namespaces that the container shares with the host. */
+  readonly shares: { readonly pid: boolean; readonly ipc: boolean };
+  readonly networkPath: string | undefined;
+  /** Undefined in a user namespace: then each container has its own IPC namespace and /dev/shm. */
+  readonly pod: PodResources | undefined;
+  readonly cgroup: ContainerCgroup | undefined;
+  readonly oomScoreAdjust: number | undefined;
+  /** A mount comes after the mounts that contain it. */
+  readonly volumes: readonly Volume[];
+  readonly hasTerminal: boolean;
+  readonly isPrivileged: boolean;
+  readonly readOnlyRoot: boolean;
+  readonly mustNotBeRoot: boolean;
+  readonly privileges: Privileges;
+  /** `user` or `user:group`, as numbers or names. */
+  readonly user: string;
+  readonly supplementalGroups: readonly number[];
+  /** Absolute. */
+  readonly workingDirectory: string;
+  readonly environment: Readonly<Record<string, string>>;
+  readonly command: readonly [string, ...string[]];
+}
+
+interface ContainerCgroup {
+  readonly isUnified: boolean;
+  readonly directories: readonly string[];
+  readonly views: readonly CgroupView[];
+  readonly delegation: readonly CgroupWrite[];
+  readonly limits: readonly CgroupWrite[];
+  readonly cpuQuota: CgroupWrite | undefined;
+}
+
+export interface HostVolume extends Pick<Mount, 'hostPath' | 'containerPath' | 'readOnly' | 'propagation'> {
+  readonly isDirectory: boolean;
+}
+
+export type Volume = HostVolume | ImageMount;
+
+/** Where a container finds the tools that start its processes. Volumes may cover /dev, but not this path. */
+export const toolsPath = '/.drydock';
+/** Where volumes are mounted before `pivot_root`. They are bound to their final places afterwards. */
+export const stagePath = `${toolsPath}/stage`;
+
+export function isFileVolume(volume: Volume): boolean {
+  return 'isDirectory' in volume && !volume.isDirectory;
+}
+
+export function hasBidirectionalVolume({ volumes }: ContainerSpec): boolean {
+  return volumes.some((volume) => 'propagation' in volume && volume.propagation === 'Bidirectional');
+}

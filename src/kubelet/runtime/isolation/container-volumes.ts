@@ -1,0 +1,100 @@
+import { decodeUtf8 } from '../../../base/bytes.ts';
+import type { Platform } from '../../../platform/platform.ts';
+import { readWhole } from '../files.ts';
+import { RuntimeError } from '../runtime.ts';
+import type { Mount } from '../runtime.ts';
+import { toolsPath } from './container-spec.ts';
+import type { HostVolume, Volume } from './container-spec.ts';
+import { writeText } from './host-access.ts';
+import type { ContainerPlan } from './isolation.ts';
+import { findMountOf, readMountTable } from './mount-table.ts';
+
+/** Returns an absolute path without `.`, `..` and empty segments. Like containerd, it does not consider links. */
+export function cleanPath(path: string): string {
+  const names: string[] = [];
+  for (const name of path.split('/')) {
+    if (name === '..') names.pop();
+    else if (name !== '' && name !== '.') names.push(name);
+  }
+  return `/${names.join('/')}`;
+}
+
+/** Returns whether a volume at this path would cover the root, /proc or the tools. */
+export function isReservedPath(containerPath: string): boolean {
+  const path = cleanPath(containerPath);
+  return path === '/' || path === '/proc' || `${path}/`.startsWith(`${toolsPath}/`);
+}
+
+/** Returns all volumes of a container in the order in which they are mounted, and writes its network files. */
+export async function prepareVolumes(
+  platform: Platform,
+  plan: ContainerPlan,
+  runDirectory: string,
+): Promise<readonly Volume[]> {
+  const { workFolder, layers, imageMounts = [], config } = plan;
+  const mounts = [
+    ...(layers === undefined ? [{ hostPath: workFolder, containerPath: workFolder, readOnly: false }] : []),
+    ...(await writeNetworkFiles(platform, plan, runDirectory)),
+    ...(config.mounts ?? []),
+  ];
+  const volumes = [...(await Promise.all(mounts.map((mount) => inspect(platform, mount)))), ...imageMounts];
+  return volumes
+    .map((volume) => ({ ...volume, containerPath: cleanPath(volume.containerPath) }))
+    .toSorted((a, b) => a.containerPath.split('/').length - b.containerPath.split('/').length);
+}
+
+async function inspect({ files, disk }: Platform, mount: Mount): Promise<HostVolume> {
+  const { hostPath, containerPath, readOnly, propagation } = mount;
+  const facts = await files.describe(hostPath);
+  if (facts === undefined)
+    throw new RuntimeError('StartFailed', `cannot mount ${hostPath}: it does not exist`);
+  const volume = {
+    hostPath: await files.resolve(hostPath),
+    containerPath,
+    readOnly,
+    isDirectory: facts.type === 'directory',
+  };
+  if (propagation === undefined) return volume;
+  const source = findMountOf(await readMountTable(disk), volume.hostPath);
+  if (source !== undefined && !source.isShared && !(source.isSlave && propagation === 'HostToContainer')) {
+    throw new RuntimeError(
+      'StartFailed',
+      `cannot mount ${hostPath} with ${propagation} propagation: ${source.path} is not a shared mount; ` +
+        `run "mount --make-rshared ${source.path}" on the node`,
+    );
+  }
+  return { ...volume, propagation };
+}
+
+/** Writes /etc/hosts, /etc/hostname and /etc/resolv.conf, except those that the pod mounts itself. */
+async function writeNetworkFiles(
+  { disk, files }: Platform,
+  { pod, config, ip }: ContainerPlan,
+  runDirectory: string,
+): Promise<readonly Mount[]> {
+  const { dns, hostname = pod.name } = pod;
+  const resolver =
+    dns === undefined
+      ? decodeUtf8((await readWhole(disk, '/etc/resolv.conf')) ?? new Uint8Array(0))
+      : [
+          ...(dns.searches.length > 0 ? [`search ${dns.searches.join(' ')}`] : []),
+          ...dns.servers.map((server) => `nameserver ${server}`),
+          ...(dns.options.length > 0 ? [`options ${dns.options.join(' ')}`] : []),
+          '',
+        ].join('\n');
+  const contents = {
+    'resolv.conf': resolver,
+    hostname: `${hostname}\n`,
+    hosts: `127.0.0.1\tlocalhost\n::1\tlocalhost\n${ip}\t${hostname}\n`,
+  };
+  const taken = new Set(config.mounts?.map(({ containerPath }) => cleanPath(containerPath)));
+  const mounts: Mount[] = [];
+  for (const [name, text] of Object.entries(contents)) {
+    const [hostPath, containerPath] = [`${runDirectory}/${name}`, `/etc/${name}`];
+    if (taken.has(containerPath)) continue;
+    await writeText(disk, hostPath, text);
+    await files.setAccess(hostPath, { mode: 0o644 });
+    mounts.push({ hostPath, containerPath, readOnly: config.security?.readOnlyRoot === true });
+  }
+  return mounts;
+}

@@ -1,0 +1,73 @@
+import type { ProcessSpec } from '../../../platform/processes.ts';
+import type { ExecOptions } from '../runtime.ts';
+import { inTerminal, quote } from '../shell.ts';
+import type { ContainerPlace } from './isolation.ts';
+import { encodeEnvironment, finalSteps, tool } from './privileges.ts';
+import type { Privileges } from './privileges.ts';
+
+/** A running container, as `exec` needs it. */
+export interface ExecTarget {
+  readonly place: ContainerPlace;
+  /** The host's PID of its first process. */
+  readonly pid: number;
+  /** The content of its `identityFile`. */
+  readonly identity: string;
+  readonly cgroupDirectories: readonly string[];
+  readonly privileges: Privileges;
+}
+
+const legacyToolsPath = '/dev/.tools';
+
+/**
+ * Runs `enter` with pipes as its standard streams. Node.js gives a child sockets, which cannot be opened through
+ * /dev/stdout. Each `: |` creates a pipe, and a `cat` relays it. The shell does not wait for the relays, because a
+ * background process of the command may keep a pipe open. Its own messages, such as "Killed", are discarded.
+ */
+const withPipes = `exec 3<&0 7>&2 2>/dev/null
+{ cat <&3 3<&- 7>&- & } | {
+  exec 3<&0
+  : | {
+    exec 4>/proc/self/fd/0 6<&0
+    cat <&6 3<&- 4>&- 7>&- &
+    : | {
+      exec 5>/proc/self/fd/0 6<&0
+      cat <&6 >&7 3<&- 4>&- 5>&- &
+      exec <&3 >&4 2>&5 3<&- 4>&- 5>&- 6<&- 7>&-
+      enter "$@"
+    }
+  }
+}`;
+
+/** Returns the host command that runs a program in a container, with the privileges of its first process. */
+export function buildExecCommand(
+  { place, pid, identity, cgroupDirectories, privileges }: ExecTarget,
+  { command, terminal }: Pick<ExecOptions, 'command' | 'terminal'>,
+): Pick<ProcessSpec, 'command' | 'environment'> {
+  const [ids = '', home = ''] = identity.split('\n');
+  const [uid = '', gid = '', groups = ''] = ids.split(' ');
+  const { toolsPath = legacyToolsPath, workingDirectory } = place;
+  const variables = Object.entries({
+    ...(home !== '' && { HOME: home }),
+    ...(terminal && { TERM: 'xterm' }),
+    ...place.environment,
+  });
+  // nsenter is not given --root, because the container could have moved its first process to tools of its own with
+  // chroot. It is not given --wdns either, which util-linux has only from 2.38.
+  const script = `uid=${quote(uid)} gid=${quote(gid)} groups=${quote(groups)}
+enter() {
+  umask 022
+  namespaces=
+  for name in user uts ipc net pid cgroup; do
+    [ /proc/self/ns/$name -ef /proc/${pid}/ns/$name ] || namespaces="$namespaces --$name"
+  done
+  [ "$uid" = 0 ] || chown "+$uid" /proc/self/fd/0 /proc/self/fd/1 /proc/self/fd/2 || exit 125
+  { read -r score </proc/${pid}/oom_score_adj && echo "$score" >/proc/self/oom_score_adj; } 2>/dev/null
+${cgroupDirectories.map((directory) => `  echo 0 >${quote(`${directory}/cgroup.procs`)} || exit 125\n`).join('')}\
+  exec nsenter --target=${pid} --preserve-credentials --mount $namespaces \\
+    ${tool(toolsPath, 'env')} -C ${quote(workingDirectory)} \\
+    ${finalSteps(privileges, toolsPath, variables.length, command[0])} "$@"
+}
+${terminal ? 'enter "$@"' : withPipes}`;
+  const shell = ['/bin/sh', '-c', script, 'drydock-exec', ...command] as const;
+  return { command: terminal ? inTerminal(shell) : shell, environment: encodeEnvironment(variables) };
+}

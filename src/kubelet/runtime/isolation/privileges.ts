@@ -1,0 +1,75 @@
+/**
+ * The last steps before a container's command, the same for its first process and for `exec`: drop privileges,
+ * install the seccomp filter, set the environment.
+ *
+ * The container's variables reach these steps as `E0=NAME=VALUE`, `E1=...`. Under those names they cannot affect the
+ * tools that still have the host's privileges (invariant I2), and they do not appear in any list of processes.
+ */
+
+import { lastStepArguments } from '../seccomp/last-step.ts';
+import type { SeccompFilter } from '../seccomp/seccomp.ts';
+import { quoteAll } from '../shell.ts';
+
+export interface Privileges {
+  /** In a user namespace there is only one user. */
+  readonly hasUserNamespace: boolean;
+  /** In the syntax of setpriv. */
+  readonly boundingSet: string;
+  readonly noNewPrivileges: boolean;
+  readonly filter: SeccompFilter | undefined;
+  /** The number of capset(2). Undefined if perl, which calls it, is unavailable. */
+  readonly capset: number | undefined;
+}
+
+/** Returns the shell words that run a tool inside a container with its own loader and libraries. */
+export function tool(toolsPath: string, name: string): string {
+  return `${toolsPath}/ld.so --library-path ${toolsPath} ${toolsPath}/${name}`;
+}
+
+/** Later entries override earlier ones with the same name. */
+export function encodeEnvironment(variables: readonly (readonly [string, string])[]): Record<string, string> {
+  return Object.fromEntries(variables.map(([name, value], i) => [`E${i}`, `${name}=${value}`]));
+}
+
+/**
+ * Returns the shell words that precede `program` and its arguments. They use the variables uid, gid and groups.
+ *
+ * Installing a filter requires either CAP_SYS_ADMIN or no_new_privs. So it comes last if no_new_privs is set, and
+ * otherwise first. In the second case the profile must allow the calls of setpriv, as it must allow those of runc.
+ */
+export function finalSteps(
+  privileges: Privileges,
+  toolsPath: string,
+  variableCount: number,
+  program: string,
+): string {
+  const { hasUserNamespace, boundingSet, noNewPrivileges, filter } = privileges;
+  // With no_new_privs, file capabilities apply only if the previous program had them as permitted capabilities, as
+  // runc does. Ambient capabilities carry them to the last step, which clears the ambient set again.
+  const capset =
+    noNewPrivileges && !hasUserNamespace && boundingSet.startsWith('-all,') ? privileges.capset : undefined;
+  const setpriv = [
+    tool(toolsPath, 'setpriv'),
+    ...(hasUserNamespace ? [] : ['--reuid="$uid" --regid="$gid" --groups="$groups"']),
+    quoteAll([
+      ...(noNewPrivileges ? ['--no-new-privs'] : []),
+      `--bounding-set=${boundingSet}`,
+      ...(capset === undefined
+        ? ['--inh-caps=-all']
+        : [`--inh-caps=${boundingSet}`, `--ambient-caps=${boundingSet}`]),
+    ]),
+  ];
+  const perl = (options: Parameters<typeof lastStepArguments>[0]): string =>
+    `${tool(toolsPath, 'perl')} ${quoteAll(lastStepArguments(options))}`;
+  if (noNewPrivileges && (filter !== undefined || capset !== undefined)) {
+    return [...setpriv, perl({ filter, capset, variableCount })].join(' ');
+  }
+  const references = Array.from({ length: variableCount }, (_unused, i) => `\${E${i}}`);
+  return [
+    ...(filter === undefined ? [] : [perl({ filter })]),
+    ...setpriv,
+    `${tool(toolsPath, 'env')} ${quoteAll(['-S', ['-i', '--', ...references].join(' ')])}`,
+    // env would take a program whose name contains `=` for a variable.
+    ...(program.includes('=') ? [`${tool(toolsPath, 'setpriv')} --`] : []),
+  ].join(' ');
+}

@@ -1,0 +1,39 @@
+import type { SeccompFilter } from './seccomp.ts';
+
+interface LastStep {
+  /** Installing it requires CAP_SYS_ADMIN or no_new_privs. */
+  readonly filter: SeccompFilter | undefined;
+  /** The number of capset(2). If set, only the permitted capabilities are kept. */
+  readonly capset?: number | undefined;
+  /** If set, the environment is replaced by the values (`NAME=VALUE`) of that many variables E0, E1, ... */
+  readonly variableCount?: number;
+}
+
+/** Returns the arguments of perl that precede the command. perl makes the system calls that a shell cannot. */
+export function lastStepArguments({ filter, capset, variableCount }: LastStep): readonly string[] {
+  const values = [filter?.prctl, filter?.program, capset, variableCount];
+  return ['-e', program, '--', ...values.map((value) => String(value ?? ''))];
+}
+
+/**
+ * capget(2) is the call before capset(2), and 0x20080522 is the version of their structures. PR_SET_SECCOMP is 22
+ * and SECCOMP_MODE_FILTER is 2. `struct sock_fprog` is a length and a pointer. Only execve is called once the filter
+ * is installed, so a profile does not need to allow more than its program uses.
+ */
+const program = `
+my ($prctl, $filter, $capset, $count) = splice @ARGV, 0, 4;
+%ENV = map { split /=/, $ENV{"E$_"}, 2 } 0 .. $count - 1 if length $count;
+if (length $capset) {
+  my ($header, $sets) = (pack("L l", 0x20080522, 0), "\\0" x 24);
+  syscall($capset - 1, $header, $sets) == 0 or die "cannot read capabilities: $!\\n";
+  $sets = pack "x4 L x8 L x4", unpack "x4 L x8 L x4", $sets;
+  syscall($capset + 0, $header, $sets) == 0 or die "cannot drop capabilities: $!\\n";
+}
+if (length $filter) {
+  $filter = pack "H*", $filter;
+  my $program = pack "S x6 P", length($filter) / 8, $filter;
+  syscall($prctl + 0, 22, 2, $program, 0, 0) == 0 or die "cannot install the seccomp filter: $!\\n";
+}
+exec { $ARGV[0] } @ARGV;
+print STDERR "cannot execute $ARGV[0]: $!\\n";
+exit 127`;
