@@ -83,6 +83,8 @@ export class ContainerLog {
   #taking: Promise<void> | undefined;
   #released = false;
   #isEnding = false;
+  /** True once `close` has read all output. A later read would open files that nothing closes. */
+  #isDrained = false;
   #closed = false;
 
   /** Of a program that has just been launched. */
@@ -102,9 +104,15 @@ export class ContainerLog {
     const isRotated = stored.rotation !== undefined && stored.rotation <= rotations;
     const file = await openIfThere(disk, `${directory}/${name}`, 'update');
     if (file === undefined) return new ContainerLog(options, { ...stored, logBytes: 0, rotations });
-    const counted = await recountLog(file, isRotated ? 0 : stored.logBytes);
-    // The last line may be torn.
-    await file.truncate(counted.endBytes);
+    let counted: Awaited<ReturnType<typeof recountLog>>;
+    try {
+      counted = await recountLog(file, isRotated ? 0 : stored.logBytes);
+      // The last line may be torn.
+      await file.truncate(counted.endBytes);
+    } catch (error) {
+      await file.close();
+      throw error;
+    }
     const [stdout, stderr] = streams.map((stream) => advance(stored[stream], counted[stream]));
     return new ContainerLog(options, {
       file,
@@ -123,7 +131,9 @@ export class ContainerLog {
     this.#positions = { stdout: state.stdout, stderr: state.stderr };
     const { lineBytesMax } = options.bounds;
     this.#splitters = { stdout: new LineSplitter(lineBytesMax), stderr: new LineSplitter(lineBytesMax) };
-    options.program.onOutput(() => void this.#take());
+    options.program.onOutput(() => {
+      if (!this.#isDrained) void this.#take();
+    });
   }
 
   /** How often the file was begun anew. */
@@ -146,10 +156,13 @@ export class ContainerLog {
     this.#isEnding = true;
     this.tap.end();
     await this.#take();
+    this.#isDrained = true;
+    await this.#taking;
     if (this.#released) return;
+    // A last line without a newline is a partial entry, so that readers get exactly the bytes that were written.
     const last = streams.flatMap((stream) => {
       const piece = this.#splitters[stream].finish();
-      return piece === undefined ? [] : [{ stream, pieces: [{ content: piece, partial: false }] }];
+      return piece === undefined ? [] : [{ stream, pieces: [{ content: piece, partial: true }] }];
     });
     for (const { stream, pieces } of last) await this.#write(stream, pieces);
     await this.#file?.close();

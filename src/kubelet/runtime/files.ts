@@ -45,7 +45,12 @@ export async function openEmpty(disk: Disk, path: string): Promise<DiskFile> {
     if (!(error instanceof DiskError) || error.code !== 'EEXIST') throw error;
   }
   const file = await disk.open(path, 'update');
-  await file.truncate(0);
+  try {
+    await file.truncate(0);
+  } catch (error) {
+    await file.close();
+    throw error;
+  }
   return file;
 }
 

@@ -75,7 +75,7 @@ export class LineSplitter {
     return pieces;
   }
 
-  /** What came after the last line's end, as a whole line. */
+  /** Returns what came after the last newline. */
   finish(): Uint8Array | undefined {
     const rest = this.#rest;
     this.#rest = new Uint8Array(0);
