@@ -406,6 +406,8 @@ export interface ContainerStatus {
   readonly containerID?: string;
   /** What it has now; the spec says what it shall have. */
   readonly resources?: { readonly requests?: ResourceList; readonly limits?: ResourceList };
+  /** The requests that the node has granted to the container. */
+  readonly allocatedResources?: ResourceList;
 }
 
 export interface PodStatus {

@@ -1,11 +1,25 @@
 import type { LifecycleHandler } from '../api/types.ts';
-import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
+import { containFailure } from './failures.ts';
 import { getStatus } from './probe.ts';
 import type { ProbedContainer } from './probe.ts';
 
 /** Does what a container wants done after its start or before its end. Resolves with what went wrong, or undefined. */
 export async function runHook(
+  platform: Platform,
+  handler: LifecycleHandler,
+  hooked: ProbedContainer,
+  timeoutMillis: number,
+): Promise<string | undefined> {
+  try {
+    return await runHandler(platform, handler, hooked, timeoutMillis);
+  } catch (error) {
+    // The hook counts as failed, so that the container can still be stopped.
+    return containFailure(platform, 'pod-sync', error, { container: hooked.container.name });
+  }
+}
+
+async function runHandler(
   platform: Platform,
   { exec, httpGet, sleep }: LifecycleHandler,
   hooked: ProbedContainer,
@@ -16,14 +30,9 @@ export async function runHook(
     return undefined;
   }
   if (httpGet !== undefined) {
-    try {
-      // Whatever the answer is: it was told.
-      const status = await getStatus(platform, httpGet, hooked, timeoutMillis);
-      return status === undefined ? `container has no port named ${httpGet.port}` : undefined;
-    } catch (error) {
-      if (!(error instanceof NetworkError)) throw error;
-      return error.message;
-    }
+    // Any response counts as success, because the container has received the request.
+    const status = await getStatus(platform, httpGet, hooked, timeoutMillis);
+    return status === undefined ? `container has no port named ${httpGet.port}` : undefined;
   }
   const [program, ...args] = exec?.command ?? [];
   if (program === undefined)

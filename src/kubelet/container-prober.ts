@@ -1,5 +1,6 @@
 import type { Probe } from '../api/types.ts';
 import type { Platform } from '../platform/platform.ts';
+import { containFailure } from './failures.ts';
 import { probeTiming, ProbeVerdict, runProbe, type ProbedContainer, type ProbeOutcome } from './probe.ts';
 
 type ProbeKind = 'Startup' | 'Readiness' | 'Liveness';
@@ -86,6 +87,19 @@ export class ContainerProber {
     else known.count++;
   }
 
+  /** An exception makes the outcome unknown, so that a bug in the kubelet does not restart a healthy container. */
+  async #probe(kind: ProbeKind, probe: Probe): ReturnType<typeof runProbe> {
+    try {
+      return await runProbe(this.#platform, probe, this.#probed);
+    } catch (error) {
+      const fields = { task: `${kind} probe`, container: this.#probed.container.name };
+      return {
+        outcome: 'unknown',
+        message: containFailure(this.#platform, 'background-task', error, fields),
+      };
+    }
+  }
+
   async #loop(kind: ProbeKind, probe: Probe, verdicts: readonly ProbeVerdict[]): Promise<void> {
     const { clock } = this.#platform;
     const { initialDelayMillis, periodMillis } = probeTiming(probe);
@@ -94,7 +108,7 @@ export class ContainerProber {
     const delayMillis = Math.max(0, this.#bornAtMillis + initialDelayMillis - clock.monotonicMillis());
     if (!(await clock.sleep(delayMillis, signal))) return;
     do {
-      const { outcome, message } = await runProbe(this.#platform, probe, this.#probed);
+      const { outcome, message } = await this.#probe(kind, probe);
       if (signal.aborted) return;
       if (outcome !== 'success' && outcome !== before) this.#news.failed(kind, message);
       before = outcome;

@@ -51,6 +51,11 @@ export class ContainerResizer {
     return { actual, condition };
   }
 
+  /** Records what a container was created with, so that a resize during its start is not missed. */
+  created(containerId: string, { resources = {} }: Container): void {
+    this.#actual.set(containerId, resources);
+  }
+
   forget(containerId: string): void {
     this.#actual.delete(containerId);
     this.outgrown.delete(containerId);

@@ -1,5 +1,6 @@
 import { quantityMilliValue, quantityValue, mustParseQuantity } from '../api/quantity.ts';
 import type { Container, Pod, ResourceList } from '../api/types.ts';
+import { uidSegmentOf } from './pod-paths.ts';
 import { qosClassOf } from './pod-status.ts';
 import type { ContainerResources } from './runtime/runtime.ts';
 
@@ -47,7 +48,7 @@ function oomScoreOf(pod: Pod, requestBytes: number, capacity: ResourceList): num
 export function cgroupParentOf(pod: Pod): string {
   const qosClass = qosClassOf(pod);
   const folder = qosClass === 'Guaranteed' ? '' : `/${qosClass.toLowerCase()}`;
-  return `/kubepods${folder}/pod${pod.metadata.uid}`;
+  return `/kubepods${folder}/pod${uidSegmentOf(pod)}`;
 }
 
 function milliOf(amount: string | undefined): number | undefined {

@@ -1,11 +1,13 @@
-import type { Container, Pod } from '../api/types.ts';
+import type { Container, Pod, Secret } from '../api/types.ts';
 import { runInContainer } from './container-command.ts';
 import { runHook } from './container-hooks.ts';
+import type { ContainerResizer } from './container-resizer.ts';
 import { containerResourcesOf } from './container-resources.ts';
 import { containerSecurityOf } from './container-security.ts';
 import type { ContainerStarts } from './container-starts.ts';
-import { problemOf } from './failures.ts';
+import { containFailure, problemOf } from './failures.ts';
 import { ImagePuller, pullSecretsOf } from './image-puller.ts';
+import type { ImageRequest } from './image-puller.ts';
 import { latestAttempts } from './pod-actions.ts';
 import { expandVariables, resolveEnvironment, serviceEnvironment, sourcesOf } from './pod-environment.ts';
 import type { PodEvents } from './pod-events.ts';
@@ -16,12 +18,15 @@ import { RuntimeError } from './runtime/runtime.ts';
 import type { ContainerConfig, PodSandbox, RuntimeContainer } from './runtime/runtime.ts';
 import { unsupportedBy } from './unsupported.ts';
 import type { PodVolumes } from './volumes/pod-volumes.ts';
+import type { VolumeImages } from './volumes/volume-images.ts';
 
 /** Parts of one pod that its containers are made of. */
 export interface StarterParts {
   readonly starts: ContainerStarts;
   readonly objects: PodObjects;
   readonly volumes: PodVolumes;
+  readonly volumeImages: VolumeImages;
+  readonly resizer: ContainerResizer;
   readonly files: PodFiles;
   readonly events: PodEvents;
   /** A container that was beginning has begun, or failed to. */
@@ -67,8 +72,9 @@ export class ContainerStarter {
     const { runtime } = this.#context;
     const { starts, events } = this.#parts;
     const { name } = container;
-    if (!(await this.#pullImage(pod, container))) return;
-    const config = await this.#configOf(pod, container, attempt, place);
+    const imageRefs = await this.#pullImages(pod, container);
+    if (imageRefs === undefined) return;
+    const config = await this.#configOf(pod, container, attempt, place, imageRefs);
     if (typeof config === 'string') return this.#refuse(name, 'CreateContainerConfigError', config);
     let id: string;
     try {
@@ -77,6 +83,7 @@ export class ContainerStarter {
       if (!(error instanceof RuntimeError)) throw error;
       return this.#refuse(name, 'CreateContainerError', error.message);
     }
+    this.#parts.resizer.created(id, container);
     starts.release(name);
     const last = latestAttempts(before).get(name);
     if (last?.state === 'Exited') starts.restarted(last);
@@ -110,7 +117,9 @@ export class ContainerStarter {
       try {
         await runtime.stopContainer(id, (pod.spec.terminationGracePeriodSeconds ?? 30) * 1000);
       } catch (error) {
-        logger.warn('container without its postStart hook not stopped', { problem: problemOf(error) });
+        logger.warn('container without its postStart hook not stopped', {
+          problem: containFailure(platform, 'pod-sync', error, { container: container.name }),
+        });
       }
     }
     this.#beginning.delete(id);
@@ -122,16 +131,44 @@ export class ContainerStarter {
     this.#parts.starts.hold(name, reason, message, this.#context.timing.podSyncRetryMillis);
   }
 
-  async #pullImage(pod: Pod, container: Container): Promise<boolean> {
-    const { starts, objects, events } = this.#parts;
-    const secrets = [];
+  /**
+   * Pulls the container's image and those of its image volumes. Returns the references of the latter by volume
+   * name, or undefined if the container has to wait.
+   */
+  async #pullImages(pod: Pod, container: Container): Promise<ReadonlyMap<string, string> | undefined> {
+    const { objects, events, volumes, volumeImages } = this.#parts;
+    const secrets: Secret[] = [];
     for (const name of pullSecretsOf(pod)) {
       const secret = await objects.secret(name);
       if (secret !== undefined) secrets.push(secret);
       else events.tell('Warning', 'FailedToRetrieveImagePullSecret', `secret "${name}" not found`);
     }
-    const pulled = await this.#puller.pull(container, secrets);
-    if (pulled.ok) return true;
+    if ((await this.#pull(container, container, secrets)) === undefined) return undefined;
+    const imageRefs = new Map<string, string>();
+    for (const [volume, { reference, pullPolicy }] of volumes.imagesOf(container)) {
+      const name = `${container.name}.${volume}`;
+      const request = {
+        name,
+        image: reference,
+        ...(pullPolicy !== undefined && { imagePullPolicy: pullPolicy }),
+      };
+      const imageRef = await this.#pull(container, request, secrets);
+      if (imageRef === undefined) return undefined;
+      await volumeImages.record(name, imageRef);
+      imageRefs.set(volume, imageRef);
+    }
+    return imageRefs;
+  }
+
+  /** Returns the image's reference, or holds `container` back and returns undefined. */
+  async #pull(
+    container: Container,
+    request: ImageRequest,
+    secrets: readonly Secret[],
+  ): Promise<string | undefined> {
+    const { starts, events } = this.#parts;
+    const pulled = await this.#puller.pull(request, secrets);
+    if (pulled.ok) return pulled.value;
     const { reason, message, delayMillis } = pulled.error;
     const isFirst = reason !== 'ImagePullBackOff';
     events.tell(
@@ -140,7 +177,7 @@ export class ContainerStarter {
       isFirst ? `Error: ${reason}: ${message}` : message,
     );
     starts.hold(container.name, reason, message, delayMillis);
-    return false;
+    return undefined;
   }
 
   /** All that the runtime needs to know, or why the container cannot be made. */
@@ -149,6 +186,7 @@ export class ContainerStarter {
     container: Container,
     attempt: number,
     { podIPs }: PodPlace,
+    imageRefs: ReadonlyMap<string, string>,
   ): Promise<ContainerConfig | string> {
     const { volumes, files } = this.#parts;
     const refused = unsupportedBy(pod);
@@ -161,7 +199,7 @@ export class ContainerStarter {
       words.map((word) => expandVariables(word, environment.value));
     let mounts: ContainerConfig['mounts'];
     try {
-      const own = await volumes.mountsOf(container, environment.value);
+      const own = await volumes.mountsOf(container, environment.value, imageRefs);
       mounts = [...own, ...(await files.mountsFor(pod, container, attempt, podIPs))];
     } catch (error) {
       return `failed to prepare mounts for container "${container.name}": ${problemOf(error)}`;

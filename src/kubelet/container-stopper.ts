@@ -4,7 +4,7 @@ import type { Timer } from '../platform/clock.ts';
 import type { Platform } from '../platform/platform.ts';
 import { runInContainer } from './container-command.ts';
 import { runHook } from './container-hooks.ts';
-import { problemOf } from './failures.ts';
+import { containFailure } from './failures.ts';
 import type { PodAction } from './pod-actions.ts';
 import type { PodEvents } from './pod-events.ts';
 import type { Runtime } from './runtime/runtime.ts';
@@ -72,9 +72,9 @@ export class ContainerStopper {
     stopping: Stopping,
   ): Promise<void> {
     const { clock, logger } = this.#platform;
-    const container = allContainers(pod.spec).find((each) => each.name === name);
-    const hook = container?.lifecycle?.preStop;
     try {
+      const container = allContainers(pod.spec).find((each) => each.name === name);
+      const hook = container?.lifecycle?.preStop;
       if (container !== undefined && hook !== undefined) {
         const hooked = {
           container,
@@ -98,7 +98,8 @@ export class ContainerStopper {
       stopping.hurry = () => void this.#signal(id, leftMillis());
       await this.#runtime.stopContainer(id, leftMillis());
     } catch (error) {
-      logger.warn('container not stopped, will try again', { container: name, problem: problemOf(error) });
+      const problem = containFailure(this.#platform, 'pod-sync', error, { container: name });
+      logger.warn('container not stopped, will try again', { container: name, problem });
       this.#stopping.delete(id);
     }
   }
@@ -107,7 +108,8 @@ export class ContainerStopper {
     try {
       await this.#runtime.stopContainer(id, graceMillis);
     } catch (error) {
-      this.#platform.logger.warn('grace not shortened', { problem: problemOf(error) });
+      const problem = containFailure(this.#platform, 'pod-sync', error, { containerId: id });
+      this.#platform.logger.warn('grace not shortened', { problem });
     }
   }
 

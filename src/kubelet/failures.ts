@@ -1,22 +1,40 @@
 import { ApiError } from '../api/status.ts';
+import type { ContainmentSite } from '../platform/containment.ts';
 import { DiskError, NetworkError, ProcessError } from '../platform/errors.ts';
+import type { LogFields } from '../platform/logger.ts';
+import type { Platform } from '../platform/platform.ts';
 import { RuntimeError } from './runtime/runtime.ts';
 import { VolumeError } from './volumes/volume.ts';
 
-/**
- * The text of a failure that the world may cause. Anything else is a bug of ours and is thrown again, so
- * that no retry loop hides it.
- */
-export function problemOf(error: unknown): string {
-  if (
+/** Whether the environment can cause `error`. Any other exception is a bug. */
+export function isExpectedFailure(error: unknown): error is Error {
+  return (
     error instanceof ApiError ||
     error instanceof NetworkError ||
     error instanceof DiskError ||
     error instanceof ProcessError ||
     error instanceof RuntimeError ||
     error instanceof VolumeError
-  ) {
-    return error.message;
-  }
+  );
+}
+
+/** Returns the message of an expected failure. Rethrows a bug, which the enclosing unit of work contains. */
+export function problemOf(error: unknown): string {
+  if (isExpectedFailure(error)) return error.message;
   throw error;
+}
+
+/**
+ * Returns the message of any failure, for the outermost `catch` of a loop, task or request. A bug goes to
+ * `containment` first, which rethrows it in simulations and tests.
+ */
+export function containFailure(
+  { containment }: Pick<Platform, 'containment'>,
+  site: ContainmentSite,
+  error: unknown,
+  fields: LogFields,
+): string {
+  if (isExpectedFailure(error)) return error.message;
+  containment.contain(site, error, fields);
+  return 'internal error in the kubelet, see its log';
 }

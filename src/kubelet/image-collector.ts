@@ -1,5 +1,5 @@
 import type { Platform } from '../platform/platform.ts';
-import { problemOf } from './failures.ts';
+import { containFailure } from './failures.ts';
 import type { Runtime, RuntimeImage } from './runtime/runtime.ts';
 
 /** The real kubelet's: above `high` of the disk, images go until `low` is reached; none that came in the last two minutes. */
@@ -8,14 +8,21 @@ const lowPart = 0.8;
 const ageMillisMin = 120_000;
 const imageCheckMillis = 300_000;
 
-/** Removes images that no container uses when their disk fills up, the longest unused first. */
+/** Removes images that no container or image volume uses when their disk fills up, the longest unused first. */
 export class ImageCollector {
   readonly #platform: Platform;
   readonly #runtime: Runtime;
+  readonly #volumeImages: () => Promise<readonly string[]>;
   /** Monotonic time at which each was used last, or seen first, by id. */
   readonly #usedAtMillis = new Map<string, number>();
 
-  constructor(platform: Platform, runtime: Runtime) {
+  /** `volumeImages` returns the references of the images that pods use as volumes. */
+  constructor(
+    platform: Platform,
+    runtime: Runtime,
+    volumeImages = (): Promise<readonly string[]> => Promise.resolve([]),
+  ) {
+    this.#volumeImages = volumeImages;
     this.#platform = platform;
     this.#runtime = runtime;
   }
@@ -26,7 +33,10 @@ export class ImageCollector {
       try {
         await this.collect();
       } catch (error) {
-        logger.warn('unused images not removed, will try again', { problem: problemOf(error) });
+        const problem = containFailure(this.#platform, 'background-task', error, {
+          task: 'image collection',
+        });
+        logger.warn('unused images not removed, will try again', { problem });
       }
     } while (await clock.sleep(imageCheckMillis, signal));
   }
@@ -55,7 +65,10 @@ export class ImageCollector {
   async #unused(): Promise<readonly RuntimeImage[]> {
     const nowMillis = this.#platform.clock.monotonicMillis();
     const containers = await this.#runtime.listContainers();
-    const used = new Set(containers.flatMap(({ image, imageRef }) => [image, imageRef]));
+    const used = new Set([
+      ...containers.flatMap(({ image, imageRef }) => [image, imageRef]),
+      ...(await this.#volumeImages()),
+    ]);
     const images = await this.#runtime.listImages();
     const unused = images.filter(({ id, tags, digests, pinned }) => {
       const isUsed = pinned || [id, ...tags, ...digests].some((name) => used.has(name));

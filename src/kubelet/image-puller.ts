@@ -9,6 +9,8 @@ import type { Waiting } from './pod-status.ts';
 import { RuntimeError } from './runtime/runtime.ts';
 import type { RegistryCredentials, Runtime } from './runtime/runtime.ts';
 
+export type ImageRequest = Pick<Container, 'name' | 'image' | 'imagePullPolicy'>;
+
 /** Why there is no image yet, and when to try again. */
 export interface PullFailure extends Waiting {
   readonly delayMillis: number;
@@ -22,7 +24,7 @@ const imageShape =
 export class ImagePuller {
   readonly #runtime: Runtime;
   readonly #timing: KubeletTiming;
-  /** By container. */
+  /** The last backoff delay, by `ImageRequest.name`. */
   readonly #delays = new Map<string, number>();
 
   constructor(runtime: Runtime, timing: KubeletTiming) {
@@ -30,11 +32,11 @@ export class ImagePuller {
     this.#timing = timing;
   }
 
-  /** `secrets`: those that the pod pulls with. */
+  /** Returns the runtime's reference to the image. `name` identifies the container or volume, for the backoff. */
   async pull(
-    { name, image, imagePullPolicy }: Container,
+    { name, image, imagePullPolicy }: ImageRequest,
     secrets: readonly Secret[],
-  ): Promise<Result<void, PullFailure>> {
+  ): Promise<Result<string, PullFailure>> {
     const { imagePullBackoffMillis, imagePullBackoffMaxMillis } = this.#timing;
     if (!imageShape.test(image) || /[A-Z]/.test(pathOf(image))) {
       const message = `Failed to apply default image tag "${image}": couldn't parse image name "${image}": invalid reference format`;
@@ -43,13 +45,13 @@ export class ImagePuller {
     const policy = imagePullPolicy ?? defaultPolicy(image);
     const credentials = credentialsFor(image, secrets);
     try {
-      await this.#runtime.pullImage(image, {
+      const imageRef = await this.#runtime.pullImage(image, {
         ...(policy === 'Always' && { always: true }),
         ...(policy === 'Never' && { never: true }),
         ...(credentials !== undefined && { credentials }),
       });
       this.#delays.delete(name);
-      return ok(undefined);
+      return ok(imageRef);
     } catch (error) {
       if (!(error instanceof RuntimeError)) throw error;
       if (policy === 'Never') {

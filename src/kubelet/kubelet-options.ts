@@ -20,6 +20,8 @@ export interface KubeletOptions {
   readonly tls: 'mutual' | 'none';
   /** The block that pods get their addresses from; on one machine a part of 127.0.0.0/8. */
   readonly podCidr: string;
+  /** Whether the kubelet creates its Node and sets `spec.podCIDR`. If false, the caller does both. Defaults to true. */
+  readonly registerNode?: boolean;
   /** Absolute. */
   readonly dataDirectory: string;
   /** Where what must not reach a disk is: a tmpfs. Default: a folder in `dataDirectory`. */

@@ -23,6 +23,7 @@ import { createInformer } from '../client/shared-informer.ts';
 import type { Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
 import { Evictor } from './eviction/evictor.ts';
+import { containFailure } from './failures.ts';
 import { ImageCollector } from './image-collector.ts';
 import type { KubeletOptions } from './kubelet-options.ts';
 import { NodeLease } from './node-lease.ts';
@@ -41,6 +42,8 @@ import { configurationOf } from './server/configuration.ts';
 import { KubeletServer } from './server/kubelet-server.ts';
 import { joinedLister, StaticPods } from './static-pods.ts';
 import { TaskScope } from './task-scope.ts';
+import { removePodDirectory } from './volumes/removal.ts';
+import { listVolumeImages } from './volumes/volume-images.ts';
 
 const defaultProgramPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
@@ -124,7 +127,9 @@ export class Kubelet {
     scope.add((ended) => nodeInformer.run(ended));
     scope.add((ended) => serviceInformer.run(ended));
     scope.add((ended) => events.run(ended));
-    scope.add((ended) => new ImageCollector(this.#platform, runtime).run(ended));
+    const volumeImages = (): Promise<readonly string[]> =>
+      listVolumeImages(this.#platform.disk, this.#directories.disk);
+    scope.add((ended) => new ImageCollector(this.#platform, runtime, volumeImages).run(ended));
     scope.add((ended) => registrar.run(ended));
     scope.add((ended) => new NodeLease(this.#platform, this.#options).run(ended));
     const context: PodWorkerContext = {
@@ -145,6 +150,7 @@ export class Kubelet {
     };
     const workers = new PodWorkers(context, scope);
     server.probedPods = () => workers.list();
+    server.emptyDirsOf = (uid) => workers.get(uid)?.scratch() ?? [];
     const unsubscribe = runtime.subscribe((podUid) => workers.wake(podUid));
     const { eviction: policy, machineUsage, dataDirectory: directory } = this.#options;
     if (policy !== undefined) {
@@ -164,12 +170,17 @@ export class Kubelet {
       scope.add((ended) => evictor.run(ended));
     }
     const stop = async (): Promise<void> => {
-      if ((await this.#options.isMachineStopping?.()) === true) {
+      try {
+        if ((await this.#options.isMachineStopping?.()) !== true) return;
         registrar.conditions = () => [shuttingDown];
         registrar.notify();
         await endAllPods(this.#platform, workers);
+      } catch (error) {
+        const problem = containFailure(this.#platform, 'background-task', error, { task: 'node shutdown' });
+        logger.warn('failed to terminate pods for node shutdown', { problem });
+      } finally {
+        stopped.abort();
       }
-      stopped.abort();
     };
     const onAbort = (): void => void stop();
     signal.addEventListener('abort', onAbort, { once: true });
@@ -183,7 +194,7 @@ export class Kubelet {
       await listener.close();
       await runtime.shutdown();
       // Memory is for as long as something runs, as with a machine that is switched off.
-      if (!(await areRunning(runtime))) await this.#platform.disk.removeTree(this.#directories.memory);
+      if (!(await areRunning(runtime))) await removePodDirectory(this.#platform, this.#directories.memory);
       logger.info('kubelet stopped');
     }
   }

@@ -5,10 +5,12 @@ import type { ResourceClient } from '../client/api-client.ts';
 import { Backoff } from '../client/backoff.ts';
 import { leases, nodes } from '../client/resources.ts';
 import type { Platform } from '../platform/platform.ts';
-import { problemOf } from './failures.ts';
+import { containFailure } from './failures.ts';
 import type { KubeletOptions } from './kubelet-options.ts';
 
 const leaseNamespace = 'kube-node-lease';
+/** Far shorter than the timeout of other requests, so that a renewal reaches another server before the lease expires. */
+const leaseTimeoutMillis = 3_000;
 
 /** Renews `kube-node-lease/NODE`: the node's heartbeat, far smaller than its status. */
 export class NodeLease {
@@ -23,8 +25,9 @@ export class NodeLease {
   constructor(platform: Platform, options: KubeletOptions) {
     this.#platform = platform;
     this.#options = options;
-    this.#leases = options.client.resource(leases);
-    this.#nodes = options.client.resource(nodes);
+    const client = options.client.withTimeout?.(leaseTimeoutMillis) ?? options.client;
+    this.#leases = client.resource(leases);
+    this.#nodes = client.resource(nodes);
     const { leaseRenewMillis } = options.timing;
     this.#backoff = new Backoff(platform.random, { baseMillis: 200, maxMillis: leaseRenewMillis });
   }
@@ -41,7 +44,8 @@ export class NodeLease {
         delayMillis = this.#backoff.nextMillis();
         // A new node's lease waits for its node; a conflict is settled by reading again.
         const expected = isApiError(error, 'NotFound') || isApiError(error, 'Conflict');
-        const fields = { problem: problemOf(error), retryMillis: Math.round(delayMillis) };
+        const problem = containFailure(this.#platform, 'background-task', error, { task: 'node lease' });
+        const fields = { problem, retryMillis: Math.round(delayMillis) };
         if (expected) logger.debug('node lease not renewed yet', fields);
         else logger.warn('node lease not renewed, will try again', fields);
       }

@@ -6,7 +6,7 @@ import type { Informer } from '../client/informer.ts';
 import { nodes } from '../client/resources.ts';
 import type { Platform } from '../platform/platform.ts';
 import { Wakeup } from '../platform/wakeup.ts';
-import { problemOf } from './failures.ts';
+import { containFailure, problemOf } from './failures.ts';
 import type { KubeletOptions } from './kubelet-options.ts';
 import { nodeImages, nodeLabels, nodeStatus, sameEntries, sameNodeStatus } from './node-status.ts';
 import type { NodeVerdict } from './node-status.ts';
@@ -50,7 +50,11 @@ export class NodeRegistrar {
       maxMillis: options.timing.statusUpdateMillis,
     });
     const notify = (): void => this.notify();
-    informer.addHandler({ updated: notify, deleted: notify });
+    informer.addHandler({
+      ...(options.registerNode === false && { added: notify }),
+      updated: notify,
+      deleted: notify,
+    });
   }
 
   /** Its conditions are others now. */
@@ -71,7 +75,7 @@ export class NodeRegistrar {
       } catch (error) {
         const retryMillis = this.#backoff.nextMillis();
         this.#platform.logger.warn('node not registered or its status not written, will try again', {
-          problem: problemOf(error),
+          problem: containFailure(this.#platform, 'background-task', error, { task: 'node status' }),
           retryMillis: Math.round(retryMillis),
         });
         await this.#platform.clock.sleep(retryMillis, signal);
@@ -112,7 +116,8 @@ export class NodeRegistrar {
 
   /** The node as the API has it, made if it is not there. */
   async #register(): Promise<Node> {
-    const { nodeName, podCidr } = this.#options;
+    const { nodeName, podCidr, registerNode } = this.#options;
+    if (registerNode === false) return await this.#nodes.get(nodeName);
     try {
       const created = await this.#nodes.create({
         apiVersion: 'v1',
@@ -139,8 +144,9 @@ export class NodeRegistrar {
     const labels = nodeLabels(this.#options);
     const isSame =
       sameEntries(labels, node.metadata.labels) && sameEntries(annotations, node.metadata.annotations);
-    if (isSame && node.spec.podCIDR !== undefined) return node;
-    const spec = node.spec.podCIDR === undefined ? { spec: { podCIDR: podCidr } } : {};
+    const setsPodCidr = node.spec.podCIDR === undefined && this.#options.registerNode !== false;
+    if (isSame && !setsPodCidr) return node;
+    const spec = setsPodCidr ? { spec: { podCIDR: podCidr } } : {};
     return await this.#nodes.patch(
       nodeName,
       { metadata: { labels, annotations }, ...spec },

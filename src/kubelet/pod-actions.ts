@@ -141,9 +141,11 @@ export function planPod(view: PodView): PodPlan {
   }
 
   if (view.finished) {
-    // Its logs stay until it is deleted; its address does not.
+    // Its address is freed. Its logs stay until it is deleted, unless it was evicted: then its disk space is freed.
     const actions: PodAction[] = [...stopAll];
-    if (running.length === 0 && sandbox?.state === 'Ready') actions.push({ type: 'stopSandbox' });
+    if (running.length > 0 || sandbox === undefined) return plan(actions);
+    if (isEvictionRecorded(pod)) actions.push({ type: 'removeSandbox' });
+    else if (sandbox.state === 'Ready') actions.push({ type: 'stopSandbox' });
     return plan(actions);
   }
 
@@ -154,7 +156,10 @@ export function planPod(view: PodView): PodPlan {
 
   const latest = latestAttempts(containers);
   if (isOver(pod, latest)) return plan(stopAll);
-  if (sandbox.state === 'NotReady') return plan([{ type: 'removeSandbox' }]);
+  // Earlier releases created the sandbox without the pod's sysctls, and then started no container in it.
+  const lacksSysctls =
+    (pod.spec.securityContext?.sysctls ?? []).length > 0 && sandbox.config.sysctls === undefined;
+  if (sandbox.state === 'NotReady' || lacksSysctls) return plan([{ type: 'removeSandbox' }]);
   const actions: PodAction[] = [];
   let wakeAtMillis = Number.POSITIVE_INFINITY;
   // Who debugs does not wait for init containers: they may be what is wrong.
@@ -180,6 +185,22 @@ export function planPod(view: PodView): PodPlan {
     }
   }
   return plan(actions, { wakeAtMillis });
+}
+
+/** Whether the API has the final status of an evicted pod, so that the runtime's records are no longer needed. */
+function isEvictionRecorded({ status }: Pod): boolean {
+  if (status?.phase !== 'Failed' || status.reason !== 'Evicted') return false;
+  return allContainerStatuses(status).every(({ state }) => state?.running === undefined);
+}
+
+/** Whether the plan starts a container in place of one that ran another image. */
+export function replacesImage({ actions }: PodPlan, containers: readonly RuntimeContainer[]): boolean {
+  const latest = latestAttempts(containers);
+  return actions.some((action) => {
+    if (action.type !== 'startContainer') return false;
+    const before = latest.get(action.container.name);
+    return before?.state === 'Exited' && before.image !== action.container.image;
+  });
 }
 
 /** In a new sandbox, after a reboot, the count goes on where the API has it. */

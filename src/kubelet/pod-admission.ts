@@ -5,7 +5,9 @@ import type { ResourceClient } from '../client/api-client.ts';
 import type { Lister } from '../client/informer.ts';
 import { isEvictable } from './eviction/eviction.ts';
 import { misfitOf, shortfallOf } from './pod-fit.ts';
+import { checkPodNames } from './pod-paths.ts';
 import type { PodFailure } from './pod-status.ts';
+import { checkSysctls } from './sysctls.ts';
 
 /** A pod as its worker knows it now. */
 export interface Tenant {
@@ -34,6 +36,11 @@ export class PodAdmission {
     if (!this.#tenants.has(tenant)) this.#tenants.set(tenant, allocatedTo(tenant.pod));
   }
 
+  /** The pod's spec with the resources that it was granted, or undefined if it was not admitted. */
+  allocationOf(tenant: Tenant): PodSpec | undefined {
+    return this.#tenants.get(tenant);
+  }
+
   release(tenant: Tenant): void {
     this.#tenants.delete(tenant);
   }
@@ -45,7 +52,7 @@ export class PodAdmission {
       // A refusal is for ever, and the scheduler may have seen a label that has not got here yet.
       const isSure = cached !== undefined && this.#refusal(tenant, cached) === undefined;
       const refusal = isSure ? undefined : this.#refusal(tenant, await this.#nodes.get(this.#nodeName));
-      if (refusal !== undefined) return { ...refusal, message: `Pod was rejected: ${refusal.message}` };
+      if (refusal !== undefined) return rejected(refusal);
     }
     this.keep(tenant);
     return undefined;
@@ -75,6 +82,16 @@ export class PodAdmission {
       .filter(([other]) => other !== tenant && !other.isEnding)
       .map(([, spec]) => spec);
   }
+}
+
+/** Returns why no node runs this pod, whatever its priority, or undefined. */
+export function checkPodSafety(pod: Pod): PodFailure | undefined {
+  const failure = checkPodNames(pod) ?? checkSysctls(pod.spec);
+  return failure && rejected(failure);
+}
+
+function rejected(failure: PodFailure): PodFailure {
+  return { ...failure, message: `Pod was rejected: ${failure.message}` };
 }
 
 /** What a pod was given, by its status: a kubelet that was restarted has no other memory. */

@@ -126,9 +126,16 @@ function valueOf(
   return err(`environment variable ${variable.name} has a source that this kubelet does not support`);
 }
 
+const variablePattern = /\$\$|\$\(([^()]*)\)/g;
+
+/** The names in the `$(NAME)` references of `text`. */
+export function variablesIn(text: string): readonly string[] {
+  return [...text.matchAll(variablePattern)].flatMap(([, name]) => name ?? []);
+}
+
 /** Replaces `$(NAME)` where NAME is known; `$$(NAME)` stays as `$(NAME)`; anything else stays as it is. */
 export function expandVariables(text: string, environment: Readonly<Record<string, string>>): string {
-  return text.replace(/\$\$|\$\(([^()]*)\)/g, (whole, name: string | undefined) => {
+  return text.replace(variablePattern, (whole, name: string | undefined) => {
     if (whole === '$$') return '$';
     return name !== undefined && Object.hasOwn(environment, name) ? environment[name]! : whole;
   });

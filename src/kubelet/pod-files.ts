@@ -45,7 +45,8 @@ export class PodFiles {
     const isNodes = pod.spec.hostNetwork === true;
     const nodesFile = isNodes ? await readWhole(disk, hostsPath) : undefined;
     const text = hostsFileOf(pod, podIPs, this.#domain, nodesFile === undefined ? '' : decodeUtf8(nodesFile));
-    const hostPath = `${this.#directory}/hosts`;
+    // Volumes share this directory, and their names have no dots.
+    const hostPath = `${this.#directory}/etc.hosts`;
     await disk.makeDirectory(this.#directory);
     const file = await openEmpty(disk, hostPath);
     try {

@@ -1,6 +1,7 @@
 import type { Pod } from '../api/types.ts';
 import { cgroupParentOf } from './container-resources.ts';
 import type { HostPort, PodSandboxConfig } from './runtime/runtime.ts';
+import { sysctlsOf } from './sysctls.ts';
 
 /** A host name is no longer (RFC 1123). */
 const hostnameLengthMax = 63;
@@ -15,11 +16,17 @@ export interface ClusterDns {
 /** What a resolver is told; the shape of PodSandboxConfig.dns. */
 type Dns = NonNullable<PodSandboxConfig['dns']>;
 
-/** The pod's place on the node. `hostDns`: what the node's own programs go by. */
-export function podSandboxConfigOf(
-  pod: Pod,
-  options: { readonly clusterDns?: ClusterDns | undefined; readonly hostDns: Dns },
-): PodSandboxConfig {
+export interface HostResolver {
+  /** The settings in the node's /etc/resolv.conf. */
+  readonly hostDns: Dns;
+  /** The settings for pods with their own network. Present only if they cannot reach the servers in `hostDns`. */
+  readonly upstreamDns?: Dns;
+}
+
+type DnsOptions = HostResolver & { readonly clusterDns?: ClusterDns | undefined };
+
+/** The pod's place on the node. */
+export function podSandboxConfigOf(pod: Pod, options: DnsOptions): PodSandboxConfig {
   const { metadata, spec } = pod;
   const { name, namespace = 'default', uid } = metadata;
   const network = spec.hostNetwork === true;
@@ -30,6 +37,7 @@ export function podSandboxConfigOf(
   };
   const dns = dnsOf(pod, options);
   const hostPorts = network ? [] : hostPortsOf(pod);
+  const sysctls = sysctlsOf(spec);
   return {
     namespace,
     name,
@@ -39,6 +47,7 @@ export function podSandboxConfigOf(
     ...(dns !== undefined && { dns }),
     ...(hostPorts.length > 0 && { hostPorts }),
     cgroupParent: cgroupParentOf(pod),
+    ...(Object.keys(sysctls).length > 0 && { sysctls }),
   };
 }
 
@@ -72,14 +81,12 @@ function hostPortsOf({ spec }: Pod): readonly HostPort[] {
 }
 
 /** undefined: as the node's own programs. */
-function dnsOf(
-  { spec, metadata }: Pod,
-  { clusterDns, hostDns }: { readonly clusterDns?: ClusterDns | undefined; readonly hostDns: Dns },
-): Dns | undefined {
+function dnsOf({ spec, metadata }: Pod, { clusterDns, ...host }: DnsOptions): Dns | undefined {
   const { dnsPolicy = 'ClusterFirst', dnsConfig, hostNetwork = false } = spec;
   const isCluster = dnsPolicy === 'ClusterFirstWithHostNet' || (dnsPolicy === 'ClusterFirst' && !hostNetwork);
   const none: Dns = { servers: [], searches: [], options: [] };
-  let base: Dns | undefined;
+  let base = hostNetwork ? undefined : host.upstreamDns;
+  const hostDns = base ?? host.hostDns;
   if (dnsPolicy === 'None') {
     base = none;
   } else if (isCluster && clusterDns !== undefined) {

@@ -3,9 +3,9 @@ import type { Condition, Pod, PodStatus } from '../api/types.ts';
 import type { ResourceClient } from '../client/api-client.ts';
 import type { Platform } from '../platform/platform.ts';
 import { Wakeup } from '../platform/wakeup.ts';
-import { problemOf } from './failures.ts';
+import { containFailure } from './failures.ts';
 import type { KubeletTiming } from './kubelet-options.ts';
-import { resizeConditions } from './pod-status.ts';
+import { isTerminal, resizeConditions } from './pod-status.ts';
 import { isStatic } from './static-pods.ts';
 
 /** What a new pod waits for is told only if it has to wait: most run within this time, and save a write. */
@@ -106,11 +106,9 @@ export class PodStatusWriter {
           this.#uid = undefined;
           continue;
         }
-        this.#platform.logger.warn('pod status not written, will try again', {
-          pod: `${this.#namespace}/${this.#name}`,
-          problem: problemOf(error),
-          retryMillis,
-        });
+        const pod = `${this.#namespace}/${this.#name}`;
+        const problem = containFailure(this.#platform, 'pod-sync', error, { pod });
+        this.#platform.logger.warn('pod status not written, will try again', { pod, problem, retryMillis });
         await this.#platform.clock.sleep(retryMillis, signal);
         retryMillis = Math.min(retryMillis * 2, this.#timing.podStatusRetryMaxMillis);
       }
@@ -136,7 +134,11 @@ export class PodStatusWriter {
     if (status === undefined || this.#uid === undefined) return false;
     const text = JSON.stringify(status);
     if (text === this.#writtenText) return false;
-    const patch = statusPatch(status, this.#stored);
+    // Another client may have ended the pod since the last update, and a terminal phase is final. So the patch
+    // includes the phase only to change it. A mirror pod always follows its static pod.
+    const { phase, ...withoutPhase } = status;
+    const keepsPhase = phase === this.#stored?.phase || (!this.#isStatic && isTerminal(this.#stored));
+    const patch = statusPatch(keepsPhase ? withoutPhase : status, this.#stored);
     const pod = await this.#pods.patch(
       this.#name,
       // The uid makes it a precondition: a namesake's status is never overwritten.

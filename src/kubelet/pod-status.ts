@@ -1,9 +1,17 @@
 import { isIpV4, isIpV6 } from '../api/ip.ts';
-import { allContainerStatuses, isSidecar } from '../api/pods/all-containers.ts';
+import { allContainers, allContainerStatuses, isSidecar } from '../api/pods/all-containers.ts';
 import type { JsonMap } from '../api/json.ts';
 import { qosClassOf as qosClassOfSpec } from '../api/pods/qos-class.ts';
 import { formatTime } from '../api/time.ts';
-import type { Condition, Container, ContainerState, ContainerStatus, Pod, PodStatus } from '../api/types.ts';
+import type {
+  Condition,
+  Container,
+  ContainerState,
+  ContainerStatus,
+  Pod,
+  PodSpec,
+  PodStatus,
+} from '../api/types.ts';
 import type { Resizing } from './container-resizer.ts';
 import { isInitialized, latestAttempts, wantsRestart } from './pod-actions.ts';
 import type { PodSandbox, RuntimeContainer } from './runtime/runtime.ts';
@@ -40,6 +48,8 @@ export interface PodStatusInput {
   readonly started: ReadonlySet<string>;
   /** What running containers may use, by name, and whether that is about to change. */
   readonly resizing: Resizing;
+  /** The pod's spec with the resources that the node has granted. Absent if the pod was not admitted. */
+  readonly allocated?: PodSpec | undefined;
   /** The pod is being deleted, and nothing of it runs any more. */
   readonly terminated: boolean;
   /** The node has ended it. */
@@ -48,6 +58,15 @@ export interface PodStatusInput {
   readonly previous: PodStatus | undefined;
   /** Wall clock. */
   readonly nowMillis: number;
+}
+
+export function isTerminal(status: PodStatus | undefined): boolean {
+  return status?.phase === 'Succeeded' || status?.phase === 'Failed';
+}
+
+/** The container's resources in `spec`. */
+export function resourcesIn(spec: PodSpec | undefined, name: string): Container['resources'] {
+  return spec && allContainers(spec).find((container) => container.name === name)?.resources;
 }
 
 /** The status to report, as the kubelet shapes it. */
@@ -68,8 +87,7 @@ export function buildPodStatus(input: PodStatusInput): PodStatus {
     ...containerStatusOf(input, container, latest.get(container.name), begins),
     ready: false,
   }));
-  const isOver = previous?.phase === 'Succeeded' || previous?.phase === 'Failed';
-  const failure = isOver ? undefined : input.failure;
+  const failure = isTerminal(previous) ? undefined : input.failure;
   const phase = failure
     ? 'Failed'
     : phaseOf(pod, containerStatuses, input.terminated, previous?.phase, initStatuses);
@@ -109,6 +127,10 @@ function containerStatusOf(
   const resources = input.resizing.actual.get(container.name);
   // Attempts go with their sandbox; what was told of them stands.
   const told = allContainerStatuses(input.previous).find(({ name }) => name === container.name);
+  // The containers of an evicted pod are removed, and their final status stays.
+  const hasEnded = told?.containerID !== undefined && told.state?.running === undefined;
+  if (current === undefined && hasEnded && isTerminal(input.previous)) return told;
+  const allocatedResources = resourcesIn(input.allocated, container.name)?.requests;
   const containerID = current === undefined ? told?.containerID : containerIdOf(input, current);
   const toldEnd =
     current === undefined && told?.state?.terminated !== undefined ? told.state : told?.lastState;
@@ -139,12 +161,10 @@ function containerStatusOf(
     image: container.image,
     imageID: current?.imageRef ?? '',
     ...(containerID !== undefined && { containerID }),
-    ...(running && resources !== undefined && isLimited(resources) && { resources }),
+    ...(allocatedResources !== undefined && { allocatedResources }),
+    // Present even if empty, because the API server allows a resize only where the node reports this field.
+    ...(running && resources !== undefined && { resources }),
   };
-}
-
-function isLimited({ limits, requests }: NonNullable<Container['resources']>): boolean {
-  return [limits, requests].some((list) => Object.keys(list ?? {}).length > 0);
 }
 
 /** As the API shows it: the runtime's name and its id. */

@@ -1,7 +1,6 @@
 import { parseTime } from '../api/time.ts';
 import type { Pod, PodStatus, ResourceList, Service } from '../api/types.ts';
 import { must } from '../base/assert.ts';
-import { decodeUtf8 } from '../base/bytes.ts';
 import type { ResourceClient } from '../client/api-client.ts';
 import type { EventRecorder } from '../client/event-recorder.ts';
 import type { Lister } from '../client/informer.ts';
@@ -13,25 +12,28 @@ import type { Resizing } from './container-resizer.ts';
 import { ContainerStarter } from './container-starter.ts';
 import { ContainerStarts, sandboxHold, volumesHold } from './container-starts.ts';
 import { ContainerStopper } from './container-stopper.ts';
-import { problemOf } from './failures.ts';
+import { containFailure, isExpectedFailure, problemOf } from './failures.ts';
+import { readHostResolver } from './host-resolver.ts';
 import type { KubeletTiming } from './kubelet-options.ts';
-import { planPod } from './pod-actions.ts';
-import type { PodAction } from './pod-actions.ts';
+import { planPod, replacesImage } from './pod-actions.ts';
+import type { PodAction, PodPlan } from './pod-actions.ts';
+import { checkPodSafety } from './pod-admission.ts';
 import type { PodAdmission } from './pod-admission.ts';
 import { removePodCgroups } from './pod-cgroups.ts';
 import type { PodEvents } from './pod-events.ts';
 import { PodFiles } from './pod-files.ts';
 import type { NodeObjects, PodObjects } from './pod-objects.ts';
+import { uidSegmentOf } from './pod-paths.ts';
 import { PodProbers } from './pod-probers.ts';
-import { parseResolverFile, podSandboxConfigOf } from './pod-sandbox-config.ts';
+import { podSandboxConfigOf } from './pod-sandbox-config.ts';
 import type { ClusterDns } from './pod-sandbox-config.ts';
-import { buildPodStatus } from './pod-status.ts';
+import { buildPodStatus, isTerminal, resourcesIn } from './pod-status.ts';
 import type { PodFailure } from './pod-status.ts';
 import { PodStatusWriter } from './pod-status-writer.ts';
-import { readWhole } from './runtime/files.ts';
 import type { PodSandbox, Runtime, RuntimeContainer } from './runtime/runtime.ts';
-import { TerminationMessages } from './termination-messages.ts';
+import { messagesDirectoryOf, TerminationMessages } from './termination-messages.ts';
 import { PodVolumes } from './volumes/pod-volumes.ts';
+import { VolumeImages } from './volumes/volume-images.ts';
 
 /** What all pod workers of a node share. */
 export interface PodWorkerContext {
@@ -55,6 +57,8 @@ export interface PodWorkerContext {
 
 /** The pod as the runtime has it. */
 interface Observation {
+  /** The version of the pod that `resizing` was computed for. */
+  readonly pod: Pod;
   readonly sandbox: PodSandbox | undefined;
   /** Every attempt. */
   readonly containers: readonly RuntimeContainer[];
@@ -89,7 +93,7 @@ export class PodWorker {
 
   constructor(context: PodWorkerContext, pod: Pod) {
     const { platform, pods, timing, runtime, directories, clusterDns } = context;
-    const { uid } = pod.metadata;
+    const uid = uidSegmentOf(pod);
     this.#context = context;
     this.#pod = pod;
     this.#status = pod.status;
@@ -116,24 +120,28 @@ export class PodWorker {
     });
     this.#objects = objects;
     this.#volumes = volumes;
-    this.#messages = new TerminationMessages(platform, runtime, `${directory}/messages`);
+    this.#messages = new TerminationMessages(platform, runtime, messagesDirectoryOf(directory, pod));
     const files = new PodFiles(platform, directory, clusterDns?.domain, this.#messages);
+    this.#resizer = new ContainerResizer(runtime, context.capacity);
     this.#starter = new ContainerStarter(context, {
       starts: this.#starts,
       objects,
       volumes,
+      volumeImages: new VolumeImages(platform.disk, directory),
+      resizer: this.#resizer,
       files,
       events,
       changed,
     });
     this.#stopper = new ContainerStopper(platform, runtime, events);
-    this.#resizer = new ContainerResizer(runtime, context.capacity);
     if (pod.status?.startTime !== undefined) context.admission.keep(this);
   }
 
   /** The API has a newer version. */
   update(pod: Pod): void {
     this.#pod = pod;
+    // A terminal phase is final, whichever client has set it.
+    if (isTerminal(pod.status) && pod.status?.phase !== this.#status?.phase) this.#status = pod.status;
     this.#writer.observe(pod.status);
     this.#wakeup.notify();
   }
@@ -160,9 +168,7 @@ export class PodWorker {
 
   /** Whether nothing of it is to run any more. */
   get isEnding(): boolean {
-    const { phase } = this.#status ?? {};
-    const isOver = phase === 'Succeeded' || phase === 'Failed';
-    return isOver || this.#vanished || this.#failure !== undefined || this.#isDeleted;
+    return isTerminal(this.#status) || this.#vanished || this.#failure !== undefined || this.#isDeleted;
   }
 
   /** Whether nothing of it runs any more, and the API knows. */
@@ -204,6 +210,7 @@ export class PodWorker {
     const onAbort = (): void => ended.abort();
     signal.addEventListener('abort', onAbort, { once: true });
     const writing = this.#writer.run(ended.signal);
+    let bugsInARow = 0;
     try {
       while (!signal.aborted) {
         let wakeAtMillis: number;
@@ -211,9 +218,14 @@ export class PodWorker {
           const next = await this.#sync();
           if (next === 'gone') return;
           wakeAtMillis = next;
+          bugsInARow = 0;
         } catch (error) {
-          this.#logger.warn('pod not brought forward, will try again', { problem: problemOf(error) });
-          wakeAtMillis = platform.clock.monotonicMillis() + timing.podSyncRetryMillis;
+          const { namespace = '', name } = this.#pod.metadata;
+          const problem = containFailure(platform, 'pod-sync', error, { pod: `${namespace}/${name}` });
+          this.#logger.warn('pod not brought forward, will try again', { problem });
+          // A bug is likely to recur, so its delay doubles, up to `syncMillis`.
+          const factor = isExpectedFailure(error) ? 1 : 2 ** bugsInARow++;
+          wakeAtMillis = platform.clock.monotonicMillis() + timing.podSyncRetryMillis * factor;
         }
         const delayMillis = Math.min(wakeAtMillis - platform.clock.monotonicMillis(), timing.syncMillis);
         await this.#wakeup.wait(delayMillis, signal);
@@ -237,8 +249,7 @@ export class PodWorker {
       if (!this.isEnding) await this.#admit(now);
       const leftMillis = this.#millisToDeadline();
       if (leftMillis <= 0) this.#failure ??= deadlineExceeded;
-      const { phase } = this.#status ?? {};
-      const finished = this.#failure !== undefined || phase === 'Succeeded' || phase === 'Failed';
+      const finished = this.#failure !== undefined || isTerminal(this.#status);
       const isEnding = this.#vanished || this.#isDeleted;
       if (!finished && !isEnding) await this.#setUpVolumes();
       const nowMillis = clock.monotonicMillis();
@@ -264,10 +275,7 @@ export class PodWorker {
       }
       for (const name of this.#starts.newBackoffs(this.#pod, containers))
         this.#events.tell('Warning', 'BackOff', `Back-off restarting failed container ${name}`);
-      if (!this.#vanished) this.#report(now, plan.terminated);
-      // Not before its end is reported: who waits for it waits for the API to know.
-      this.#isRunning = isRunning;
-      for (const action of plan.actions) await this.#act(action, now);
+      await this.#apply(plan, now, isRunning);
       // Whatever was changed here is looked at again, but a pod never keeps its worker from waiting.
       const changed = plan.actions.some((action) => action.type !== 'stopContainer');
       const retryAtMillis = nowMillis + this.#context.timing.podSyncRetryMillis;
@@ -278,8 +286,36 @@ export class PodWorker {
     }
   }
 
+  /** Reports the observed state, and then carries out the plan. */
+  async #apply(plan: PodPlan, now: Observation, isRunning: boolean): Promise<void> {
+    const status = this.#statusOf(now, plan.terminated);
+    const report = (): void => {
+      // An update that ended the pod may have arrived since `status` was built.
+      if (this.#vanished || (isTerminal(this.#status) && !isTerminal(status))) return;
+      this.#status = status;
+      this.#writer.report(status, plan.terminated);
+    };
+    const isDeferred = replacesImage(plan, now.containers);
+    const timer = isDeferred
+      ? this.#context.platform.clock.setTimer(replacementMillisMax, report)
+      : undefined;
+    if (!isDeferred) report();
+    // Not before its end is reported: who waits for it waits for the API to know.
+    this.#isRunning = isRunning;
+    try {
+      for (const action of plan.actions) await this.#act(action, now);
+    } catch (error) {
+      if (isDeferred) report();
+      throw error;
+    } finally {
+      timer?.cancel();
+    }
+  }
+
   async #admit({ sandbox }: Observation): Promise<void> {
     const { admission } = this.#context;
+    const unsafe = checkPodSafety(this.#pod);
+    if (unsafe !== undefined) return this.end(unsafe, 0);
     if (sandbox !== undefined) return admission.keep(this);
     const refusal = await admission.admit(this);
     if (refusal !== undefined) this.end(refusal, 0);
@@ -308,8 +344,9 @@ export class PodWorker {
       ({ id, state }) => state === 'Running' && !this.#starter.beginning.has(id),
     );
     this.#probers.match(this.#pod, podIPs[0] ?? '', begun);
-    const resizing = await this.#resizer.resize(this.#pod, begun, this.#status, admission.reallocate(this));
-    return { sandbox, containers, podIPs, resizing };
+    const pod = this.#pod;
+    const resizing = await this.#resizer.resize(pod, begun, this.#status, admission.reallocate(this));
+    return { pod, sandbox, containers, podIPs, resizing };
   }
 
   async #setUpVolumes(): Promise<void> {
@@ -320,10 +357,11 @@ export class PodWorker {
       this.#events.tell('Warning', 'FailedMount', missing);
   }
 
-  #report({ sandbox, containers, podIPs, resizing }: Observation, terminated: boolean): void {
+  #statusOf({ pod, sandbox, containers, podIPs, resizing }: Observation, terminated: boolean): PodStatus {
     const { beginning } = this.#starter;
-    this.#status = buildPodStatus({
-      pod: this.#pod,
+    return buildPodStatus({
+      pod,
+      allocated: this.#context.admission.allocationOf(this),
       hostIP: this.#context.hostIP,
       runtimeName: this.#context.runtimeName,
       podIPs,
@@ -338,7 +376,6 @@ export class PodWorker {
       previous: this.#status,
       nowMillis: this.#context.platform.clock.wallMillis(),
     });
-    this.#writer.report(this.#status, terminated);
   }
 
   async #act(action: PodAction, { sandbox, containers, podIPs }: Observation): Promise<void> {
@@ -352,7 +389,10 @@ export class PodWorker {
         return await runtime.stopPodSandbox(must(sandbox).id);
       case 'startContainer': {
         if (this.#isHookRunning) return;
-        const { container, attempt } = action;
+        const { attempt } = action;
+        // While a resize is pending, the container starts with the resources that it was granted.
+        const resources = resourcesIn(this.#context.admission.allocationOf(this), action.container.name);
+        const container = resources === undefined ? action.container : { ...action.container, resources };
         const place = { sandbox: must(sandbox), podIPs };
         await this.#starter.start(this.#pod, container, attempt, place, containers);
         return await this.#forgetOld(
@@ -367,10 +407,8 @@ export class PodWorker {
   async #runSandbox(): Promise<void> {
     const { runtime, clusterDns, timing, platform } = this.#context;
     try {
-      const needsHostDns = clusterDns !== undefined || this.#pod.spec.dnsConfig !== undefined;
-      const resolver = needsHostDns ? await readWhole(platform.disk, '/etc/resolv.conf') : undefined;
-      const hostDns = parseResolverFile(resolver === undefined ? '' : decodeUtf8(resolver));
-      await runtime.runPodSandbox(podSandboxConfigOf(this.#pod, { clusterDns, hostDns }));
+      const resolver = await readHostResolver(platform.disk);
+      await runtime.runPodSandbox(podSandboxConfigOf(this.#pod, { clusterDns, ...resolver }));
       this.#starts.release(sandboxHold);
     } catch (error) {
       const message = `Failed to create pod sandbox: ${problemOf(error)}`;
@@ -392,6 +430,12 @@ const deadlineExceeded: PodFailure = {
   reason: 'DeadlineExceeded',
   message: 'Pod was active on the node longer than the specified deadline',
 };
+
+/**
+ * How long the gap between a container and its replacement with another image goes unreported. Kubernetes replaces
+ * the container within one sync, so a pod without a readiness probe stays Ready. A slow pull is still reported.
+ */
+const replacementMillisMax = 2_000;
 
 /** Steps that one sync may take before it waits: sandbox away, sandbox, containers, and some to spare. */
 const passesMax = 8;

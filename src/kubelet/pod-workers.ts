@@ -1,12 +1,13 @@
 import { isMirror } from '../api/pods/annotations.ts';
 import type { Pod, Service } from '../api/types.ts';
 import type { Informer } from '../client/informer.ts';
-import { problemOf } from './failures.ts';
+import { containFailure } from './failures.ts';
 import { PodWorker } from './pod-worker.ts';
 import type { PodWorkerContext } from './pod-worker.ts';
 import { listIfThere } from './runtime/files.ts';
 import type { StaticPods } from './static-pods.ts';
 import type { TaskScope } from './task-scope.ts';
+import { removePodDirectory } from './volumes/removal.ts';
 
 /** Where this node's pods come from. */
 export interface PodSources {
@@ -47,7 +48,7 @@ export class PodWorkers {
       this.#scope.add((ended) =>
         staticPods.run(
           {
-            added: (pod) => this.#start(pod),
+            added: (pod) => void this.#start(pod),
             removed: (pod) => this.#workers.get(pod.metadata.uid)?.vanish(pod),
             mirrored: (pod, mirror) => this.#workers.get(pod.metadata.uid)?.mirrored(mirror),
           },
@@ -64,45 +65,64 @@ export class PodWorkers {
     };
     pods.addHandler({
       added: (pod) => route(pod, () => this.#start(pod)),
-      updated: (_before, pod) => route(pod, () => this.#workers.get(pod.metadata.uid)?.update(pod)),
+      updated: (_before, pod) => route(pod, () => this.#start(pod)?.update(pod)),
       deleted: (pod) => route(pod, () => this.#workers.get(pod.metadata.uid)?.vanish(pod)),
     });
     // Only now: a pod that vanishes in the meantime has a worker to notice.
-    await this.#removeOrphans(known);
+    const { platform, timing } = this.#context;
+    while (!(await this.#removeOrphans(known)) && (await platform.clock.sleep(timing.syncMillis, signal)));
   }
 
-  #start(pod: Pod): void {
-    const { uid } = pod.metadata;
-    if (this.#workers.has(uid)) return;
-    const worker = new PodWorker(this.#context, pod);
+  #start(pod: Pod): PodWorker | undefined {
+    const { uid, namespace = '', name } = pod.metadata;
+    const known = this.#workers.get(uid);
+    if (known !== undefined) return known;
+    const contain = (error: unknown): void =>
+      this.#context.platform.containment.contain('pod-sync', error, { pod: `${namespace}/${name}` });
+    let worker: PodWorker;
+    try {
+      worker = new PodWorker(this.#context, pod);
+    } catch (error) {
+      // The pod's next update makes another attempt.
+      contain(error);
+      return undefined;
+    }
     this.#workers.set(uid, worker);
     this.#scope.add(async (signal) => {
-      await worker.run(signal);
+      await worker.run(signal).catch(contain);
       this.#workers.delete(uid);
     });
+    return worker;
   }
 
-  /** What an earlier life left of pods that are not known any more. */
-  async #removeOrphans(known: readonly Pod[]): Promise<void> {
+  /** Removes the sandboxes and directories of pods that no longer exist. Returns false if it must be retried. */
+  async #removeOrphans(known: readonly Pod[]): Promise<boolean> {
     const uids = new Set(known.map((pod) => pod.metadata.uid));
     const isKnown = (uid: string): boolean => uids.has(uid) || this.#workers.has(uid);
     const { platform, runtime, directories } = this.#context;
-    const { disk, logger } = platform;
-    for (const sandbox of await runtime.listPodSandbox()) {
-      if (isKnown(sandbox.config.uid)) continue;
+    let isDone = true;
+    const attempt = async (object: string, work: () => Promise<void>): Promise<void> => {
       try {
-        await runtime.removePodSandbox(sandbox.id);
+        await work();
       } catch (error) {
-        logger.warn('leftover of a deleted pod not removed', {
-          sandbox: sandbox.id,
-          problem: problemOf(error),
+        isDone = false;
+        const problem = containFailure(platform, 'background-task', error, {
+          task: 'orphan removal',
+          object,
         });
+        platform.logger.warn('failed to clean up after a deleted pod, retrying', { object, problem });
       }
-    }
+    };
+    await attempt('sandboxes', async () => {
+      for (const { id, config } of await runtime.listPodSandbox())
+        if (!isKnown(config.uid)) await attempt(id, () => runtime.removePodSandbox(id));
+    });
     for (const directory of Object.values(directories)) {
-      for (const uid of await listIfThere(disk, directory)) {
-        if (!isKnown(uid)) await disk.removeTree(`${directory}/${uid}`);
-      }
+      await attempt(directory, async () => {
+        for (const uid of await listIfThere(platform.disk, directory))
+          if (!isKnown(uid)) await attempt(uid, () => removePodDirectory(platform, `${directory}/${uid}`));
+      });
     }
+    return isDone;
   }
 }

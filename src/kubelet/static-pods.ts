@@ -11,7 +11,7 @@ import { keyOf } from '../client/informer.ts';
 import type { Lister } from '../client/informer.ts';
 import type { Platform } from '../platform/platform.ts';
 import { Wakeup } from '../platform/wakeup.ts';
-import { problemOf } from './failures.ts';
+import { containFailure } from './failures.ts';
 import { listIfThere, readWhole } from './runtime/files.ts';
 
 const hashAnnotation = 'kubernetes.io/config.hash';
@@ -55,6 +55,8 @@ export class StaticPods implements Lister<Pod> {
   readonly #wakeup: Wakeup;
   /** By namespace and name. */
   #pods = new Map<string, Pod>();
+  /** The same pods, by the path of their manifest. */
+  #byFile = new Map<string, readonly Pod[]>();
   /** What was said of a file, so that it is said once. */
   readonly #complaints = new Map<string, string>();
   /** By uid of the pod. */
@@ -83,7 +85,12 @@ export class StaticPods implements Lister<Pod> {
   async run(news: StaticPodNews, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const before = this.#pods;
-      await this.read();
+      try {
+        await this.read();
+      } catch (error) {
+        const problem = containFailure(this.#platform, 'background-task', error, { task: 'static pods' });
+        this.#platform.logger.warn('failed to list static pod manifests, retrying', { problem });
+      }
       for (const [key, pod] of before) {
         if (this.#pods.get(key)?.metadata.uid === pod.metadata.uid) continue;
         this.#shown.delete(pod.metadata.uid);
@@ -97,37 +104,50 @@ export class StaticPods implements Lister<Pod> {
 
   /** What is in the folder now. */
   async read(): Promise<void> {
-    const { directory, check } = this.#options;
-    const { disk, files } = this.#platform;
-    const pods = new Map<string, Pod>();
-    for (const name of await listIfThere(disk, directory)) {
+    const { directory } = this.#options;
+    const byFile = new Map<string, readonly Pod[]>();
+    for (const name of await listIfThere(this.#platform.disk, directory)) {
       if (name.startsWith('.')) continue;
       const path = `${directory}/${name}`;
-      if ((await files.describe(path))?.type !== 'file') continue;
-      const bytes = await readWhole(disk, path);
-      if (bytes === undefined) continue;
-      const text = decodeUtf8(bytes);
-      const parsed = parseManifests(text, path);
-      if (!parsed.ok) {
-        this.#complain(path, parsed.error);
-        continue;
-      }
-      for (const object of parsed.value) {
-        if (object.kind !== 'Pod') {
-          this.#complain(path, `${path}: holds a ${object.kind}; only pods run from files`);
-          continue;
-        }
-        const checked = await check(object);
-        if (!checked.ok) {
-          this.#complain(path, `${path}: ${checked.error}`);
-          continue;
-        }
-        const pod = this.#podOf(checked.value, `${path}\n${text}`);
-        const before = this.#pods.get(keyOf(pod));
-        pods.set(keyOf(pod), before?.metadata.uid === pod.metadata.uid ? before : pod);
+      try {
+        byFile.set(path, await this.#readFile(path));
+      } catch (error) {
+        this.#complain(path, containFailure(this.#platform, 'background-task', error, { path }));
+        // The file may be unchanged, so its pods keep running.
+        byFile.set(path, this.#byFile.get(path) ?? []);
       }
     }
-    this.#pods = pods;
+    this.#byFile = byFile;
+    this.#pods = new Map([...byFile.values()].flat().map((pod) => [keyOf(pod), pod]));
+  }
+
+  async #readFile(path: string): Promise<readonly Pod[]> {
+    const { disk, files } = this.#platform;
+    if ((await files.describe(path))?.type !== 'file') return [];
+    const bytes = await readWhole(disk, path);
+    if (bytes === undefined) return [];
+    const text = decodeUtf8(bytes);
+    const parsed = parseManifests(text, path);
+    if (!parsed.ok) {
+      this.#complain(path, parsed.error);
+      return [];
+    }
+    const pods: Pod[] = [];
+    for (const object of parsed.value) {
+      if (object.kind !== 'Pod') {
+        this.#complain(path, `${path}: holds a ${object.kind}; only pods run from files`);
+        continue;
+      }
+      const checked = await this.#options.check(object);
+      if (!checked.ok) {
+        this.#complain(path, `${path}: ${checked.error}`);
+        continue;
+      }
+      const pod = this.#podOf(checked.value, `${path}\n${text}`);
+      const before = this.#pods.get(keyOf(pod));
+      pods.push(before?.metadata.uid === pod.metadata.uid ? before : pod);
+    }
+    return pods;
   }
 
   #complain(path: string, problem: string): void {
@@ -195,7 +215,7 @@ export class StaticPods implements Lister<Pod> {
     } catch (error) {
       if (isApiError(error, 'NotFound') || isApiError(error, 'Conflict')) return;
       this.#platform.logger.warn('static pods not shown to the API, will try again', {
-        problem: problemOf(error),
+        problem: containFailure(this.#platform, 'background-task', error, { task: 'mirror pods' }),
       });
     }
   }

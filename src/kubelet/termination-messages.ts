@@ -2,6 +2,7 @@ import { allContainers, allContainerStatuses } from '../api/pods/all-containers.
 import type { Container, Pod, PodStatus } from '../api/types.ts';
 import { concatBytes, decodeUtf8, emptyBytes } from '../base/bytes.ts';
 import type { Platform } from '../platform/platform.ts';
+import { normalizeContainerPath } from './pod-paths.ts';
 import { openEmpty, readEnd } from './runtime/files.ts';
 import { RuntimeError } from './runtime/runtime.ts';
 import type { Mount, Runtime, RuntimeContainer } from './runtime/runtime.ts';
@@ -13,6 +14,13 @@ const logLinesMax = 80;
 const logBytesMax = 2048;
 /** Whoever the container runs as. */
 const fileMode = 0o666;
+
+/** The directory for the message files. It has another name if one of the pod's volumes needs the usual one. */
+export function messagesDirectoryOf(podDirectory: string, { spec }: Pod): string {
+  const volumes = (spec.volumes ?? []) as readonly { readonly name: string }[];
+  const isTaken = volumes.some(({ name }) => name === 'messages');
+  return `${podDirectory}/${isTaken ? 'termination.messages' : 'messages'}`;
+}
 
 /** The last words of a pod's containers: a file that each may write to, told in its status once it has ended. */
 export class TerminationMessages {
@@ -37,7 +45,7 @@ export class TerminationMessages {
     await files.setAccess(hostPath, { mode: fileMode });
     return {
       hostPath,
-      containerPath: terminationMessagePath,
+      containerPath: normalizeContainerPath(terminationMessagePath),
       readOnly: false,
       insteadVariable: 'DRYDOCK_TERMINATION_LOG',
     };

@@ -6,7 +6,6 @@ const asksOfPod: Readonly<Record<string, (pod: Pod) => boolean>> = {
   shareProcessNamespace: ({ spec }) => spec.shareProcessNamespace === true,
   'hostUsers: false': ({ spec }) => spec.hostUsers === false,
   runtimeClassName: ({ spec }) => spec.runtimeClassName !== undefined,
-  'securityContext.sysctls': ({ spec }) => (spec.securityContext?.sysctls ?? []).length > 0,
   'securityContext.appArmorProfile': ({ spec }) => namesAppArmorProfile(spec.securityContext),
   resourceClaims: ({ spec }) =>
     ((spec as { resourceClaims?: readonly unknown[] }).resourceClaims ?? []).length > 0,
@@ -27,8 +26,6 @@ const asksOfContainer: Readonly<Record<string, (container: Container) => boolean
     restartPolicyRules.some(({ action }) => action === 'RestartAllContainers'),
   recursiveReadOnly: ({ volumeMounts = [] }) =>
     volumeMounts.some(({ recursiveReadOnly }) => recursiveReadOnly === 'Enabled'),
-  mountPropagation: ({ volumeMounts = [] }) =>
-    volumeMounts.some(({ mountPropagation = 'None' }) => mountPropagation !== 'None'),
 };
 
 /**

@@ -69,4 +69,23 @@ describe('eviction', () => {
     expect(storageExcessOf(podOf({ container: limited }), [cache])).toContain('exceeds the total limit');
     expect(storageExcessOf(podOf({ container: limited }), [{ ...cache, medium: 'Memory' }])).toBeUndefined();
   });
+
+  it('counts writable layers and logs against the limits of the pod and of each container', () => {
+    const containers = ['a', 'b'].map((name) => ({
+      name,
+      image: 'i',
+      resources: { limits: { 'ephemeral-storage': '1Ki' } },
+    }));
+    const excess = (layerBytes, emptyDirBytes) =>
+      storageExcessOf(
+        podOf({ spec: { containers } }),
+        [{ name: 'cache', usedBytes: emptyDirBytes }],
+        [{ name: 'a', writableLayer: { usedBytes: layerBytes }, logs: { usedBytes: 24 } }, { name: 'b' }],
+      );
+    expect(excess(1000, 1024)).toBeUndefined();
+    expect(excess(1001, 0)).toBe('Container a exceeded its local ephemeral storage limit "1Ki".');
+    expect(excess(1000, 1025)).toBe(
+      'Pod ephemeral local storage usage exceeds the total limit of containers 2Ki.',
+    );
+  });
 });

@@ -26,6 +26,9 @@ export class FakeApiClient implements ApiClient {
   readonly trusted = new Set<string>();
   /** `VERB resource/name`, with `/subresource`, of every write that was answered. */
   readonly writes: string[] = [];
+  /** Called when a patch arrives, and with its result. */
+  beforePatch = (_name: string): void => {};
+  afterPatch = (_object: ApiObject): void => {};
 
   read(path: string): Promise<unknown> {
     return Promise.reject(new Error(`nobody but the garbage collector asks for ${path}`));
@@ -119,9 +122,12 @@ export class FakeApiClient implements ApiClient {
       },
       updateStatus: async () => Promise.reject(new Error('not used here')),
       patch: async (name, patch, options) => {
+        this.beforePatch(name);
         const before = find(name, options.namespace);
         const verb = `PATCH${options.subresource === undefined ? '' : `(${options.subresource})`}`;
-        return replace(verb, before, mergePatch(before, patch) as T);
+        const after = replace(verb, before, mergePatch(before, patch) as T);
+        this.afterPatch(after);
+        return after;
       },
       delete: async (name, options = {}) => {
         const before = find(name, options.namespace);

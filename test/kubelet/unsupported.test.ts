@@ -15,7 +15,7 @@ it.each([
   [
     { securityContext: { sysctls: [{ name: 'a', value: 'b' }] } },
     { volumeDevices: [{ name: 'v' }], volumeMounts: [{ name: 'v', mountPropagation: 'Bidirectional' }] },
-    'this kubelet does not support securityContext.sysctls, volumeDevices, mountPropagation',
+    'this kubelet does not support volumeDevices',
   ],
   [
     { securityContext: { appArmorProfile: { type: 'RuntimeDefault' } } },

@@ -29,7 +29,7 @@ const defaultCapabilities: ReadonlySet<unknown> = new Set([
 ]);
 
 /** Settings of the kernel that are a pod's own, by the version that says so. */
-const safeSysctls: readonly (readonly [name: string, since: number])[] = [
+export const safeSysctls: readonly (readonly [name: string, since: number])[] = [
   ['kernel.shm_rmid_forced', 0],
   ['net.ipv4.ip_local_port_range', 0],
   ['net.ipv4.tcp_syncookies', 0],

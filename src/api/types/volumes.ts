@@ -19,6 +19,8 @@ export interface Volume {
   readonly persistentVolumeClaim?: { readonly claimName: string; readonly readOnly?: boolean };
   /** A claim of the pod's own, which a controller makes. */
   readonly ephemeral?: object;
+  /** The content of an OCI image, mounted read-only. */
+  readonly image?: { readonly reference?: string; readonly pullPolicy?: string };
 }
 
 export interface EmptyDirSource {

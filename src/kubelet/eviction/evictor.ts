@@ -1,16 +1,18 @@
 import type { Condition, Pod } from '../../api/types.ts';
 import type { Lister } from '../../client/informer.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { problemOf } from '../failures.ts';
+import { containFailure } from '../failures.ts';
 import { podUsages } from '../node-usage.ts';
 import type { MachineUsage } from '../node-usage.ts';
 import { qosClassOf } from '../pod-status.ts';
+import type { PodFailure } from '../pod-status.ts';
+import { measureEmptyDirs, podStorageOf } from '../pod-storage.ts';
+import type { ContainerStorage, EmptyDirUsage } from '../pod-storage.ts';
 import type { PodWorkers } from '../pod-workers.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { bytesText, disruptionBy, isEvictable } from './eviction.ts';
 import type { EvictionPolicy, EvictionSignal, Pressure } from './eviction.ts';
-import { onDisk, storageExcessOf } from './local-storage.ts';
-import type { Scratch } from './local-storage.ts';
+import { hasStorageLimit, storageExcessOf } from './local-storage.ts';
 import { shortagesOf } from './signals.ts';
 import type { Shortage } from './signals.ts';
 import { rankForEviction } from './ranking.ts';
@@ -39,6 +41,8 @@ interface Need extends Shortage {
 /** When nothing is left there is no time either: a second for SIGTERM. */
 const hardGraceMillis = 1_000;
 const softGracePeriodSeconds = 90;
+/** Names this loop in the log of contained exceptions. */
+const task = 'eviction';
 const memoryTaint = 'node.kubernetes.io/memory-pressure';
 
 /** Watches what the node has left, and ends pods before it has nothing. */
@@ -63,7 +67,8 @@ export class Evictor {
       try {
         await this.#check();
       } catch (error) {
-        logger.warn('what the node has left is not known, will look again', { problem: problemOf(error) });
+        const problem = containFailure(this.#platform, 'background-task', error, { task });
+        logger.warn('eviction check failed, retrying', { problem });
       }
     } while (await clock.sleep(this.#options.checkMillis, signal));
   }
@@ -121,11 +126,7 @@ export class Evictor {
 
   async #check(): Promise<void> {
     const { clock } = this.#platform;
-    const scratch = await this.#scratch();
-    for (const [pod, volumes] of scratch) {
-      const excess = storageExcessOf(pod, volumes);
-      if (excess !== undefined) this.#evict(pod, `${excess} `, hardGraceMillis);
-    }
+    const scratch = await this.#enforceStorageLimits();
     const nowMillis = clock.monotonicMillis();
     const shortages = await this.#shortages(nowMillis);
     const before = [...this.#pressures.keys()].join();
@@ -171,32 +172,56 @@ export class Evictor {
     ];
   }
 
-  /** What pods keep in their emptyDirs. */
-  async #scratch(): Promise<ReadonlyMap<Pod, readonly Scratch[]>> {
+  /** Evicts the pods that exceed a storage limit, and returns the usage of every pod's emptyDirs. */
+  async #enforceStorageLimits(): Promise<ReadonlyMap<Pod, readonly EmptyDirUsage[]>> {
     const { pods, workers } = this.#options;
-    const found = new Map<Pod, Scratch[]>();
+    const emptyDirs = new Map<Pod, readonly EmptyDirUsage[]>();
+    const containers = pods.list().some(hasStorageLimit) ? await this.#containerStorage() : undefined;
     for (const pod of pods.list()) {
-      const volumes: Scratch[] = [];
-      for (const { path, ...volume } of workers.get(pod.metadata.uid)?.scratch() ?? []) {
-        const isThere = await this.#platform.disk.exists(path);
-        const usedBytes = isThere ? (await this.#platform.files.usage(path)).bytes : 0;
-        volumes.push({ ...volume, usedBytes });
+      const { uid, namespace = '', name } = pod.metadata;
+      emptyDirs.set(pod, []);
+      try {
+        const usages = await measureEmptyDirs(this.#platform.files, workers.get(uid)?.scratch() ?? []);
+        emptyDirs.set(pod, usages);
+        const excess = isEvictable(pod) ? storageExcessOf(pod, usages, containers?.get(uid)) : undefined;
+        // No DisruptionTarget condition, because the pod caused this itself.
+        if (excess !== undefined) this.#evict(pod, { message: `${excess} ` }, hardGraceMillis);
+      } catch (error) {
+        const fields = { pod: `${namespace}/${name}` };
+        const problem = containFailure(this.#platform, 'background-task', error, { task, ...fields });
+        this.#platform.logger.warn('failed to check the storage limits of a pod', { ...fields, problem });
       }
-      found.set(pod, volumes);
     }
-    return found;
+    return emptyDirs;
+  }
+
+  /** The disk usage of running containers, by pod uid. Empty if the runtime fails, so that other checks proceed. */
+  async #containerStorage(): Promise<ReadonlyMap<string, readonly ContainerStorage[]>> {
+    try {
+      const usages = await podUsages(this.#options.runtime, this.#options.pods);
+      return new Map(usages.map(({ pod, containers }) => [pod.metadata.uid, containers]));
+    } catch (error) {
+      const problem = containFailure(this.#platform, 'background-task', error, { task });
+      this.#platform.logger.warn('failed to read the disk usage of containers', { problem });
+      return new Map();
+    }
   }
 
   /** Ends the pod whose end helps most (E1). */
   async #relieve(
     { pressure, resource, threshold, available, graceMillisMax }: Need,
-    scratch: ReadonlyMap<Pod, readonly Scratch[]>,
+    scratch: ReadonlyMap<Pod, readonly EmptyDirUsage[]>,
   ): Promise<void> {
     const { runtime, pods } = this.#options;
     const usages = pressure === 'disk' ? [] : await podUsages(runtime, pods);
+    const storage = pressure === 'disk' ? await this.#containerStorage() : undefined;
     const consumers: readonly Consumer[] = {
       memory: () => usages.map(({ pod, workingSetBytes }) => ({ pod, used: workingSetBytes })),
-      disk: () => Array.from(scratch, ([pod, volumes]) => ({ pod, used: onDisk(volumes) })),
+      disk: () =>
+        Array.from(scratch, ([pod, volumes]) => ({
+          pod,
+          used: podStorageOf(volumes, storage?.get(pod.metadata.uid) ?? []).usedBytes,
+        })),
       // Not every runtime counts them: then nobody is ended for it.
       pid: () =>
         usages.flatMap(({ pod, processCount }) =>
@@ -217,7 +242,8 @@ export class Evictor {
       uid: chosen.pod.metadata.uid,
       untilMillis: this.#platform.clock.monotonicMillis() + graceMillis,
     };
-    this.#evict(chosen.pod, `${why}The pod was using ${used}. `, graceMillis);
+    const message = `${why}The pod was using ${used}. `;
+    this.#evict(chosen.pod, { message, condition: disruptionBy(message) }, graceMillis);
   }
 
   #isOver({ metadata, status }: Pod): boolean {
@@ -225,13 +251,13 @@ export class Evictor {
     return isEnding || status?.phase === 'Succeeded' || status?.phase === 'Failed';
   }
 
-  #evict(pod: Pod, message: string, graceMillis: number): void {
+  #evict(pod: Pod, failure: Omit<PodFailure, 'reason'>, graceMillis: number): void {
     const worker = this.#options.workers.get(pod.metadata.uid);
     if (worker === undefined || worker.isEnding) return;
     this.#platform.logger.warn('pod evicted', {
       pod: `${pod.metadata.namespace}/${pod.metadata.name}`,
-      message,
+      message: failure.message,
     });
-    worker.end({ reason: 'Evicted', message, condition: disruptionBy(message) }, graceMillis);
+    worker.end({ reason: 'Evicted', ...failure }, graceMillis);
   }
 }

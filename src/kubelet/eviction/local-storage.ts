@@ -1,40 +1,42 @@
-import type { Container, Pod } from '../../api/types.ts';
-import { mustParseQuantity, quantityValue } from '../../api/quantity.ts';
+import { mapOf } from '../../api/json.ts';
+import { allContainers } from '../../api/pods/all-containers.ts';
+import { podTotals } from '../../api/pods/totals.ts';
+import { formatQuantity, mustParseQuantity, quantityValue } from '../../api/quantity.ts';
+import type { Pod } from '../../api/types.ts';
+import { podStorageOf } from '../pod-storage.ts';
+import type { ContainerStorage, EmptyDirUsage } from '../pod-storage.ts';
 
-/** An emptyDir, and what is in it. */
-export interface Scratch {
-  readonly name: string;
-  readonly medium?: string;
-  readonly sizeLimit?: string;
-  readonly usedBytes: number;
+const resource = 'ephemeral-storage';
+
+export function hasStorageLimit({ spec }: Pod): boolean {
+  return allContainers(spec).some(({ resources }) => resources?.limits?.[resource] !== undefined);
 }
 
-/** Why a pod takes more room than it may; undefined = it does not. */
-export function storageExcessOf({ spec }: Pod, scratch: readonly Scratch[]): string | undefined {
-  const over = scratch.find(({ sizeLimit = '0', usedBytes }) => {
-    const limitBytes = bytesOf(sizeLimit);
-    return limitBytes > 0 && usedBytes > limitBytes;
-  });
+/** Returns the eviction message if the pod exceeds the limit of an emptyDir, of the pod or of a container. */
+export function storageExcessOf(
+  { spec }: Pod,
+  emptyDirs: readonly EmptyDirUsage[],
+  containers: readonly ContainerStorage[] = [],
+): string | undefined {
+  const over = emptyDirs.find(({ sizeLimit, usedBytes }) => exceeds(usedBytes, sizeLimit));
   if (over !== undefined)
     return `Usage of EmptyDir volume "${over.name}" exceeds the limit "${over.sizeLimit}".`;
-  const limits = spec.containers.map((container) => limitOf(container));
-  // Without a limit of every container the pod has none.
-  if (limits.includes(undefined)) return undefined;
-  const limitBytes = limits.reduce<number>((sum, limit) => sum + (limit ?? 0), 0);
-  const usedBytes = onDisk(scratch);
-  if (usedBytes <= limitBytes) return undefined;
-  return `Pod ephemeral local storage usage exceeds the total limit of containers ${limitBytes}.`;
+  // As in Kubernetes, a container without a limit adds nothing to the pod's limit.
+  const total = podTotals(mapOf(spec), 'limits').get(resource);
+  if (total !== undefined && podStorageOf(emptyDirs, containers).usedBytes > quantityValue(total))
+    return `Pod ephemeral local storage usage exceeds the total limit of containers ${formatQuantity(total)}.`;
+  for (const container of containers) {
+    const limit = allContainers(spec).find(({ name }) => name === container.name)?.resources?.limits?.[
+      resource
+    ];
+    if (exceeds(podStorageOf([], [container]).usedBytes, limit))
+      return `Container ${container.name} exceeded its local ephemeral storage limit "${limit}".`;
+  }
+  return undefined;
 }
 
-export function onDisk(scratch: readonly Scratch[]): number {
-  return scratch.reduce((sum, { medium, usedBytes }) => (medium === 'Memory' ? sum : sum + usedBytes), 0);
-}
-
-function limitOf({ resources }: Container): number | undefined {
-  const limit = resources?.limits?.['ephemeral-storage'];
-  return limit === undefined ? undefined : bytesOf(limit);
-}
-
-function bytesOf(amount: string): number {
-  return quantityValue(mustParseQuantity(amount));
+/** A limit of 0 means no limit. */
+function exceeds(usedBytes: number, limit = '0'): boolean {
+  const limitBytes = quantityValue(mustParseQuantity(limit));
+  return limitBytes > 0 && usedBytes > limitBytes;
 }

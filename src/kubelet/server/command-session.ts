@@ -1,13 +1,15 @@
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
+import type { Containment } from '../../platform/containment.ts';
 import type { OutputStream } from '../../platform/processes.ts';
 import type { ByteStream } from '../../platform/streams.ts';
 import { SpdyConnection } from '../../streaming/spdy-connection.ts';
 import type { SpdyStream, SpdyStreamEvents } from '../../streaming/spdy-connection.ts';
-import { RuntimeError } from '../runtime/runtime.ts';
+import { containFailure } from '../failures.ts';
 import type { ContainerProcess, Runtime, TerminalSize } from '../runtime/runtime.ts';
 
 export interface CommandOptions {
   readonly runtime: Runtime;
+  readonly containment: Containment;
   readonly containerId: string;
   /** undefined: the container's own program. */
   readonly command: readonly string[] | undefined;
@@ -88,8 +90,8 @@ export class CommandSession {
     try {
       this.#finish(await this.#talk());
     } catch (error) {
-      if (!(error instanceof RuntimeError)) throw error;
-      this.#finish({ failure: error.message });
+      const { containerId } = this.#options;
+      this.#finish({ failure: containFailure(this.#options, 'request', error, { containerId }) });
     }
   }
 

@@ -1,6 +1,6 @@
 import { allContainers, allContainerStatuses } from '../../api/pods/all-containers.ts';
 import { parseTime } from '../../api/time.ts';
-import type { Pod } from '../../api/types.ts';
+import type { ContainerStatus, Pod } from '../../api/types.ts';
 import type { Lister } from '../../client/informer.ts';
 import type { HttpResponse } from '../../platform/http.ts';
 import { RuntimeError } from '../runtime/runtime.ts';
@@ -30,7 +30,11 @@ export async function containerLogs(
   );
   const current = attempts.at(-1);
   if (current === undefined) {
-    const why = waitingFor(pod, containerName);
+    const status = allContainerStatuses(pod.status).find(({ name }) => name === containerName);
+    // The containers of an evicted pod are removed with their logs.
+    if (status?.state?.terminated !== undefined)
+      return textAnswer(400, `container "${containerName}" in pod "${podName}" is terminated\n`);
+    const why = waitingFor(status);
     return textAnswer(400, `container "${containerName}" in pod "${podName}" is waiting to start: ${why}\n`);
   }
   const wanted = isTrue(query.get('previous')) ? previousOf(attempts, current) : current;
@@ -53,8 +57,7 @@ function previousOf(
 }
 
 /** Why a container has not been started, as its status tells. */
-function waitingFor(pod: Pod, containerName: string): string {
-  const status = allContainerStatuses(pod.status).find(({ name }) => name === containerName);
+function waitingFor(status: ContainerStatus | undefined): string {
   const reason = status?.state?.waiting?.reason ?? 'ContainerCreating';
   const failsToPull = reason === 'ErrImagePull' || reason === 'ImagePullBackOff';
   return failsToPull ? 'trying and failing to pull image' : reason;

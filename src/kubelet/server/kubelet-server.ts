@@ -4,13 +4,16 @@ import { Metrics } from '../../base/metrics.ts';
 import { percentDecoded } from '../../base/percent.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Lister } from '../../client/informer.ts';
+import { addContainmentMetrics } from '../../platform/containment.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Address, Listener } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { runInContainer } from '../container-command.ts';
-import { problemOf } from '../failures.ts';
+import { containFailure } from '../failures.ts';
 import { podUsages } from '../node-usage.ts';
 import type { MachineUsage } from '../node-usage.ts';
+import { measureEmptyDirs } from '../pod-storage.ts';
+import type { EmptyDir } from '../pod-storage.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { KubeletAccess } from './access.ts';
 import { jsonAnswer, textAnswer } from './answers.ts';
@@ -57,6 +60,8 @@ type Route = (asked: Asked) => HttpResponse | Promise<HttpResponse>;
 export class KubeletServer {
   /** None until the pods have workers. */
   probedPods: () => readonly ProbedPod[] = () => [];
+  /** Returns the emptyDirs of a pod. There are none until the pods have workers. */
+  emptyDirsOf: (podUid: string) => readonly EmptyDir[] = () => [];
   readonly #platform: Platform;
   readonly #options: KubeletServerOptions;
   readonly #streams: StreamServer;
@@ -74,6 +79,7 @@ export class KubeletServer {
     this.#options = options;
     this.#streams = new StreamServer(platform, options);
     this.#access = new KubeletAccess(platform, options.client, options.nodeName);
+    addContainmentMetrics(this.#metrics, platform.containment);
     this.#metrics.gauge(
       'kubelet_node_name',
       "The node's name. The count is always 1.",
@@ -121,8 +127,8 @@ export class KubeletServer {
     try {
       return await this.#route(request);
     } catch (error) {
-      // A runtime that is being restarted, mostly.
-      return textAnswer(500, `${problemOf(error)}\n`);
+      const fields = { method: request.method, path: request.path.split('?', 1)[0]! };
+      return textAnswer(500, `${containFailure(this.#platform, 'request', error, fields)}\n`);
     }
   }
 
@@ -159,7 +165,11 @@ export class KubeletServer {
   async #summary(): Promise<HttpResponse> {
     const { nodeName, runtime, pods, machineUsage, directory } = this.#options;
     const { clock, files } = this.#platform;
-    const usages = await podUsages(runtime, pods);
+    const usages = [];
+    for (const usage of await podUsages(runtime, pods)) {
+      const emptyDirs = await measureEmptyDirs(files, this.emptyDirsOf(usage.pod.metadata.uid));
+      usages.push({ ...usage, emptyDirs });
+    }
     const room = await files.room(directory);
     return jsonAnswer(statsSummary(nodeName, machineUsage?.(), room, usages, clock.wallMillis()));
   }

@@ -1,9 +1,9 @@
 import { encodeUtf8 } from '../../base/bytes.ts';
-import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { ByteStream, StreamEvents } from '../../platform/streams.ts';
 import { SpdyConnection } from '../../streaming/spdy-connection.ts';
 import type { SpdyStream, SpdyStreamEvents } from '../../streaming/spdy-connection.ts';
+import { containFailure } from '../failures.ts';
 import { connectToPod, type PodPlace } from './pod-port.ts';
 
 const ignored: SpdyStreamEvents = { data: () => {}, ended: () => {}, broken: () => {} };
@@ -80,10 +80,9 @@ export class PortForwarding {
       ended: () => stream.end(),
       closed: () => finish(),
     };
-    connectToPod(this.#platform, this.#pod, port, events).then(start, (error: unknown) => {
-      if (!(error instanceof NetworkError)) throw error;
-      finish(error.message);
-    });
+    connectToPod(this.#platform, this.#pod, port, events)
+      .then(start)
+      .catch((error: unknown) => finish(containFailure(this.#platform, 'request', error, { port })));
     return {
       data: send,
       ended: () => {

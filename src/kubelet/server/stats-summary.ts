@@ -1,13 +1,16 @@
 import { formatTime } from '../../api/time.ts';
 import type { DiskRoom } from '../../platform/files.ts';
 import type { MachineUsage, PodUsage } from '../node-usage.ts';
+import { podStorageOf } from '../pod-storage.ts';
+import type { EmptyDirUsage } from '../pod-storage.ts';
+import type { FilesystemUsage } from '../runtime/runtime.ts';
 
 /** What `/stats/summary` says, in the shape of stats/v1alpha1. */
 export function statsSummary(
   nodeName: string,
   machine: MachineUsage | undefined,
   room: DiskRoom,
-  pods: readonly PodUsage[],
+  pods: readonly (PodUsage & { readonly emptyDirs: readonly EmptyDirUsage[] })[],
   nowMillis: number,
 ): object {
   const time = formatTime(nowMillis);
@@ -20,6 +23,7 @@ export function statsSummary(
     inodes: room.totalFiles,
     inodesUsed: room.totalFiles - room.freeFiles,
   };
+  const onNodeFs = ({ usedBytes, inodesUsed }: FilesystemUsage): object => ({ ...fs, usedBytes, inodesUsed });
   return {
     node: {
       nodeName,
@@ -33,15 +37,26 @@ export function statsSummary(
       }),
       fs,
     },
-    pods: pods.map(({ pod, containers, ...sum }) => ({
+    pods: pods.map(({ pod, containers, emptyDirs, ...sum }) => ({
       podRef: { name: pod.metadata.name, namespace: pod.metadata.namespace, uid: pod.metadata.uid },
       startTime: pod.status?.startTime ?? null,
-      containers: containers.map(({ name, startedAtMillis, ...used }) => ({
+      containers: containers.map(({ name, startedAtMillis, writableLayer, logs, ...used }) => ({
         name,
         startTime: formatTime(startedAtMillis),
         ...usageOf(used),
+        ...(writableLayer !== undefined && { rootfs: onNodeFs(writableLayer) }),
+        ...(logs !== undefined && { logs: onNodeFs(logs) }),
       })),
       ...usageOf(sum),
+      ...(emptyDirs.length > 0 && {
+        volume: emptyDirs.map(({ name, medium, usedBytes, inodesUsed }) => ({
+          name,
+          ...(medium === 'Memory' ? { time } : fs),
+          usedBytes,
+          inodesUsed,
+        })),
+      }),
+      'ephemeral-storage': onNodeFs(podStorageOf(emptyDirs, containers)),
     })),
   };
 }

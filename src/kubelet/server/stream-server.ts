@@ -58,6 +58,7 @@ export class StreamServer {
     if (command?.length === 0) return text(400, 'you must specify at least 1 command for the container');
     const options = {
       runtime: this.#runtime,
+      containment: this.#platform.containment,
       containerId: running.id,
       command,
       terminal: isTrue(query.get('tty')),

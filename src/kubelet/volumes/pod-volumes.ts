@@ -1,16 +1,19 @@
 import { allContainers } from '../../api/pods/all-containers.ts';
 import type { Container, Pod, ResourceList } from '../../api/types.ts';
-import type { EmptyDirSource, Volume, VolumeMount } from '../../api/types/volumes.ts';
+import type { Volume } from '../../api/types/volumes.ts';
+import { must } from '../../base/assert.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { problemOf } from '../failures.ts';
-import { expandVariables } from '../pod-environment.ts';
+import { checkRelativePath, normalizeContainerPath } from '../pod-paths.ts';
+import type { EmptyDir } from '../pod-storage.ts';
 import type { Mount } from '../runtime/runtime.ts';
 import { giveToGroup } from './ownership.ts';
 import { isSamePayload, writePayload } from './payload-writer.ts';
 import { volumeKinds } from './registry.ts';
-import { findSubPath } from './sub-path.ts';
+import { removePodDirectory } from './removal.ts';
+import { expandSubPath, findSubPath } from './sub-path.ts';
 import { VolumeError } from './volume.ts';
-import type { Payload, VolumeObjects } from './volume.ts';
+import type { ImageSource, Payload, VolumeObjects } from './volume.ts';
 
 export interface PodVolumesOptions {
   /** Of this pod alone; made when it is needed. */
@@ -26,6 +29,8 @@ interface ReadyVolume {
   readonly path: string;
   readonly readOnly: boolean;
   readonly payload?: Payload;
+  /** Set for an image volume, whose `path` is empty. */
+  readonly image?: ImageSource;
 }
 
 /** Where clients look for their token, and the volume that the API server gives every pod for it. */
@@ -68,21 +73,44 @@ export class PodVolumes {
     return missing;
   }
 
-  /** What a container gets of them. Rejects with a VolumeError or DiskError. After `setUp`. */
+  /** The image volumes that a container mounts, by volume name. Call it after `setUp`. */
+  imagesOf({ volumeMounts = [] }: Container): ReadonlyMap<string, ImageSource> {
+    return new Map(
+      volumeMounts.flatMap(({ name }) => {
+        const image = this.#ready.get(name)?.image;
+        return image === undefined ? [] : [[name, image] as const];
+      }),
+    );
+  }
+
+  /**
+   * Returns a container's mounts. Call it after `setUp`. `imageRefs` has the pulled image of each image volume, by
+   * volume name. Rejects with a VolumeError or DiskError.
+   */
   async mountsOf(
     { volumeMounts = [] }: Container,
     environment: Readonly<Record<string, string>>,
+    imageRefs: ReadonlyMap<string, string> = new Map(),
   ): Promise<readonly Mount[]> {
     const mounts: Mount[] = [];
     for (const mount of volumeMounts) {
       const volume = this.#ready.get(mount.name);
       if (volume === undefined) throw new VolumeError(`volume "${mount.name}" is not set up yet`);
-      const subPath = subPathOf(mount, environment);
+      const subPath = expandSubPath(mount, environment);
+      const containerPath = normalizeContainerPath(mount.mountPath);
+      if (volume.image !== undefined) {
+        const imageRef = must(imageRefs.get(mount.name), 'an image volume is pulled before it is mounted');
+        const image = { imageRef, ...(subPath !== '' && { subPath }) };
+        mounts.push({ hostPath: '', image, containerPath, readOnly: true });
+        continue;
+      }
+      const { mountPropagation: propagation } = mount;
       const isToken = mount.mountPath === tokenDirectory && mount.name.startsWith(tokenVolumePrefix);
       mounts.push({
         hostPath: subPath === '' ? volume.path : await findSubPath(this.#platform, volume.path, subPath),
-        containerPath: mount.mountPath,
+        containerPath,
         readOnly: volume.readOnly || mount.readOnly === true,
+        ...((propagation === 'HostToContainer' || propagation === 'Bidirectional') && { propagation }),
         ...(isToken && { insteadVariable: tokenVariable }),
       });
     }
@@ -90,7 +118,7 @@ export class PodVolumes {
   }
 
   /** Where its emptyDirs are. */
-  scratchOf(pod: Pod): readonly (EmptyDirSource & { readonly name: string; readonly path: string })[] {
+  scratchOf(pod: Pod): readonly EmptyDir[] {
     return volumesOf(pod).flatMap(({ name, emptyDir }) => {
       const ready = this.#ready.get(name);
       return emptyDir === undefined || ready === undefined ? [] : [{ ...emptyDir, name, path: ready.path }];
@@ -100,8 +128,8 @@ export class PodVolumes {
   /** Removes all that was the pod's own. Idempotent. */
   async tearDown(): Promise<void> {
     this.#ready.clear();
-    await this.#platform.disk.removeTree(this.#options.directory);
-    await this.#platform.disk.removeTree(this.#options.memoryDirectory);
+    await removePodDirectory(this.#platform, this.#options.directory);
+    await removePodDirectory(this.#platform, this.#options.memoryDirectory);
   }
 
   async #setUp(volume: Volume, pod: Pod): Promise<void> {
@@ -126,10 +154,15 @@ export class PodVolumes {
       objects,
       capacity,
     });
+    if ('image' in content) {
+      this.#ready.set(volume.name, { path: '', readOnly: true, image: content.image });
+      return;
+    }
     const { fsGroup, fsGroupChangePolicy: policy } = pod.spec.securityContext ?? {};
     if ('payload' in content) {
       const { payload } = content;
       if (isSamePayload(payload, before?.payload)) return;
+      for (const file of payload.keys()) checkPayloadPath(file);
       const path = content.isSecret ? memoryDirectory : directory;
       await writePayload(platform, path, payload, async (written) => {
         if (fsGroup !== undefined) await giveToGroup(platform, written, fsGroup, { readOnly: true });
@@ -144,17 +177,12 @@ export class PodVolumes {
   }
 }
 
-function volumesOf(pod: Pod): readonly Volume[] {
-  return (pod.spec.volumes ?? []) as readonly Volume[];
+function checkPayloadPath(path: string): void {
+  // Names that start with two dots belong to the payload writer.
+  const problem = path.startsWith('..') ? "must not start with '..'" : checkRelativePath(path);
+  if (problem !== undefined) throw new VolumeError(`invalid file path ${JSON.stringify(path)}: ${problem}`);
 }
 
-function subPathOf(
-  { subPath = '', subPathExpr }: VolumeMount,
-  environment: Readonly<Record<string, string>>,
-): string {
-  if (subPathExpr === undefined) return subPath;
-  const expanded = expandVariables(subPathExpr, environment);
-  if (/\$\([^()]+\)/.test(expanded))
-    throw new VolumeError(`subPathExpr ${JSON.stringify(subPathExpr)} names a variable that is not set`);
-  return expanded;
+function volumesOf(pod: Pod): readonly Volume[] {
+  return (pod.spec.volumes ?? []) as readonly Volume[];
 }

@@ -3,6 +3,7 @@ import { downwardApi } from './downward-api.ts';
 import { emptyDir } from './empty-dir.ts';
 import { ephemeral } from './ephemeral.ts';
 import { hostPath } from './host-path.ts';
+import { image } from './image.ts';
 import { persistentVolumeClaim } from './persistent-volume-claim.ts';
 import { projected } from './projected.ts';
 import { secret } from './secret.ts';
@@ -15,6 +16,7 @@ export const volumeKinds: readonly VolumeKind[] = [
   emptyDir,
   ephemeral,
   hostPath,
+  image,
   persistentVolumeClaim,
   projected,
   secret,

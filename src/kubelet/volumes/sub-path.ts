@@ -1,5 +1,25 @@
+import type { VolumeMount } from '../../api/types/volumes.ts';
+import { compareStrings } from '../../base/order.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { expandVariables, variablesIn } from '../pod-environment.ts';
+import { checkRelativePath } from '../pod-paths.ts';
 import { VolumeError } from './volume.ts';
+
+/** Returns the mount's `subPath` or expanded `subPathExpr`, or '' for the whole volume. Throws a VolumeError. */
+export function expandSubPath(
+  { subPath = '', subPathExpr = '' }: VolumeMount,
+  environment: Readonly<Record<string, string>>,
+): string {
+  const missing = variablesIn(subPathExpr).filter(
+    (name) => !Object.hasOwn(environment, name) || environment[name] === '',
+  );
+  if (missing.length > 0)
+    throw new VolumeError(`missing value for ${[...new Set(missing)].toSorted(compareStrings).join(', ')}`);
+  const path = subPathExpr === '' ? subPath : expandVariables(subPathExpr, environment);
+  const problem = checkRelativePath(path);
+  if (problem !== undefined) throw new VolumeError(`invalid subPath ${JSON.stringify(path)}: ${problem}`);
+  return path;
+}
 
 /**
  * Where `subPath` of a volume is, without links. Folders that are missing are made. Rejects with a VolumeError when it leads outside:
@@ -16,7 +36,7 @@ export async function findSubPath(
   for (const name of subPath.split('/')) {
     if (name === '' || name === '.') continue;
     const next = `${at}/${name}`;
-    if (name !== '..' && (await files.describe(next, 'shown')) === undefined) {
+    if ((await files.describe(next, 'shown')) === undefined) {
       await disk.makeDirectory(next);
       // Whoever may write to the volume may write here.
       if (volume !== undefined) await files.setAccess(next, { mode: volume.mode });

@@ -54,7 +54,14 @@ export type VolumeContent =
       readonly takesGroup?: boolean;
     }
   /** Files to be written; secret ones never to a disk. */
-  | { readonly payload: Payload; readonly isSecret: boolean };
+  | { readonly payload: Payload; readonly isSecret: boolean }
+  /** An image that the runtime mounts. */
+  | { readonly image: ImageSource };
+
+export interface ImageSource {
+  readonly reference: string;
+  readonly pullPolicy?: string;
+}
 
 /** By path within the volume, without links or `..`. */
 export type Payload = ReadonlyMap<string, PayloadFile>;

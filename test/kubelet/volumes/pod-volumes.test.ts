@@ -237,15 +237,44 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         const path = await place(part, { POD: 'web-1' });
         expect(path).toMatch(/\/v\/logs\/web-1$/);
         expect(await disk.exists(path)).toBe(true);
-        await expect(place(part, {})).rejects.toThrow('names a variable that is not set');
+        await expect(place(part, {})).rejects.toThrow('missing value for POD');
+        await expect(place(part, { POD: '' })).rejects.toThrow('missing value for POD');
+        const whole = pod({ emptyDir: {} }, { mount: { subPathExpr: '$(POD)' } });
+        await expect(place(whole, { POD: '/tmp' })).rejects.toThrow('must not be an absolute path');
+        for (const POD of ['logs/../..', 'logs/../logs'])
+          await expect(place(whole, { POD })).rejects.toThrow("must not contain '..'");
         const root = await place(pod({ emptyDir: {} }));
         await files.makeLink(`${root}/trap`, world.directory);
         await files.makeLink(`${root}/fine`, 'logs');
         expect(await place(pod({ emptyDir: {} }, { mount: { subPath: 'fine' } }))).toMatch(/\/v\/logs$/);
-        for (const subPath of ['trap', 'trap/more', 'logs/../..']) {
+        for (const subPath of ['trap', 'trap/more']) {
           const { containers } = pod({ emptyDir: {} }, { mount: { subPath } }).spec;
           await expect(volumes.mountsOf(containers[0]!, {})).rejects.toThrow('leads outside its volume');
         }
+      }));
+
+    it('passes on mount propagation, and keeps the mount path below the root', () =>
+      inWorld(async ({ volumes, pod }) => {
+        for (const [mountPropagation, propagation] of [
+          ['None', undefined],
+          ['HostToContainer', 'HostToContainer'],
+          ['Bidirectional', 'Bidirectional'],
+        ]) {
+          const web = pod({ emptyDir: {} }, { mount: { mountPropagation, mountPath: 'a/../../../b/' } });
+          await volumes.setUp(web);
+          const [mount] = await volumes.mountsOf(web.spec.containers[0]!, {});
+          expect([mount.propagation, mount.containerPath]).toEqual([propagation, '/b']);
+        }
+      }));
+
+    it('writes no file outside a volume', () =>
+      inWorld(async ({ world, objects, volumes, pod }) => {
+        objects.configMap = { key: 'value' };
+        for (const path of ['a/../../../escaped', '/escaped', '..data']) {
+          const web = pod({ configMap: { name: 'settings', items: [{ key: 'key', path }] } });
+          expect(await volumes.setUp(web)).toContain(`invalid file path "${path}"`);
+        }
+        expect(await world.platform.disk.exists(`${world.directory}/volumes/u1`)).toBe(false);
       }));
 
     it('gives volumes to the group of the pod', () =>
