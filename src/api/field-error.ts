@@ -1,4 +1,5 @@
 import { escapedAsByGo } from './json.ts';
+import { stringifyJson } from './large-integers.ts';
 
 /** What kind of rule a field broke; decides the words before the detail (apimachinery's `field.ErrorType`). */
 export type FieldErrorType =
@@ -60,6 +61,6 @@ export function fieldErrorText(error: FieldError): string {
 /** Strings are quoted as Go's %q does, null stands for a nil pointer, and the rest is JSON as Go writes it. */
 function showValue(value: unknown): string {
   if (value === undefined || value === null) return 'null';
-  const text = JSON.stringify(value);
+  const text = stringifyJson(value);
   return typeof value === 'string' ? text : escapedAsByGo(text);
 }

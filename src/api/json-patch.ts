@@ -2,7 +2,9 @@ import { err, ok } from '../base/result.ts';
 import type { Result } from '../base/result.ts';
 import { equalJson, isMap, setOwn } from './json.ts';
 import type { JsonMap } from './json.ts';
+import { stringifyJson } from './large-integers.ts';
 import { isTooDeep, nestingMax } from './nesting.ts';
+import { parseExactJson } from './schema/json-reader.ts';
 
 /**
  * RFC 6902, changing nothing that it is given, as laxly as the real server does it (evanphx/json-patch):
@@ -81,7 +83,7 @@ class Draft {
     // Copying what is not there gives null, where there is a place for it.
     if (source === undefined && !this.#isInMap(from)) return false;
     const text = this.#textToCopy(source?.value ?? null, path);
-    return text !== undefined && this.#add(path, JSON.parse(text));
+    return text !== undefined && this.#add(path, parseExactJson(text));
   }
 
   #isInMap(path: readonly string[]): boolean {
@@ -89,7 +91,7 @@ class Draft {
   }
 
   #textToCopy(value: unknown, path: readonly string[]): string | undefined {
-    const text = JSON.stringify(value);
+    const text = stringifyJson(value);
     this.#copiedCharacters += text.length;
     return this.#copiedCharacters <= copiedCharactersMax && fits(value, path) ? text : undefined;
   }

@@ -1,4 +1,5 @@
 import { compareStrings } from '../base/order.ts';
+import { stringifyJson } from './large-integers.ts';
 
 /** Any JSON object, as it came. */
 export type JsonMap = Readonly<Record<string, unknown>>;
@@ -52,9 +53,12 @@ export function escapedAsByGo(json: string): string {
 
 /** JSON with the keys of all maps in order, as Go writes them: equal texts for equal values. */
 export function sortedJson(value: unknown): string {
-  return JSON.stringify(value, (_, part: unknown) =>
-    isMap(part)
-      ? Object.fromEntries(Object.entries(part).toSorted(([a], [b]) => compareStrings(a, b)))
-      : part,
-  );
+  return stringifyJson(withSortedKeys(value));
+}
+
+function withSortedKeys(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withSortedKeys);
+  if (!isMap(value)) return value;
+  const keys = Object.keys(value).toSorted(compareStrings);
+  return Object.fromEntries(keys.map((key) => [key, withSortedKeys(value[key])]));
 }

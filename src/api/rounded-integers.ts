@@ -1,6 +1,6 @@
 /**
- * Go holds all of an int64, and JavaScript 53 bits. Objects are plain JSON values everywhere here, so an integer that would come back as
- * another is refused where it comes in.
+ * Detects 64-bit integers where they would be rounded: in the manifests that drydock's own commands read, and in
+ * the typed fields of protobuf requests. Both are rejected. `large-integers.ts` covers where they are kept.
  */
 
 /** As it was written, and the field that it is the value of. */
@@ -24,7 +24,7 @@ export function isRounded(text: string): boolean {
 const schemaBounds: ReadonlySet<string> = new Set(['maximum', 'minimum', 'multipleOf']);
 
 /** Why an object of `kind` cannot be kept with these in it; undefined = it can. */
-export function roundingProblem(rounded: readonly RoundedInteger[], kind?: string): string | undefined {
+export function roundingProblem(rounded: readonly RoundedInteger[], kind: string): string | undefined {
   const lost = rounded.find(({ key }) => kind !== 'CustomResourceDefinition' || !schemaBounds.has(key));
   return lost && roundingSentence(lost.text);
 }

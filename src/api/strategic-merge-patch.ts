@@ -2,6 +2,7 @@ import { err, ok } from '../base/result.ts';
 import type { Result } from '../base/result.ts';
 import { isMap, mapOf } from './json.ts';
 import type { JsonMap } from './json.ts';
+import { stringifyJson } from './large-integers.ts';
 import type { FieldType, Struct } from './schema/schema.ts';
 import { charge, withinBudget } from './work-budget.ts';
 
@@ -247,7 +248,7 @@ function ordered(
 /** What tells the items of a list apart. */
 function identityOf(item: unknown, mergeKey: string | undefined): string {
   const identity =
-    mergeKey !== undefined && isMap(item) ? `k${JSON.stringify(item[mergeKey])}` : JSON.stringify(item);
+    mergeKey !== undefined && isMap(item) ? `k${stringifyJson(item[mergeKey])}` : stringifyJson(item);
   charge(1 + identity.length * workPerCharacter);
   return identity;
 }

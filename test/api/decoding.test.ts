@@ -123,16 +123,37 @@ describe('the JSON reader', () => {
   it('agrees with JSON.parse, and counts every repeated key', () => {
     fc.assert(
       fc.property(fc.json(), (text) => {
+        // Every integer beyond 2^53 that fc.json writes is the shortest text of a float.
+        const isInt64 = (one) => Math.abs(one) > Number.MAX_SAFE_INTEGER && Math.abs(one) < 2 ** 63;
+        const expected = JSON.parse(text, (_, one) =>
+          typeof one === 'number' && isInt64(one) ? BigInt(String(one)) : one,
+        );
         expect(readJson(text)).toEqual({
           ok: true,
-          value: { value: JSON.parse(text) as unknown, duplicates: [], rounded: [] },
+          value: { value: expected, duplicates: [] },
         });
         const twice = readJson(`{"x":${text},"x":${text}}`);
         expect(twice).toEqual({
           ok: true,
-          value: { value: { x: JSON.parse(text) as unknown }, duplicates: ['x'], rounded: [] },
+          value: { value: { x: expected }, duplicates: ['x'] },
         });
       }),
     );
   });
+});
+
+it.each([
+  [
+    '"unknown":1,"replicas":2,"replicas":3',
+    ['unknown field "spec.unknown"', 'duplicate field "spec.replicas"'],
+  ],
+  [
+    '"replicas":2,"replicas":3,"unknown":1',
+    ['duplicate field "spec.replicas"', 'unknown field "spec.unknown"'],
+  ],
+  ['"unknown":1,"unknown":2', ['unknown field "spec.unknown"']],
+  ['"paused":true,"paused":true,"paused":true', ['duplicate field "spec.paused"']],
+])('reports the strict errors of %s in document order, each once', (fields, warnings) => {
+  const bytes = encodeUtf8(`{"spec":{${fields}}}`);
+  expect(decodeJson(bytes, 'apps/v1.Deployment', 'Warn')).toMatchObject({ value: { warnings } });
 });

@@ -53,8 +53,7 @@ async function start(respond: (request: Json) => Json): Promise<Harness> {
   const webhook = async (_: unknown, { body }: { readonly body: Uint8Array }): Promise<HttpResponse> => {
     const review = JSON.parse(new TextDecoder().decode(body)) as Json;
     const answer = { ...review, request: undefined, response: respond(review['request'] as Json) };
-    // No number can hold it.
-    const sent = JSON.stringify(answer).replace('"2^53+1"', '9007199254740993');
+    const sent = JSON.stringify(answer);
     return { status: 200, headers: {}, body: inPieces(new TextEncoder().encode(sent)) };
   };
   const harness = await Harness.start({ platform: testPlatform(1, webhook) });
@@ -158,16 +157,6 @@ describe('versions that a webhook converts', () => {
       port: '1',
     });
     expect(answer.json['message']).toContain('returned invalid converted object at index 0');
-  });
-
-  it('round no integer', async () => {
-    const harness = await start((request) => ({ ...answerTo(request), count: '2^53+1' }));
-    const answer = await harness.call('POST', present!, {
-      apiVersion: 'example.com/v2',
-      kind: 'Host',
-      metadata: { name: 'a' },
-    });
-    expect(answer.json['message']).toContain('the integer 9007199254740993 is beyond 2^53');
   });
 
   it('tell what the webhook says when it fails', async () => {

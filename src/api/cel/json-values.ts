@@ -1,7 +1,7 @@
 import { decodeBase64 } from '../../base/base64.ts';
 import { isMap, setOwn, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
-import { isRounded, roundingSentence } from '../rounded-integers.ts';
+import { exactNumber, isJsonNumber } from '../large-integers.ts';
 import { parseSchemaDuration } from '../schema-duration.ts';
 import { escapeName, unescapeName } from './declarations.ts';
 import { spend, spendOn } from './effort.ts';
@@ -36,8 +36,9 @@ export function valueOfJson(json: unknown, declaration?: Declaration): Value {
       ? new JsonMapping(json, declaration)
       : new JsonObject(json, declaration);
   if (typeof json === 'string') return valueOfText(json, declaration);
-  if (typeof json !== 'number') return json as boolean;
-  return declaration?.type.kind !== 'double' && Number.isInteger(json) ? BigInt(json) : json;
+  if (!isJsonNumber(json)) return json as boolean;
+  if (declaration?.type.kind === 'double') return Number(json);
+  return Number.isInteger(json) ? BigInt(json) : json;
 }
 
 function valueOfText(text: string, declaration: Declaration | undefined): Value {
@@ -198,12 +199,7 @@ class JsonObject extends Mapping {
 export function jsonOfValue(value: Value): unknown {
   spendOn(value);
   if (value === null || typeof value === 'boolean' || typeof value === 'string') return value;
-  if (typeof value === 'number') return value;
-  if (isNumber(value)) {
-    const text = String(value instanceof Uint ? value.value : value);
-    if (isRounded(text)) throw new EvaluationError(roundingSentence(text));
-    return Number(text);
-  }
+  if (isNumber(value)) return exactNumber(String(value instanceof Uint ? value.value : value));
   if (value instanceof List) return Array.from(value, jsonOfValue);
   if (value instanceof Mapping) {
     const json: Record<string, unknown> = {};

@@ -1,6 +1,7 @@
 import { humanDuration } from '../duration.ts';
 import { escapedAsByGo, sortedJson, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { isJsonNumber } from '../large-integers.ts';
 import type { Column } from '../resource.ts';
 import { parseTime } from '../time.ts';
 import { parseJsonPath } from './json-path.ts';
@@ -67,9 +68,10 @@ function cellOf(type: string, read: JsonPath, object: JsonMap, nowMillis: number
     case 'string':
       return shown(value).slice(0, cellLengthMax);
     case 'integer':
+      if (typeof value === 'bigint') return value;
       return typeof value === 'number' ? Math.trunc(value) : null;
     case 'number':
-      return typeof value === 'number' ? value : null;
+      return isJsonNumber(value) ? Number(value) : null;
     case 'boolean':
       return typeof value === 'boolean' ? value : null;
     default: {

@@ -1,5 +1,6 @@
 import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { stringifyJson } from '../large-integers.ts';
 
 /**
  * Finds what the items of a list were before an update: only lists of type `map` say which is which, by their keys. The
@@ -8,7 +9,7 @@ import type { JsonMap } from '../json.ts';
 export function oldItems(schema: JsonMap, old: unknown): (item: unknown) => unknown {
   if (schema['x-kubernetes-list-type'] !== 'map' || !Array.isArray(old)) return () => undefined;
   const keys = listOf(schema['x-kubernetes-list-map-keys']).map(textOf);
-  const keyOf = (item: JsonMap): string => JSON.stringify(keys.map((key) => item[key]));
+  const keyOf = (item: JsonMap): string => stringifyJson(keys.map((key) => item[key]));
   // Of items with the same keys the first counts.
   const items = new Map(
     old

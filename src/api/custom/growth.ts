@@ -1,5 +1,6 @@
 import { isMap, mapOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { stringifyJson } from '../large-integers.ts';
 
 /** As much as a request may have. Each `{},` of a list may get kilobytes of defaults. */
 export const growthMax = 3 * 1024 * 1024;
@@ -16,7 +17,7 @@ export function growthOf(schema: unknown): Growth | undefined {
   const given = schema['default'];
   if (given === undefined) return within;
   // A default gets defaults too.
-  const whole = JSON.stringify(given).length + (within?.(given) ?? 0);
+  const whole = stringifyJson(given).length + (within?.(given) ?? 0);
   const isNullable = schema['nullable'] === true;
   return (value) => (value === undefined || (value === null && !isNullable) ? whole : (within?.(value) ?? 0));
 }

@@ -1,4 +1,5 @@
 import { equalJson, isMap, listOf } from '../json.ts';
+import { exactNumber, isJsonNumber } from '../large-integers.ts';
 
 /** Finds values in an object: what `.spec.containers[*].name` or `.status.conditions[?(@.type=="Ready")].status` leads to. */
 export type JsonPath = (object: unknown) => readonly unknown[];
@@ -94,13 +95,13 @@ function literalOf(text: string): unknown {
   const quoted = /^(['"])(.*)\1$/.exec(text)?.[2];
   if (quoted !== undefined) return quoted;
   if (text === 'true' || text === 'false') return text === 'true';
-  return Number(text);
+  return exactNumber(text);
 }
 
 function compares(found: unknown, operator: string, wanted: unknown): boolean {
   if (operator === '==') return equalJson(found, wanted);
   if (operator === '!=') return !equalJson(found, wanted);
-  if (typeof found !== typeof wanted) return false;
+  if (typeof found !== typeof wanted && !(isJsonNumber(found) && isJsonNumber(wanted))) return false;
   const [a, b] = [found as number, wanted as number];
   if (operator === '<') return a < b;
   if (operator === '<=') return a <= b;

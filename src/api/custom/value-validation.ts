@@ -4,6 +4,7 @@ import type { FieldError } from '../field-error.ts';
 import { FieldErrors } from '../field-errors.ts';
 import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { isJsonNumber, stringifyJson } from '../large-integers.ts';
 import { hasStringFormat } from '../string-formats.ts';
 import { charge } from '../work-budget.ts';
 import { isAsBefore, oldItems } from './correlation.ts';
@@ -50,14 +51,14 @@ class Validation {
     }
     if (value !== null) this.#combinations(schema, value, name, errors);
     if (typeof value === 'string') this.#text(schema, value, name, errors);
-    if (typeof value === 'number') this.#number(schema, value, name, errors);
+    if (isJsonNumber(value)) this.#number(schema, value, name, errors);
     if (Array.isArray(value)) this.#list(schema, value, name, old, errors);
     // The real server finds null in no enum, not even where it stands.
     if (
       Array.isArray(schema['enum']) &&
       !schema['enum'].some((one) => one !== null && equalJson(one, value))
     ) {
-      const values = schema['enum'].map((one) => (typeof one === 'string' ? one : JSON.stringify(one)));
+      const values = schema['enum'].map((one) => (typeof one === 'string' ? one : stringifyJson(one)));
       errors.notSupported(this.#place(name), value, values);
     }
     if (isMap(value)) this.#object(schema, value, name, old, errors);
@@ -125,7 +126,7 @@ class Validation {
     }
   }
 
-  #number(schema: JsonMap, value: number, name: string, errors: FieldErrors): void {
+  #number(schema: JsonMap, value: number | bigint, name: string, errors: FieldErrors): void {
     const { type, format, multipleOf, maximum, minimum } = schema;
     // A bound that its own type cannot hold refuses every value.
     const numbers = {
@@ -135,7 +136,7 @@ class Validation {
       'Maximum boundary': maximum,
     };
     for (const [role, number] of Object.entries(numbers)) {
-      const wanted = typeof number === 'number' ? missedRange(number, type, format) : undefined;
+      const wanted = isJsonNumber(number) ? missedRange(Number(number), type, format) : undefined;
       if (wanted !== undefined)
         this.#sayOfWhole(errors, `${role} value must be of type ${wanted} in ${name}`);
     }
@@ -246,7 +247,7 @@ function typeProblem(
 function typeOf(value: unknown): string {
   if (value === null) return 'null';
   if (Array.isArray(value)) return 'array';
-  return typeof value === 'number' && isInt64(value) ? 'integer' : typeof value;
+  return typeof value === 'bigint' || Number.isSafeInteger(value) ? 'integer' : typeof value;
 }
 
 /** Go reads a number beyond that as a float. */
@@ -267,7 +268,8 @@ function missedRange(value: number, type: unknown, format: unknown): string | un
 }
 
 /** 0.3 is a multiple of 0.1, though not for a machine. */
-function isMultiple(value: number, of: number): boolean {
-  const quotient = value / of;
+function isMultiple(value: number | bigint, of: number): boolean {
+  if (typeof value === 'bigint' && Number.isInteger(of)) return value % BigInt(of) === 0n;
+  const quotient = Number(value) / of;
   return Math.abs(quotient - Math.round(quotient)) < 1e-9;
 }

@@ -11,6 +11,7 @@ import {
   labelValueProblems,
   qualifiedNameProblems,
 } from '../names.ts';
+import { stringifyJson } from '../large-integers.ts';
 import { utf8Length } from '../object-meta.ts';
 import { eachAt } from '../pods/each.ts';
 import { checkDriverName } from '../pods/volume-sources.ts';
@@ -205,6 +206,6 @@ export function checkConfiguration({ opaque }: JsonMap, path: string, errors: Fi
 /** Any JSON object of a bearable size. */
 export function checkObject(value: unknown, field: string, errors: FieldErrors): void {
   if (value === undefined || value === null) errors.required(field);
-  else if (utf8Length(JSON.stringify(value)) > parametersMaxBytes) errors.tooLong(field, parametersMaxBytes);
+  else if (utf8Length(stringifyJson(value)) > parametersMaxBytes) errors.tooLong(field, parametersMaxBytes);
   else if (!isMap(value)) errors.invalid(field, 'must be a valid JSON object', '<value omitted>');
 }

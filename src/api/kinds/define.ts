@@ -3,6 +3,7 @@ import { withoutDisabledFields } from '../disabled-fields.ts';
 import type { FieldError } from '../field-error.ts';
 import { equalJson, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { isJsonNumber } from '../large-integers.ts';
 import { isEmptyValue } from '../managed/shape.ts';
 import { validateObjectMeta, validateObjectMetaUpdate } from '../object-meta.ts';
 import { selectorText } from '../label-selector.ts';
@@ -153,7 +154,7 @@ function textReader(path: string): (object: JsonMap) => string {
   return (object) => {
     let value: unknown = object;
     for (const step of steps) value = mapOf(value)[step];
-    return typeof value === 'number' || typeof value === 'boolean' ? String(value) : textOf(value);
+    return isJsonNumber(value) || typeof value === 'boolean' ? String(value) : textOf(value);
   };
 }
 

@@ -1,6 +1,6 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
-import { equalJson, escapedAsByGo, isMap, mapOf, textOf } from '../json.ts';
+import { equalJson, escapedAsByGo, isMap, mapOf, sortedJson, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { embeddedJson } from '../nesting.ts';
 import type { Struct } from '../schema/schema.ts';
@@ -112,9 +112,7 @@ function withLastApplied(object: JsonMap, applied: JsonMap): JsonMap {
   if (lastAppliedOf(object) === '') return object;
   const metadata = mapOf(object['metadata']);
   const annotations = mapOf(metadata['annotations']);
-  const json = JSON.stringify(withoutLastApplied(applied), (_key, value: unknown) =>
-    isMap(value) ? sortedMap(value) : value,
-  );
+  const json = sortedJson(withoutLastApplied(applied));
   const text = `${escapedAsByGo(json)}\n`;
   return {
     ...object,
@@ -133,12 +131,4 @@ function withoutLastApplied(object: JsonMap): JsonMap {
   const { [lastAppliedAnnotation]: _, ...others } = given;
   const annotations = Object.fromEntries(Object.entries(others).map(([key, value]) => [key, value ?? '']));
   return { ...object, metadata: { ...metadata, annotations } };
-}
-
-function sortedMap(map: JsonMap): JsonMap {
-  return Object.fromEntries(
-    Object.keys(map)
-      .toSorted()
-      .map((key) => [key, map[key]]),
-  );
 }

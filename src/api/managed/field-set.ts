@@ -1,7 +1,8 @@
 import { compareStrings } from '../../base/order.ts';
 import { isMap } from '../json.ts';
 import type { JsonMap } from '../json.ts';
-import { embeddedJson } from '../nesting.ts';
+import { stringifyJson } from '../large-integers.ts';
+import { parseExactJson, readJson } from '../schema/json-reader.ts';
 
 /**
  * managed/: who owns which field (structured-merge-diff's fieldpath, typed and merge packages).
@@ -257,8 +258,8 @@ export function pathText(path: readonly string[]): string {
         case 'f':
           return `.${text}`;
         case 'k':
-          return `[${Object.entries(JSON.parse(text) as JsonMap)
-            .map(([key, value]) => `${key}=${JSON.stringify(value)}`)
+          return `[${Object.entries(parseExactJson(text) as JsonMap)
+            .map(([key, value]) => `${key}=${stringifyJson(value)}`)
             .join(',')}]`;
         case 'v':
           return `[=${text}]`;
@@ -271,14 +272,14 @@ export function pathText(path: readonly string[]): string {
 
 /** The step of a list's item with these keys. */
 export function keyStep(keys: readonly (readonly [name: string, value: unknown])[]): string {
-  return `k:${JSON.stringify(Object.fromEntries(keys.toSorted((a, b) => compareStrings(a[0], b[0]))))}`;
+  return `k:${stringifyJson(Object.fromEntries(keys.toSorted((a, b) => compareStrings(a[0], b[0]))))}`;
 }
 
 /** Keys may come in any order and with any spacing. */
 function normalStep(step: string): string {
   if (!step.startsWith('k:')) return step;
-  const keys = embeddedJson(step.slice(2));
-  return isMap(keys) ? keyStep(Object.entries(keys)) : step;
+  const keys = readJson(step.slice(2));
+  return keys.ok && isMap(keys.value.value) ? keyStep(Object.entries(keys.value.value)) : step;
 }
 
 const stepOrder = 'fkvi';

@@ -1,5 +1,6 @@
 import { isMap } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { stringifyJson } from '../large-integers.ts';
 import type { FieldType, ListType, Struct } from '../schema/schema.ts';
 import { publishedDefault } from '../schema/zero.ts';
 
@@ -64,7 +65,7 @@ const anyMap: Shape = { kind: 'map', child: () => undefined, isField: () => fals
 
 /** How the items of a list of kind set or map are called: with their keys in order, those with defaults even when left out. */
 function stepper(type: ListType): (item: unknown) => string | undefined {
-  if (type.listType === 'set') return (item) => `v:${JSON.stringify(item)}`;
+  if (type.listType === 'set') return (item) => `v:${stringifyJson(item)}`;
   const keys = type.listMapKeys
     .toSorted()
     .map((name) => ({ name, text: `${JSON.stringify(name)}:`, otherwise: defaultKey(type, name) }));
@@ -73,7 +74,7 @@ function stepper(type: ListType): (item: unknown) => string | undefined {
     let text = '';
     for (const { name, text: before, otherwise } of keys) {
       const value = item[name] === undefined ? otherwise : item[name];
-      if (value !== undefined) text += `${text === '' ? '' : ','}${before}${JSON.stringify(value)}`;
+      if (value !== undefined) text += `${text === '' ? '' : ','}${before}${stringifyJson(value)}`;
     }
     return text === '' ? undefined : `k:{${text}}`;
   };

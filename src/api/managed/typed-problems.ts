@@ -1,6 +1,7 @@
 import { Complaints } from '../complaints.ts';
 import { isMap } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { isJsonNumber, stringifyJson } from '../large-integers.ts';
 import { goTypeOf } from '../schema/conversion-problem.ts';
 import type { FieldType, ListType, ScalarType, Struct } from '../schema/schema.ts';
 import { goText } from '../strategic-merge-patch.ts';
@@ -119,9 +120,7 @@ function scalarProblem(value: unknown, { scalar }: ScalarType): string | undefin
     case 'int32':
     case 'int64':
     case 'float64':
-      return typeof value === 'number'
-        ? undefined
-        : `expected numeric (int or float), got ${goTypeOf(value)}`;
+      return isJsonNumber(value) ? undefined : `expected numeric (int or float), got ${goTypeOf(value)}`;
     case 'bool':
       return typeof value === 'boolean' ? undefined : `expected boolean, got &{${goText(value)}}`;
     case 'Quantity':
@@ -145,7 +144,7 @@ function tell(problems: Complaints, path: Path, problem: string): void {
 function goSyntax(value: unknown): string {
   if (value === null) return 'interface {}(nil)';
   if (Array.isArray(value)) return `[]interface {}{${value.map(goSyntax).join(', ')}}`;
-  if (!isMap(value)) return JSON.stringify(value);
+  if (!isMap(value)) return stringifyJson(value);
   const parts = Object.keys(value)
     .toSorted()
     .map((key) => `${JSON.stringify(key)}:${goSyntax(value[key])}`);

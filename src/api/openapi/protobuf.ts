@@ -2,6 +2,7 @@ import { concatBytes, encodeUtf8 } from '../../base/bytes.ts';
 import { dictionary } from '../../base/dictionary.ts';
 import type { Json } from '../discovery.ts';
 import { isMap } from '../json.ts';
+import { stringifyJson } from '../large-integers.ts';
 
 /** What a client sends to get `GET /openapi/v2` in protobuf, and what it is called in the answer. */
 export const openApiV2ProtobufRange = 'application/com.github.proto-openapi.spec.v2@v1.0+protobuf';
@@ -53,7 +54,7 @@ const double: Form = {
 /** Any value, as YAML. As JSON, that is. */
 const any: Form = {
   fits: (value) => value !== undefined,
-  write: (number, value) => run(number, text.write(2, JSON.stringify(value))),
+  write: (number, value) => run(number, text.write(2, stringifyJson(value))),
 };
 const each = (form: Form): Form => ({
   fits: Array.isArray,

@@ -5,6 +5,7 @@ import { base64Problem } from '../base64.ts';
 import { Complaints } from '../complaints.ts';
 import { isMap, listOf, setOwn } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { isJsonNumber } from '../large-integers.ts';
 import { canonicalQuantityText, parseQuantity, quantityShapeMessage } from '../quantity.ts';
 import { canonicalMicroTime, canonicalTime } from '../time.ts';
 import { structNamed } from './library.ts';
@@ -62,6 +63,8 @@ export function findMistake(value: unknown, type: string): Mistake | undefined {
 }
 
 const int32Max = 2 ** 31 - 1;
+/** Components compute with the typed fields of built-in kinds, so these must be exact as numbers. */
+const limitedInt64 = 'int64: drydock does not support values beyond 2^53 in this field';
 
 /** Most values are. */
 function isPlainText(type: FieldType, value: unknown): boolean {
@@ -209,16 +212,16 @@ class Walk {
         return isInt32(value) ? value : this.#fail(value, owner, goType(type));
       case 'int64':
         if (typeof value === 'number' && Number.isSafeInteger(value)) return value;
-        return this.#fail(value, owner, goType(type));
+        return this.#fail(value, owner, typeof value === 'bigint' ? limitedInt64 : goType(type));
       case 'float64':
-        return typeof value === 'number' ? value : this.#fail(value, owner, goType(type));
+        return isJsonNumber(value) ? Number(value) : this.#fail(value, owner, goType(type));
       case 'bytes': {
         if (typeof value !== 'string') return this.#fail(value, owner, '[]uint8');
         const problem = base64Problem(value);
         return problem === -1 ? value : this.#say(`illegal base64 data at input byte ${problem}`);
       }
       case 'Quantity': {
-        const text = typeof value === 'number' ? String(value) : value;
+        const text = isJsonNumber(value) ? String(value) : value;
         if (typeof text !== 'string') return this.#say(quantityShapeMessage);
         const canonical = canonicalQuantityText(text);
         if (canonical !== undefined) return canonical;
@@ -251,7 +254,7 @@ class Walk {
         ? 'object'
         : typeof value === 'boolean'
           ? 'bool'
-          : typeof value === 'number'
+          : isJsonNumber(value)
             ? numberWords(value)
             : typeof value;
     const fields = this.#path.filter((step) => typeof step === 'string' && !step.startsWith('\0'));
@@ -294,8 +297,8 @@ function isInt32(value: unknown): boolean {
 }
 
 /** Go names numbers that do not fit and fractions by their text. */
-function numberWords(value: number): string {
-  return Number.isSafeInteger(value) && Math.abs(value) <= int32Max ? 'number' : `number ${value}`;
+function numberWords(value: number | bigint): string {
+  return Number.isSafeInteger(value) && Math.abs(Number(value)) <= int32Max ? 'number' : `number ${value}`;
 }
 
 function goType(type: FieldType): string {

@@ -1,4 +1,5 @@
 import { isMap } from '../json.ts';
+import { isJsonNumber } from '../large-integers.ts';
 import type { FieldType, ScalarType, Struct } from './schema.ts';
 
 /**
@@ -52,10 +53,10 @@ function scalarProblem(value: unknown, { scalar, name }: ScalarType): string | u
       return typeof value === 'boolean' ? undefined : 'unrecognized type: bool';
     case 'int32':
     case 'int64':
-      if (typeof value !== 'number') return `unrecognized type: ${scalar}`;
-      return Number.isInteger(value) ? undefined : `cannot convert float64 to ${scalar}`;
+      if (!isJsonNumber(value)) return `unrecognized type: ${scalar}`;
+      return goKindOf(value) === 'int64' ? undefined : `cannot convert float64 to ${scalar}`;
     case 'float64':
-      return typeof value === 'number' ? undefined : 'unrecognized type: float64';
+      return isJsonNumber(value) ? undefined : 'unrecognized type: float64';
     default:
       return undefined;
   }
@@ -70,6 +71,6 @@ export function goTypeOf(value: unknown): string {
 function goKindOf(value: unknown): string {
   if (Array.isArray(value)) return 'slice';
   if (isMap(value)) return 'map';
-  if (typeof value === 'number') return Number.isInteger(value) ? 'int64' : 'float64';
+  if (isJsonNumber(value)) return Number.isInteger(Number(value)) ? 'int64' : 'float64';
   return typeof value === 'boolean' ? 'bool' : 'string';
 }

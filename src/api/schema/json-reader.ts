@@ -1,21 +1,19 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { Complaints } from '../complaints.ts';
+import { exactNumber } from '../large-integers.ts';
 import { nestingMax } from '../nesting.ts';
-import { isRounded } from '../rounded-integers.ts';
-import type { RoundedInteger } from '../rounded-integers.ts';
 
 /**
- * A JSON reader that says what JSON.parse does not: which fields came twice, which integers were rounded, and what is
- * wrong in the words of Go's encoding/json, which clients' users know. JSON.parse is the fast path; this runs when it
- * fails, when the text has more keys than the value, or when a number is very large.
+ * A JSON reader that does what JSON.parse does not: it reports duplicate fields, keeps 64-bit integers exact,
+ * and describes syntax errors as Go's encoding/json does. JSON.parse is the fast path. The reader runs when
+ * that fails, when the text has more keys than the value, or when a number is beyond 2^53.
  */
 
 export interface JsonText {
   readonly value: unknown;
   /** Paths of fields that came more than once, each once per repetition. The last one counts. */
   readonly duplicates: readonly string[];
-  readonly rounded: readonly RoundedInteger[];
 }
 
 /** Reads `text`; the error is Go's sentence. */
@@ -23,12 +21,35 @@ export function readJson(given: string): Result<JsonText, string> {
   const text = withoutLoneSurrogates(given);
   try {
     const value: unknown = JSON.parse(text);
-    if (countKeysInText(text) === countKeysInValue(value, 0))
-      return ok({ value, duplicates: [], rounded: [] });
+    if (countKeysInText(text) === countKeysInValue(value, 0)) return ok({ value, duplicates: [] });
   } catch {
     // Syntax errors are described by the reader below.
   }
   return new Reader(text).read();
+}
+
+/** `JSON.parse` that keeps 64-bit integers exact, for text that a server wrote. @throws SyntaxError */
+export function parseExactJson(text: string): unknown {
+  const value: unknown = JSON.parse(text);
+  if (!hasLargeNumber(value, 0)) return value;
+  const exact = new Reader(text).read();
+  // The reader fails only on nesting that is deeper than any request may be.
+  return exact.ok ? exact.value.value : value;
+}
+
+function hasLargeNumber(value: unknown, depth: number): boolean {
+  if (typeof value === 'number') return Math.abs(value) > Number.MAX_SAFE_INTEGER;
+  if (typeof value !== 'object' || value === null || depth >= nestingMax) return false;
+  if (Array.isArray(value)) return value.some((item) => hasLargeNumber(item, depth + 1));
+  for (const key in value) {
+    if (hasLargeNumber((value as Record<string, unknown>)[key], depth + 1)) return true;
+  }
+  return false;
+}
+
+/** Calls `onField` for every field of valid JSON, in the order of the text. */
+export function forEachField(text: string, onField: FieldListener): void {
+  new Reader(withoutLoneSurrogates(text), onField).read();
 }
 
 /** A surrogate pair, half of one, or another escape: the `u` after `\\` is none. */
@@ -76,26 +97,27 @@ function isSpace(code: number): boolean {
   return code === 0x20 || code === 0x0a || code === 0x0d || code === 0x09;
 }
 
+type FieldListener = (path: string, isDuplicate: boolean) => void;
+
 class Reader {
   readonly #text: string;
   readonly #duplicates = new Complaints();
-  readonly #rounded: RoundedInteger[] = [];
+  readonly #onField: FieldListener | undefined;
   #at = 0;
   #problem = '';
 
-  constructor(text: string) {
+  constructor(text: string, onField?: FieldListener) {
     this.#text = text;
+    this.#onField = onField;
   }
 
   read(): Result<JsonText, string> {
-    const value = this.#value('', '', 0);
+    const value = this.#value('', 0);
     if (this.#problem === '') {
       this.#skipSpace();
       if (this.#at < this.#text.length) this.#fail('after top-level value');
     }
-    return this.#problem === ''
-      ? ok({ value, duplicates: this.#duplicates.list, rounded: this.#rounded })
-      : err(this.#problem);
+    return this.#problem === '' ? ok({ value, duplicates: this.#duplicates.list }) : err(this.#problem);
   }
 
   #fail(where: string): undefined {
@@ -112,8 +134,7 @@ class Reader {
     while (isSpace(this.#text.charCodeAt(this.#at))) this.#at++;
   }
 
-  /** `key`: of the field that it is the value of. */
-  #value(path: string, key: string, depth: number): unknown {
+  #value(path: string, depth: number): unknown {
     this.#skipSpace();
     const character = this.#text[this.#at];
     if ((character === '{' || character === '[') && depth >= nestingMax)
@@ -124,7 +145,7 @@ class Reader {
     if (character === 't') return this.#literal('true', true);
     if (character === 'f') return this.#literal('false', false);
     if (character === 'n') return this.#literal('null', null);
-    return this.#number(key);
+    return this.#number();
   }
 
   #object(path: string, depth: number): unknown {
@@ -144,8 +165,10 @@ class Reader {
       if (this.#text[this.#at] !== ':') return this.#fail('after object key');
       this.#at++;
       const here = path === '' ? key : `${path}.${key}`;
-      if (Object.hasOwn(result, key)) this.#duplicates.add(here);
-      const value = this.#value(here, key, depth + 1);
+      const isDuplicate = Object.hasOwn(result, key);
+      if (isDuplicate) this.#duplicates.add(here);
+      this.#onField?.(here, isDuplicate);
+      const value = this.#value(here, depth + 1);
       if (this.#problem !== '') return undefined;
       Object.defineProperty(result, key, { value, enumerable: true, writable: true, configurable: true });
       this.#skipSpace();
@@ -165,7 +188,7 @@ class Reader {
       return result;
     }
     for (;;) {
-      result.push(this.#value(`${path}[${result.length}]`, '', depth + 1));
+      result.push(this.#value(`${path}[${result.length}]`, depth + 1));
       if (this.#problem !== '') return undefined;
       this.#skipSpace();
       const next = this.#text[this.#at];
@@ -206,7 +229,7 @@ class Reader {
     return value;
   }
 
-  #number(key: string): unknown {
+  #number(): unknown {
     const match = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?/.exec(this.#text.slice(this.#at, this.#at + 400));
     if (match === null) {
       if (this.#text[this.#at] === '-') {
@@ -217,8 +240,7 @@ class Reader {
     }
     const [text] = match;
     this.#at += text.length;
-    if (isRounded(text)) this.#rounded.push({ text, key });
-    return Number(text);
+    return exactNumber(text);
   }
 }
 

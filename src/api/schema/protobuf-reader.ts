@@ -4,7 +4,7 @@ import { ProtoError, ProtoReader, wire } from '../../base/protobuf.ts';
 import { setOwn } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { canonicalQuantityText, quantityShapeMessage } from '../quantity.ts';
-import { roundingProblem, roundingSentence } from '../rounded-integers.ts';
+import { roundingSentence } from '../rounded-integers.ts';
 import { formatTime } from '../time.ts';
 import { readJson } from './json-reader.ts';
 import { isKnownType, structNamed } from './library.ts';
@@ -262,8 +262,6 @@ function readRaw(reader: ProtoReader, depth: number): unknown {
   }
   const read = readJson(decodeUtf8(raw));
   if (!read.ok) throw new ProtoError('a raw value holds no JSON');
-  const loss = isExact ? roundingProblem(read.value.rounded) : undefined;
-  if (loss !== undefined) throw new ProtoError(loss);
   return read.value.value;
 }
 

@@ -5,6 +5,7 @@ import { encodeUtf8 } from '../../base/bytes.ts';
 import { ProtoWriter } from '../../base/protobuf.ts';
 import { escapedAsByGo, isMap } from '../json.ts';
 import type { JsonMap } from '../json.ts';
+import { stringifyJson } from '../large-integers.ts';
 import { parseTime } from '../time.ts';
 import { variantNumbers } from './protobuf-reader.ts';
 import type { Field, FieldType, ScalarType, Struct, VariantType } from './schema.ts';
@@ -146,7 +147,7 @@ function writeScalar(writer: ProtoWriter, number: number, type: ScalarType, valu
       if (typeof value === 'string') writeTime(writer, value, Number(value.slice(20, 26)) * 1000);
       break;
     default:
-      if (value !== null) writer.elementBytes(1, encodeUtf8(escapedAsByGo(JSON.stringify(value))));
+      if (value !== null) writer.elementBytes(1, encodeUtf8(escapedAsByGo(stringifyJson(value))));
   }
   writer.end(start);
 }

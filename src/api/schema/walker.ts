@@ -3,11 +3,9 @@ import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { isMap } from '../json.ts';
 import { withForgettingSpelt } from '../managed/entries.ts';
-import { roundingProblem } from '../rounded-integers.ts';
 import type { ApiError } from '../status.ts';
 import { canonicalizeAs } from './custom-object.ts';
 import { readJson } from './json-reader.ts';
-import type { JsonText } from './json-reader.ts';
 import {
   cannotBeHandled,
   isReadAs,
@@ -20,6 +18,7 @@ import {
 } from './refusals.ts';
 import { typeNameOf } from './schema.ts';
 import type { TypeReference } from './schema.ts';
+import { duplicateFieldError, strictErrorsInOrder, unknownFieldError } from './strict-errors.ts';
 import { readYaml } from './yaml-reader.ts';
 
 /** The `fieldValidation` parameter: what happens to unknown and duplicate fields. They are always dropped. */
@@ -42,12 +41,12 @@ export function decodeJson(
   const read = readJson(text);
   if (!read.ok)
     return err(unrecognized(`couldn't get version/kind; json parse error: ${read.error}`, bytes, type));
-  return decodeValue(
-    read.value,
-    type,
-    mode,
-    bytes,
-    read.value.duplicates.map((path) => `duplicate field "${path}"`),
+  const { value, duplicates } = read.value;
+  return decodeValue(value, type, mode, bytes, (unknownFields) =>
+    // A custom resource is pruned after it is decoded, so its unknown fields come last.
+    duplicates.length > 0 && typeof type === 'string'
+      ? strictErrorsInOrder(text, unknownFields)
+      : [...duplicates.map(duplicateFieldError), ...unknownFields.map(unknownFieldError)],
   );
 }
 
@@ -59,15 +58,19 @@ export function decodeYaml(
 ): Result<Decoded, ApiError> {
   const read = readYaml(decodeUtf8(bytes));
   if (!read.ok) return err(unrecognized(read.error, bytes, type));
-  return decodeValue(read.value, type, mode, bytes, read.value.duplicates);
+  const { value, duplicates } = read.value;
+  return decodeValue(value, type, mode, bytes, (unknownFields) => [
+    ...duplicates,
+    ...unknownFields.map(unknownFieldError),
+  ]);
 }
 
 function decodeValue(
-  { value, rounded }: Pick<JsonText, 'value' | 'rounded'>,
+  value: unknown,
   type: TypeReference,
   mode: FieldValidation,
   bytes: Uint8Array,
-  repeated: readonly string[],
+  strictErrorsOf: (unknownFields: readonly string[]) => readonly string[],
 ): Result<Decoded, ApiError> {
   if (value !== null && value !== undefined && !isMap(value)) {
     const sentence =
@@ -102,9 +105,7 @@ function decodeValue(
     type,
   );
   if (!canonical.ok) return err(cannotBeHandled(withNumberAsSent(canonical.error, bytes), wanted));
-  const loss = roundingProblem(rounded, kind);
-  if (loss !== undefined) return err(cannotBeHandled(loss, wanted));
-  const complaints = [...repeated, ...canonical.value.unknownFields.map((path) => `unknown field "${path}"`)];
+  const complaints = strictErrorsOf(canonical.value.unknownFields);
   if (mode === 'Strict' && complaints.length > 0) {
     const sentence = `strict decoding error: ${complaints.join(', ')}`;
     return err(cannotBeHandled(sentence, wanted));
@@ -129,5 +130,6 @@ function textOr(value: unknown, otherwise: string): string {
 function jsonTypeOf(value: unknown): string {
   if (Array.isArray(value)) return 'array';
   if (typeof value === 'boolean') return 'bool';
+  if (typeof value === 'bigint') return 'number';
   return isMap(value) ? 'object' : typeof value;
 }

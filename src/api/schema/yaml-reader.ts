@@ -16,16 +16,14 @@ import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
+import { exactNumber } from '../large-integers.ts';
 import { isTooDeep, nestingMax } from '../nesting.ts';
-import type { RoundedInteger } from '../rounded-integers.ts';
-import { roundedIn } from '../yaml-places.ts';
 import { readJson } from './json-reader.ts';
 
 export interface YamlText {
   readonly value: unknown;
   /** `line 7: key "a" already set in map`, once per repetition. The last one counts. */
   readonly duplicates: readonly string[];
-  readonly rounded: readonly RoundedInteger[];
 }
 
 /** An anchor may be used so often before the document counts as an attack. */
@@ -69,6 +67,7 @@ export function readYaml(text: string): Result<YamlText, string> {
   if (half !== undefined)
     return err(scannerSentence('found invalid Unicode character escape code', lines.linePos(half).line - 1));
   if (hasCollectionKey(document)) return err('yaml: invalid map key');
+  restoreLargeIntegers(document);
   let value: unknown;
   try {
     value = document.toJS({ maxAliasCount: aliasesAllowedIn(text) });
@@ -79,7 +78,16 @@ export function readYaml(text: string): Result<YamlText, string> {
   if (isTooDeep(value)) return err(tooDeep);
   if (text.includes('*') && roomAfter(value, expandedLengthMax + text.length) < 0)
     return err(excessiveAliasing);
-  return ok({ value, duplicates: repeatedKeys(document, lines), rounded: roundedIn(document) });
+  return ok({ value, duplicates: repeatedKeys(document, lines) });
+}
+
+/** The library reads every number as a JavaScript number. */
+function restoreLargeIntegers(document: Document.Parsed): void {
+  visit(document, {
+    Scalar(_, scalar) {
+      if (typeof scalar.value === 'number') scalar.value = exactNumber(scalar.source ?? '', scalar.value);
+    },
+  });
 }
 
 /** Go's clients apply in JSON, which is read many times faster. What there is something to say of is left to the words of YAML. */

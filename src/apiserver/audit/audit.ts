@@ -1,8 +1,10 @@
 import { ipOf } from '../../api/ip.ts';
 import { isMap, mapOf, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
+import { stringifyJson } from '../../api/large-integers.ts';
 import { isTooDeep } from '../../api/nesting.ts';
 import { decodeProtobufObject } from '../../api/protobuf.ts';
+import { parseExactJson } from '../../api/schema/json-reader.ts';
 import { formatMicroTime } from '../../api/time.ts';
 import { decodeUtf8, emptyBytes, gatherBytes } from '../../base/bytes.ts';
 import type { Counter, CounterFamily } from '../../base/metrics.ts';
@@ -110,7 +112,7 @@ export class Audit {
       };
       const { annotations, ...rest } = event;
       const said = { ...rest, stage, ...more, ...times, ...(annotations !== undefined && { annotations }) };
-      const line = JSON.stringify(said);
+      const line = stringifyJson(said);
       this.#counters.events.add();
       this.#write(line);
       return this.#webhook?.write(line);
@@ -240,7 +242,7 @@ function objectIn(
   if (body.length === 0) return undefined;
   try {
     const isProtobuf = mediaTypeOf(headers['content-type']) === 'application/vnd.kubernetes.protobuf';
-    const object: unknown = isProtobuf ? decodeProtobufObject(body) : JSON.parse(decodeUtf8(body));
+    const object: unknown = isProtobuf ? decodeProtobufObject(body) : parseExactJson(decodeUtf8(body));
     return isTooDeep(object) ? undefined : object;
   } catch {
     // A body that nobody can read is refused elsewhere.

@@ -1,8 +1,8 @@
 import { unclassified } from '../../api/errors.ts';
 import { equalJson, listOf, mapOf, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
+import { stringifyJson } from '../../api/large-integers.ts';
 import type { Conversion } from '../../api/resource.ts';
-import { roundingProblem } from '../../api/rounded-integers.ts';
 import { canonicalize } from '../../api/schema/canonical.ts';
 import { readJson } from '../../api/schema/json-reader.ts';
 import type { ApiObject } from '../../api/types.ts';
@@ -69,7 +69,7 @@ async function ask(
     method: 'POST',
     path,
     headers: { 'content-type': json, accept: json, host },
-    body: encodeUtf8(JSON.stringify(review)),
+    body: encodeUtf8(stringifyJson(review)),
   };
   const ca = decodeUtf8(decodeBase64(textOf(config['caBundle'])) ?? new Uint8Array(0));
   const options = { tls: { ca, serverName }, timeoutMillis: timeoutSeconds * 1000 };
@@ -88,8 +88,6 @@ async function ask(
 function convertedIn(text: string, uid: string): Result<readonly unknown[], string> {
   const read = readJson(text);
   if (!read.ok) return err('its answer is no JSON');
-  const loss = roundingProblem(read.value.rounded);
-  if (loss !== undefined) return err(loss);
   const review = mapOf(read.value.value);
   if (review['response'] === undefined) return err('no response provided');
   const response = mapOf(review['response']);

@@ -1,5 +1,7 @@
+import { stringifyJson } from '../../api/large-integers.ts';
 import { apiVersionOf } from '../../api/resource.ts';
 import type { Resource } from '../../api/resource.ts';
+import { parseExactJson } from '../../api/schema/json-reader.ts';
 import { ApiError } from '../../api/status.ts';
 import type { ApiObject } from '../../api/types.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
@@ -122,14 +124,12 @@ export class ConvertingStore implements ObjectStore {
   async #inVersion(values: readonly Uint8Array[], way: Way): Promise<readonly Uint8Array[]> {
     const isRead = way === 'read';
     const apiVersion = isRead ? this.#seen : this.#stored;
-    const objects = values.map((value) => JSON.parse(decodeUtf8(value)) as ApiObject);
+    const objects = values.map((value) => parseExactJson(decodeUtf8(value)) as ApiObject);
     const others = objects.filter((object) => object.apiVersion !== apiVersion);
     const converted = (others.length === 0 ? [] : await this.#convert(others, apiVersion)).values();
     return objects.map((object, index) => {
       const value =
-        object.apiVersion === apiVersion
-          ? values[index]!
-          : encodeUtf8(JSON.stringify(converted.next().value));
+        object.apiVersion === apiVersion ? values[index]! : encodeUtf8(stringifyJson(converted.next().value));
       const isOutdated = isRead && object.apiVersion !== this.#stored;
       return isOutdated ? concatBytes([value, outdatedMark]) : value;
     });

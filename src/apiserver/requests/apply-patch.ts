@@ -7,7 +7,6 @@ import { typedProblemOf } from '../../api/managed/typed-problems.ts';
 import type { ResourceName } from '../../api/errors.ts';
 import { splitGroupVersion, apiVersionOf } from '../../api/resource.ts';
 import type { Resource } from '../../api/resource.ts';
-import { roundingProblem } from '../../api/rounded-integers.ts';
 import { canonicalizeAs } from '../../api/schema/custom-object.ts';
 import { structNamed } from '../../api/schema/library.ts';
 import type { TypeReference } from '../../api/schema/schema.ts';
@@ -40,9 +39,7 @@ export function applyPatchOf(
   const schema = typeof type === 'string' ? structNamed(type) : type;
   const read = readYaml(decodeUtf8(request.body));
   if (!read.ok) throw badRequest(`error decoding YAML: error converting YAML to JSON: ${read.error}`);
-  const { duplicates, rounded } = read.value;
-  const loss = roundingProblem(rounded, kind.kind);
-  if (loss !== undefined) throw badRequest(`error decoding YAML: ${loss}`);
+  const { duplicates } = read.value;
   const applied = read.value.value ?? {};
   if (!isMap(applied)) {
     const why = cannotUnmarshal(applied, 'map[string]interface {}');

@@ -10,17 +10,18 @@ import {
 import { isMap, textOf } from '../../api/json.ts';
 import type { JsonMap } from '../../api/json.ts';
 import { applyOperations } from '../../api/json-patch.ts';
+import { isJsonNumber, stringifyJson } from '../../api/large-integers.ts';
 import { withForgettingSpelt } from '../../api/managed/entries.ts';
 import { applyMergePatch } from '../../api/merge-patch.ts';
 import { apiVersionOf } from '../../api/resource.ts';
 import type { Resource } from '../../api/resource.ts';
-import { roundingProblem } from '../../api/rounded-integers.ts';
 import { conversionProblem } from '../../api/schema/conversion-problem.ts';
 import { canonicalizeAs } from '../../api/schema/custom-object.ts';
 import { readJson } from '../../api/schema/json-reader.ts';
 import { structNamed } from '../../api/schema/library.ts';
 import { kindProblem } from '../../api/schema/refusals.ts';
 import type { Struct, TypeReference } from '../../api/schema/schema.ts';
+import { duplicateFieldError, unknownFieldError } from '../../api/schema/strict-errors.ts';
 import type { Decoded, FieldValidation } from '../../api/schema/walker.ts';
 import { goText, strategicMerge } from '../../api/strategic-merge-patch.ts';
 import type { ApiObject } from '../../api/types.ts';
@@ -71,8 +72,7 @@ export function patchOf(
     const problem = patch.problemOf(result) ?? (canonical.ok ? undefined : canonical.error);
     if (problem !== undefined || !canonical.ok) throw invalidPatch(patch.show(result), problem ?? '');
     const { value, unknownFields } = canonical.value;
-    const warnings =
-      mode === 'Ignore' ? [] : [...complaints, ...unknownFields.map((path) => `unknown field "${path}"`)];
+    const warnings = mode === 'Ignore' ? [] : [...complaints, ...unknownFields.map(unknownFieldError)];
     if (mode === 'Strict' && warnings.length > 0) {
       throw invalidPatch(patch.show(result), `strict decoding error: ${warnings.join(', ')}`);
     }
@@ -86,8 +86,6 @@ function readPatch(request: HttpRequest, kind: Kind, type: TypeReference): Patch
   const read = (prefix: string): { readonly value: unknown; readonly duplicates: readonly string[] } => {
     const result = readJson(text);
     if (!result.ok) throw badRequest(`${prefix}${result.error}`);
-    const loss = roundingProblem(result.value.rounded, kind.kind);
-    if (loss !== undefined) throw badRequest(`${prefix}${loss}`);
     return result.value;
   };
   const wanted = typeof type === 'string' ? kind : undefined;
@@ -147,7 +145,7 @@ function mergePatch({ value, duplicates }: PatchText, wanted: Kind | undefined):
   if (value === null) throw badRequest('Invalid JSON Patch');
   const patch = asMap(value, 'error decoding patch: ');
   return {
-    complaints: duplicates.map((path) => `duplicate field "${path}"`),
+    complaints: duplicates.map(duplicateFieldError),
     apply: (current) => applyMergePatch(current, patch),
     problemOf: (result) => otherKindIn(result, wanted),
     show: (result) => showJson(result, mapsIn(patch)),
@@ -157,7 +155,7 @@ function mergePatch({ value, duplicates }: PatchText, wanted: Kind | undefined):
 function strategicPatch({ value, duplicates }: PatchText, kind: Kind, schema: Struct): Patch {
   const patch = asMap(value ?? {}, '');
   return {
-    complaints: duplicates.map((path) => `duplicate field "${path}"`),
+    complaints: duplicates.map(duplicateFieldError),
     apply(current) {
       const merged = strategicMerge(current, patch, schema);
       if (!merged.ok)
@@ -185,7 +183,9 @@ export function cannotUnmarshal(value: unknown, type: string): string {
       ? 'object'
       : typeof value === 'boolean'
         ? 'bool'
-        : typeof value;
+        : isJsonNumber(value)
+          ? 'number'
+          : typeof value;
   return `json: cannot unmarshal ${what} into Go value of type ${type}`;
 }
 
@@ -228,5 +228,5 @@ function showJson(value: unknown, opened: readonly (readonly string[])[]): strin
         .map((key) => [key, sort(map[key], below(key))]),
     );
   };
-  return JSON.stringify(sort(value, [[], ...opened]));
+  return stringifyJson(sort(value, [[], ...opened]));
 }

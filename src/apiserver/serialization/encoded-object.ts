@@ -3,7 +3,7 @@ import { partialMetadata } from '../../api/table.ts';
 import type { ApiObject } from '../../api/types.ts';
 import { encodeUtf8, equalBytes } from '../../base/bytes.ts';
 import type { Key } from '../../etcd/client.ts';
-import { withResourceVersion } from '../storage/stored-value.ts';
+import { storedJsonOf, withResourceVersion } from '../storage/stored-value.ts';
 import type { ValueCodec } from '../storage/stored-value.ts';
 import type { ListRun } from './list-run.ts';
 
@@ -52,7 +52,7 @@ export class EncodedObject {
     return (
       this.#json ??
       this.#codec.textOf(this.#value, this.revision) ??
-      encodeUtf8(`${JSON.stringify(this.object)}\n`)
+      encodeUtf8(`${storedJsonOf(this.object)}\n`)
     );
   }
 

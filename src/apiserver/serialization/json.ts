@@ -1,4 +1,6 @@
 import type { JsonMap } from '../../api/json.ts';
+import { stringifyJson } from '../../api/large-integers.ts';
+import { parseExactJson } from '../../api/schema/json-reader.ts';
 import type { TableRow } from '../../api/table.ts';
 import type { ApiObject } from '../../api/types.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
@@ -13,7 +15,7 @@ const contentType = 'application/json';
 export const json: Serializer = {
   contentType,
   streamType: contentType,
-  encode: (value) => encodeUtf8(`${JSON.stringify(value)}\n`),
+  encode: (value) => encodeUtf8(`${stringifyJson(value)}\n`),
   encodeObject: (object) => object.json,
   encodeList: listPieces,
   frame,
@@ -26,7 +28,7 @@ export const prettyJson: Serializer = {
   contentType,
   streamType: contentType,
   encode: (value) =>
-    canLayOut(value, prettyLineWeight) ? encodeUtf8(JSON.stringify(value, null, 2)) : json.encode(value),
+    canLayOut(value, prettyLineWeight) ? encodeUtf8(stringifyJson(value, 2)) : json.encode(value),
   encodeObject: (object) => prettyJson.encode(object.object as unknown as JsonMap),
   encodeList: (head, objects) => laidOutList(prettyJson, head, objects),
   frame,
@@ -40,7 +42,7 @@ export function laidOutList(
 ): readonly Uint8Array[] {
   const pieces = listPieces(head, objects);
   if (!isShortEnough(pieces)) return pieces;
-  return [serializer.encode(JSON.parse(decodeUtf8(concatBytes(pieces))) as JsonMap)];
+  return [serializer.encode(parseExactJson(decodeUtf8(concatBytes(pieces))) as JsonMap)];
 }
 
 const itemStart = encodeUtf8(',{');
@@ -70,7 +72,7 @@ export function tablePieces(
 ): readonly Uint8Array[] {
   const pieces = [encodeUtf8(JSON.stringify(table).slice(0, -']}'.length))];
   for (const [index, { object, metadataJson }] of objects.entries()) {
-    const start = `${index === 0 ? '' : ','}${JSON.stringify(rowOf(object)).slice(0, -1)},"object":`;
+    const start = `${index === 0 ? '' : ','}${stringifyJson(rowOf(object)).slice(0, -1)},"object":`;
     pieces.push(encodeUtf8(start), metadataJson, rowEnd);
   }
   pieces.push(listEnd);

@@ -1,7 +1,10 @@
 import type { JsonMap } from '../../api/json.ts';
+import { escapedAsByGo } from '../../api/json.ts';
+import { stringifyJson } from '../../api/large-integers.ts';
 import { decodeProtobufObject, encodeProtobuf, schemaTypeOfObject } from '../../api/protobuf.ts';
 import type { Resource } from '../../api/resource.ts';
-import { withoutEmptyLists } from '../../api/schema/canonical.ts';
+import { canonicalize, withoutEmptyLists } from '../../api/schema/canonical.ts';
+import { parseExactJson } from '../../api/schema/json-reader.ts';
 import { startsWithMagic } from '../../api/schema/protobuf-envelope.ts';
 import type { ApiObject, ObjectMeta } from '../../api/types.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
@@ -41,11 +44,11 @@ export class ValueCodec {
     const bare = { ...stored, metadata: inOrder({ ...stored.metadata, resourceVersion: '' }) };
     const value = bare as unknown as JsonMap;
     if (this.#isProtobuf) return { value: encodeProtobuf(value, schemaTypeOfObject(stored)) };
-    const text = JSON.stringify(value);
+    const text = storedJsonOf(value);
     // The real server keeps protobuf. Few objects have such lists, and only those are looked through.
     if (!this.#isCustom && text.includes(':[]')) {
       const cleaned = withoutEmptyLists(value, schemaTypeOfObject(stored));
-      return { value: encodeUtf8(JSON.stringify(cleaned)) };
+      return { value: encodeUtf8(storedJsonOf(cleaned)) };
     }
     return { value: encodeUtf8(text), ...(this.#storedAs === undefined && { object: bare }) };
   }
@@ -53,15 +56,24 @@ export class ValueCodec {
   /** The object at `revision`; 0 = it has none yet. @throws AssertionError for what no API server wrote */
   decode(value: Uint8Array, revision: number): ApiObject {
     const isProtobuf = startsWithMagic(value);
-    const stored = isProtobuf
-      ? decodeProtobufObject(value, stableVersionOf)
-      : inStableVersion(JSON.parse(decodeUtf8(value)) as ApiObject);
+    const stored = isProtobuf ? decodeProtobufObject(value, stableVersionOf) : this.#parse(decodeUtf8(value));
     const object = this.#storedAs?.fromStored(stored) ?? stored;
     // kube-apiserver fills in defaults as it reads, and counts on that when it writes.
     return withResourceVersion(
       isProtobuf ? (this.#strategy?.applyDefaults(object) ?? object) : object,
       revision,
     );
+  }
+
+  #parse(text: string): ApiObject {
+    if (this.#isCustom) return parseExactJson(text) as ApiObject;
+    const object = inStableVersion(JSON.parse(text) as ApiObject);
+    if (!kindsWithRawJson.has(object.kind) || !mayBeLargeInteger.test(text)) return object;
+    // Typed fields, such as a schema's `maximum`, must be numbers again. That fails if kube-apiserver stored an
+    // int64 field beyond 2^53, and then the object is rounded.
+    const exact = inStableVersion(parseExactJson(text) as ApiObject);
+    const canonical = canonicalize(exact, schemaTypeOfObject(exact));
+    return canonical.ok ? (canonical.value.value as unknown as ApiObject) : object;
   }
 
   /**
@@ -76,6 +88,25 @@ export class ValueCodec {
     const end = value.at(-1) === newline ? value.length - 1 : value.length;
     return concatBytes([value.subarray(0, at), encodeUtf8(version), value.subarray(at, end), newlineBytes]);
   }
+}
+
+/** The built-in kinds that have fields of arbitrary JSON, in which 64-bit integers are kept exactly. */
+const kindsWithRawJson: ReadonlySet<string> = new Set([
+  'ControllerRevision',
+  'CustomResourceDefinition',
+  'DeviceClass',
+  'ResourceClaim',
+  'ResourceClaimTemplate',
+]);
+const mayBeLargeInteger = /\d{16}/;
+
+/**
+ * The JSON text in which an object is stored and served. Go controllers compare the data of a ControllerRevision
+ * byte for byte with their own encoding, so it has Go's escapes.
+ */
+export function storedJsonOf(object: Partial<ApiObject>): string {
+  const text = stringifyJson(object);
+  return object.kind === 'ControllerRevision' ? escapedAsByGo(text) : text;
 }
 
 const newline = 10;

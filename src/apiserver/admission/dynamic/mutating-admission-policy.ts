@@ -3,6 +3,7 @@ import { jsonOfResult } from '../../../api/cel/cel.ts';
 import { tryOperations } from '../../../api/json-patch.ts';
 import { equalJson, listOf, mapOf, textOf } from '../../../api/json.ts';
 import type { JsonMap } from '../../../api/json.ts';
+import { stringifyJson } from '../../../api/large-integers.ts';
 import { mergeObjects } from '../../../api/managed/typed-merge.ts';
 import { ApiError } from '../../../api/status.ts';
 import type { ApiObject } from '../../../api/types.ts';
@@ -94,7 +95,7 @@ function mutated(
   if (outcome.ok) return readBack(request, outcome.value);
   // A test is how a patch says when it is wanted.
   if (mapOf(outcome.error)['op'] === 'test') return ok(request.object);
-  return err(`JSON Patch: cannot apply ${JSON.stringify(json.value)}`);
+  return err(`JSON Patch: cannot apply ${stringifyJson(json.value)}`);
 }
 
 /** What is no object is a failure of the policy, which it may want ignored. */

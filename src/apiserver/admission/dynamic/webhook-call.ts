@@ -1,7 +1,7 @@
 import { internal } from '../../../api/errors.ts';
 import { isMap, listOf, mapOf, textOf } from '../../../api/json.ts';
 import type { JsonMap } from '../../../api/json.ts';
-import { roundingProblem } from '../../../api/rounded-integers.ts';
+import { stringifyJson } from '../../../api/large-integers.ts';
 import { canonicalize } from '../../../api/schema/canonical.ts';
 import { readJson } from '../../../api/schema/json-reader.ts';
 import { ApiError } from '../../../api/status.ts';
@@ -72,7 +72,7 @@ export async function callWebhook(
           accept: 'application/json',
           host: `${serverName}${port}`,
         },
-        body: encodeUtf8(JSON.stringify(review)),
+        body: encodeUtf8(stringifyJson(review)),
       },
       {
         tls: { ca: decodeUtf8(decodeBase64(textOf(config['caBundle'])) ?? new Uint8Array(0)), serverName },
@@ -139,8 +139,6 @@ function operationsIn(patch: unknown): Result<readonly unknown[], string> {
   if (bytes === undefined) return err(undecodable);
   const read = readJson(decodeUtf8(bytes) || '[]');
   if (!read.ok) return err(undecodable);
-  const loss = roundingProblem(read.value.rounded);
-  if (loss !== undefined) return err(`${undecodable}: ${loss}`);
   // Go writes a list that nobody made as null.
   const operations = read.value.value ?? [];
   return Array.isArray(operations) ? ok(operations) : err(undecodable);

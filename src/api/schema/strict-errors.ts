@@ -1,0 +1,28 @@
+import { Complaints } from '../complaints.ts';
+import { forEachField } from './json-reader.ts';
+
+/** Longer paths are not put in order, because looking up a path takes time in proportion to its length. */
+const orderedPathLengthMax = 1024;
+
+export function unknownFieldError(path: string): string {
+  return `unknown field "${path}"`;
+}
+
+export function duplicateFieldError(path: string): string {
+  return `duplicate field "${path}"`;
+}
+
+/**
+ * The errors of strict decoding as Go reports them for a built-in kind: in the order of the JSON `text`, and
+ * each once. An unknown field that is repeated is reported only as unknown.
+ */
+export function strictErrorsInOrder(text: string, unknownFields: readonly string[]): readonly string[] {
+  const unknown = new Set(unknownFields);
+  const errors = new Complaints();
+  forEachField(text, (path, isDuplicate) => {
+    if (errors.isFull) return;
+    if (path.length <= orderedPathLengthMax && unknown.has(path)) errors.add(unknownFieldError(path));
+    else if (isDuplicate) errors.add(duplicateFieldError(path));
+  });
+  return [...new Set([...errors.list, ...unknownFields.map(unknownFieldError)])];
+}
