@@ -7,7 +7,9 @@ import { emptyBytes } from '../base/bytes.ts';
 import type { ProcessFacts } from '../base/process-metrics.ts';
 import type { EtcdClient } from '../etcd/client.ts';
 import { EtcdError } from '../etcd/errors.ts';
+import { runContained } from '../platform/containment.ts';
 import type { CheckCertificateRequest, VerifyToken } from '../platform/credentials.ts';
+import { requestBodyBytesMax, withoutQuery } from '../platform/http.ts';
 import type { HttpResponse, HttpServeOptions, HttpServerRequest } from '../platform/http.ts';
 import type { Address, Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
@@ -182,6 +184,7 @@ export interface ApiServerOptions {
 }
 
 const requestTimeoutMillisDefault = 60_000;
+const timeoutMessage = 'request did not complete within the allotted timeout';
 const maxRequestsInflightDefault = 120;
 const tooManyRequestsResponse = textResponse(429, 'Too many requests, please try again later.\n', {
   'retry-after': '1',
@@ -195,7 +198,6 @@ function holdsSeatForever(info: RequestInfo): boolean {
 
 /** Prometheus' text format. */
 const metricsType = 'text/plain; version=0.0.4; charset=utf-8';
-const bodyBytesMax = 3 * 1024 * 1024;
 export const defaultVersion = 'v1.36.0+drydock';
 
 export class ApiServer {
@@ -236,6 +238,7 @@ export class ApiServer {
       isServed: (info) => this.#isServed(info),
       counts: () => this.#registries.all().map(({ resource, cache }) => [resource, cache.size] as const),
       processFacts: options.processFacts,
+      containment: platform.containment,
     });
     this.#registries = new Registries(platform, {
       etcd,
@@ -345,17 +348,20 @@ export class ApiServer {
         : given;
     const { network, logger } = this.#platform;
     this.#registries.run();
-    void this.#definitions.run(this.#abort.signal);
-    void this.#aggregator.run(this.#abort.signal);
-    void this.#flowControl.run(this.#abort.signal);
-    void this.#bootstrap();
+    this.#runInBackground('definitions', (signal) => this.#definitions.run(signal));
+    this.#runInBackground('aggregator', (signal) => this.#aggregator.run(signal));
+    this.#runInBackground('flow-control', (signal) => this.#flowControl.run(signal));
+    this.#runInBackground('bootstrap', (signal) => this.#bootstrap(signal));
     const { compactionIntervalMillis, etcd } = this.#options;
-    if (compactionIntervalMillis !== 0)
-      void new Compactor(this.#platform, etcd, compactionIntervalMillis).run(this.#abort.signal);
+    if (compactionIntervalMillis !== 0) {
+      const compactor = new Compactor(this.#platform, etcd, compactionIntervalMillis);
+      this.#runInBackground('compactor', (signal) => compactor.run(signal));
+    }
     this.#listener = await network.http.serve(listen, (request) => this.handle(request), {
       tls,
       upgrades: true,
       examinesCertificates: true,
+      reportsLargeBodies: true,
     });
     const { host, port } = this.#listener.address;
     logger.info('API server listens', { host, port });
@@ -375,8 +381,26 @@ export class ApiServer {
     await this.#audit?.stop();
   }
 
-  /** Answers one request. Rejects for bugs only. */
+  /** Responds to one request. An unexpected exception is contained, and the response is then a 500. */
   async handle(request: HttpServerRequest): Promise<HttpResponse> {
+    try {
+      return await this.#handle(request);
+    } catch (error) {
+      return this.#internalError(request, error);
+    }
+  }
+
+  /** Always JSON, because the bug may be in content negotiation or in another serializer. */
+  #internalError({ method, path }: HttpServerRequest, error: unknown): HttpResponse {
+    this.#platform.containment.contain('request', error, { method, path: withoutQuery(path) });
+    return valueResponse(500, internal("unexpected exception, see the API server's log").status);
+  }
+
+  #runInBackground(task: string, run: (signal: AbortSignal) => Promise<void>): void {
+    void runContained(this.#platform, task, run, this.#abort.signal);
+  }
+
+  async #handle(request: HttpServerRequest): Promise<HttpResponse> {
     const info = parseRequestInfo(request.method, request.path);
     const id = request.headers['audit-id'] ?? uuid(this.#platform.random);
     const ended = this.#metrics.begin(info);
@@ -384,8 +408,16 @@ export class ApiServer {
     const file = isReading ? this.#options.files?.get(info.path) : undefined;
     // Everybody on its way adds to them.
     const headers = { 'audit-id': id, 'cache-control': 'no-cache, private', ...this.#options.headers };
-    const response =
-      file ?? (await this.#withTimeout(request, info, this.#answer(request, info, id, headers)));
+    let response: HttpResponse;
+    try {
+      response =
+        file ??
+        (await this.#withTimeout(this.#answer(request, info, id, headers))) ??
+        errorResponse(timeout(timeoutMessage, 1), negotiateOrJson(request, info.query));
+    } catch (error) {
+      // Here too, so that the request is counted and no longer in flight.
+      response = this.#internalError(request, error);
+    }
     ended(response.status);
     Object.assign(headers, response.headers);
     if (request.method === 'HEAD') return { ...response, headers, body: emptyBytes };
@@ -408,7 +440,6 @@ export class ApiServer {
     };
     try {
       const request = withProtocolToken(given);
-      if (request.body.length > bodyBytesMax) throw requestEntityTooLarge(bodyBytesMax);
       const asker = await this.#authentication.authenticate(request);
       isKnown = true;
       const asked = attributesOf(asker, info);
@@ -423,6 +454,9 @@ export class ApiServer {
       const verdict = await this.#authorization.authorize(attributes);
       trail?.judged(verdict);
       if (verdict.decision !== 'allow') throw forbiddenError(attributes, verdict.reason);
+      // As in kube-apiserver, a client that may not make the request learns that first.
+      if (request.isBodyTooLarge === true || request.body.length > requestBodyBytesMax)
+        throw requestEntityTooLarge(requestBodyBytesMax);
       const answer =
         this.#aggregator.handle(request, info.path, user) ??
         (info.isResource
@@ -433,7 +467,7 @@ export class ApiServer {
       const serializer = negotiateOrJson(given, info.query);
       if (!isKnown) trail = this.#audit?.begin(given, attributesOf(userOf('', []), info), id, true);
       if (error instanceof ApiError) return marked(errorResponse(error, serializer));
-      if (!(error instanceof EtcdError)) throw error;
+      if (!(error instanceof EtcdError)) return marked(this.#internalError(given, error));
       const { method, path } = info;
       this.#platform.logger.warn('the store failed a request', { method, path, error: error.message });
       return marked(errorResponse(fromEtcdError(error, method !== 'GET' && method !== 'HEAD'), serializer));
@@ -504,26 +538,27 @@ export class ApiServer {
     );
   }
 
-  /** A watch and a followed log last as long as the client wants; all else has a minute. */
-  #withTimeout(
-    request: HttpServerRequest,
-    info: RequestInfo,
-    answer: Promise<HttpResponse>,
-  ): Promise<HttpResponse> {
+  /**
+   * Resolves with undefined when the request timeout passes first. The timeout ends with the response head, so a
+   * watch or a followed log lasts as long as the client wants.
+   */
+  #withTimeout(answer: Promise<HttpResponse>): Promise<HttpResponse | undefined> {
     return new Promise((resolve, reject) => {
-      const timer = this.#platform.clock.setTimer(this.#requestTimeoutMillis, () => {
-        const error = timeout('request did not complete within the allotted timeout', 1);
-        resolve(errorResponse(error, negotiateOrJson(request, info.query)));
-      });
-      answer.then((response) => {
-        timer.cancel();
-        resolve(response);
-      }, reject);
+      const timer = this.#platform.clock.setTimer(this.#requestTimeoutMillis, () => resolve(undefined));
+      answer.then(
+        (response) => {
+          timer.cancel();
+          resolve(response);
+        },
+        (error: Error) => {
+          timer.cancel();
+          reject(error);
+        },
+      );
     });
   }
 
-  async #bootstrap(): Promise<void> {
-    const { signal } = this.#abort;
+  async #bootstrap(signal: AbortSignal): Promise<void> {
     const { etcd, advertise, serviceCidrs, tls, announces = true } = this.#options;
     const clientCa = typeof tls === 'object' && tls.ca !== '' ? tls.ca : undefined;
     const trust = clientTrust(clientCa, this.#options.requestHeader);
@@ -532,7 +567,7 @@ export class ApiServer {
     const registries = this.#registries;
     this.#isBootstrapped = await bootstrap(this.#platform, etcd, registries, own, signal);
     if (this.#isBootstrapped) this.#options.onBootstrapped?.();
-    void keepSchemaStatus(this.#platform, registries, signal);
+    this.#runInBackground('flow-schema-status', (each) => keepSchemaStatus(this.#platform, registries, each));
     const serviceAddress = new AddressRange(serviceCidrs[0]!).first;
     if (!announces) return;
     const { serviceNodePort, serviceEndpoints = 'leased' } = this.#options;
@@ -542,10 +577,7 @@ export class ApiServer {
         : serviceEndpoints === 'leased'
           ? leasedAddresses(etcd)
           : countedAddresses(serviceEndpoints);
-    await keepPresence(
-      this.#platform,
-      { registries, advertise, serviceAddress, serviceNodePort, endpointAddresses },
-      signal,
-    );
+    const presence = { registries, advertise, serviceAddress, serviceNodePort, endpointAddresses };
+    this.#runInBackground('presence', (each) => keepPresence(this.#platform, presence, each));
   }
 }

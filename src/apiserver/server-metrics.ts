@@ -4,6 +4,7 @@ import { Histogram, HistogramFamily, Metrics } from '../base/metrics.ts';
 import type { Counter, CounterFamily } from '../base/metrics.ts';
 import { addProcessMetrics, type ProcessFacts } from '../base/process-metrics.ts';
 import { withCalls, type EtcdClient, type TxnRequest } from '../etcd/client.ts';
+import { addContainmentMetrics, type Containment } from '../platform/containment.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { AuditCounters } from './audit/audit.ts';
 import type { RequestInfo } from './requests/request-info.ts';
@@ -52,6 +53,7 @@ export class ServerMetrics {
       readonly version: string;
       readonly isServed: (info: RequestInfo) => boolean;
       readonly counts: () => Iterable<readonly [Resource, number]>;
+      readonly containment: Containment;
       readonly processFacts?: (() => ProcessFacts) | undefined;
     },
   ) {
@@ -98,6 +100,7 @@ export class ServerMetrics {
       ['git_version'],
       () => [[[version], 1]],
     );
+    addContainmentMetrics(metrics, options.containment);
     if (processFacts !== undefined) addProcessMetrics(metrics, processFacts);
   }
 

@@ -66,7 +66,7 @@ Examples:
         process.stdout.write(`Kubernetes ${defaultVersion}\n`);
         return;
       }
-      await runUntilSignal((signal) => runApiServer(command, version ?? defaultVersion, signal));
+      await runUntilSignal((...shutdown) => runApiServer(command, version ?? defaultVersion, ...shutdown));
       // A store that was being dialled would hold the process until its time is up.
       process.exit(0);
     });
@@ -89,7 +89,7 @@ function readServiceRanges(flags: ApiServerFlags): readonly string[] {
 const heapGrowthPercent = 100;
 const inlinedBytesMax = 150;
 
-async function runApiServer(command: Command, version: string | false, signal: AbortSignal): Promise<void> {
+async function runApiServer(command: Command, version: string | false, signal: AbortSignal, extendShutdown: (millis: number) => void): Promise<void> {
   limitHeapGrowth(heapGrowthPercent);
   limitInlining(inlinedBytesMax);
   collectAloneOnFewCores();
@@ -117,6 +117,7 @@ async function runApiServer(command: Command, version: string | false, signal: A
     listValue(flags['cors-allowed-origins']),
   );
   const delayMillis = durationMillis('shutdown-delay-duration', String(flags['shutdown-delay-duration']));
+  extendShutdown(delayMillis);
   const proxyClient = readProxyClient(flags);
   const serviceAccounts = await readServiceAccounts(flags);
   const { anonymousAuth, ...othersTokens } = readOthersTokens(flags, serviceAccounts.issuers);

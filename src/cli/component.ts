@@ -1,47 +1,17 @@
-import { statSync } from 'node:fs';
-import { join } from 'node:path';
-
 import { ConsoleLogger } from '../platform/os/console-logger.ts';
-import { createOsPlatform, type OsPlatform } from '../platform/os/os-platform.ts';
-import { tlsFiles } from '../platform/os/tls.ts';
+import { createOsPlatform } from '../platform/os/os-platform.ts';
 import { DiskError } from '../platform/errors.ts';
 import type { DiskLock } from '../platform/disk.ts';
 import type { Platform } from '../platform/platform.ts';
-import { loadCertificate } from './certificates.ts';
+import { loadCertificate, watchCertificate } from './certificates.ts';
 import { CliError } from './cli-error.ts';
 
 /** The Platform of one drydock process: its name, its certificate, its log on standard error. */
 export async function createComponentPlatform(hostname: string, pkiDirectory: string): Promise<Platform> {
   const tls = await loadCertificate(hostname, pkiDirectory);
   const platform = createOsPlatform({ hostname, tls, logger: new ConsoleLogger() });
-  keepCertificate(platform, pkiDirectory);
+  watchCertificate(platform, pkiDirectory, (renewed) => platform.renewTls(renewed));
   return platform;
-}
-
-/** How soon a process shows a certificate that was renewed on disk. */
-const lookAgainMillis = 10_000;
-
-/** Whoever renews certificates writes files, and the processes that show them need no restart. */
-function keepCertificate(platform: OsPlatform, pkiDirectory: string): void {
-  const stateOf = (): string =>
-    [tlsFiles.cert, tlsFiles.servingCert]
-      .map((name) => statSync(join(pkiDirectory, name), { throwIfNoEntry: false })?.mtimeMs)
-      .join(' ');
-  let shown = stateOf();
-  const look = async (): Promise<void> => {
-    const state = stateOf();
-    if (state === shown) return;
-    try {
-      platform.renewTls(await loadCertificate(platform.hostname, pkiDirectory));
-      shown = state;
-      platform.logger.info('shows its new certificate', { pkiDirectory });
-    } catch (error) {
-      // Half of it may be there: the old one is good for a while.
-      if (!(error instanceof CliError)) throw error;
-      platform.logger.warn('cannot use its new certificate', { problem: error.message });
-    }
-  };
-  setInterval(() => void look(), lookAgainMillis).unref();
 }
 
 /** The data directory belongs to another process that lives. */
@@ -70,27 +40,44 @@ export async function withDirectoryLocked<T>(
 /** One Ctrl-C may arrive twice: from the terminal, and passed on by npm. */
 const sameSignalMillis = 1000;
 
+/** How long a shutdown may take. An agent needs up to 40 s to stop its pods, and systemd waits for 90 s. */
+const shutdownMillisMax = 60_000;
+/** How long a listener, request or thread that was left open may keep the process alive after its component ended. */
+const lingerMillisMax = 1000;
+
 /**
- * Runs a component until SIGINT, SIGTERM or the end of its terminal; `run` ends when its signal aborts. Asked again,
- * the process ends at once.
+ * Runs a component until SIGINT, SIGTERM or SIGHUP. `run` must end when its signal aborts, and may ask for more
+ * time to do so with `extendShutdown`. The process then exits even if the shutdown fails or hangs. A second signal
+ * ends it at once.
  */
-export async function runUntilSignal(run: (signal: AbortSignal) => Promise<void>): Promise<void> {
+export async function runUntilSignal(
+  run: (signal: AbortSignal, extendShutdown: (millis: number) => void) => Promise<void>,
+): Promise<void> {
   const stop = new AbortController();
   let askedAt = 0;
+  let deadlineMillis = shutdownMillisMax;
+  let deadline: NodeJS.Timeout | undefined;
   const onSignal = (): void => {
     if (stop.signal.aborted) {
       if (performance.now() - askedAt > sameSignalMillis) process.exit(130);
       return;
     }
     askedAt = performance.now();
+    deadline = setTimeout(() => {
+      process.stderr.write(`drydock: shutdown did not finish within ${deadlineMillis / 1000} s, exiting\n`);
+      process.exit(1);
+    }, deadlineMillis);
     stop.abort();
   };
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
   for (const name of signals) process.on(name, onSignal);
   try {
-    await run(stop.signal);
+    await run(stop.signal, (millis) => (deadlineMillis += millis));
   } finally {
     for (const name of signals) process.off(name, onSignal);
+    clearTimeout(deadline);
+    // By then the caller has reported a failure and set the exit code.
+    setTimeout(() => process.exit(), lingerMillisMax).unref();
   }
 }
 

@@ -9,6 +9,7 @@ import { ControllerManager } from '../controllers/controller-manager.ts';
 import type { ClusterFacts, Controller } from '../controllers/controller.ts';
 import { controllers, ownControllers } from '../controllers/registry.ts';
 import { defaultControllerTiming } from '../controllers/timing.ts';
+import { addContainmentMetrics } from '../platform/containment.ts';
 import type { SignCertificate } from '../platform/credentials.ts';
 import { certificateSignerOf } from '../platform/os/os-certificate-signer.ts';
 import { authorityOf } from '../platform/os/pki.ts';
@@ -78,6 +79,7 @@ async function runControllerManager(given: GivenFlags<FlagName>, signal: AbortSi
   });
   const metrics = new Metrics();
   addProcessMetrics(metrics, processFacts);
+  addContainmentMetrics(metrics, connection.platform.containment);
   const pages = { '/metrics': () => metrics.text() };
   const listener = await serveComponentPages('kube-controller-manager', connection, flags, pages);
   logger.info('controlling', { controllers: chosen.length });

@@ -11,6 +11,7 @@ import { basename } from 'node:path';
 
 import { Command, CommanderError } from 'commander';
 
+import { containUnhandledRejections } from '../platform/os/os-containment.ts';
 import { CliError } from './cli-error.ts';
 import { stderrColors } from './colors.ts';
 import { isEnvironmentError } from './environment-error.ts';
@@ -80,6 +81,12 @@ Start here:
   drydock sim scenarios/leader-crash.yaml --seed 7   the same cluster, simulated
   drydock bench compare                              two scheduling policies compared`,
   );
+
+/** Servers whose main thread holds no store member. `etcd` is absent because it must stop when in doubt. */
+const containingCommands = new Set(['server', 'agent', 'apiserver', 'scheduler', 'controller-manager', 'proxy']);
+program.hook('preAction', (_, action) => {
+  if (action.parent === program && containingCommands.has(action.name())) containUnhandledRejections();
+});
 
 // A reader that has seen enough (`| head`) ends no command: `up` has processes to stop.
 for (const stream of [process.stdout, process.stderr]) {

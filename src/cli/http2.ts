@@ -11,7 +11,8 @@ export function withHttp2(platform: Platform, streamsMax = http2StreamsMax): Pla
   const http: Http = {
     request: (...given) => network.http.request(...given),
     serve(address, handle, options) {
-      const server = new GrpcServer(platform, { methods: new Map(), http: handle, streamsMax });
+      const { reportsLargeBodies } = options;
+      const server = new GrpcServer(platform, { methods: new Map(), http: handle, reportsLargeBodies, streamsMax });
       return network.http.serve(address, handle, { ...options, http2: server.accept });
     },
   };

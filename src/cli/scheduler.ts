@@ -53,7 +53,7 @@ async function runScheduler(given: GivenFlags<FlagName>, signal: AbortSignal): P
     userAgent: 'drydock-scheduler',
     logger,
   });
-  const metrics = new SchedulerMetrics(processFacts);
+  const metrics = new SchedulerMetrics(processFacts, platform.containment);
   const listener = await serveComponentPages('kube-scheduler', { platform, client }, flags, {
     '/metrics': () => metrics.text(),
   });

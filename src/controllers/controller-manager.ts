@@ -7,6 +7,7 @@ import { LeaderElector } from '../client/leader-elector.ts';
 import type { LeaderElectionTiming } from '../client/leader-elector.ts';
 import { runTogether } from '../client/run-together.ts';
 import { Informers } from '../client/shared-informer.ts';
+import { runContained } from '../platform/containment.ts';
 import type { Platform } from '../platform/platform.ts';
 import { asManager, type ClusterFacts, type Controller } from './controller.ts';
 import { controllers } from './registry.ts';
@@ -31,6 +32,7 @@ import type { ControllerTiming } from './timing.ts';
  *   M4  Time limits are measured on our own monotonic clock from when we saw a change. Times that other
  *       hosts wrote are shown and ranked by, and for minReadySeconds counted from; never a reason to evict.
  *   M5  Only the leader runs controllers; when it stops leading nothing new is written.
+ *   M6  An exception stops neither the manager nor another controller. In a reconcile it delays that key only.
  */
 
 export interface ControllerManagerOptions extends ClusterFacts {
@@ -65,7 +67,7 @@ export class ControllerManager {
     return this.#elector?.isLeader === true;
   }
 
-  /** Campaigns and leads, again and again, until `signal` aborts. Rejects only for bugs. */
+  /** Campaigns and leads, again and again, until `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const { client, leaderElection, lease } = this.#options;
     if (lease === 'none') return this.#lead(signal, undefined);
@@ -82,7 +84,8 @@ export class ControllerManager {
   /** Caches are made anew for each term: what was learned while not leading is worth nothing. */
   async #lead(signal: AbortSignal, turn: LeaseTurn | undefined): Promise<void> {
     const platform = this.#platform;
-    const { timing, rootCa, signCertificate, tokenKeys, clusterCidrs } = this.#options;
+    const { timing, rootCa, signCertificate, tokenKeys, clusterCidrs, protectsNodeNames } = this.#options;
+    const facts = { rootCa, signCertificate, tokenKeys, clusterCidrs, protectsNodeNames };
     // M5: a reconcile that is under way when leadership ends gets no further.
     const client = createFencedClient(this.#options.client, signal, turn);
     const informers = new Informers(client, platform, timing.informerBackoff);
@@ -100,9 +103,10 @@ export class ControllerManager {
           ? createFencedClient(accounts.clientOf(account), signal, turn, () => accounts.open(account, signal))
           : client;
       const context = { platform, client: own, informers, served, recorder, timing, logger };
-      return controller.start({ ...context, rootCa, signCertificate, tokenKeys, clusterCidrs });
+      const run = controller.start({ ...context, ...facts, controller: controller.name });
+      return (each: AbortSignal) => runContained(platform, controller.name, run, each);
     });
-    if (usesAccounts) runs.push((each) => accounts.run(each));
+    if (usesAccounts) runs.push((each) => runContained(platform, 'controller-tokens', () => accounts.run(each), each));
     const control = async (controlling: AbortSignal): Promise<void> => {
       if (await informers.waitForSync(controlling))
         await runTogether([(each) => served.run(each), ...runs], controlling);

@@ -17,6 +17,8 @@ export interface ClusterFacts {
   readonly tokenKeys?: KeyRing | undefined;
   /** The addresses of all pods (`10.244.0.0/16`), of which each node gets a part; one block of each family. */
   readonly clusterCidrs?: readonly string[] | undefined;
+  /** Denies a joining host the client certificate of a node that already exists. Defaults to false, as in Kubernetes. */
+  readonly protectsNodeNames?: boolean | undefined;
 }
 
 /** What a controller is given. */
@@ -28,6 +30,8 @@ export interface ControllerContext extends ClusterFacts {
   readonly served: ServedObjects;
   readonly recorder: EventRecorder;
   readonly timing: ControllerTiming;
+  /** The controller's name. */
+  readonly controller: string;
   /** Names the controller in each line. */
   readonly logger: Logger;
 }
@@ -42,7 +46,7 @@ export interface Controller {
   readonly account?: string;
   /**
    * Asks for its informers, adds its handlers, and returns what runs it. That is called once the informers
-   * are synced, and works until `signal` aborts.
+   * are synced, and works until `signal` aborts. If it rejects, it is called again with backoff.
    */
   start(context: ControllerContext): (signal: AbortSignal) => Promise<void>;
 }

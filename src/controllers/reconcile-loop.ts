@@ -3,7 +3,7 @@ import { inParallel } from '../base/parallel.ts';
 import type { ObjectKey } from '../client/informer.ts';
 import { WorkQueue } from '../client/work-queue.ts';
 import { NetworkError } from '../platform/errors.ts';
-import type { Logger } from '../platform/logger.ts';
+import type { LogFields } from '../platform/logger.ts';
 import type { Controller, ControllerContext } from './controller.ts';
 
 /** Brings one object from what is to what should be. What it rejects with is tried again. */
@@ -25,7 +25,7 @@ export function reconcilingController(
     start(context) {
       const queue = new WorkQueue(context.platform.clock);
       const reconcile = setUp(context, queue);
-      return (signal) => workOff(queue, workers, reconcile, context.logger, signal);
+      return (signal) => workOff(queue, workers, reconcile, context, signal);
     },
   };
 }
@@ -35,29 +35,39 @@ export async function workOff(
   queue: WorkQueue,
   workers: number,
   reconcile: Reconcile,
-  logger: Logger,
+  context: ControllerContext,
   signal: AbortSignal,
 ): Promise<void> {
   const onAbort = (): void => queue.shutDown();
   if (signal.aborted) onAbort();
   else signal.addEventListener('abort', onAbort);
-  await Promise.all(Array.from({ length: workers }, () => work(queue, reconcile, logger)));
+  await Promise.all(Array.from({ length: workers }, () => work(queue, reconcile, context)));
   signal.removeEventListener('abort', onAbort);
 }
 
-/** A refusal or a lost connection comes back later; a bug does not. */
-async function work(queue: WorkQueue, reconcile: Reconcile, logger: Logger): Promise<void> {
+/** A key whose reconcile fails, for whatever reason, is retried with backoff. */
+async function work(queue: WorkQueue, reconcile: Reconcile, context: ControllerContext): Promise<void> {
   for (let key = await queue.get(); key !== undefined; key = await queue.get()) {
     try {
       await reconcile(key);
       queue.forget(key);
     } catch (error) {
-      if (!isRefusal(error)) throw error;
-      logger.debug('reconcile failed, will try again', { key, error: error.message });
+      reportFailure(context, 'reconcile failed, will try again', error, { key });
       queue.addRateLimited(key);
     }
     queue.done(key);
   }
+}
+
+/** Logs a failed request at debug level and contains any other exception. The caller retries in both cases. */
+export function reportFailure(
+  { platform, logger, controller }: ControllerContext,
+  message: string,
+  error: unknown,
+  fields: LogFields = {},
+): void {
+  if (isRefusal(error)) logger.debug(message, { ...fields, error: error.message });
+  else platform.containment.contain('reconcile', error, { controller, ...fields });
 }
 
 /** An expected failure of a request, as opposed to a bug. */

@@ -2,7 +2,7 @@ import { splitGroupVersion } from '../api/resource.ts';
 import type { ApiObject } from '../api/types.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { discoverResources, type ServedRef } from '../client/discovery.ts';
-import type { Informer } from '../client/informer.ts';
+import { keyOf, type Informer } from '../client/informer.ts';
 import { createInformer, type Informers } from '../client/shared-informer.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
@@ -94,8 +94,8 @@ export class ServedObjects {
       try {
         this.#follow((await discoverResources(this.#client)).served);
       } catch (error) {
-        if (!isRefusal(error)) throw error;
-        this.#logger.debug('resources not discovered, will try again', { error: error.message });
+        if (isRefusal(error)) this.#logger.debug('resources not discovered, will try again', { error: error.message });
+        else this.#platform.containment.contain('background-task', error, { task: 'discovery' });
         pauseMillis = this.#timing.informerBackoff.baseMillis;
       }
       await this.#platform.clock.sleep(pauseMillis, signal);
@@ -127,7 +127,7 @@ export class ServedObjects {
       if (wanted.get(name)?.version === ref.version) continue;
       stop.abort();
       this.#monitors.delete(name);
-      for (const object of informer.lister.list()) this.#tell((handler) => handler.lost?.(object));
+      for (const object of informer.lister.list()) this.#tell(object, (handler) => handler.lost?.(object));
     }
     for (const [name, ref] of wanted) if (!this.#monitors.has(name)) this.#monitor(name, ref);
   }
@@ -142,14 +142,20 @@ export class ServedObjects {
     this.#monitors.set(name, { ref, informer, stop });
     this.#refs.set(name, ref);
     informer.addHandler({
-      added: (object) => this.#tell((handler) => handler.changed?.(undefined, object)),
-      updated: (before, object) => this.#tell((handler) => handler.changed?.(before, object)),
-      deleted: (object) => this.#tell((handler) => handler.gone?.(object)),
+      added: (object) => this.#tell(object, (handler) => handler.changed?.(undefined, object)),
+      updated: (before, object) => this.#tell(object, (handler) => handler.changed?.(before, object)),
+      deleted: (object) => this.#tell(object, (handler) => handler.gone?.(object)),
     });
     if (shared === undefined) void informer.run(stop.signal);
   }
 
-  #tell(what: (handler: ServedObjectHandler) => void): void {
-    for (const handler of this.#handlers) what(handler);
+  #tell(object: ApiObject, what: (handler: ServedObjectHandler) => void): void {
+    for (const handler of this.#handlers) {
+      try {
+        what(handler);
+      } catch (error) {
+        this.#platform.containment.contain('watch', error, { kind: object.kind, key: keyOf(object) });
+      }
+    }
   }
 }

@@ -4,9 +4,11 @@ import { type Deferred, deferred } from '../base/deferred.ts';
 import type { Message } from '../grpc/message.ts';
 import type { Metadata } from '../grpc/metadata.ts';
 import type { CallEvents, ServerCall } from '../grpc/service.ts';
-import { grpcCode, type GrpcStatus, okStatus } from '../grpc/status.ts';
-import type { Clock, Timer } from '../platform/clock.ts';
+import { grpcCode, type GrpcStatus, okStatus, unexpectedStatus } from '../grpc/status.ts';
+import type { Timer } from '../platform/clock.ts';
+import type { Containment } from '../platform/containment.ts';
 import type { Identity } from '../platform/network.ts';
+import type { Platform } from '../platform/platform.ts';
 
 /** More bytes than these wait: `send` says false. */
 const sendQueueBytesMax = 1024 * 1024;
@@ -29,6 +31,7 @@ export class GatewayCall implements ServerCall {
   /** The events of a streaming method, once it is open. */
   events: CallEvents | undefined;
   readonly #queue: Uint8Array[] = [];
+  readonly #containment: Containment;
   #queuedBytes = 0;
   #full = false;
   #cancelled = false;
@@ -41,10 +44,11 @@ export class GatewayCall implements ServerCall {
     path: string,
     metadata: Metadata,
     remoteHost: string,
-    clock: Clock,
+    { clock, containment }: Pick<Platform, 'clock' | 'containment'>,
     timeoutMillis: number | undefined,
   ) {
     this.path = path;
+    this.#containment = containment;
     this.metadata = metadata;
     this.remoteHost = remoteHost;
     if (timeoutMillis === undefined) return;
@@ -87,8 +91,9 @@ export class GatewayCall implements ServerCall {
   }
 
   end(status: GrpcStatus = okStatus): void {
+    if ('exception' in status) this.#containment.contain('request', status.exception, { method: this.path });
     if (this.ended) return;
-    this.#end(status);
+    this.#end({ code: status.code, message: status.message });
   }
 
   /** The next message, or how the call ended after the last one. One at a time. */
@@ -112,6 +117,14 @@ export class GatewayCall implements ServerCall {
     }
   }
 
+  /** The method threw. Ends the call with INTERNAL, and has a streaming method release what it holds. */
+  crashed(error: unknown): void {
+    const wasOpen = !this.ended;
+    const status = unexpectedStatus(error);
+    this.end(status);
+    if (wasOpen) this.#notifyCancelled(status.message);
+  }
+
   /** The client left. */
   cancel(reason: string): void {
     this.#cancel(reason, okStatus);
@@ -123,8 +136,13 @@ export class GatewayCall implements ServerCall {
     this.#queue.length = 0;
     this.#queuedBytes = 0;
     this.#end(status);
-    this.events?.cancelled(reason);
-    this.onCancelled?.(reason);
+    this.#notifyCancelled(reason);
+  }
+
+  #notifyCancelled(reason: string): void {
+    try {
+ this.events?.cancelled(reason);
+    this.onCancelled?.(reason);} catch (error) { this.end(unexpectedStatus(error)); }
   }
 
   #end(status: GrpcStatus): void {

@@ -4,6 +4,7 @@ import type { GrpcMethod, GrpcMethods } from '../grpc/service.ts';
 import { grpcCode, type GrpcStatus } from '../grpc/status.ts';
 import { decodeBase64 } from '../base/base64.ts';
 import type { Clock } from '../platform/clock.ts';
+import { noContainment, type Containment } from '../platform/containment.ts';
 import type { HttpResponse, HttpServerRequest } from '../platform/http.ts';
 import type { MethodType } from '../grpc/message-type.ts';
 import { GatewayCall, timeIsUp } from './gateway-call.ts';
@@ -36,11 +37,11 @@ interface Binding {
  * `{"result":…}`, the last one perhaps `{"error":…}`; several requests for one stream follow each other in the body.
  */
 export class Gateway {
-  readonly #clock: Clock;
+  readonly #platform: { readonly clock: Clock; readonly containment: Containment };
   readonly #bindings = new Map<string, Binding>();
 
-  constructor(methods: GrpcMethods, clock: Clock) {
-    this.#clock = clock;
+  constructor(methods: GrpcMethods, clock: Clock, containment = noContainment) {
+    this.#platform = { clock, containment };
     for (const service of services) {
       for (const type of service.methods) {
         const path = `/${service.name}/${type.name}`;
@@ -71,14 +72,18 @@ export class Gateway {
     }
     if (timeoutMillis !== undefined && timeoutMillis < timeoutMillisMin) return failure(timeIsUp);
     const metadata = new HeaderMetadata(request.headers);
-    const call = new GatewayCall(binding.path, metadata, request.remoteHost, this.#clock, timeoutMillis);
+    const call = new GatewayCall(binding.path, metadata, request.remoteHost, this.#platform, timeoutMillis);
     request.left?.().addEventListener('abort', () => call.cancel('the client left'), { once: true });
-    begin(binding, call, messages);
+    try {
+      begin(binding, call, messages);
+    } catch (error) {
+      call.crashed(error);
+    }
     const { type } = binding;
     const first = call.next();
     if (type.serverStreams) {
       const waited = new Promise<undefined>((resolve) => {
-        this.#clock.setTimer(firstMessageMillis, () => resolve(undefined));
+        this.#platform.clock.setTimer(firstMessageMillis, () => resolve(undefined));
       });
       return streamed(type, call, first, await Promise.race([first, waited]));
     }

@@ -1,51 +1,63 @@
-import { concatBytes, emptyBytes, encodeUtf8 } from '../base/bytes.ts';
+import { concatBytes, emptyBytes } from '../base/bytes.ts';
+import type { Containment } from '../platform/containment.ts';
 import { DiskError, NetworkError } from '../platform/errors.ts';
-import type { HttpHandler, HttpRequest, HttpResponse } from '../platform/http.ts';
+import { bodyTooLargeResponse, internalErrorResponse, requestBodyBytesMax, withoutQuery } from '../platform/http.ts';
+import type { HttpHandler, HttpRequest, HttpResponse, HttpServerRequest } from '../platform/http.ts';
 import { errorCode } from './frame.ts';
 import type { HeaderBlock } from './header-block.ts';
 import { encodeHeaders } from './hpack-encoder.ts';
 import type { Http2Stream, StreamOwner } from './http2-stream.ts';
 
-/** A longer request body is answered with 413. Room for 1.5 MiB of JSON with its base64. */
-const requestBodyBytesMax = 3 * 1024 * 1024;
+/** What a server does with its plain HTTP requests. */
+export interface HttpService {
+  readonly handle: HttpHandler;
+  readonly containment: Containment;
+  /** See HttpServeOptions. */
+  readonly reportsLargeBodies: boolean;
+}
 
 /** A plain HTTP request on an HTTP/2 stream, answered by an HttpHandler. */
 export class HttpExchange implements StreamOwner {
   readonly #stream: Http2Stream;
-  readonly #handle: HttpHandler;
+  readonly #service: HttpService;
   readonly #block: HeaderBlock;
   readonly #chunks: Uint8Array[] = [];
   #bytes = 0;
   #over = false;
+  #isBodyTooLarge = false;
+  #isHeadSent = false;
   #hasLeft = false;
   /** Few handlers want to know. */
   #leaving: AbortController | undefined;
   #iterator: AsyncIterator<Uint8Array> | undefined;
   #wake: (() => void) | undefined;
 
-  constructor(stream: Http2Stream, handle: HttpHandler, block: HeaderBlock, endStream: boolean) {
+  constructor(stream: Http2Stream, service: HttpService, block: HeaderBlock, endStream: boolean) {
     this.#stream = stream;
-    this.#handle = handle;
+    this.#service = service;
     this.#block = block;
     if (endStream) void this.#answer();
   }
 
   headers(_block: HeaderBlock, endStream: boolean): void {
-    if (endStream) void this.#answer();
+    if (endStream && !this.#over && !this.#isBodyTooLarge) void this.#answer();
   }
 
   data(bytes: Uint8Array, endStream: boolean): void {
-    if (this.#over) return;
-    this.#bytes += bytes.length;
-    if (this.#bytes > requestBodyBytesMax || !this.#stream.connection.hold(bytes.length)) {
-      this.#bytes -= bytes.length;
-      this.#leave();
-      const message = `request bodies may have at most ${requestBodyBytesMax} bytes\n`;
-      this.#writeHead({ status: 413, headers: { 'content-type': 'text/plain' } });
-      this.#stream.sendData(emptyBytes, encodeUtf8(message), true);
-      this.#stream.stopReceiving();
+    if (this.#over || this.#isBodyTooLarge) return;
+    if (this.#bytes + bytes.length > requestBodyBytesMax) {
+      this.#isBodyTooLarge = true;
+      this.#giveBack();
+      void this.#answer();
       return;
     }
+    if (!this.#stream.connection.hold(bytes.length)) {
+      // The connection holds too many unfinished requests. This one was not processed, so the client may retry it.
+      this.#leave();
+      this.#stream.reset(errorCode.refusedStream);
+      return;
+    }
+    this.#bytes += bytes.length;
     this.#chunks.push(bytes);
     if (endStream) void this.#answer();
   }
@@ -82,13 +94,28 @@ export class HttpExchange implements StreamOwner {
     this.#chunks.length = 0;
   }
 
-  /** Not caught: what the handler throws is a bug, by its contract. */
   async #answer(): Promise<void> {
+    const { handle, containment, reportsLargeBodies } = this.#service;
+    try {
+      const isRefused = this.#isBodyTooLarge && !reportsLargeBodies;
+      const response = isRefused ? bodyTooLargeResponse : await handle(this.#request());
+      if (response.body instanceof Uint8Array) this.#sendWhole(response, response.body);
+      else await this.#sendBody(response, response.body);
+    } catch (error) {
+      const fields = { method: this.#block.get(':method'), path: withoutQuery(this.#block.get(':path') ?? '') };
+      containment.contain(this.#isHeadSent ? 'watch' : 'request', error, fields);
+      if (this.#isHeadSent) this.#stream.reset(errorCode.internalError);
+      else this.#sendWhole(internalErrorResponse, internalErrorResponse.body);
+      await this.#iterator?.return?.();
+    }
+  }
+
+  #request(): HttpServerRequest {
     const { headers, repeated } = headersOf(this.#block);
     const body = this.#chunks.length === 0 ? emptyBytes : concatBytes(this.#chunks);
     this.#giveBack();
     const { identity, remoteHost } = this.#stream.connection.transport;
-    const response = await this.#handle({
+    return {
       method: this.#block.get(':method') ?? 'GET',
       path: this.#block.get(':path') ?? '/',
       headers,
@@ -97,14 +124,15 @@ export class HttpExchange implements StreamOwner {
       remoteHost,
       left: () => this.#left(),
       identity,
-    });
-    if (response.body instanceof Uint8Array) {
-      if (this.#over) return;
-      this.#writeHead(response, response.body.length);
-      this.#stream.sendData(emptyBytes, response.body, true);
-    } else {
-      await this.#sendBody(response, response.body);
-    }
+      ...(this.#isBodyTooLarge && { isBodyTooLarge: true }),
+    };
+  }
+
+  #sendWhole(response: HttpResponse, body: Uint8Array): void {
+    if (this.#over) return;
+    this.#writeHead(response, body.length);
+    this.#stream.sendData(emptyBytes, body, true);
+    if (this.#isBodyTooLarge) this.#stream.stopReceiving();
   }
 
   async #sendBody(response: HttpResponse, body: AsyncIterable<Uint8Array>): Promise<void> {
@@ -150,6 +178,7 @@ export class HttpExchange implements StreamOwner {
     if (cookies !== undefined) for (const cookie of cookies) fields.push('set-cookie', cookie);
     if (length !== undefined) fields.push('content-length', String(length));
     this.#stream.sendHeaders(encodeHeaders(fields), false);
+    this.#isHeadSent = true;
   }
 }
 

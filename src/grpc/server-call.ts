@@ -1,5 +1,6 @@
 import { assert } from '../base/assert.ts';
 import type { Clock, Timer } from '../platform/clock.ts';
+import type { Containment } from '../platform/containment.ts';
 import type { Identity } from '../platform/network.ts';
 import { writeUint32 } from './frame.ts';
 import type { HeaderBlock } from './header-block.ts';
@@ -10,7 +11,7 @@ import type { Message } from './message.ts';
 import type { Metadata } from './metadata.ts';
 import type { RequestHead } from './request-head.ts';
 import type { CallEvents, GrpcMethod, ServerCall } from './service.ts';
-import { encodeStatusMessage, grpcCode, okStatus, type GrpcStatus } from './status.ts';
+import { encodeStatusMessage, grpcCode, okStatus, unexpectedStatus, type GrpcStatus } from './status.ts';
 
 /** Messages queued on one call before `send` says false, beyond what fits the client's window. */
 const sendQueueBytesMax = 1_048_576;
@@ -28,6 +29,7 @@ const prefix = new Uint8Array(5);
 export interface CallHome {
   readonly messageBytesMax: number;
   readonly clock: Clock;
+  readonly containment: Containment;
   /** Has `armDeadline` called at the end of the turn: most calls are answered by then and need no timer. */
   watchDeadline(call: StreamCall): void;
 }
@@ -102,6 +104,7 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
   }
 
   end(status: GrpcStatus = okStatus): void {
+    if ('exception' in status) this.#home.containment.contain('request', status.exception, { method: this.path });
     if (this.#finished) return;
     if (status.code === grpcCode.ok) {
       this.#writeHeaders();
@@ -118,7 +121,8 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
   /** Hands the call to its method, with what opened it. */
   begin(endStream: boolean): void {
     if (this.deadlineMillis !== undefined) this.#home.watchDeadline(this);
-    if ('open' in this.#method) this.#events = this.#method.open(this);
+    const method = this.#method;
+    if ('open' in method) this.#guard(() => (this.#events = method.open(this)));
     if (endStream) this.#halfClosed();
   }
 
@@ -135,8 +139,9 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
     const { onCancelled } = this;
     this.cancelled = true;
     this.end({ code: grpcCode.deadlineExceeded, message: 'context deadline exceeded' });
+    this.#guard(() => {
     events?.cancelled('context deadline exceeded');
-    onCancelled?.('context deadline exceeded');
+    onCancelled?.('context deadline exceeded');});
   }
 
   headers(_block: HeaderBlock, endStream: boolean): void {
@@ -156,17 +161,18 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
     const onCancelled = this.onCancelled;
     this.cancelled = true;
     this.#release();
+    this.#guard(() => {
     events?.cancelled(reason);
-    onCancelled?.(reason);
+    onCancelled?.(reason);});
   }
 
   drained(): void {
-    if (!this.#finished) this.#events?.drained();
+    if (!this.#finished) this.#guard(() => this.#events?.drained());
   }
 
   message(bytes: Uint8Array): void {
     if (this.#events !== undefined) {
-      this.#events.message(bytes);
+      this.#guard(() => this.#events?.message(bytes));
     } else if (this.#request === undefined) {
       this.#request = bytes;
     } else {
@@ -198,16 +204,17 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
     if (this.#reader?.isInside === true) {
       this.#refuse(grpcCode.internal, 'unexpected EOF');
     } else if (this.#events !== undefined) {
-      this.#events.halfClosed();
+      this.#guard(() => this.#events?.halfClosed());
     } else if (this.#request === undefined) {
       this.#refuse(
         grpcCode.internal,
         'cardinality violation: received no request message from non-client-streaming RPC',
       );
     } else if ('handle' in this.#method) {
+      const method = this.#method;
       const request = this.#request;
       this.#request = undefined;
-      this.#method.handle(request, this);
+      this.#guard(() => method.handle(request, this));
     }
   }
 
@@ -215,7 +222,20 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
     const events = this.#events;
     this.cancelled = events !== undefined;
     this.end({ code, message });
-    events?.cancelled(message);
+    this.#guard(() => events?.cancelled(message));
+  }
+
+  /** Runs code of the method. An exception ends this call with INTERNAL, and the connection continues. */
+  #guard(run: () => void): void {
+    try {
+      run();
+    } catch (error) {
+      const events = this.#events;
+      const status = unexpectedStatus(error);
+      this.cancelled = true;
+      this.end(status);
+      this.#guard(() => events?.cancelled(status.message));
+    }
   }
 
   #writeHeaders(): void {

@@ -6,7 +6,7 @@ import { errorCode } from './frame.ts';
 import { encodeHeaders } from './hpack-encoder.ts';
 import { Http2Connection, type Http2Events } from './http2-connection.ts';
 import type { Http2Stream, StreamOwner } from './http2-stream.ts';
-import { HttpExchange } from './http-exchange.ts';
+import { HttpExchange, type HttpService } from './http-exchange.ts';
 import { Keepalive, PingEnforcement, type KeepaliveOptions } from './keepalive.ts';
 import type { HeaderBlock } from './header-block.ts';
 import { requestHead, type RequestHead } from './request-head.ts';
@@ -21,6 +21,8 @@ export interface GrpcServerOptions {
   readonly methods: GrpcMethods;
   /** Takes the requests that are not gRPC. Without it they are answered with 415, as grpc-go does. */
   readonly http?: HttpHandler;
+  /** For `http`: see HttpServeOptions. */
+  readonly reportsLargeBodies?: boolean | undefined;
   /** Longest request message, in bytes; longer ones are refused with code 8. Default 2 097 152. */
   readonly messageBytesMax?: number;
   readonly keepalive?: KeepaliveOptions;
@@ -33,6 +35,7 @@ export class GrpcServer {
   readonly #platform: Platform;
   readonly #options: GrpcServerOptions;
   readonly #home: CallHome;
+  readonly #http: HttpService | undefined;
   readonly #services: ReadonlySet<string>;
   readonly #connections = new Set<Http2Connection>();
   #watched: StreamCall[] = [];
@@ -43,7 +46,11 @@ export class GrpcServer {
     this.#platform = platform;
     this.#options = options;
     this.#services = new Set([...options.methods.keys()].map((path) => splitPath(path)?.service ?? ''));
+    const { containment } = platform;
+    const { http, reportsLargeBodies = false } = options;
+    this.#http = http && { handle: http, containment, reportsLargeBodies };
     this.#home = {
+      containment,
       clock: platform.clock,
       messageBytesMax: options.messageBytesMax ?? messageBytesMaxDefault,
       watchDeadline: (call) => this.#watchDeadline(call),
@@ -105,7 +112,9 @@ export class GrpcServer {
       stream.reset(errorCode.protocolError);
       return undefined;
     }
-    if (!head.isGrpc) return this.#openHttp(stream, block, endStream);
+    // A server without methods is a plain HTTP server, whatever the content type of the request.
+    const isOnlyHttp = this.#http !== undefined && this.#services.size === 0;
+    if (!head.isGrpc || isOnlyHttp) return this.#openHttp(stream, block, endStream);
     if (head.method !== 'POST') {
       refuseHttp(stream, 405);
       return undefined;
@@ -131,8 +140,7 @@ export class GrpcServer {
   }
 
   #openHttp(stream: Http2Stream, block: HeaderBlock, endStream: boolean): StreamOwner | undefined {
-    const { http } = this.#options;
-    if (http !== undefined) return new HttpExchange(stream, http, block, endStream);
+    if (this.#http !== undefined) return new HttpExchange(stream, this.#http, block, endStream);
     refuseHttp(stream, 415);
     return undefined;
   }

@@ -25,9 +25,16 @@ export const grpcCode = {
 export interface GrpcStatus {
   readonly code: number;
   readonly message: string;
+  /** The bug that ended the call. The call that receives this status contains it. It never reaches the client. */
+  readonly exception?: unknown;
 }
 
 export const okStatus: GrpcStatus = { code: grpcCode.ok, message: '' };
+
+/** The status of a call whose method threw an unexpected exception. */
+export function unexpectedStatus(exception: unknown): GrpcStatus {
+  return { code: grpcCode.internal, message: "internal error: see the server's log", exception };
+}
 
 /** A call that failed, as its client sees it. */
 export class GrpcError extends Error {

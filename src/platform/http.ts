@@ -1,3 +1,4 @@
+import { encodeUtf8 } from '../base/bytes.ts';
 import type { Address, Identity, Listener, TlsMaterial } from './network.ts';
 import type { ByteStream, Dial, StreamEvents } from './streams.ts';
 
@@ -44,6 +45,11 @@ export interface HttpServeOptions {
    * that nobody vouches for. The simulator has none of either.
    */
   readonly examinesCertificates?: boolean;
+  /**
+   * Whether a request whose body exceeds `requestBodyBytesMax` reaches the handler, with `isBodyTooLarge` set, so
+   * that the handler can reject it in its own error format. By default the server responds with a plain-text 413.
+   */
+  readonly reportsLargeBodies?: boolean;
 }
 
 export interface ServerTls extends TlsMaterial {
@@ -84,7 +90,28 @@ export interface HttpRequestOptions {
   readonly dial?: Dial;
 }
 
-/** Must not throw: what it throws is a bug, and stops the process. `iterator.return` tells that the client left. */
+/** Kubernetes' limit for request bodies. For etcd it leaves room for 1.5 MiB of JSON with its base64. */
+export const requestBodyBytesMax = 3 * 1024 * 1024;
+
+const plainText = { 'content-type': 'text/plain' };
+
+export const bodyTooLargeResponse: HttpResponse = {
+  status: 413,
+  headers: plainText,
+  body: encodeUtf8(`request bodies may have at most ${requestBodyBytesMax} bytes\n`),
+};
+
+/** The response to a request whose handler threw. It reveals nothing about the exception. */
+export const internalErrorResponse = {
+  status: 500,
+  headers: plainText,
+  body: encodeUtf8("internal error: see the server's log\n"),
+} satisfies HttpResponse;
+
+/**
+ * An exception from a handler is a bug. The server contains it and responds with 500, or breaks the response if
+ * that has begun. `iterator.return` of a response body reports that the client left.
+ */
 export type HttpHandler = (request: HttpServerRequest) => Promise<HttpResponse>;
 
 export interface HttpRequest {
@@ -105,6 +132,8 @@ export interface HttpServerRequest extends HttpRequest {
   readonly remoteHost: string;
   /** Aborted when the client leaves before the whole response has gone out. Made when asked for: few want to know. Absent: nobody can leave. */
   readonly left?: () => AbortSignal;
+  /** The body was discarded, and `body` is empty. Set only with `reportsLargeBodies`. */
+  readonly isBodyTooLarge?: boolean;
 }
 
 export interface HttpResponse {
@@ -115,6 +144,11 @@ export interface HttpResponse {
   readonly body: Uint8Array | AsyncIterable<Uint8Array>;
   /** With status 101, to a request that asked for it: takes the connection over once the head is out. */
   readonly upgrade?: (stream: ByteStream) => StreamEvents;
+}
+
+/** The path without its query, which may contain secrets and is therefore not logged. */
+export function withoutQuery(path: string): string {
+  return path.split('?', 1)[0]!;
 }
 
 /** The values of a header, one for each time that it was sent. `name` in lower case. */

@@ -10,7 +10,7 @@ import { pluginsOf, type ExtenderAnswers } from './extender-answers.ts';
 import type { ClusterEvent, Nomination, Plugin, Profile, QueuedPod, Rejection } from './framework.ts';
 import { Gangs, gangOf, gangScheduling, helpsGang } from './gang.ts';
 import type { NodeSnapshot } from './node-view.ts';
-import { PodViews, type PodView } from './pod-view.ts';
+import { PodViews, type PodShape, type PodView } from './pod-view.ts';
 import { SchedulingQueue, type BackoffTiming, type QueueCounts } from './queue.ts';
 import { seededIntegers } from './tie-break.ts';
 
@@ -74,7 +74,15 @@ export interface CoreOptions {
   /** Whether extenders have to be asked about a pod. */
   readonly asksExtenders?: (pod: PodView) => boolean;
   readonly onDecision?: (record: DecisionRecord) => void;
+  /**
+   * Receives an exception from a scheduling cycle or a queueing hint. If it returns, the pods concerned are retried
+   * with backoff. By default the exception propagates from `step`.
+   */
+  readonly contain?: (error: unknown, pod: string | undefined) => void;
 }
+
+/** What a pod's owner is told about an exception. */
+export const internalErrorMessage = "internal error: see the scheduler's log";
 
 /** A pod that has a node in hand. */
 interface Placed {
@@ -124,6 +132,9 @@ export class SchedulerCore {
   readonly #placed = new Map<string, Placed>();
   #attempt: Attempt | undefined;
   #decisions = 0;
+  /** What the current cycle took from the queue, and the uids of the pods that it gave a node or a permit. */
+  #taken: readonly QueuedPod[] = [];
+  #granted: string[] = [];
 
   constructor(options: CoreOptions) {
     const { profiles, seed, backoff } = options;
@@ -137,10 +148,13 @@ export class SchedulerCore {
         less: (a, b) => first.less(a, b),
         preEnqueue: (pod) => this.#cycleOf(pod).preEnqueue(pod),
         helps: (event, shape, rejectors) => {
-          const cycle = must(this.#cycles.get(shape.schedulerName));
-          if (!rejectors.has(gangScheduling)) return cycle.helps(event, shape, rejectors);
-          const others = [...rejectors].filter((name) => name !== gangScheduling);
-          return helpsGang(event, shape) || cycle.helps(event, shape, new Set(others));
+          try {
+            return this.#helps(event, shape, rejectors);
+          } catch (error) {
+            this.#contain(error, undefined);
+            // As in kube-scheduler, a failed hint counts as helpful.
+            return true;
+          }
         },
       },
       backoff,
@@ -202,9 +216,9 @@ export class SchedulerCore {
         this.#podGone(this.#views.of(input.pod), now);
         return [];
       case 'decide':
-        return this.#decide(now);
+        return this.#cycle(() => this.#decide(now), now);
       case 'extended':
-        return this.#extended(input.answer, now);
+        return this.#cycle(() => this.#extended(input.answer, now), now);
       case 'bound':
         this.#placed.delete(input.uid);
         return [];
@@ -212,6 +226,53 @@ export class SchedulerCore {
         this.#bindingFailed(input.uid, now);
         return [];
     }
+  }
+
+  #helps(event: ClusterEvent, shape: PodShape, rejectors: ReadonlySet<string>): boolean {
+    const cycle = must(this.#cycles.get(shape.schedulerName));
+    if (!rejectors.has(gangScheduling)) return cycle.helps(event, shape, rejectors);
+    const others = [...rejectors].filter((name) => name !== gangScheduling);
+    return helpsGang(event, shape) || cycle.helps(event, shape, new Set(others));
+  }
+
+  #contain(error: unknown, pod: string | undefined): void {
+    if (this.#options.contain === undefined) throw error;
+    this.#options.contain(error, pod);
+  }
+
+  /** Runs a scheduling cycle. An exception that belongs to no pod propagates, because a retry would repeat it. */
+  #cycle(run: () => readonly Action[], now: number): readonly Action[] {
+    this.#taken = this.#attempt?.entries ?? [];
+    this.#granted = [];
+    try {
+      return run();
+    } catch (error) {
+      const [first] = this.#taken;
+      if (first === undefined) throw error;
+      this.#contain(error, first.pod.key);
+      return this.#undoCycle(now);
+    }
+  }
+
+  /** The actions of a failed cycle are lost, so every pod that it touched returns to the queue with backoff (S3). */
+  #undoCycle(now: number): readonly Action[] {
+    this.#attempt = undefined;
+    const entries = new Map(this.#taken.map((entry) => [entry.pod.uid, entry]));
+    for (const uid of this.#granted) {
+      const placed = this.#placed.get(uid);
+      if (placed === undefined) continue;
+      entries.set(uid, placed.entry);
+      this.#giveBack(placed);
+    }
+    const actions: Action[] = [];
+    for (const [uid, entry] of entries) {
+      const pod = this.#pending.get(uid);
+      if (pod === undefined) continue;
+      this.#queue.remove(uid);
+      this.#queue.returnFailed({ ...entry, pod }, now);
+      actions.push({ type: 'reject', pod, message: internalErrorMessage, nominatedNode: undefined });
+    }
+    return actions;
   }
 
   #podSeen(pod: Pod, now: number): void {
@@ -282,11 +343,13 @@ export class SchedulerCore {
     if (expired.length > 0) return expired;
     const entry = this.#queue.pop(now);
     if (entry === undefined) return [];
+    this.#taken = [entry];
     const gang = gangOf(entry.pod.shape);
     if (gang === undefined) return this.#ask({ entries: [entry], needed: 1, answers: new Map() }, now);
     const { waiting, needed } = this.#gangs.state(gang);
     const others = waiting.filter(({ uid }) => uid !== entry.pod.uid).map(({ uid }) => this.#queue.take(uid));
     const entries = [entry, ...others.filter((each) => each !== undefined)];
+    this.#taken = entries;
     if (entries.length >= needed) return this.#ask({ entries, needed, answers: new Map() }, now);
     const message = `group ${gang.key} waits for ${needed - entries.length} more of at least ${gang.podCountMin} pods`;
     return entries.flatMap((each) =>
@@ -382,6 +445,7 @@ export class SchedulerCore {
     this.#gangs.placed(pod);
     const placed = { entry, node: name, devices };
     this.#placed.set(pod.uid, placed);
+    this.#granted.push(pod.uid);
     for (const plugin of this.#pluginsOf(pod)) {
       const rejection = plugin.reserve?.(pod, node);
       if (rejection === undefined) continue;
@@ -413,6 +477,7 @@ export class SchedulerCore {
 
   #permitOne(placed: Placed, others: readonly Placed[], now: number): readonly Action[] {
     const { entry, node, devices, waits } = placed;
+    this.#granted.push(entry.pod.uid);
     const waiting = others.map((other) => other.entry.pod);
     for (const plugin of this.#pluginsOf(entry.pod)) {
       const permission = plugin.permit?.(entry.pod, node, waiting);

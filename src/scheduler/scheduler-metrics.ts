@@ -1,6 +1,7 @@
 import { exponentialBounds, HistogramFamily, Metrics } from '../base/metrics.ts';
 import type { CounterFamily } from '../base/metrics.ts';
 import { addProcessMetrics, type ProcessFacts } from '../base/process-metrics.ts';
+import { addContainmentMetrics, type Containment } from '../platform/containment.ts';
 import type { QueueCounts } from './queue.ts';
 
 export type AttemptResult = 'scheduled' | 'unschedulable' | 'error';
@@ -15,7 +16,8 @@ export class SchedulerMetrics {
   /** Of the queue of the present term; empty while another scheduler leads. */
   pending: () => Partial<QueueCounts> = () => ({});
 
-  constructor(processFacts: () => ProcessFacts) {
+  constructor(processFacts: () => ProcessFacts, containment: Containment) {
+    addContainmentMetrics(this.#metrics, containment);
     addProcessMetrics(this.#metrics, processFacts);
     this.#attempts = this.#metrics.counters(
       'scheduler_schedule_attempts_total',

@@ -17,6 +17,7 @@
  *       that wait for room; a node's heartbeat wakes nobody.
  *   S6  At most `requestsOutstandingMax` requests are on their way, and those of one more decision; a full pipe stops
  *       deciding, not the clock.
+ *   S7  An exception in a scheduling or binding cycle returns its pods to the queue with backoff.
  */
 
 import { must } from '../base/assert.ts';
@@ -33,10 +34,12 @@ import { LeaderElector, type LeaderElectionTiming } from '../client/leader-elect
 import * as resources from '../client/resources.ts';
 import { runTogether } from '../client/run-together.ts';
 import { createInformer } from '../client/shared-informer.ts';
+import { runContained } from '../platform/containment.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
-import { SchedulerCore, type Action, type CoreOptions, type News } from './core.ts';
+import { internalErrorMessage, SchedulerCore, type Action, type CoreOptions, type News } from './core.ts';
 import type { ExtenderConfiguration } from './configuration.ts';
+import type { ExtenderAnswers } from './extender-answers.ts';
 import { Extenders, haveASay } from './extenders.ts';
 import type { Effect, Plugin, Profile } from './framework.ts';
 import { objectInformers } from './object-informers.ts';
@@ -94,8 +97,21 @@ export class Scheduler {
     }
   }
 
-  async #lead(signal: AbortSignal, turn: LeaseTurn | undefined): Promise<void> {
-    await new SchedulingTerm(this.#platform, this.#options, signal, turn).run();
+  /** An exception that no single pod accounts for leaves the core in doubt: scheduling restarts with new caches. */
+  #lead(signal: AbortSignal, turn: LeaseTurn | undefined): Promise<void> {
+    const schedule = async (): Promise<void> => {
+      const term = new AbortController();
+      const stop = (): void => term.abort();
+      if (signal.aborted) stop();
+      signal.addEventListener('abort', stop);
+      try {
+        await new SchedulingTerm(this.#platform, this.#options, term.signal, turn).run();
+      } finally {
+        signal.removeEventListener('abort', stop);
+        stop();
+      }
+    };
+    return runContained(this.#platform, 'scheduler', schedule, signal);
   }
 }
 
@@ -132,17 +148,23 @@ class SchedulingTerm {
     const seed = platform.random.integer(2 ** 32);
     record?.({ type: 'begun', seed });
     const onDecisionToo: CoreOptions['onDecision'] = (decision) => {
-      onDecision?.(decision);
+      try {
+        onDecision?.(decision);
+      } catch (error) {
+        // A decision log that cannot be written must not keep the pod from being scheduled.
+        platform.containment.contain('scheduling-cycle', error, { pod: decision.pod });
+      }
       record?.({ type: 'chosen', pod: decision.pod, node: decision.node });
     };
     this.#core = new SchedulerCore({
       ...options,
-      ...(record !== undefined && { onDecision: onDecisionToo }),
+      ...((record ?? onDecision) !== undefined && { onDecision: onDecisionToo }),
       ...(extenders !== undefined && {
         asksExtenders: ({ shape }) => haveASay(extenders, shape),
       }),
       profiles: this.#profiles,
       seed,
+      contain: (error, pod) => platform.containment.contain('scheduling-cycle', error, { pod }),
     });
     if (options.metrics !== undefined) options.metrics.pending = () => this.#core.waitingCounts();
     this.#client = createFencedClient(options.client, signal, turn);
@@ -232,8 +254,11 @@ class SchedulingTerm {
   }
 
   #hear(news: News): void {
-    for (const action of this.#step(news)) this.#carryOut(action);
-    this.#wake();
+    try {
+      for (const action of this.#step(news)) this.#carryOut(action);
+    } finally {
+      this.#wake();
+    }
   }
 
   #carryOut(action: Action): void {
@@ -252,22 +277,30 @@ class SchedulingTerm {
     }
   }
 
-  /** Counts a request until it has ended. A rejection is a bug, and left to stop the program. */
+  /** Counts a request until it has ended. */
   #send(request: Promise<void>): void {
     this.#requestsOutstanding++;
-    void request.finally(() => {
+    const ended = (): void => {
       this.#requestsOutstanding--;
       this.#wake();
+    };
+    void request.then(ended, (error: unknown) => {
+      ended();
+      this.#platform.containment.contain('scheduling-cycle', error);
     });
   }
 
+  /** Always gives the core a response, because the core decides nothing until it has one. */
   async #askExtenders({ pod, nodes }: Extract<Action, { type: 'ask' }>): Promise<void> {
     const object = this.#pods.lister.get(pod.key);
     const shown = nodes.map((name) => this.#nodes.lister.get(name)).filter((node) => node !== undefined);
-    const answer =
-      object === undefined
-        ? { nodes: [], extenders: [], error: 'the pod is gone' }
-        : await this.#extenders.ask(object, pod.shape, shown);
+    let answer: ExtenderAnswers = { nodes: [], extenders: [], error: 'the pod is gone' };
+    try {
+      if (object !== undefined) answer = await this.#extenders.ask(object, pod.shape, shown);
+    } catch (error) {
+      this.#platform.containment.contain('scheduling-cycle', error, { pod: pod.key });
+      answer = { ...answer, error: internalErrorMessage };
+    }
     if (!this.#signal.aborted) this.#hear({ type: 'extended', answer });
   }
 
@@ -292,9 +325,10 @@ class SchedulingTerm {
         await this.#run(must(bind, 'a plugin of every profile binds'));
       }
     } catch (error) {
-      if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
+      if (error instanceof ApiError || error instanceof NetworkError)
+        this.#platform.logger.info('binding failed', { pod: key, node, error: error.message });
+      else this.#platform.containment.contain('scheduling-cycle', error, { pod: key, node });
       this.#attempted(pod, 'error', begunAtMillis);
-      this.#platform.logger.info('binding failed', { pod: key, node, error: error.message });
       return this.#hear({ type: 'binding-failed', uid });
     }
     this.#attempted(pod, 'scheduled', begunAtMillis);

@@ -1,7 +1,9 @@
 import { timeout } from '../api/errors.ts';
 import { isPodTerminal } from '../api/pods/state.ts';
+import { isApiError } from '../api/status.ts';
 import type { ApiObject, Node, Pod } from '../api/types.ts';
-import type { ApiClient, ResourceRef } from '../client/api-client.ts';
+import type { ApiClient, ListOptions, ResourceRef } from '../client/api-client.ts';
+import { listAllPages } from '../client/reflector.ts';
 import * as resources from '../client/resources.ts';
 import { runTogether } from '../client/run-together.ts';
 import type { Platform } from '../platform/platform.ts';
@@ -38,14 +40,19 @@ export async function lookAgain(
     cache.confirm(views.of(other));
   }
   const uses = profile.plugins.flatMap(({ plugin }) => plugin.uses ?? []);
+  const done = new AbortController();
+  const failures: unknown[] = [];
+  const giveUp = (): void => done.abort();
   const informers = objectInformers(
-    listing(client, platform),
+    listing(client, platform, (error) => {
+      failures.push(error);
+      giveUp();
+    }),
     platform,
     new Set(uses),
     ({ kind, name, value }) => cache.setObject(kind, name, value),
   );
-  const done = new AbortController();
-  const giveUp = (): void => done.abort();
+  if (given?.aborted === true) giveUp();
   given?.addEventListener('abort', giveUp);
   await runTogether(
     [
@@ -58,6 +65,7 @@ export async function lookAgain(
     done.signal,
   );
   given?.removeEventListener('abort', giveUp);
+  if (failures.length > 0) throw failures[0];
   if (given?.aborted === true) throw timeout('not all that the scheduler looks at could be read', 0);
   const { nodeName: _node, ...spec } = pod.spec;
   const { nominatedNodeName: _nominated, ...status } = pod.status ?? {};
@@ -79,8 +87,8 @@ export async function lookAgain(
 
 async function listAll(client: ApiClient): Promise<Known> {
   const [nodes, pods] = await Promise.all([
-    client.resource(resources.nodes).list(),
-    client.resource(resources.pods).list(),
+    listAllPages(client.resource(resources.nodes)),
+    listAllPages(client.resource(resources.pods)),
   ]);
   return { nodes: nodes.items, pods: pods.items };
 }
@@ -88,12 +96,24 @@ async function listAll(client: ApiClient): Promise<Known> {
 /** More than any look takes. */
 const foreverMillis = 2 ** 40;
 
-/** The same client, whose watches tell nothing and hold no connection: one list is enough for one look, and a browser has six. */
-function listing(client: ApiClient, { clock }: Platform): ApiClient {
+/**
+ * A client for informers that list once. Its watches report nothing and hold no connection, because a browser has
+ * only six. `failed` receives the error of a list, which an informer would retry forever.
+ */
+function listing(client: ApiClient, { clock }: Platform, failed: (error: unknown) => void): ApiClient {
   return {
     ...client,
     resource: <T extends ApiObject>(ref: ResourceRef<T>) =>
       Object.assign(client.resource(ref), {
+        async list(options?: ListOptions) {
+          try {
+            return await client.resource(ref).list(options);
+          } catch (error) {
+            // After an expired continue token the informer lists again without pages.
+            if (!isApiError(error, 'Expired')) failed(error);
+            throw error;
+          }
+        },
         async *watch({ signal }: { readonly signal?: AbortSignal }) {
           await clock.sleep(foreverMillis, signal);
           yield* [];

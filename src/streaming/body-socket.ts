@@ -26,8 +26,9 @@ export function bodyInWebSocket(
       }
       socket.close();
     } catch (error) {
-      if (!(error instanceof NetworkError)) throw error;
       socket.close(internalError);
+      // Becomes an unhandled rejection, which a server process contains.
+      if (!(error instanceof NetworkError)) throw error;
     }
   }
 

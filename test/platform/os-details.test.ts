@@ -14,7 +14,7 @@ import type { HttpHandler, HttpRequest, HttpServerRequest } from '../../src/plat
 import type { LinkEvents } from '../../src/platform/links.ts';
 import type { Listener } from '../../src/platform/network.ts';
 import { ConsoleLogger } from '../../src/platform/os/console-logger.ts';
-import { requestBodyBytesMax } from '../../src/platform/os/served-request.ts';
+import { requestBodyBytesMax } from '../../src/platform/http.ts';
 import { linkSilenceMillisMax } from '../../src/platform/os/os-links.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import {

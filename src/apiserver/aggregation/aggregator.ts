@@ -107,7 +107,7 @@ export class Aggregator {
 
   /** Keeps asking the services that there are. */
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#platform;
+    const { clock } = this.#platform;
     const changes = new Changes(this.#apiServices.cache);
     signal.addEventListener('abort', () => changes.stop(), { once: true });
     while (!signal.aborted) {
@@ -117,7 +117,7 @@ export class Aggregator {
         changes.begin();
         if (!(await this.#check())) pause = retryMillis;
       } catch (error) {
-        logPassing(logger, 'API services cannot be looked after yet', error);
+        logPassing(this.#platform.logger, 'API services cannot be looked after yet', error);
         pause = retryMillis;
       }
       const next = new AbortController();

@@ -100,7 +100,7 @@ export class DefinitionController {
 
   async run(signal: AbortSignal): Promise<void> {
     const changes = new Changes(this.#definitions.cache);
-    const { clock, logger } = this.#platform;
+    const { clock } = this.#platform;
     signal.addEventListener('abort', () => changes.stop(), { once: true });
     while (!signal.aborted) {
       try {
@@ -113,7 +113,7 @@ export class DefinitionController {
         await Promise.all(writes);
         await changes.next();
       } catch (error) {
-        logPassing(logger, 'definitions cannot be looked after yet', error);
+        logPassing(this.#platform.logger, 'definitions cannot be looked after yet', error);
         await clock.sleep(retryMillis, signal);
       }
     }
@@ -131,14 +131,19 @@ export class DefinitionController {
     // What one definition is told counts for those after it.
     const current = all.map((object) => object as unknown as JsonMap);
     for (const [index, object] of all.entries()) {
-      const definition = current[index]!;
-      const others = current.filter(
-        (other) => other !== definition && groupOf(other) === groupOf(definition),
-      );
-      const status = statusOf(definition, others, this.#now());
-      current[index] = { ...definition, status };
-      if (hasCondition(current[index], 'Established')) this.#serve(object.metadata.name, current[index]);
-      if (!equalJson(status, definition['status'])) writes.push(this.#writeStatus(object, () => status));
+      try {
+        const definition = current[index]!;
+        const others = current.filter(
+          (other) => other !== definition && groupOf(other) === groupOf(definition),
+        );
+        const status = statusOf(definition, others, this.#now());
+        current[index] = { ...definition, status };
+        if (hasCondition(current[index], 'Established')) this.#serve(object.metadata.name, current[index]);
+        if (!equalJson(status, definition['status'])) writes.push(this.#writeStatus(object, () => status));
+      } catch (error) {
+        this.#platform.containment.contain('reconcile', error, { definition: object.metadata.name });
+      }
+      // Also after an exception, so that the definition that caused it can be deleted.
       if (isEnding(object)) {
         for (const resource of this.#served.get(object.metadata.name)?.resources ?? [])
           this.#registries.of(resource).isEnding = true;
@@ -158,6 +163,7 @@ export class DefinitionController {
       equalJson(namesOf(before.definition), namesOf(definition));
     if (isSame) return;
     if (before !== undefined) this.#withdraw(before);
+    this.#served.delete(name);
     const resources = versionsOf(definition)
       .filter((version) => version['served'] === true)
       .map((version) => resourceOf(definition, textOf(version['name'])))

@@ -25,10 +25,11 @@ const writing = {
 
 /** Has each FlowSchema say whether its priority level exists (the condition `Dangling`), until `signal` aborts. */
 export async function keepSchemaStatus(
-  { clock, logger }: Platform,
+  platform: Platform,
   registries: Registries,
   signal: AbortSignal,
 ): Promise<void> {
+  const { clock } = platform;
   const [schemas, levels] = ['flowschemas', 'prioritylevelconfigurations'].map((name) => {
     const resource = registries.find('flowcontrol.apiserver.k8s.io', 'v1', name);
     return resource && registries.of(resource);
@@ -43,7 +44,7 @@ export async function keepSchemaStatus(
       await writeAll(schemas, levels, clock.wallMillis());
       await Promise.race(changes.map((each) => each.next()));
     } catch (error) {
-      logPassing(logger, 'the status of flow schemas is not written yet', error);
+      logPassing(platform.logger, 'the status of flow schemas is not written yet', error);
       await clock.sleep(retryMillis, signal);
     }
   }
@@ -58,8 +59,10 @@ async function writeAll(schemas: Registry, levels: Registry, nowMillis: number):
     const level = schema.spec.priorityLevelConfiguration.name;
     return withApplied(schema, dangling(level, known.has(level)), resource.schema, writer);
   };
-  const due = schemas.cachedObjects().filter((schema) => told(schema) !== schema);
-  await Promise.all(due.map(({ metadata }) => schemas.update(undefined, metadata.name, told, writing)));
+  const write = async (schema: ApiObject): Promise<void> => {
+    if (told(schema) !== schema) await schemas.update(undefined, schema.metadata.name, told, writing);
+  };
+  await Promise.all(schemas.cachedObjects().map(write));
 }
 
 /** `object` itself if it says so already. */

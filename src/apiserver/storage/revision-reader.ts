@@ -2,7 +2,6 @@ import { assert } from '../../base/assert.ts';
 import type { Deferred } from '../../base/deferred.ts';
 import { deferred } from '../../base/deferred.ts';
 import type { EtcdClient, Key, KeyValue } from '../../etcd/client.ts';
-import { EtcdError } from '../../etcd/errors.ts';
 import type { Clock } from '../../platform/clock.ts';
 
 /** Operations that etcd takes in one transaction by default. */
@@ -53,7 +52,7 @@ export class RevisionReader {
       try {
         await this.#ask(questions);
       } catch (error) {
-        if (!(error instanceof EtcdError)) throw error;
+        // Also an unexpected exception: each waiting request contains it.
         for (const { answer } of questions) answer.reject(error);
       }
     }

@@ -1,5 +1,6 @@
 import type { FieldPin } from '../../api/selector.ts';
 import type { ApiObject } from '../../api/types.ts';
+import { noContainment, type Containment } from '../../platform/containment.ts';
 import type { CacheEvent } from './cache-event.ts';
 
 /** Someone who is told of changes, in revision order, without waiting. */
@@ -22,6 +23,11 @@ export class CacheListeners {
   readonly #all = new Set<CacheListener>();
   /** By field. */
   readonly #pinned = new Map<string, Pinned>();
+  readonly #containment: Containment;
+
+  constructor(containment = noContainment) {
+    this.#containment = containment;
+  }
 
   /** The returned function takes it away again. */
   add(listener: CacheListener, pin?: FieldPin): () => void {
@@ -41,15 +47,54 @@ export class CacheListeners {
     };
   }
 
-  /** A change concerns the value that was, too: who saw the object must hear that it is gone. */
+  /**
+   * Notifies the listeners that a change concerns. A listener that throws has missed the change, so it is ended as
+   * expired and starts again from the current state. The other listeners are not affected.
+   */
   tell(event: CacheEvent): void {
-    for (const listener of this.#all) listener.changed(event);
-    for (const { read, byValue } of this.#pinned.values()) {
-      const before = event.previous && read(event.previous.object);
-      const after = event.current && read(event.current.object);
-      if (before !== undefined) for (const listener of byValue.get(before) ?? []) listener.changed(event);
-      if (after === undefined || after === before) continue;
-      for (const listener of byValue.get(after) ?? []) listener.changed(event);
+    const failed: CacheListener[] = [];
+    this.#tellEach(this.#all, event, failed);
+    for (const pinned of this.#pinned.values()) this.#tellPinned(pinned, event, failed);
+    // Only now, because an ended listener may subscribe again and must not receive this change once more.
+    for (const listener of failed) this.#end(listener, 'expired');
+  }
+
+  /** A change also concerns the previous value: a listener that saw the object must learn that it is gone. */
+  #tellPinned({ read, byValue }: Pinned, event: CacheEvent, failed: CacheListener[]): void {
+    let before: string | undefined;
+    let after: string | undefined;
+    try {
+      before = event.previous && read(event.previous.object);
+      after = event.current && read(event.current.object);
+    } catch (error) {
+      this.#containment.contain('watch', error, { key: event.key });
+      for (const listeners of byValue.values()) for (const listener of listeners) failed.push(listener);
+      byValue.clear();
+      return;
+    }
+    if (before !== undefined) this.#tellEach(byValue.get(before), event, failed);
+    if (after !== undefined && after !== before) this.#tellEach(byValue.get(after), event, failed);
+  }
+
+  /** Moves the listeners that throw from `listeners` to `failed`. */
+  #tellEach(listeners: Set<CacheListener> | undefined, event: CacheEvent, failed: CacheListener[]): void {
+    if (listeners === undefined) return;
+    for (const listener of listeners) {
+      try {
+        listener.changed(event);
+      } catch (error) {
+        this.#containment.contain('watch', error, { key: event.key });
+        listeners.delete(listener);
+        failed.push(listener);
+      }
+    }
+  }
+
+  #end(listener: CacheListener, why: 'expired' | 'stopped'): void {
+    try {
+      listener.ended(why);
+    } catch (error) {
+      this.#containment.contain('watch', error);
     }
   }
 
@@ -61,6 +106,6 @@ export class CacheListeners {
     }
     this.#all.clear();
     this.#pinned.clear();
-    for (const listener of everyone) listener.ended(why);
+    for (const listener of everyone) this.#end(listener, why);
   }
 }

@@ -9,13 +9,14 @@ export interface Mirror {
   changed(current: ApiObject | undefined, previous: ApiObject | undefined): void;
 }
 
-/** Tells `mirror` of every object in the resource's cache and of every change from then on, through relists, until the server stops. */
+/**
+ * Notifies `mirror` of every object in the resource's cache and of every later change, until the server stops.
+ * After a relist, and after a change for which `mirror` throws, it is rebuilt from the current objects.
+ */
 export function mirrorCache(registry: Registry, mirror: Mirror): void {
   const { cache } = registry;
   mirror.reset();
-  if (cache.ready) {
-    for (const object of registry.cachedObjects()) mirror.changed(object, undefined);
-  }
+  if (cache.ready) cache.visitAll((object) => mirror.changed(object, undefined));
   cache.subscribe({
     changed: ({ current, previous }) => mirror.changed(current?.object, previous?.object),
     ended: (why) => {

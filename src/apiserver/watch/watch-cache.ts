@@ -1,5 +1,6 @@
 import type { FieldPin } from '../../api/selector.ts';
 import { ApiError } from '../../api/status.ts';
+import type { ApiObject } from '../../api/types.ts';
 import { compactBytes } from '../../base/bytes.ts';
 import { assert } from '../../base/assert.ts';
 import type { Deferred } from '../../base/deferred.ts';
@@ -10,6 +11,7 @@ import type { Event, Key, Revision, Watch } from '../../etcd/client.ts';
 import { prefixEnd } from '../../etcd/client.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { Timer } from '../../platform/clock.ts';
+import { runContained } from '../../platform/containment.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { CacheEvent } from './cache-event.ts';
 import { CacheListeners, type CacheListener } from './cache-listeners.ts';
@@ -60,7 +62,7 @@ export class WatchCache {
   readonly #platform: Platform;
   readonly #etcd: ObjectStore;
   readonly #storage: Storage;
-  readonly #listeners = new CacheListeners();
+  readonly #listeners: CacheListeners;
   readonly #abort = new AbortController();
   #objects = new OrderedMap<EncodedObject>();
   #history: CacheEvent[] = [];
@@ -72,6 +74,7 @@ export class WatchCache {
 
   constructor(platform: Platform, etcd: ObjectStore, storage: Storage) {
     this.rounds = new Rounds(platform.clock);
+    this.#listeners = new CacheListeners(platform.containment);
     this.#platform = platform;
     this.#etcd = etcd;
     this.#storage = storage;
@@ -185,9 +188,24 @@ export class WatchCache {
     return fresh;
   }
 
-  /** Fills the cache and keeps it fresh until `stop`. Never rejects for what etcd does. */
-  async run(): Promise<void> {
-    const { signal } = this.#abort;
+  /** Calls `visit` with each object. An object that cannot be decoded, or for which `visit` throws, is skipped. */
+  visitAll(visit: (object: ApiObject) => void): void {
+    for (const encoded of this.snapshot(this.#prefix).objects) {
+      try {
+        visit(encoded.object);
+      } catch (error) {
+        this.#platform.containment.contain('watch', error, { key: encoded.key });
+      }
+    }
+  }
+
+  /** Fills the cache and keeps it fresh until `stop`. After an unexpected exception it lists again. */
+  run(): Promise<void> {
+    const task = `watch-cache ${this.#prefix}`;
+    return runContained(this.#platform, task, (signal) => this.#keepFresh(signal), this.#abort.signal);
+  }
+
+  async #keepFresh(signal: AbortSignal): Promise<void> {
     const { clock, logger, random } = this.#platform;
     while (!signal.aborted) {
       try {
@@ -271,16 +289,26 @@ export class WatchCache {
       { ...range, startRevision: this.#revision + 1, progressNotify: true },
       {
         created: () => {},
-        events: (events, revision) => this.#apply(events, revision),
+        events: (events, revision) => {
+          try {
+            this.#apply(events, revision);
+          } catch (error) {
+            // The state may lack a change (W1), so no later change may be applied to it.
+            this.#watch?.cancel();
+            ended.reject(error);
+          }
+        },
         progress: (revision) => this.#advance(revision),
         closed: (end) => ended.resolve(end),
       },
     );
-    const end = await ended.promise;
+    try {
+    return await ended.promise;
+    } finally {
     signal.removeEventListener('abort', aborted);
     this.#watch?.cancel();
     this.#watch = undefined;
-    return end;
+    }
   }
 
   #apply(events: readonly Event[], revision: number): void {

@@ -41,6 +41,8 @@ export class Watcher implements AsyncIterable<Uint8Array> {
   #wake: Deferred<void> | undefined;
   #ended = false;
   #backlogDone = false;
+  /** What a bookmark timer threw. The reader gets it, because a timer has no caller that could contain it. */
+  #failure: { readonly error: unknown } | undefined;
   #timers: Timer[] = [];
 
   constructor(options: WatcherOptions) {
@@ -100,6 +102,7 @@ export class Watcher implements AsyncIterable<Uint8Array> {
       if (this.#queue.length > 0) this.#joinRound();
       await this.#wake.promise;
     }
+    if (this.#failure !== undefined) throw this.#failure.error;
     if (this.#queue.length === 0) return { done: true, value: undefined };
     const { frameOf, rounds } = this.#options;
     const frames = this.#queue.map((next) => (next instanceof Uint8Array ? next : frameOf(next)));
@@ -136,8 +139,9 @@ export class Watcher implements AsyncIterable<Uint8Array> {
   }
 
   #pushBookmark(bookmark: (() => Uint8Array | undefined) | undefined): void {
-    const frame = bookmark?.();
-    if (frame !== undefined) this.push(frame);
+    try {
+ const frame = bookmark?.();
+    if (frame !== undefined) this.push(frame);} catch (error) { this.#failure = { error }; this.end(); }
   }
 }
 

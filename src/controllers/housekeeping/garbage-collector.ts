@@ -47,7 +47,7 @@ class GarbageCollector {
 
   async run(signal: AbortSignal): Promise<void> {
     await this.#context.served.waitForSync(signal);
-    await workOff(this.#queue, workers, (key) => this.#reconcile(key), this.#context.logger, signal);
+    await workOff(this.#queue, workers, (key) => this.#reconcile(key), this.#context, signal);
   }
 
   #changed(before: ApiObject | undefined, object: ApiObject): void {

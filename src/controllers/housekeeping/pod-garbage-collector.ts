@@ -5,7 +5,7 @@ import { nodes as nodeResource, pods as podResource } from '../../client/resourc
 import type { Controller, ControllerContext } from '../controller.ts';
 import { disruptPod } from '../pod-disruption.ts';
 import { isStranded, podsToCollect } from './pod-collection.ts';
-import { forEachParallel, isRefusal } from '../reconcile-loop.ts';
+import { forEachParallel, reportFailure } from '../reconcile-loop.ts';
 
 const nodeGone = { reason: 'DeletionByPodGC', message: 'PodGC: node no longer exists' };
 
@@ -16,13 +16,12 @@ export const podGarbageCollector: Controller = {
   start(context) {
     const collector = new PodCollector(context);
     return async (signal) => {
-      const { platform, timing, logger } = context;
+      const { platform, timing } = context;
       while (await platform.clock.sleep(timing.podCollectPeriodMillis, signal)) {
         try {
           await collector.collect();
         } catch (error) {
-          if (!isRefusal(error)) throw error;
-          logger.debug('pods not collected', { error: error.message });
+          reportFailure(context, 'pods not collected', error);
         }
       }
     };

@@ -33,7 +33,7 @@ export const resourceQuota: Controller = {
   name: 'resourcequota-controller',
   start(context) {
     const queue = new WorkQueue(context.platform.clock);
-    const { informers, served, logger } = context;
+    const { informers, served } = context;
     const { lister } = addQuotas(context, queue);
     const recount = ({ metadata: { namespace } }: ApiObject): void => {
       if (namespace === undefined) return;
@@ -49,7 +49,7 @@ export const resourceQuota: Controller = {
     }
     return async (signal) => {
       await served.waitForSync(signal);
-      await workOff(queue, workers, (key) => reconcile(context, queue, key), logger, signal);
+      await workOff(queue, workers, (key) => reconcile(context, queue, key), context, signal);
     };
   },
 };

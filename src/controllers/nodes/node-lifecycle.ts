@@ -1,5 +1,4 @@
 import { isNodeReady } from '../../api/node-state.ts';
-import { must } from '../../base/assert.ts';
 import { isApiError } from '../../api/status.ts';
 import { formatTime } from '../../api/time.ts';
 import type { Lease, Node, Pod } from '../../api/types.ts';
@@ -11,7 +10,7 @@ import { EvictionPace } from './eviction-pace.ts';
 import { isSilent, nextTaints, observeHeartbeat, silentConditions } from './node-health.ts';
 import type { Heartbeat } from './node-health.ts';
 import { isPodReady } from '../../api/pods/state.ts';
-import { forEachParallel, isRefusal } from '../reconcile-loop.ts';
+import { forEachParallel, reportFailure } from '../reconcile-loop.ts';
 
 const heartbeatNamespace = 'kube-node-lease';
 
@@ -63,19 +62,22 @@ class NodeMonitor {
       graceMillis: timing.nodeMonitorGraceMillis,
       startupGraceMillis: timing.nodeStartupGraceMillis,
     };
-    const nodes = this.#nodeLister.list();
-    this.#heartbeats = new Map(
-      nodes.map((node) => {
-        const { name } = node.metadata;
+    const nodes: Node[] = [];
+    const heartbeats = new Map<string, Heartbeat>();
+    const silent = new Set<string>();
+    for (const node of this.#nodeLister.list()) {
+      const { name } = node.metadata;
+      try {
         const lease = this.#leaseLister.get(`${heartbeatNamespace}/${name}`);
-        return [name, observeHeartbeat(this.#heartbeats.get(name), node, lease, nowMillis)];
-      }),
-    );
-    const silent = new Set(
-      nodes
-        .filter((node) => isSilent(node, this.#heartbeatOf(node), nowMillis, limits))
-        .map((node) => node.metadata.name),
-    );
+        const heartbeat = observeHeartbeat(this.#heartbeats.get(name), node, lease, nowMillis);
+        if (isSilent(node, heartbeat, nowMillis, limits)) silent.add(name);
+        heartbeats.set(name, heartbeat);
+        nodes.push(node);
+      } catch (error) {
+        reportFailure(this.#context, 'node not judged', error, { node: name });
+      }
+    }
+    this.#heartbeats = heartbeats;
     const wasAllSilent = this.#allSilent;
     this.#allSilent = nodes.length > 0 && silent.size === nodes.length;
     if (wasAllSilent && !this.#allSilent) {
@@ -92,9 +94,8 @@ class NodeMonitor {
         const judged = await this.#judge(node, silent.has(name), evicted.has(name));
         if (!isNodeReady(judged)) await this.#markNotReady(podsByNode.get(name) ?? []);
       } catch (error) {
-        if (!isRefusal(error)) throw error;
         // The next pass sees the newer state and decides again.
-        this.#context.logger.debug('node not judged', { node: name, error: error.message });
+        reportFailure(this.#context, 'node not judged', error, { node: name });
       }
     });
   }
@@ -137,10 +138,6 @@ class NodeMonitor {
         if (!isApiError(error, 'NotFound')) throw error;
       }
     });
-  }
-
-  #heartbeatOf(node: Node): Heartbeat {
-    return must(this.#heartbeats.get(node.metadata.name));
   }
 
   #now(): string {

@@ -12,6 +12,8 @@ import { emptyBytes } from '../../base/bytes.ts';
 import { deferred } from '../../base/deferred.ts';
 
 import { percentEncoded } from '../../base/percent.ts';
+import { containStream } from '../contained-stream.ts';
+import { noContainment, type Containment } from '../containment.ts';
 import type {
   ForeignTls,
   Http,
@@ -35,6 +37,7 @@ import { connectError, dialling } from './system-errors.ts';
 import { divertHttp2 } from './http2-sniffer.ts';
 import {
   noMaterialError,
+  serverCheck,
   serverTlsOptions,
   tlsOptions,
   tellSigners,
@@ -62,18 +65,23 @@ export class OsHttp implements Http {
   readonly #tlsAgent: HttpsAgent;
   /** Keeps connections apart by authority and name. */
   readonly #foreignAgent: HttpsAgent;
+  readonly #unnamedAgent: HttpsAgent;
   readonly #dialled = new WeakMap<Dial, HttpsAgent>();
   readonly #shared = {
     mutual: new Http2Client(() => ownOptions(this.#material())),
-    unnamed: new Http2Client(() => ({ ca: this.#material().ca })),
+    unnamed: new Http2Client(() => ({ ca: this.#material().ca, ...serverCheck(this.#material().policy) })),
   };
   /** Of the listeners that show this host's certificate. */
   readonly #renewals = new Set<(tls: TlsMaterial) => void>();
 
-  constructor(tls: TlsMaterial | undefined) {
+  readonly #containment: Containment;
+
+  constructor(tls: TlsMaterial | undefined, containment = noContainment) {
+    this.#containment = containment;
     this.#tls = tls;
     this.#plainAgent = new HttpAgent(pool);
     this.#foreignAgent = new HttpsAgent(pool);
+    this.#unnamedAgent = new HttpsAgent({ ...pool, ...serverCheck(tls?.policy) });
     this.#tlsAgent = new HttpsAgent(tls === undefined ? pool : { ...pool, ...ownOptions(tls) });
   }
 
@@ -86,8 +94,10 @@ export class OsHttp implements Http {
   }
 
   async serve(address: Address, handle: HttpHandler, options: HttpServeOptions): Promise<Listener> {
+    const containment = this.#containment;
+    const service = { handle, containment, reportsLargeBodies: options.reportsLargeBodies === true };
     const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
-      serveRequest(handle, request, response);
+      serveRequest(service, request, response);
     };
     const { tls, http2 } = options;
     const protocols = http2 === undefined ? ['http/1.1'] : ['h2', 'http/1.1'];
@@ -98,10 +108,15 @@ export class OsHttp implements Http {
     answerMalformed(server);
     if (options.upgrades === true) {
       server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
-        void serveUpgrade(handle, request, socket, head);
+        void serveUpgrade(service, request, socket, head);
       });
     }
-    if (http2 !== undefined) divertHttp2(server, tls === 'none' ? 'connection' : 'secureConnection', http2);
+    if (http2 !== undefined)
+      divertHttp2(
+        server,
+        tls === 'none' ? 'connection' : 'secureConnection',
+        containStream(containment, http2),
+      );
     if (typeof tls === 'object') {
       turnAwayOthers(server, tls.policy);
       tellSigners(server, tls);
@@ -165,7 +180,7 @@ export class OsHttp implements Http {
     outgoing.once('upgrade', (incoming: IncomingMessage, socket: Socket, rest: Buffer) => {
       patience.answered();
       if (accept === undefined) socket.destroy();
-      else takeOver(socket, rest, accept);
+      else takeOver(socket, rest, containStream(this.#containment, accept));
       head.resolve({ ...headOf(incoming), body: emptyBytes });
     });
     outgoing.on('error', (error) => head.reject(connectError(error, address)));
@@ -214,7 +229,7 @@ export class OsHttp implements Http {
   }
 
   #tlsOf(tls: 'mutual' | 'unnamed' | ForeignTls): HttpsRequestOptions {
-    if (tls === 'unnamed') return { agent: this.#foreignAgent, ca: this.#material().ca };
+    if (tls === 'unnamed') return { agent: this.#unnamedAgent, ca: this.#material().ca };
     if (tls !== 'mutual') {
       return {
         agent: this.#foreignAgent,

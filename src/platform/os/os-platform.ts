@@ -52,7 +52,8 @@ export interface OsPlatform extends Platform {
  */
 export function createOsPlatform(options: OsPlatformOptions): OsPlatform {
   const logger = options.logger ?? new ConsoleLogger();
-  const http = new OsHttp(options.tls);
+  const containment = createOsContainment(logger);
+  const http = new OsHttp(options.tls, containment);
   const links = new OsLinks(options.plainLinks === true ? 'plain' : options.tls);
   return {
     hostname: options.hostname,
@@ -67,7 +68,7 @@ export function createOsPlatform(options: OsPlatformOptions): OsPlatform {
     files: new OsFiles(),
     processes: new OsProcesses(),
     logger,
-    containment: createOsContainment(logger),
+    containment,
     faults: noFaultPoints,
     renewTls(tls) {
       http.renewTls(tls);

@@ -3,32 +3,38 @@ import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 
 import { must } from '../../base/assert.ts';
-import { emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
+import { emptyBytes } from '../../base/bytes.ts';
+import { containStream } from '../contained-stream.ts';
+import type { Containment } from '../containment.ts';
 import { DiskError, NetworkError } from '../errors.ts';
+import { bodyTooLargeResponse, internalErrorResponse, requestBodyBytesMax, withoutQuery } from '../http.ts';
 import type { HttpHandler, HttpResponse, HttpServerRequest } from '../http.ts';
+import type { LogFields } from '../logger.ts';
 import { flatHeaders, repeatedHeaders } from './http-headers.ts';
 import { takeOver } from './socket-stream.ts';
 import { systemCode } from './system-errors.ts';
 import { peerIdentity } from './tls.ts';
 
-/** Kubernetes' limit for request bodies. A longer one is answered with 413. */
-export const requestBodyBytesMax = 3 * 1024 * 1024;
+/** What one listener does with its requests. */
+export interface Service {
+  readonly handle: HttpHandler;
+  readonly containment: Containment;
+  readonly reportsLargeBodies: boolean;
+}
 
-/** Serves one request of HTTP/1.1: reads its body, asks the handler, writes the answer. What the handler throws is a bug. */
-export function serveRequest(handle: HttpHandler, request: IncomingMessage, response: ServerResponse): void {
+/** A request's body, or the fact that it exceeded the limit. */
+type Body = Uint8Array | 'too-large';
+
+/** Serves one request of HTTP/1.1: reads its body, calls the handler and writes the response. */
+export function serveRequest(service: Service, request: IncomingMessage, response: ServerResponse): void {
   const { 'content-length': length = '0', 'transfer-encoding': encoding } = request.headers;
-  // Most requests are questions: nothing is waited for that will not come.
-  if (length === '0' && encoding === undefined) void answer(handle, request, emptyBytes, response);
-  else
-    readBody(
-      request,
-      (body) => void answer(handle, request, body, response),
-      () => refuseBody(response),
-    );
+  // Most requests have no body, so there is nothing to wait for.
+  if (length === '0' && encoding === undefined) void answer(service, request, emptyBytes, response);
+  else readBody(request, (body) => void answer(service, request, body, response));
 }
 
 /** Calls nobody when the client leaves before it has sent its request: nobody is there to be told. */
-function readBody(request: IncomingMessage, whole: (body: Uint8Array) => void, tooLarge: () => void): void {
+function readBody(request: IncomingMessage, done: (body: Body) => void): void {
   const chunks: Buffer[] = [];
   let length = 0;
   request.on('error', () => {});
@@ -38,7 +44,7 @@ function readBody(request: IncomingMessage, whole: (body: Uint8Array) => void, t
     else if (length - chunk.length <= requestBodyBytesMax) {
       // The rest is read and forgotten: a client that is cut off while it sends never sees the answer.
       chunks.length = 0;
-      tooLarge();
+      done('too-large');
     }
   });
   request.on('end', () => {
@@ -49,21 +55,13 @@ function readBody(request: IncomingMessage, whole: (body: Uint8Array) => void, t
       body.set(chunk, at);
       at += chunk.length;
     }
-    whole(body);
-  });
-}
-
-function refuseBody(response: ServerResponse): void {
-  void write(response, {
-    status: 413,
-    headers: { 'content-type': 'text/plain', connection: 'close' },
-    body: encodeUtf8(`request bodies may have at most ${requestBodyBytesMax} bytes\n`),
+    done(body);
   });
 }
 
 /** Serves a request that wants to go on in another protocol. Such have no body. */
 export async function serveUpgrade(
-  handle: HttpHandler,
+  service: Service,
   request: IncomingMessage,
   socket: Socket,
   rest: Buffer,
@@ -80,48 +78,57 @@ export async function serveUpgrade(
     socket.destroy();
     return;
   }
-  const given = await ask(handle, request, emptyBytes, response);
+  const given = await ask(service, request, emptyBytes, response);
   if (given.upgrade === undefined) {
     response.once('finish', () => socket.end());
-    return write(response, { ...given, headers: { ...given.headers, connection: 'close' } });
+    return write(service, response, closing(given));
   }
   response.detachSocket(socket);
   const lines = Object.entries(given.headers).map(([name, value]) => `${name}: ${value}\r\n`);
   for (const cookie of given.cookies ?? []) lines.push(`set-cookie: ${cookie}\r\n`);
   socket.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('')}\r\n`);
-  takeOver(socket, rest, given.upgrade);
+  takeOver(socket, rest, containStream(service.containment, given.upgrade));
   socket.off('error', ignoreLoss);
 }
 
-async function answer(
-  handle: HttpHandler,
-  request: IncomingMessage,
-  body: Uint8Array,
-  response: ServerResponse,
-): Promise<void> {
-  await write(response, await ask(handle, request, body, response));
+async function answer(service: Service, request: IncomingMessage, body: Body, response: ServerResponse): Promise<void> {
+  if (body !== 'too-large') return write(service, response, await ask(service, request, body, response));
+  const refusal = service.reportsLargeBodies ? await ask(service, request, body, response) : bodyTooLargeResponse;
+  return write(service, response, closing(refusal));
 }
 
-function ask(
-  handle: HttpHandler,
-  request: IncomingMessage,
-  body: Uint8Array,
-  response: ServerResponse,
-): Promise<HttpResponse> {
+function closing(response: HttpResponse): HttpResponse {
+  return { ...response, headers: { ...response.headers, connection: 'close' } };
+}
+
+async function ask(service: Service, request: IncomingMessage, body: Body, response: ServerResponse): Promise<HttpResponse> {
+  try {
+    return await service.handle(serverRequestOf(request, body, response));
+  } catch (error) {
+    service.containment.contain('request', error, logFieldsOf(request));
+    return internalErrorResponse;
+  }
+}
+
+function logFieldsOf({ method, url = '' }: IncomingMessage): LogFields {
+  return { method, path: withoutQuery(url) };
+}
+
+function serverRequestOf(request: IncomingMessage, body: Body, response: ServerResponse): HttpServerRequest {
   const identity = peerIdentity(request.socket);
   const repeated = repeatedHeaders(request);
   let left: AbortSignal | undefined;
-  const asked: HttpServerRequest = {
+  return {
     method: must(request.method),
     path: must(request.url),
     headers: flatHeaders(request.headers),
-    body,
+    body: body === 'too-large' ? emptyBytes : body,
     remoteHost: request.socket.remoteAddress ?? '',
     left: () => (left ??= leavingOf(response)),
     identity,
     ...(repeated !== undefined && { repeated }),
+    ...(body === 'too-large' && { isBodyTooLarge: true }),
   };
-  return handle(asked);
 }
 
 /** Aborted when the client leaves before the whole answer has gone out. */
@@ -135,17 +142,23 @@ function leavingOf(response: ServerResponse): AbortSignal {
   return leaving.signal;
 }
 
-async function write(response: ServerResponse, given: HttpResponse): Promise<void> {
+async function write({ containment }: Service, response: ServerResponse, given: HttpResponse): Promise<void> {
   const { status, cookies, body } = given;
   const headers = cookies === undefined ? given.headers : { ...given.headers, 'set-cookie': [...cookies] };
   response.on('error', destroy);
-  if (body instanceof Uint8Array) {
-    writeHead(response, status, { ...headers, 'content-length': body.length });
-    if (!response.destroyed) response.end(body);
-    return;
+  try {
+    if (body instanceof Uint8Array) {
+      writeHead(response, status, { ...headers, 'content-length': body.length });
+      if (!response.destroyed) response.end(body);
+      return;
+    }
+    writeHead(response, status, headers);
+    await stream(response, body);
+  } catch (error) {
+    containment.contain(body instanceof Uint8Array ? 'request' : 'watch', error, logFieldsOf(response.req));
+    // The `close` event then ends the body's iterator.
+    response.destroy();
   }
-  writeHead(response, status, headers);
-  await stream(response, body);
 }
 
 /** A proxied head is somebody else's, and may be one that Node will not write: then the client sees its connection break. */
