@@ -96,8 +96,10 @@ function packFolder(directory: string, archive: string): void {
   const options = ['--sort=name', '--owner=0', '--group=0', '--numeric-owner', '--format=posix'];
   // Times of access and the packer's own process id would make each archive another.
   const headers = '--pax-option=exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime';
+  // File capabilities and user attributes belong to the image. SELinux labels and ACLs describe this host.
+  const xattrs = ['--xattrs', '--xattrs-include=security.capability', '--xattrs-include=user.*'];
   try {
-    execFileSync('tar', [...options, headers, '-cf', archive, '-C', directory, '.'], {
+    execFileSync('tar', [...options, headers, ...xattrs, '-cf', archive, '-C', directory, '.'], {
       stdio: ['ignore', 'ignore', 'pipe'],
     });
   } catch (error) {

@@ -4,6 +4,7 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   symlinkSync,
@@ -18,6 +19,8 @@ import { must } from '../../src/base/assert.ts';
 import { parseWords, withBuiltLayout } from '../../src/cli/image-build.ts';
 import { ImageStore } from '../../src/kubelet/runtime/images/image-store.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
+import { bindCapability } from '../kubelet/runtime/awkward-images.ts';
+import { tar } from '../kubelet/runtime/image-archive.ts';
 
 let directory: string;
 beforeAll(() => {
@@ -54,6 +57,26 @@ it.runIf(isRoot)('makes an image of a folder, which a node takes', async () => {
   expect(readFileSync(join(layer, 'bin/link'), 'utf8')).toBe('#!/bin/sh\n');
   expect(execFileSync('stat', ['-c', '%a %u', join(layer, 'bin/app')], { encoding: 'utf8' })).toBe('755 0\n');
 });
+
+it.runIf(isRoot)(
+  'retains file capabilities and user attributes, but not attributes of the host',
+  async () => {
+    const root = join(directory, 'capable');
+    mkdirSync(root);
+    const xattrs = { 'security.capability': bindCapability, 'user.note': 'kept', 'trusted.host': 'dropped' };
+    const options = ['--xattrs', '--xattrs-include=*'];
+    execFileSync('tar', [...options, '-xf', '-', '-C', root], { input: tar([{ path: 'server', xattrs }]) });
+    await withBuiltLayout({ ...buildOf('app:1'), directory: root }, async (layout) => {
+      const blobs = readdirSync(join(layout, 'blobs/sha256')).map((name) =>
+        readFileSync(join(layout, 'blobs/sha256', name)),
+      );
+      const layer = must(blobs.find((blob) => blob.includes('ustar')));
+      const listing = execFileSync('tar', [...options, '-tvvf', '-'], { input: layer, encoding: 'utf8' });
+      expect(listing.match(/(?<=x: \d+ ).*/g)?.toSorted()).toEqual(['security.capability', 'user.note']);
+      expect(layer.includes(bindCapability)).toBe(true);
+    });
+  },
+);
 
 it('makes the same image of the same files, and leaves nothing', async () => {
   const seen: string[] = [];

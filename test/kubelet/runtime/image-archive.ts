@@ -1,13 +1,24 @@
 import { createHash } from 'node:crypto';
+import { mkdirSync, writeFileSync } from 'node:fs';
 
 /** Small images made by hand: what a container runtime imports when there is no registry. */
 
 export interface ImageFile {
-  /** Without a leading slash; folders end with one. */
-  readonly path: string;
+  /** A directory ends with a slash. A Buffer can hold a name that is not UTF-8. */
+  readonly path: string | Buffer;
   readonly bytes?: Uint8Array;
-  /** Where a symbolic link leads. */
+  /** The target of a symbolic link. */
   readonly link?: string;
+  readonly hardLink?: string;
+  /** The tar type flag, for devices and FIFOs. */
+  readonly type?: string;
+  readonly device?: readonly [major: number, minor: number];
+  /** Defaults to 0o755. */
+  readonly mode?: number;
+  readonly uid?: number;
+  readonly gid?: number;
+  readonly mtime?: number;
+  readonly xattrs?: Readonly<Record<string, string | Buffer>>;
 }
 
 /** A tar with an OCI layout of one image of one layer, which runtimes on amd64 know as `name` after the import. */
@@ -16,34 +27,44 @@ export function imageArchive(
   files: readonly ImageFile[],
   entrypoint: readonly string[],
 ): Buffer {
+  return tar(imageLayout(name, [tar(files)], { Entrypoint: entrypoint, Env: ['PATH=/bin'] }));
+}
+
+/** Writes the files of `imageLayout` to a directory. */
+export function writeLayout(directory: string, files: readonly ImageFile[]): void {
+  mkdirSync(`${directory}/blobs/sha256`, { recursive: true });
+  for (const { path, bytes = '' } of files) writeFileSync(`${directory}/${path}`, bytes);
+}
+
+/** The files of an OCI layout with one image for amd64. `layers` are archives, starting with the lowest. */
+export function imageLayout(name: string, layers: readonly Buffer[], runConfig: object = {}): ImageFile[] {
   const blobs: ImageFile[] = [];
   const add = (mediaType: string, bytes: Buffer) => {
     const hash = sha256(bytes);
     blobs.push({ path: `blobs/sha256/${hash}`, bytes });
     return { mediaType, digest: `sha256:${hash}`, size: bytes.length };
   };
-  const layer = tar(files);
   const config = {
     architecture: 'amd64',
     os: 'linux',
-    config: { Entrypoint: entrypoint, Env: ['PATH=/bin'] },
-    rootfs: { type: 'layers', diff_ids: [`sha256:${sha256(layer)}`] },
+    config: runConfig,
+    rootfs: { type: 'layers', diff_ids: layers.map((layer) => `sha256:${sha256(layer)}`) },
   };
   const manifest = {
     schemaVersion: 2,
     config: add('application/vnd.oci.image.config.v1+json', json(config)),
-    layers: [add('application/vnd.oci.image.layer.v1.tar', layer)],
+    layers: layers.map((layer) => add('application/vnd.oci.image.layer.v1.tar', layer)),
   };
   const described = add('application/vnd.oci.image.manifest.v1+json', json(manifest));
   const index = {
     schemaVersion: 2,
     manifests: [{ ...described, annotations: { 'io.containerd.image.name': name } }],
   };
-  return tar([
+  return [
     { path: 'oci-layout', bytes: json({ imageLayoutVersion: '1.0.0' }) },
     { path: 'index.json', bytes: json(index) },
     ...blobs,
-  ]);
+  ];
 }
 
 /**
@@ -74,23 +95,53 @@ export function pauseProgram(): Buffer {
 }
 
 export function tar(files: readonly ImageFile[]): Buffer {
-  const blocks = files.flatMap(({ path, bytes = new Uint8Array(0), link }) => {
-    const head = Buffer.alloc(512);
-    head.write(path, 0);
-    head.write('0000755\0', 100);
-    head.write('0000000\0', 108);
-    head.write('0000000\0', 116);
-    head.write(`${bytes.length.toString(8).padStart(11, '0')}\0`, 124);
-    head.write('00000000000\0', 136);
-    head.write('        ', 148);
-    head.write(link !== undefined ? '2' : path.endsWith('/') ? '5' : '0', 156);
-    head.write(link ?? '', 157);
-    head.write('ustar\x0000', 257);
-    const sum = head.reduce((total, byte) => total + byte, 0);
-    head.write(`${sum.toString(8).padStart(6, '0')}\0 `, 148);
-    return [head, bytes, Buffer.alloc((512 - (bytes.length % 512)) % 512)];
-  });
-  return Buffer.concat([...blocks, Buffer.alloc(1024)]);
+  return Buffer.concat([...files.flatMap(entryBlocks), Buffer.alloc(1024)]);
+}
+
+function entryBlocks(file: ImageFile): Uint8Array[] {
+  const { bytes = new Uint8Array(0), link, hardLink, mode = 0o755, uid = 0, gid = 0, device = [0, 0] } = file;
+  const path = Buffer.from(file.path);
+  const target = Buffer.from(link ?? hardLink ?? '');
+  const records = [
+    ...(path.length > 100 ? [paxRecord('path', path)] : []),
+    ...(target.length > 100 ? [paxRecord('linkpath', target)] : []),
+    ...Object.entries({ uid, gid }).flatMap(([key, id]) => (id < 8 ** 7 ? [] : [paxRecord(key, String(id))])),
+    ...Object.entries(file.xattrs ?? {}).map(([name, value]) => paxRecord(`SCHILY.xattr.${name}`, value)),
+  ];
+  const head = Buffer.alloc(512);
+  const writeOctal = (value: number, offset: number, digits: number) =>
+    head.write((value % 8 ** digits).toString(8).padStart(digits, '0'), offset);
+  path.copy(head, 0, 0, 100);
+  writeOctal(mode, 100, 7);
+  writeOctal(uid, 108, 7);
+  writeOctal(gid, 116, 7);
+  writeOctal(bytes.length, 124, 11);
+  writeOctal(file.mtime ?? 0, 136, 11);
+  head.write('        ', 148);
+  const isDirectory = path.at(-1) === 0x2f;
+  head.write(
+    file.type ?? (link !== undefined ? '2' : hardLink !== undefined ? '1' : isDirectory ? '5' : '0'),
+    156,
+  );
+  target.copy(head, 157, 0, 100);
+  head.write('ustar\x0000', 257);
+  writeOctal(device[0], 329, 7);
+  writeOctal(device[1], 337, 7);
+  const sum = head.reduce((total, byte) => total + byte, 0);
+  head.write(`${sum.toString(8).padStart(6, '0')}\0 `, 148);
+  return [
+    ...(records.length === 0 ? [] : entryBlocks({ path: 'pax', type: 'x', bytes: Buffer.concat(records) })),
+    head,
+    bytes,
+    Buffer.alloc((512 - (bytes.length % 512)) % 512),
+  ];
+}
+
+function paxRecord(key: string, value: string | Buffer): Buffer {
+  const rest = Buffer.concat([Buffer.from(` ${key}=`), Buffer.from(value), Buffer.from('\n')]);
+  let length = rest.length;
+  while (length !== rest.length + String(length).length) length++;
+  return Buffer.concat([Buffer.from(String(length)), rest]);
 }
 
 function json(value: object): Buffer {

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -11,7 +11,6 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { EmbeddedRuntime } from '../../../src/kubelet/runtime/embedded-runtime.ts';
 import { ImageStore } from '../../../src/kubelet/runtime/images/image-store.ts';
-import { unpackLayer } from '../../../src/kubelet/runtime/images/layer-unpacker.ts';
 import { parseReference } from '../../../src/kubelet/runtime/images/reference.ts';
 import { chooseIsolation } from '../../../src/kubelet/runtime/isolation/choose-isolation.ts';
 import { LoopbackNetwork } from '../../../src/kubelet/runtime/loopback-network.ts';
@@ -167,14 +166,6 @@ describe.skipIf(!canRun)('an image from a registry', () => {
     const pulled = runtime.pullImage(`${name}-odd`).finally(() => blobs.delete('1-odd'));
     await expect(pulled).rejects.toMatchObject({ code: 'ImagePull' });
     expect(existsSync(`${directory}/out.draft`)).toBe(false);
-  });
-
-  it('hides no file of the host, whatever its folders are called', async () => {
-    await writeFile(`${directory}/own`, 'kept');
-    await writeFile(`${directory}/layer.tar`, tar([{ path: `a\n${directory}/.wh.own` }]));
-    const unpacker = { processes: platform.processes, toolPath, isRoot: true };
-    await unpackLayer(unpacker, `${directory}/layer.tar`, `${directory}/layer`, []);
-    expect(readFileSync(`${directory}/own`, 'utf8')).toBe('kept');
   });
 
   it('takes room until it is removed', async () => {

@@ -2,23 +2,26 @@ import { sha256 } from '@noble/hashes/sha2.js';
 
 import { decodeUtf8, encodeUtf8, toHex } from '../../../base/bytes.ts';
 import { compareStrings } from '../../../base/order.ts';
+import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { openEmpty, readWhole, removeIfThere, replaceWhole } from '../files.ts';
 import { RuntimeError } from '../runtime.ts';
-import type { ImageFilesystem, PullOptions, RuntimeImage } from '../runtime.ts';
-import { unpackLayer } from './layer-unpacker.ts';
+import type { ImageFilesystem, PullOptions, RegistryCredentials, RuntimeImage } from '../runtime.ts';
+import { LayerTools } from './layer-tools.ts';
+import type { LayerToolsOptions } from './layer-tools.ts';
+import { removeLayer, unpackLayer } from './layer-unpacker.ts';
+import type { LayerUnpacker } from './layer-unpacker.ts';
 import { chooseManifest, parseConfig, parseManifest } from './manifest.ts';
-import type { Descriptor, ImageConfig, Index } from './manifest.ts';
+import type { Descriptor, ImageConfig } from './manifest.ts';
 import { parseReference } from './reference.ts';
+import type { ImageReference } from './reference.ts';
 import { RegistryClient } from './registry-client.ts';
 
-export interface ImageStoreOptions {
+export interface ImageStoreOptions extends LayerToolsOptions {
   /** Absolute, and for nothing else. */
   readonly directory: string;
   /** As Go calls it: amd64, arm64. */
   readonly architecture: string;
-  readonly toolPath: string;
-  readonly isRoot: boolean;
 }
 
 /** An image as a container needs it. */
@@ -26,6 +29,8 @@ export interface UnpackedImage {
   readonly id: string;
   /** Folders, the top layer first. */
   readonly layers: readonly string[];
+  /** Whether each layer has an index (layer-index.ts). Layers of format 1 have none. */
+  readonly hasIndexes: boolean;
   readonly config: NonNullable<ImageConfig['config']>;
 }
 
@@ -37,6 +42,10 @@ interface StoredImage {
   readonly sizeBytes: number;
   /** Names below `layers/`, the top one first. */
   readonly layers: readonly string[];
+  /** The format of `layers`. Absent in format 1. */
+  readonly layerFormat?: number;
+  /** Layers that `layers` has replaced. They are retained because running containers may still use them. */
+  readonly retiredLayers?: readonly string[];
 }
 
 /** Where the parts of an image come from: a registry, or a layout on disk. */
@@ -48,6 +57,11 @@ interface ImageSource {
 const chunkBytes = 1024 * 1024;
 /** Short: the names of all layers must fit into one mount option of 4096 bytes. */
 const layerNameLength = 16;
+/**
+ * The version of the layer directories. Format 1 lacks extended attributes, the attributes of unlisted
+ * directories, some whiteouts and the index. The version is part of a layer's name, so formats never mix.
+ */
+const layerFormat = 2;
 
 /**
  * The images of a node. Layers are unpacked once and shared: `layers/ID` is named after the layer and all those below it (the chain id of
@@ -56,10 +70,14 @@ const layerNameLength = 16;
  * Invariants
  *   M1  Bytes are used only after their digest was found to be right.
  *   M2  An image is in images.json only when all of its layers are there; what an interrupted pull left is found by the next one.
+ *   M3  A layer directory never changes. An image that is unpacked again gets new directories.
  */
 export class ImageStore {
   readonly #platform: Platform;
   readonly #options: ImageStoreOptions;
+  readonly #unpacker: LayerUnpacker;
+  /** This process's one attempt for each image of an older format, by id. */
+  readonly #upgrades = new Map<string, Promise<void>>();
   #images: readonly StoredImage[] = [];
   /** One pull or removal at a time. */
   #turn: Promise<unknown> = Promise.resolve();
@@ -73,6 +91,11 @@ export class ImageStore {
   private constructor(platform: Platform, options: ImageStoreOptions) {
     this.#platform = platform;
     this.#options = options;
+    this.#unpacker = {
+      disk: platform.disk,
+      logger: platform.logger,
+      tools: new LayerTools(platform, options),
+    };
   }
 
   list(): readonly RuntimeImage[] {
@@ -94,7 +117,8 @@ export class ImageStore {
     const bytes = await readWhole(this.#platform.disk, this.#blobPath(stored.id));
     if (bytes === undefined) return undefined;
     const config = parseConfig(bytes);
-    return { id: stored.id, layers: stored.layers.map((name) => this.#layerPath(name)), config };
+    const layers = stored.layers.map((name) => this.#layerPath(name));
+    return { id: stored.id, layers, hasIndexes: stored.layerFormat !== undefined, config };
   }
 
   /** Returns the image's id. */
@@ -105,12 +129,13 @@ export class ImageStore {
     // `drydock image import` may have brought it.
     await this.#read();
     const known = this.#find(image);
-    if (known !== undefined && always !== true) return known.id;
+    if (known !== undefined && always !== true) {
+      if (never !== true && known.layerFormat === undefined)
+        await this.#upgradeOnce(known, reference, credentials);
+      return known.id;
+    }
     if (never === true) throw new RuntimeError('ImagePull', `image "${image}" is not on this node`);
-    const registry = new RegistryClient(this.#platform, reference, credentials);
-    return await this.#inTurn(() =>
-      this.#take(registry, reference.version, reference.name).finally(() => registry.close()),
-    );
+    return await this.#pullFromRegistry(reference, credentials);
   }
 
   /** Takes the images of an OCI layout on disk; `name` instead of the one that it says. Returns their names. */
@@ -128,7 +153,10 @@ export class ImageStore {
       blob: (digest) => Promise.resolve(chunksOf(disk, `${directory}/${blobOf(digest)}`)),
     };
     const names: string[] = [];
-    for (const { digest, annotations = {} } of (parseManifest(await read('index.json')) as Index).manifests) {
+    const index = parseManifest(await read('index.json'));
+    if (!('manifests' in index))
+      throw new RuntimeError('ImagePull', `${directory}/index.json is not an image index`);
+    for (const { digest, annotations = {} } of index.manifests) {
       const own = annotations['io.containerd.image.name'] ?? annotations['org.opencontainers.image.ref.name'];
       const reference = parseReference(name ?? own ?? '');
       if (reference === undefined)
@@ -146,12 +174,82 @@ export class ImageStore {
       if (gone === undefined) return;
       this.#images = this.#images.filter((each) => each !== gone);
       await this.#write();
-      const used = new Set(this.#images.flatMap(({ layers }) => layers));
-      for (const layer of gone.layers) {
-        if (!used.has(layer)) await this.#platform.disk.removeTree(this.#layerPath(layer));
-      }
+      await this.#removeUnusedLayers(allLayersOf(gone), this.#images);
       await removeIfThere(this.#platform.disk, this.#blobPath(gone.id));
+      this.#upgrades.delete(gone.id);
     });
+  }
+
+  /** Frees the retired layers of all images except `usedIds`, which must include every mounted image. */
+  async removeRetiredLayers(usedIds: ReadonlySet<string>): Promise<void> {
+    await this.#inTurn(async () => {
+      await this.#read();
+      const retired = this.#images.flatMap(({ id, retiredLayers = [] }) =>
+        usedIds.has(id) ? [] : retiredLayers,
+      );
+      if (retired.length === 0) return;
+      const withoutRetired = (): readonly StoredImage[] =>
+        this.#images.map((image) => (usedIds.has(image.id) ? image : { ...image, retiredLayers: [] }));
+      await this.#removeUnusedLayers(retired, withoutRetired());
+      // `drydock image` may have changed the file during the removal.
+      await this.#read();
+      this.#images = withoutRetired();
+      await this.#write();
+    });
+  }
+
+  async #removeUnusedLayers(layers: readonly string[], remaining: readonly StoredImage[]): Promise<void> {
+    const used = new Set(remaining.flatMap(allLayersOf));
+    for (const layer of layers)
+      if (!used.has(layer)) await removeLayer(this.#unpacker, this.#layerPath(layer));
+  }
+
+  async #pullFromRegistry(
+    reference: ImageReference,
+    credentials: RegistryCredentials | undefined,
+  ): Promise<string> {
+    const registry = new RegistryClient(this.#platform, reference, credentials);
+    return await this.#inTurn(() =>
+      this.#take(registry, reference.version, reference.name).finally(() => registry.close()),
+    );
+  }
+
+  /**
+   * Pulls an image of format 1 again, because its archives were not retained. It is pulled by digest, so the
+   * content stays the same even if the tag has moved. If that fails, the old layers stay in use.
+   */
+  async #upgradeOnce(
+    { id, digests }: StoredImage,
+    { registry, repository, name }: ImageReference,
+    credentials: RegistryCredentials | undefined,
+  ): Promise<void> {
+    const pinned = parseReference(
+      digests.find((each) => each.startsWith(`${registry}/${repository}@`)) ?? '',
+    );
+    if (pinned === undefined) return;
+    const upgrade = async (): Promise<void> => {
+      try {
+        await this.#pullFromRegistry(pinned, credentials);
+      } catch (error) {
+        if (!(error instanceof RuntimeError || error instanceof DiskError)) throw error;
+        this.#platform.logger.warn(
+          'failed to pull an image of an older layer format again, using its old layers',
+          {
+            image: name,
+            problem: error.message,
+            remedy: 'import or build the image again to get file capabilities and exact directory modes',
+          },
+        );
+      }
+    };
+    if (this.#upgrades.has(id)) return await this.#upgrades.get(id);
+    const attempt = upgrade();
+    // Only the first caller receives an unexpected exception, so that the old layers stay usable after one.
+    this.#upgrades.set(
+      id,
+      attempt.catch(() => {}),
+    );
+    await attempt;
   }
 
   async #take(source: ImageSource, version: string, name: string): Promise<string> {
@@ -170,20 +268,14 @@ export class ImageStore {
     const { config, layers } = parsed;
     await this.#fetch(source, config, name);
     const folders: string[] = [];
-    let chain = '';
+    let chain = `format ${layerFormat}`;
     for (const layer of layers) {
       chain = digestOf(encodeUtf8(`${chain} ${layer.digest}`));
       const folder = chain.slice('sha256:'.length).slice(0, layerNameLength);
       if (!(await this.#platform.disk.exists(this.#layerPath(folder)))) {
         await this.#fetch(source, layer, name);
         const lower = folders.map((each) => this.#layerPath(each));
-        const { processes } = this.#platform;
-        await unpackLayer(
-          { processes, ...this.#options },
-          this.#blobPath(layer.digest),
-          this.#layerPath(folder),
-          lower,
-        );
+        await unpackLayer(this.#unpacker, this.#blobPath(layer.digest), this.#layerPath(folder), lower);
         await removeIfThere(this.#platform.disk, this.#blobPath(layer.digest));
       }
       folders.unshift(folder);
@@ -198,6 +290,10 @@ export class ImageStore {
       digests: [...new Set([...(before?.digests ?? []), `${repository}@${digest}`])],
       sizeBytes: layers.reduce((sum, { size }) => sum + size, config.size),
       layers: folders,
+      layerFormat,
+      retiredLayers: (before === undefined ? [] : allLayersOf(before)).filter(
+        (each) => !folders.includes(each),
+      ),
     };
     // A tag names one image.
     const others = this.#images
@@ -270,6 +366,10 @@ export class ImageStore {
   #layerPath(name: string): string {
     return `${this.#options.directory}/layers/${name}`;
   }
+}
+
+function allLayersOf({ layers, retiredLayers = [] }: StoredImage): readonly string[] {
+  return [...layers, ...retiredLayers];
 }
 
 function digestOf(bytes: Uint8Array): string {

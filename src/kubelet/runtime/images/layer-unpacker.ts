@@ -1,73 +1,145 @@
-import { concatBytes, decodeUtf8 } from '../../../base/bytes.ts';
-import type { Processes } from '../../../platform/processes.ts';
-import { RuntimeError } from '../runtime.ts';
-
 /**
- * Turns a layer into a folder that overlayfs takes: the host's own tar unpacks it, off this process's heap and thread, into an empty folder, so
- * that no link of a lower layer leads it astray. `.wh.NAME` then becomes a device 0/0, and an opaque folder one for each name below it.
+ * Turns a layer's archive into a directory for overlayfs.
+ *
+ * The host's tar never sees the original archive. The agent reads its headers, applies them in memory
+ * (layer-tree.ts), and pipes a normalized archive to tar. tar makes the system calls that Node.js lacks, such
+ * as mknod and setxattr.
  */
-const script = `
-set -e
-blob=$1 folder=$2 isRoot=$3
-shift 3
-rm -rf "$folder.draft"
-mkdir -p "$folder.draft"
-if [ "$isRoot" = true ]; then
-  tar --numeric-owner -xpf "$blob" -C "$folder.draft"
-else
-  tar --no-same-owner --exclude 'dev/*' -xpf "$blob" -C "$folder.draft"
-fi
-cd "$folder.draft"
-chmod 755 .
-# Not below a name with a line break: its second line would be read as a path of the host.
-find . -name '*\n*' -prune -o -name '.wh.*' -print | while IFS= read -r mark; do
-  place=\${mark%/*} name=\${mark##*/.wh.}
-  rm -rf "$mark"
-  if [ "$name" = .wh..opq ]; then
-    for lower in "$@"; do
-      [ -d "$lower/$place" ] || continue
-      for path in "$lower/$place"/* "$lower/$place"/.[!.]*; do
-        name=\${path##*/}
-        if [ -e "$path" ] && ! [ -e "$place/$name" ] && ! [ -L "$place/$name" ]; then mknod "$place/$name" c 0 0; fi
-      done
-    done
-  else
-    rm -rf "$place/$name"
-    mknod "$place/$name" c 0 0
-  fi
-done
-# A folder with its name is taken for whole, also after a loss of power.
-sync -f .
-mv "$folder.draft" "$folder"
-sync "\${folder%/*}"
-`;
 
-export interface LayerUnpacker {
-  readonly processes: Processes;
-  /** PATH of tar, find and the like. */
-  readonly toolPath: string;
-  readonly isRoot: boolean;
+import type { Platform } from '../../../platform/platform.ts';
+import { removeIfThere } from '../files.ts';
+import { RuntimeError } from '../runtime.ts';
+import { ArchiveFile } from './archive-file.ts';
+import { indexPathOf, readMergedTree, writeLayerIndex } from './layer-index.ts';
+import type { LayerTools, ToolResult } from './layer-tools.ts';
+import { LayerTree } from './layer-tree.ts';
+import { InvalidLayerError, toByteString } from './tar-format.ts';
+import { readTarEntries } from './tar-reader.ts';
+import { writeTar } from './tar-writer.ts';
+
+export interface LayerUnpacker extends Pick<Platform, 'disk' | 'logger'> {
+  readonly tools: LayerTools;
 }
 
-/** `lower`: the folders of the layers below it, from the top. Rejects with 'ImagePull' when the layer cannot be unpacked. */
+/**
+ * The program that decompresses each format, with the magic numbers of that format and its Debian package.
+ */
+const decompressors = [
+  { program: 'gzip', packageName: 'gzip', magic: ['\x1f\x8b\x08'] },
+  // A zstd stream may start with a skippable frame, which has one of 16 magic numbers.
+  {
+    program: 'zstd',
+    packageName: 'zstd',
+    magic: ['\x28\xb5\x2f\xfd', ...[...'PQRSTUVWXYZ[\\]^_'].map((first) => `${first}\x2a\x4d\x18`)],
+  },
+  { program: 'xz', packageName: 'xz-utils', magic: ['\xfd7zXZ\0'] },
+  { program: 'bzip2', packageName: 'bzip2', magic: [...'123456789'].map((level) => `BZh${level}1AY&SY`) },
+] as const;
+const magicBytesMax = 10;
+const commandNotFound = 127;
+
+/**
+ * Unpacks the archive `blob` into the directory `layer`, which must not exist. The directory appears only
+ * when it is complete and durable. `lower` has the directories of the layers below, starting with the top
+ * one. Rejects with 'ImagePull'.
+ */
 export async function unpackLayer(
-  { processes, toolPath, isRoot }: LayerUnpacker,
+  unpacker: LayerUnpacker,
   blob: string,
-  folder: string,
+  layer: string,
   lower: readonly string[],
 ): Promise<void> {
-  const complaints: Uint8Array[] = [];
-  // Owners are kept by root alone; and only in a namespace of its own may somebody else make the devices that hide files.
-  const namespace = isRoot ? [] : ['unshare', '--user', '--map-root-user'];
-  const [first = 'sh', ...rest] = [...namespace, 'sh'];
-  const tar = await processes.spawn({
-    command: [first, ...rest, '-c', script, 'drydock-unpack', blob, folder, String(isRoot), ...lower],
-    environment: { PATH: toolPath },
-    workingDirectory: '/',
-    output: (_stream, bytes) => void complaints.push(bytes),
-  });
-  const { exitCode } = await tar.exited;
-  if (exitCode === 0) return;
-  const problem = decodeUtf8(concatBytes(complaints)).trim().split('\n').slice(-3).join('; ');
-  throw new RuntimeError('ImagePull', `cannot unpack a layer: ${problem}`);
+  const { disk, tools } = unpacker;
+  const draft = draftOf(layer);
+  await tools.removeTree(draft);
+  await disk.makeDirectory(`${draft}/root`);
+  try {
+    const archive = await decompress(unpacker, blob, `${draft}/layer.tar`);
+    await extract(unpacker, archive, layer, lower);
+    // Removed before the sync, so that most of it is never written to the disk.
+    await removeIfThere(disk, `${draft}/layer.tar`);
+    const publish = 'chmod 755 "$1" && sync -f "$1" && mv -T "$1" "$2" && sync "${2%/*}"';
+    requireSuccess(await tools.run(['sh', '-c', publish, 'drydock-unpack', `${draft}/root`, layer]));
+  } catch (error) {
+    if (!(error instanceof InvalidLayerError)) throw error;
+    throw unpackError(error.message);
+  } finally {
+    await tools.removeTree(draft);
+  }
+}
+
+/** Removes a layer and its index. Idempotent. */
+export async function removeLayer({ disk, tools }: LayerUnpacker, layer: string): Promise<void> {
+  const draft = draftOf(layer);
+  await tools.removeTree(draft);
+  if (await disk.exists(layer)) {
+    // Renamed first, because the next pull would take a partly removed directory for a complete layer.
+    await disk.rename(layer, draft);
+    await disk.syncDirectory(layer.slice(0, layer.lastIndexOf('/')));
+    await tools.removeTree(draft);
+  }
+  await removeIfThere(disk, indexPathOf(layer));
+}
+
+function draftOf(layer: string): string {
+  return `${layer}.draft`;
+}
+
+/** Returns the path of the uncompressed archive: `target`, or `blob` if that is not compressed. */
+async function decompress({ disk, tools }: LayerUnpacker, blob: string, target: string): Promise<string> {
+  const file = await disk.open(blob, 'read');
+  const start = toByteString(await file.read(0, magicBytesMax).finally(() => file.close()));
+  const decompressor = decompressors.find(({ magic }) => magic.some((each) => start.startsWith(each)));
+  if (decompressor === undefined) return blob;
+  const { program, packageName } = decompressor;
+  const script = 'exec "$1" -dc <"$2" >"$3"';
+  const result = await tools.run(['sh', '-c', script, 'drydock-unpack', program, blob, target]);
+  if (result.exitCode === commandNotFound && result.stderr.includes(program)) {
+    throw unpackError(
+      `it is compressed with ${program}, which is not on PATH: install the package ${packageName}`,
+    );
+  }
+  requireSuccess(result);
+  return target;
+}
+
+async function extract(
+  { disk, logger, tools }: LayerUnpacker,
+  archivePath: string,
+  layer: string,
+  lower: readonly string[],
+): Promise<void> {
+  const file = await disk.open(archivePath, 'read');
+  try {
+    const archive = new ArchiveFile(file, await file.size());
+    const tree = new LayerTree({ keepsDevices: tools.isRoot });
+    for await (const entry of readTarEntries(archive)) tree.add(entry);
+    const entries = tree.list(await readMergedTree(disk, tree.dependsOnLowerLayers() ? lower : []));
+    const options = [
+      '--extract',
+      '--file=-',
+      `--directory=${draftOf(layer)}/root`,
+      '--preserve-permissions',
+      tools.isRoot ? '--numeric-owner' : '--no-same-owner',
+      '--xattrs',
+      '--xattrs-include=*',
+      '--warning=no-timestamp',
+    ];
+    const result = await tools.run(['tar', ...options], { input: writeTar(entries, archive) });
+    requireSuccess(result);
+    // For example, the file system does not support an extended attribute. containerd also continues then.
+    if (result.stderr !== '')
+      logger.warn('unpacked a layer with warnings', { layer, problem: result.stderr });
+    await writeLayerIndex(disk, layer, entries);
+  } finally {
+    await file.close();
+  }
+}
+
+function requireSuccess({ exitCode, stderr }: ToolResult): void {
+  if (exitCode !== 0) throw unpackError(stderr || `exit code ${exitCode}`);
+}
+
+function unpackError(problem: string): RuntimeError {
+  return new RuntimeError('ImagePull', `cannot unpack a layer: ${problem}`);
 }

@@ -38,6 +38,9 @@ export interface ImageConfig {
 /** PATH in images that set none. */
 export const usualPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
+/** The config is read into memory for every container. */
+const configBytesMax = 16 * 1024 * 1024;
+
 export const manifestTypes = [
   'application/vnd.oci.image.index.v1+json',
   'application/vnd.oci.image.manifest.v1+json',
@@ -59,14 +62,26 @@ export function parseDocument(bytes: Uint8Array, what: string): JsonMap {
 export function parseManifest(bytes: Uint8Array): Manifest | Index {
   const { config, layers, manifests } = parseDocument(bytes, 'the manifest');
   if (Array.isArray(manifests) && manifests.every(isDescriptor)) return { manifests };
-  if (isDescriptor(config) && Array.isArray(layers) && layers.every(isDescriptor)) return { config, layers };
-  throw new RuntimeError('ImagePull', 'neither an image manifest nor an index of them');
+  if (!isDescriptor(config) || !Array.isArray(layers) || !layers.every(isDescriptor)) {
+    throw new RuntimeError('ImagePull', 'neither an image manifest nor an index of them');
+  }
+  if (config.size > configBytesMax) {
+    throw new RuntimeError('ImagePull', `the config of the image exceeds ${configBytesMax} bytes`);
+  }
+  return { config, layers };
 }
 
 /** Digests become names of files. */
 function isDescriptor(value: unknown): value is Descriptor {
-  const { digest, size, platform = {} } = mapOf(value);
-  return /^sha256:[\da-f]{64}$/.test(textOf(digest)) && typeof size === 'number' && isMap(platform);
+  const { digest, size, platform = {}, annotations = {} } = mapOf(value);
+  return (
+    /^sha256:[\da-f]{64}$/.test(textOf(digest)) &&
+    Number.isSafeInteger(size) &&
+    Number(size) >= 0 &&
+    isMap(platform) &&
+    isMap(annotations) &&
+    Object.values(annotations).every((each) => typeof each === 'string')
+  );
 }
 
 /** @throws RuntimeError ImagePull */
@@ -75,11 +90,13 @@ export function parseConfig(bytes: Uint8Array): NonNullable<ImageConfig['config'
     parseDocument(bytes, 'the config of the image')['config'],
   );
   return {
-    ...(Array.isArray(Env) && { Env: Env.map(textOf) }),
+    // An entry without a name or a value is not a variable.
+    ...(Array.isArray(Env) && { Env: Env.map(textOf).filter((entry) => entry.indexOf('=') > 0) }),
     ...(Array.isArray(Entrypoint) && { Entrypoint: Entrypoint.map(textOf) }),
     ...(Array.isArray(Cmd) && { Cmd: Cmd.map(textOf) }),
     ...(textOf(User) !== '' && { User: textOf(User) }),
-    ...(textOf(WorkingDir) !== '' && { WorkingDir: textOf(WorkingDir) }),
+    // Made absolute, so that no program can take it for an option.
+    ...(textOf(WorkingDir) !== '' && { WorkingDir: textOf(WorkingDir).replace(/^\/?/, '/') }),
     ...(textOf(StopSignal) !== '' && { StopSignal: textOf(StopSignal) }),
   };
 }

@@ -1,0 +1,128 @@
+/**
+ * What the tar reader and writer share (POSIX ustar and pax, with the GNU extensions).
+ *
+ * File names, link targets and extended attributes are arbitrary bytes on Linux. They are held as byte
+ * strings, with one character per byte, so that a name that is not UTF-8 stays unchanged.
+ */
+
+import { decodeUtf8 } from '../../../base/bytes.ts';
+
+export const blockBytes = 512;
+
+/** Offset and length of each field of a header block. */
+export const headerFields = {
+  name: [0, 100],
+  mode: [100, 8],
+  uid: [108, 8],
+  gid: [116, 8],
+  size: [124, 12],
+  mtime: [136, 12],
+  checksum: [148, 8],
+  typeFlag: [156, 1],
+  linkName: [157, 100],
+  magic: [257, 8],
+  deviceMajor: [329, 8],
+  deviceMinor: [337, 8],
+  prefix: [345, 155],
+} as const;
+
+export type HeaderField = readonly [offset: number, length: number];
+
+export const xattrKeyPrefix = 'SCHILY.xattr.';
+
+export const typeFlags = {
+  file: '0',
+  hardlink: '1',
+  symlink: '2',
+  'character-device': '3',
+  'block-device': '4',
+  directory: '5',
+  fifo: '6',
+} as const;
+
+export type TarEntryType = keyof typeof typeFlags;
+
+export interface FileAttributes {
+  /** Permission bits, with setuid, setgid and sticky. */
+  readonly mode: number;
+  readonly uid: number;
+  readonly gid: number;
+  /** Seconds since 1970 in decimal. It is text because a number cannot hold nanoseconds. */
+  readonly mtime: string;
+  readonly xattrs: readonly (readonly [name: string, value: string])[];
+}
+
+/** A run of a file's content: `length` bytes at `archiveOffset`, or zeros (a hole) if that is undefined. */
+export interface Extent {
+  readonly archiveOffset: number | undefined;
+  readonly length: number;
+}
+
+export interface TarEntry {
+  readonly type: TarEntryType;
+  readonly path: string;
+  readonly attributes: FileAttributes;
+  /** The target of a symbolic or hard link. */
+  readonly linkTarget?: string;
+  readonly device?: { readonly major: number; readonly minor: number };
+  /** The content of a regular file, in order. */
+  readonly extents?: readonly Extent[];
+}
+
+/** The archive is malformed, or describes a file tree that cannot exist. */
+export class InvalidLayerError extends Error {
+  override readonly name = 'InvalidLayerError';
+}
+
+/** How many bytes are converted per call, which keeps the argument list within the stack's size. */
+const conversionBytesMax = 8192;
+const displayLengthMax = 200;
+
+export function toByteString(bytes: Uint8Array): string {
+  let text = '';
+  for (let from = 0; from < bytes.length; from += conversionBytesMax) {
+    text += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(from, from + conversionBytesMax));
+  }
+  return text;
+}
+
+export function fromByteString(text: string): Uint8Array {
+  const bytes = new Uint8Array(text.length);
+  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
+  return bytes;
+}
+
+/** A byte string, quoted for an error message. */
+export function displayName(name: string): string {
+  return JSON.stringify(decodeUtf8(fromByteString(name.slice(0, displayLengthMax))));
+}
+
+/** The number of zeros that follow `length` bytes of data, up to the next block boundary. */
+export function paddingOf(length: number): number {
+  return (blockBytes - (length % blockBytes)) % blockBytes;
+}
+
+/** The sum of a header's bytes, with the checksum field counted as spaces. */
+export function computeChecksum(header: Uint8Array | Int8Array): number {
+  const [from, length] = headerFields.checksum;
+  let sum = 0;
+  for (let i = 0; i < blockBytes; i++) sum += i >= from && i < from + length ? 0x20 : header[i]!;
+  return sum;
+}
+
+/** Parses a non-negative decimal integer. `what` names it in the error. */
+export function parseDecimal(text: string, what: string): number {
+  if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
+  throw new InvalidLayerError(`invalid ${what} ${displayName(text)} in a tar header`);
+}
+
+/** Reads a numeric field: octal digits, or base 256 if the top bit is set. A negative value is read as -1. */
+export function readNumber(header: Uint8Array, [from, length]: HeaderField): number {
+  const bytes = header.subarray(from, from + length);
+  const first = bytes[0]!;
+  if (first >= 0xc0) return -1;
+  if (first >= 0x80) return bytes.subarray(1).reduce((value, byte) => value * 256 + byte, first & 0x3f);
+  const digits = toByteString(bytes).replaceAll('\0', ' ').trim();
+  if (!/^[0-7]*$/.test(digits)) throw new InvalidLayerError('not a tar archive: a header is malformed');
+  return digits === '' ? 0 : Number.parseInt(digits, 8);
+}

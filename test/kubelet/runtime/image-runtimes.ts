@@ -1,0 +1,137 @@
+import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { vi } from 'vitest';
+
+import { CriRuntime } from '../../../src/kubelet/runtime/cri/cri-runtime.ts';
+import { EmbeddedRuntime } from '../../../src/kubelet/runtime/embedded-runtime.ts';
+import { ImageStore } from '../../../src/kubelet/runtime/images/image-store.ts';
+import { LayerTools } from '../../../src/kubelet/runtime/images/layer-tools.ts';
+import { chooseIsolation } from '../../../src/kubelet/runtime/isolation/choose-isolation.ts';
+import { LoopbackNetwork } from '../../../src/kubelet/runtime/loopback-network.ts';
+import type { ContainerConfig, Runtime } from '../../../src/kubelet/runtime/runtime.ts';
+import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
+import { silent } from '../worlds.ts';
+import { Containerd, containerdMissing } from './containerd.ts';
+import { imageLayout, tar, writeLayout } from './image-archive.ts';
+import { logOf } from './runtime.compliance.ts';
+
+/** The runtimes that run images, each with a store of its own. */
+
+export const runtimeKinds = ['namespaces', 'user-namespaces', 'containerd'] as const;
+export type RuntimeKind = (typeof runtimeKinds)[number];
+
+export const platform = createOsPlatform({ hostname: 'local', logger: silent });
+export const toolPath = process.env['PATH'] ?? '';
+export const isRoot = process.getuid?.() === 0;
+const busybox = '/bin/busybox';
+
+/** Whether the runtime can run here. If not, it prints the reason. */
+export function canRun(kind: RuntimeKind): boolean {
+  const missing = !existsSync(busybox)
+    ? `${busybox} not found: install busybox-static`
+    : kind === 'containerd'
+      ? containerdMissing()
+      : kind === 'namespaces' && !isRoot
+        ? 'it needs root'
+        : undefined;
+  if (missing !== undefined) console.warn(`SKIPPED: images under ${kind}: ${missing}`);
+  return missing === undefined;
+}
+
+/** A layer with a shell and the given busybox applets. */
+export function shellLayer(...applets: string[]): Buffer {
+  const links = ['sh', 'sleep', ...applets].map((applet) => ({ path: `bin/${applet}`, link: 'busybox' }));
+  return tar([{ path: 'bin/' }, { path: 'bin/busybox', bytes: readFileSync(busybox) }, ...links]);
+}
+
+/** Removes a test directory that may contain read-only layers. */
+export function removeDirectory(directory: string): Promise<void> {
+  return new LayerTools(platform, { toolPath, isRoot }).removeTree(directory);
+}
+
+export type ImageRuntime = Awaited<ReturnType<typeof openImageRuntime>>;
+
+/** Opens a runtime with one sandbox on the host's network. */
+export async function openImageRuntime(kind: RuntimeKind, parent = tmpdir()) {
+  const directory = mkdtempSync(join(parent, 'drydock-images-'));
+  const containerd = kind === 'containerd' ? await Containerd.start() : undefined;
+  const images = await ImageStore.open(platform, {
+    directory: `${directory}/images`,
+    architecture: 'amd64',
+    toolPath,
+    isRoot: kind === 'namespaces',
+  });
+  const open = async (): Promise<Runtime> => {
+    if (kind === 'containerd') {
+      const options = { nodeName: 'images', logDirectory: `${directory}/logs`, hostIP: '127.0.0.1' };
+      return await CriRuntime.open(platform, { ...options, socket: containerd!.socket });
+    }
+    const request = { directory: `${directory}/isolation`, toolPath, level: kind };
+    return await EmbeddedRuntime.open(platform, {
+      directory,
+      network: await LoopbackNetwork.open(platform.disk, `${directory}/addresses`, '127.20.0.0/24'),
+      isolation: (await chooseIsolation(platform, request)).isolation,
+      images,
+      programPath: toolPath,
+    });
+  };
+  let runtime = await open();
+  const pod = { namespace: 'default', name: 'images', uid: directory.slice(-6), host: { network: true } };
+  const sandbox = await runtime.runPodSandbox(pod);
+  let containers = 0;
+  const start = async (image: string, script: string, more: Partial<ContainerConfig> = {}) => {
+    const config = {
+      name: `c${++containers}`,
+      attempt: 0,
+      image,
+      command: ['sh', '-c', script],
+      environment: {},
+    };
+    const id = await runtime.createContainer(sandbox, { ...config, ...more });
+    await runtime.startContainer(id);
+    return id;
+  };
+  const waitForExit = (id: string) =>
+    vi.waitUntil(async () => (await runtime.containerStatus(id)).state === 'Exited', { timeout: 60_000 });
+  return {
+    get runtime() {
+      return runtime;
+    },
+    directory,
+    sandbox,
+    containerd,
+    start,
+    waitForExit,
+    /** Imports an image and returns its id. */
+    async import(name: string, layers: readonly Buffer[]): Promise<string> {
+      const layout = imageLayout(name, layers, { Env: ['PATH=/bin'] });
+      if (containerd === undefined) {
+        writeLayout(`${directory}/layout`, layout);
+        await images.importLayout(`${directory}/layout`);
+      } else await containerd.import(name, tar(layout));
+      return await vi.waitFor(() => runtime.pullImage(name, { never: true }), 20_000);
+    },
+    /** Runs a script to its end and returns its output. */
+    async run(image: string, script: string, more: Partial<ContainerConfig> = {}): Promise<string> {
+      const id = await start(image, `exec 2>&1; ${script}`, more);
+      await waitForExit(id);
+      return await logOf(runtime, id, { follow: true, timestamps: false });
+    },
+    /** Restarts the agent. Containers continue to run. */
+    async restart(): Promise<void> {
+      await runtime.shutdown();
+      runtime = await open();
+    },
+    async close(): Promise<void> {
+      try {
+        for (const { id } of await runtime.listPodSandbox()) await runtime.removePodSandbox(id);
+      } finally {
+        await runtime.shutdown();
+        await containerd?.stop();
+        await removeDirectory(directory);
+      }
+    },
+  };
+}
