@@ -8,13 +8,16 @@ import type { KeptExit, KeptProcess } from '../../platform/processes.ts';
 import { attachTo } from './attachment.ts';
 import { ContainerLog, defaultLogBounds } from './container-log.ts';
 import type { LogBounds } from './container-log.ts';
+import { commandOf, planContainer } from './container-plan.ts';
 import type { ImageStore, UnpackedImage } from './images/image-store.ts';
-import { usualPath } from './images/manifest.ts';
-import type { ContainerPlan, Isolation } from './isolation/isolation.ts';
+import { LayerTools } from './images/layer-tools.ts';
+import { resolveImageSubPath } from './images/sub-path.ts';
+import type { ContainerPlan, ImageMount, Isolation } from './isolation/isolation.ts';
 import { listIfThere, readWhole, replaceWhole } from './files.ts';
 import { removeLog } from './log-files.ts';
 import type { LogFile } from './log-files.ts';
 import { readContainerLog } from './log-reader.ts';
+import { measureLog } from './log-usage.ts';
 import type { PodNetwork } from './pod-network.ts';
 import { publicContainer, publicSandbox } from './records.ts';
 import type { ContainerRecord, SandboxRecord, StoredSandbox } from './records.ts';
@@ -29,6 +32,7 @@ import type {
   ExecOptions,
   ImageFilesystem,
   LogOptions,
+  Mount,
   PodSandbox,
   PodSandboxConfig,
   PullOptions,
@@ -39,6 +43,7 @@ import type {
   TerminalSize,
 } from './runtime.ts';
 import { terminalResizer } from './terminal-size.ts';
+import { WritableLayers } from './writable-layers.ts';
 
 /** A start is work for the processors: of a hundred that go on together the first would run as late as the last. */
 const startsAtOnceMax = 8;
@@ -65,18 +70,27 @@ export class EmbeddedRuntime implements Runtime {
   readonly #listeners = new Set<(podUid: string) => void>();
   readonly #endings = new Set<Promise<void>>();
   readonly #starts = new Slots(startsAtOnceMax);
+  /** Undefined if containers have no root file system of their own. */
+  readonly #writableLayers: WritableLayers | undefined;
   #isShutDown = false;
 
   /** Takes over what an earlier life left running. */
   static async open(platform: Platform, options: EmbeddedRuntimeOptions): Promise<EmbeddedRuntime> {
     const runtime = new EmbeddedRuntime(platform, options);
     await runtime.#recover();
+    await runtime.#removeRetiredLayers();
     return runtime;
   }
 
   private constructor(platform: Platform, options: EmbeddedRuntimeOptions) {
     this.#platform = platform;
     this.#options = options;
+    const { isolation, programPath } = options;
+    const tools = new LayerTools(platform, {
+      toolPath: programPath,
+      isRoot: isolation.level === 'namespaces',
+    });
+    this.#writableLayers = isolation.takesImages ? new WritableLayers(platform, tools) : undefined;
   }
 
   version(): Promise<RuntimeVersion> {
@@ -127,6 +141,8 @@ export class EmbeddedRuntime implements Runtime {
     if (sandbox === undefined) return;
     await sandbox.saving.catch(ignoreDiskError);
     await this.#options.isolation.removePod(sandbox.config);
+    for (const container of sandbox.containers)
+      await this.#writableLayers?.remove(this.#runFolder(container));
     await this.#platform.disk.removeTree(this.#folderOf(sandboxId));
     this.#sandboxes.delete(sandboxId);
     for (const container of sandbox.containers) this.#containers.delete(container.id);
@@ -177,6 +193,9 @@ export class EmbeddedRuntime implements Runtime {
         `image "${config.image}" has no program of its own: the container needs a command`,
       );
     }
+    const { mounts = [] } = config;
+    const imageMounts = await this.#resolveImageMounts(mounts);
+    const volumeImageRefs = mounts.flatMap(({ image }) => image?.imageRef ?? []);
     const container: ContainerRecord = {
       id: toHex(this.#platform.random.bytes(16)),
       sandboxId,
@@ -186,7 +205,9 @@ export class EmbeddedRuntime implements Runtime {
       imageRef: await this.pullImage(config.image, { never: true }),
       state: 'Created',
       createdAtMillis: this.#platform.clock.wallMillis(),
-      config,
+      config: { ...config, mounts: mounts.filter(({ image }) => image === undefined) },
+      imageMounts,
+      ...(volumeImageRefs.length > 0 && { volumeImageRefs }),
     };
     sandbox.containers.push(container);
     this.#containers.set(container.id, container);
@@ -200,17 +221,18 @@ export class EmbeddedRuntime implements Runtime {
   async #start(containerId: string): Promise<void> {
     const { clock, disk, processes } = this.#platform;
     const container = this.#container(containerId);
-    const { config } = container;
+    const { config, imageMounts = [] } = container;
     if (container.state !== 'Created' || config === undefined) {
       throw new RuntimeError('InvalidArgument', `container ${containerId} was started before`);
     }
     delete container.config;
+    delete container.imageMounts;
     const sandbox = this.#sandbox(container.sandboxId);
     const folder = this.#runFolder(container);
     await disk.makeDirectory(folder);
-    const plan = await this.#plan(container, config, sandbox);
     let program: KeptProcess;
     try {
+      const plan = await this.#plan(container, sandbox, { config, imageMounts });
       const { launch, place } = await this.#options.isolation.prepare(plan);
       container.state = 'Running';
       container.startedAtMillis = clock.wallMillis();
@@ -249,8 +271,10 @@ export class EmbeddedRuntime implements Runtime {
     const sandbox = this.#sandbox(container.sandboxId);
     this.#containers.delete(containerId);
     sandbox.containers.splice(sandbox.containers.indexOf(container), 1);
-    await this.#save(sandbox);
+    // Space is freed first, because saving fails on a full disk.
+    await this.#writableLayers?.remove(this.#runFolder(container));
     await removeLog(disk, this.#logFile(container));
+    await this.#save(sandbox);
   }
 
   listContainers(): Promise<readonly RuntimeContainer[]> {
@@ -283,7 +307,16 @@ export class EmbeddedRuntime implements Runtime {
     );
     const stats = await this.#options.isolation.stats(containers);
     const atMillis = this.#platform.clock.wallMillis();
-    return stats.map((each) => ({ ...each, atMillis }));
+    const runFolders = [...containers.values()].flatMap(({ place }) => place.runFolder ?? []);
+    const layers = await this.#writableLayers?.usage(runFolders);
+    const complete: ContainerStats[] = [];
+    for (const each of stats) {
+      const container = this.#containers.get(each.containerId);
+      const logs = container && (await measureLog(this.#platform.disk, this.#logFile(container)));
+      const writableLayer = layers?.get(container?.place?.runFolder ?? '');
+      complete.push({ ...each, ...(writableLayer && { writableLayer }), ...(logs && { logs }), atMillis });
+    }
+    return complete;
   }
 
   async updateContainerResources(containerId: string, resources: ContainerResources): Promise<void> {
@@ -332,6 +365,7 @@ export class EmbeddedRuntime implements Runtime {
     this.#isShutDown = true;
     await Promise.all([...this.#running.values()].map((container) => container.release()));
     await Promise.all(this.#endings);
+    await this.#writableLayers?.shutdown();
   }
 
   #resizer(pid: number): (size: TerminalSize) => void {
@@ -355,45 +389,41 @@ export class EmbeddedRuntime implements Runtime {
     return found;
   }
 
+  async #resolveImageMounts(mounts: readonly Mount[]): Promise<readonly ImageMount[]> {
+    const resolved: ImageMount[] = [];
+    for (const { containerPath, image: source } of mounts) {
+      if (source === undefined) continue;
+      const image = await this.#imageOf(source.imageRef);
+      if (image === undefined) {
+        throw new RuntimeError(
+          'InvalidArgument',
+          'the image "host" cannot be a volume: use a hostPath volume',
+        );
+      }
+      const subPath = await resolveImageSubPath(this.#platform.disk, image, source.subPath ?? '');
+      resolved.push({ containerPath, layers: image.layers, subPath });
+    }
+    return resolved;
+  }
+
   /** What the container is to look like from inside. */
   async #plan(
     container: ContainerRecord,
-    config: ContainerConfig,
     sandbox: SandboxRecord,
+    request: Pick<ContainerPlan, 'config' | 'imageMounts'>,
   ): Promise<ContainerPlan> {
-    const workFolder = `${this.#folderOf(sandbox.id)}/work`;
-    const image = await this.#imageOf(config.image);
-    const ofImage = image?.config ?? {};
-    const [program, ...rest] = commandOf(config, image?.config);
-    const { user = ofImage.User ?? '', group } = config.security ?? {};
-    const variables = (ofImage.Env ?? []).map((entry) => {
-      const equals = entry.indexOf('=');
-      return [entry.slice(0, equals), entry.slice(equals + 1)] as const;
-    });
-    return {
+    return planContainer({
       id: container.id,
       pod: sandbox.config,
       ip: sandbox.ip,
+      // By id, because the tag may have moved since the container was created.
+      image: await this.#imageOf(container.imageRef),
       networkPath: await this.networkPath(sandbox.id),
-      layers: image?.layers,
-      command: [must(program), ...rest],
-      environment: {
-        ...(image === undefined
-          ? { PATH: this.#options.programPath, HOME: workFolder }
-          : { PATH: usualPath, ...(Object.fromEntries(variables) as Record<string, string>) }),
-        ...(config.terminal === true && { TERM: 'xterm' }),
-        HOSTNAME: sandbox.config.hostname ?? sandbox.config.name,
-        POD_IP: sandbox.ip,
-        ...config.environment,
-      },
-      workingDirectory:
-        config.workingDirectory ?? (image === undefined ? workFolder : ofImage.WorkingDir || '/'),
       runFolder: this.#runFolder(container),
-      workFolder,
-      stopSignal: config.stopSignal ?? ofImage.StopSignal ?? 'SIGTERM',
-      user: group === undefined ? String(user) : `${String(user).split(':')[0] || 0}:${group}`,
-      config,
-    };
+      workFolder: `${this.#folderOf(sandbox.id)}/work`,
+      programPath: this.#options.programPath,
+      ...request,
+    });
   }
 
   #follow(container: ContainerRecord, program: KeptProcess, log: ContainerLog): void {
@@ -406,9 +436,11 @@ export class EmbeddedRuntime implements Runtime {
     void this.#watch(container, running);
   }
 
-  /** Follows a container to its end. */
+  /**
+   * Follows a container to its end. A step that fails does not stop the next, so the exit is always reported.
+   */
   async #watch(container: ContainerRecord, running: RunningContainer): Promise<void> {
-    const exit = await running.program.exited;
+    const exit = await this.#attempt('wait', container, () => running.program.exited);
     if (this.#isShutDown) return;
     const ending = this.#end(container, running, exit);
     this.#endings.add(ending);
@@ -421,9 +453,13 @@ export class EmbeddedRuntime implements Runtime {
     running: RunningContainer,
     exit: KeptExit | undefined,
   ): Promise<void> {
-    await running.log.close();
-    // Shut down before all of the output was taken: the next life goes on there.
-    if (!running.log.closed) return;
+    // This comes first because the other steps write, and this layer may be what has filled the disk.
+    await this.#attempt('free the writable layer', container, () =>
+      this.#writableLayers?.remove(this.#runFolder(container)),
+    );
+    await this.#attempt('close the log', container, () => running.log.close());
+    // The agent shut down before it had read all output. The next agent process continues there.
+    if (this.#isShutDown && !running.log.closed) return;
     running.program.release();
     const unknown = {
       exitCode: 137,
@@ -431,19 +467,35 @@ export class EmbeddedRuntime implements Runtime {
       message: 'nobody saw how it ended: the host lost power, or its shim was killed',
       atMillis: this.#platform.clock.wallMillis(),
     };
-    try {
-      const end = exit && { ...exit, reason: exit.exitCode === 0 ? 'Completed' : 'Error' };
-      await this.#writeEnd(container, end ?? unknown);
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      // A later life then finds it again, as the shim wrote it down.
-      const { code, message: problem } = error;
-      this.#platform.logger.warn('the end of a container cannot be written down', { code, problem });
-    }
+    const end = exit && { ...exit, reason: exit.exitCode === 0 ? 'Completed' : 'Error' };
+    // If this fails, the next agent process finds the exit status in the shim's directory.
+    await this.#attempt('record the exit', container, () => this.#writeEnd(container, end ?? unknown));
     this.#running.delete(container.id);
     running.markEnded();
     const sandbox = this.#sandboxes.get(container.sandboxId);
-    if (sandbox !== undefined) this.#notify(sandbox);
+    if (sandbox !== undefined) await this.#attempt('notify', container, () => this.#notify(sandbox));
+  }
+
+  /** Runs a step of a container's exit. Disk errors are logged, and all other exceptions are contained. */
+  async #attempt<T>(
+    step: string,
+    { sandboxId, name }: ContainerRecord,
+    work: () => T,
+  ): Promise<Awaited<T> | undefined> {
+    try {
+      return await work();
+    } catch (error) {
+      const { containment, logger } = this.#platform;
+      const fields = { step, pod: sandboxId, container: name };
+      if (!(error instanceof DiskError)) containment.contain('background-task', error, fields);
+      else
+        logger.warn('failed to handle a container exit', {
+          ...fields,
+          code: error.code,
+          problem: error.message,
+        });
+      return undefined;
+    }
   }
 
   async #writeEnd(container: ContainerRecord, end: ContainerEnd): Promise<void> {
@@ -451,10 +503,10 @@ export class EmbeddedRuntime implements Runtime {
     container.exitCode = end.exitCode;
     container.reason = end.reason;
     if (end.message !== undefined) container.message = end.message;
-    if (container.place !== undefined) {
-      const { isOutOfMemory } = await this.#options.isolation.finish(container.place);
-      if (isOutOfMemory && end.exitCode !== 0) container.reason = 'OOMKilled';
-    }
+    const { place } = container;
+    const finished =
+      place && (await this.#attempt('clean up', container, () => this.#options.isolation.finish(place)));
+    if (finished?.isOutOfMemory === true && end.exitCode !== 0) container.reason = 'OOMKilled';
     delete container.place;
     container.state = 'Exited';
     const sandbox = this.#sandboxes.get(container.sandboxId);
@@ -496,6 +548,18 @@ export class EmbeddedRuntime implements Runtime {
       }
     }
     for (const uid of attached.keys()) await network.detach(uid);
+  }
+
+  /** Frees the replaced layers of images that no running container has mounted. */
+  async #removeRetiredLayers(): Promise<void> {
+    const running = [...this.#containers.values()].filter(({ state }) => state === 'Running');
+    const usedIds = running.flatMap(({ imageRef, volumeImageRefs = [] }) => [imageRef, ...volumeImageRefs]);
+    try {
+      await this.#options.images?.removeRetiredLayers(new Set(usedIds));
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      this.#platform.logger.warn('failed to remove replaced image layers', { problem: error.message });
+    }
   }
 
   async #takeOver(container: ContainerRecord): Promise<void> {
@@ -550,10 +614,10 @@ export class EmbeddedRuntime implements Runtime {
   }
 
   #logOptions(container: ContainerRecord) {
-    const { disk, clock, logger } = this.#platform;
+    const { disk, clock, logger, containment } = this.#platform;
     const bounds = this.#options.logBounds ?? defaultLogBounds;
     const positionDirectory = this.#runFolder(container);
-    return { disk, clock, logger, bounds, positionDirectory, ...this.#logFile(container) };
+    return { disk, clock, logger, containment, bounds, positionDirectory, ...this.#logFile(container) };
   }
 }
 
@@ -567,15 +631,6 @@ export interface EmbeddedRuntimeOptions {
   /** PATH of containers that set none. */
   readonly programPath: string;
   readonly logBounds?: LogBounds;
-}
-
-/** The pod's command is instead of the image's entrypoint and its arguments; its args alone are instead of those. */
-function commandOf(
-  { command, args = [] }: ContainerConfig,
-  { Entrypoint, Cmd }: UnpackedImage['config'] = {},
-): readonly string[] {
-  if (command.length > 0) return [...command, ...args];
-  return [...(Entrypoint ?? []), ...(args.length > 0 ? args : (Cmd ?? []))];
 }
 
 interface ContainerEnd {

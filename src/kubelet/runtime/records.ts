@@ -1,4 +1,4 @@
-import type { ContainerPlace } from './isolation/isolation.ts';
+import type { ContainerPlace, ImageMount } from './isolation/isolation.ts';
 import type { ContainerConfig, PodSandbox, RuntimeContainer } from './runtime.ts';
 
 /** What the embedded runtime knows of a container; without what is only needed to start it, this is on disk. */
@@ -9,6 +9,8 @@ export interface ContainerRecord {
   readonly attempt: number;
   readonly image: string;
   readonly imageRef: string;
+  /** The ids of the images that it mounts as volumes. */
+  readonly volumeImageRefs?: readonly string[];
   readonly createdAtMillis: number;
   state: RuntimeContainer['state'];
   startedAtMillis?: number;
@@ -20,6 +22,8 @@ export interface ContainerRecord {
   place?: ContainerPlace;
   /** While Created. */
   config?: ContainerConfig;
+  /** While Created: the image volumes, which `config.mounts` does not contain. */
+  imageMounts?: readonly ImageMount[];
 }
 
 /** `state.json` of a sandbox. */
@@ -34,7 +38,13 @@ export interface SandboxRecord extends StoredSandbox {
 }
 
 export function publicContainer(container: ContainerRecord): RuntimeContainer {
-  const { place: _place, config: _config, ...visible } = container;
+  const {
+    place: _place,
+    config: _config,
+    imageMounts: _mounts,
+    volumeImageRefs: _refs,
+    ...visible
+  } = container;
   return visible;
 }
 

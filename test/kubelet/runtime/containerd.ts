@@ -98,6 +98,10 @@ export class Containerd {
       throw new Error(`${name} was not imported`);
   }
 
+  listSnapshots(): Promise<string> {
+    return this.#ctr('snapshots', 'list');
+  }
+
   async kill(signal: NodeJS.Signals): Promise<void> {
     const child = this.#child;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;

@@ -1,4 +1,5 @@
 import type { Sparse } from '../../../grpc/message-type.ts';
+import { kernelPaths } from '../isolation/kernel-paths.ts';
 import { RuntimeError } from '../runtime.ts';
 import type {
   ContainerConfig as OurContainerConfig,
@@ -7,7 +8,7 @@ import type {
   PodSandboxConfig,
 } from '../runtime.ts';
 import { usualProfileDirectory } from '../seccomp/seccomp.ts';
-import { namespaceMode, profileType, protocol } from './messages.ts';
+import { mountPropagation, namespaceMode, profileType, protocol } from './messages.ts';
 import type { ContainerConfig, SandboxConfig } from './messages.ts';
 
 /** What the agent asks for, in the messages of CRI. */
@@ -35,17 +36,8 @@ export const annotations = {
 /** Of each 100 ms, as ContainerResources counts. */
 const cpuPeriodMicros = 100_000;
 
-/** What would change the host, and what would tell of it. Over CRI a runtime guards only what it is told to: these are the real kubelet's. */
-const kernelPaths = {
-  readonlyPaths: ['bus', 'fs', 'irq', 'sys', 'sysrq-trigger'].map((name) => `/proc/${name}`),
-  maskedPaths: [
-    ...'acpi asound interrupts kcore keys latency_stats sched_debug scsi timer_list timer_stats'
-      .split(' ')
-      .map((name) => `/proc/${name}`),
-    '/sys/firmware',
-    '/sys/devices/virtual/powercap',
-  ],
-};
+/** Lets any user of a pod bind low ports. This is the default of containerd 2, but not of 1.6 and 1.7. */
+const defaultSysctls = { 'net.ipv4.ip_unprivileged_port_start': '0' };
 
 export function entriesOf(record: Readonly<Record<string, string>>): { key: string; value: string }[] {
   return Object.entries(record).map(([key, value]) => ({ key, value }));
@@ -93,6 +85,7 @@ export function sandboxMessage(
         // itself is a program that sleeps.
         privileged: true,
       },
+      sysctls: entriesOf({ ...(host?.network !== true && defaultSysctls), ...config.sysctls }),
     },
   };
 }
@@ -115,10 +108,13 @@ export function containerMessage(
     args: config.args,
     workingDir: config.workingDirectory,
     envs: entriesOf(config.environment),
-    mounts: config.mounts?.map(({ containerPath, hostPath, readOnly }) => ({
+    mounts: config.mounts?.map(({ containerPath, hostPath, readOnly, propagation, image }) => ({
       containerPath,
       hostPath,
-      readonly: readOnly,
+      readonly: readOnly || image !== undefined,
+      propagation: mountPropagation.values[propagation ?? 'Private'],
+      image: image && { image: image.imageRef },
+      imageSubPath: image?.subPath,
     })),
     labels: entriesOf({
       [labels.podName]: sandbox.name,
@@ -138,6 +134,7 @@ export function containerMessage(
         namespaceOptions: namespacesOf(sandbox),
         ...userOf(security ?? {}, own.imageUser),
         privileged: security?.privileged,
+        // A CRI runtime protects only the paths that the request lists.
         ...(security?.privileged !== true && kernelPaths),
         readonlyRootfs: security?.readOnlyRoot,
         noNewPrivs: security?.noNewPrivileges,

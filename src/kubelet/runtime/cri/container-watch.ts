@@ -33,7 +33,7 @@ export class ContainerWatch {
 
   async run(signal: AbortSignal): Promise<void> {
     void this.#followEvents(signal);
-    const { logger } = this.#platform;
+    const { logger, containment } = this.#platform;
     let isSilent = false;
     while (!signal.aborted) {
       try {
@@ -42,10 +42,11 @@ export class ContainerWatch {
         if (isSilent) logger.info('the container runtime answers again');
         isSilent = false;
       } catch (error) {
-        if (!(error instanceof RuntimeError)) throw error;
-        if (signal.aborted) return;
-        if (!isSilent) logger.warn('containers cannot be watched', { problem: error.message });
-        isSilent = true;
+        if (error instanceof RuntimeError) {
+          if (signal.aborted) return;
+          if (!isSilent) logger.warn('containers cannot be watched', { problem: error.message });
+          isSilent = true;
+        } else containment.contain('background-task', error, { task: 'list containers' });
       }
       await this.#wakeup.wait(this.#streaming ? listWithEventsMillis : listMillis, signal);
     }
@@ -53,10 +54,15 @@ export class ContainerWatch {
 
   async #followEvents(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      const hasEvents = await this.#client.watch(() => {
-        this.#streaming = true;
-        this.#wakeup.notify();
-      }, signal);
+      let hasEvents = true;
+      try {
+        hasEvents = await this.#client.watch(() => {
+          this.#streaming = true;
+          this.#wakeup.notify();
+        }, signal);
+      } catch (error) {
+        this.#platform.containment.contain('background-task', error, { task: 'follow container events' });
+      }
       this.#streaming = false;
       if (!hasEvents || !(await this.#platform.clock.sleep(listMillis, signal))) return;
     }

@@ -4,9 +4,9 @@ import { GrpcError, grpcCode } from '../../../grpc/status.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { RuntimeErrorCode } from '../runtime.ts';
-import { containerEvents, imageService, runtimeService } from './messages.ts';
+import { containerEvents, imageService, runtimeService, snapshotService } from './messages.ts';
 
-const methods = { ...runtimeService, ...imageService };
+const methods = { ...runtimeService, ...imageService, ...snapshotService };
 type Methods = typeof methods;
 type Request<M extends keyof Methods> = Methods[M][0] extends MessageType<infer T> ? Sparse<T> : never;
 type Answer<M extends keyof Methods> = Methods[M][1] extends MessageType<infer T> ? T : never;
@@ -14,6 +14,8 @@ type Answer<M extends keyof Methods> = Methods[M][1] extends MessageType<infer T
 /** As long as the kubelet waits for anything but images. */
 const callMillisMax = 120_000;
 const connectMillisMax = 2_000;
+/** Selects the namespace in which containerd keeps the images of CRI. */
+const criNamespace = { 'containerd-namespace': 'k8s.io' };
 
 const errorCodes: Readonly<Record<number, RuntimeErrorCode>> = {
   [grpcCode.notFound]: 'NotFound',
@@ -42,10 +44,12 @@ export class CriClient {
     timeoutMillis: number = callMillisMax,
   ): Promise<Answer<M>> {
     const [requestType, answerType] = methods[method] as readonly [MessageType<object>, MessageType<object>];
-    const service = method in runtimeService ? 'RuntimeService' : 'ImageService';
-    const path = `/runtime.v1.${service}/${method}`;
+    const isSnapshotCall = method in snapshotService;
+    const criService = method in runtimeService ? 'runtime.v1.RuntimeService' : 'runtime.v1.ImageService';
+    const path = `/${isSnapshotCall ? 'containerd.services.snapshots.v1.Snapshots' : criService}/${method}`;
+    const options = { timeoutMillis, ...(isSnapshotCall && { metadata: criNamespace }) };
     try {
-      const bytes = await this.#channel.unary(path, requestType.encode(request), { timeoutMillis });
+      const bytes = await this.#channel.unary(path, requestType.encode(request), options);
       return answerType.decode(bytes) as Answer<M>;
     } catch (error) {
       throw this.#runtimeError(error, method);

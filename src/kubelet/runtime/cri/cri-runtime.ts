@@ -1,8 +1,10 @@
 /**
  * cri/: containers of a runtime that speaks CRI (runtime.v1 over a Unix socket): containerd, CRI-O.
  *
- * Boundary: translates the verbs of `Runtime` into calls and messages. It keeps nothing on disk but logs, which the runtime writes; all
- * else it asks the runtime for. Methods that old runtimes lack are tried, not guessed from versions.
+ * Boundary: translates the verbs of `Runtime` into calls and messages. On disk it keeps only the logs, which
+ * the runtime writes, and the mount points of image volumes. It asks the runtime for everything else. Methods
+ * that old runtimes lack are tried, not guessed from versions. Only fields that they ignore silently depend
+ * on the version (image-volumes.ts).
  *
  * Invariants
  *   C1  Containers go on without the agent; `shutdown` ends none.
@@ -14,6 +16,7 @@ import { compareStrings } from '../../../base/order.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { logFileAt, removeLog } from '../log-files.ts';
 import { readContainerLog } from '../log-reader.ts';
+import { measureLog } from '../log-usage.ts';
 import { RuntimeError } from '../runtime.ts';
 import type {
   AttachOptions,
@@ -45,6 +48,7 @@ import { ContainerTable, millisOf, unlessGone } from './container-table.ts';
 import { ContainerWatch } from './container-watch.ts';
 import { CriClient } from './cri-client.ts';
 import { openExecSession } from './exec-session.ts';
+import { ImageVolumes } from './image-volumes.ts';
 import { LogRotation } from './log-rotation.ts';
 import { cgroupDriver, sandboxState } from './messages.ts';
 
@@ -52,7 +56,9 @@ export interface CriRuntimeOptions {
   /** Absolute path of the runtime's Unix socket. */
   readonly socket: string;
   readonly nodeName: string;
-  /** Where the runtime writes the logs of containers. Absolute. */
+  /**
+   * The absolute path of the container logs. Image volumes are mounted next to it, in `PATH-image-volumes`.
+   */
   readonly logDirectory: string;
   /** The node's address, which pods on its network have. */
   readonly hostIP: string;
@@ -74,6 +80,7 @@ export class CriRuntime implements Runtime {
   readonly #table: ContainerTable;
   readonly #logs: LogRotation;
   readonly #watch: ContainerWatch;
+  readonly #imageVolumes: ImageVolumes;
   readonly #listeners = new Set<(podUid: string) => void>();
   /** Sandboxes that are being made, by uid. */
   readonly #starting = new Map<string, Promise<string>>();
@@ -105,6 +112,7 @@ export class CriRuntime implements Runtime {
     });
     this.#logs = new LogRotation(platform, this.#client, this.#table, options.logBytesMax);
     this.#watch = new ContainerWatch(platform, this.#client, this.#table, this.#logs);
+    this.#imageVolumes = new ImageVolumes(platform, this.#client, `${options.logDirectory}-image-volumes`);
   }
 
   async version(): Promise<RuntimeVersion> {
@@ -141,6 +149,8 @@ export class CriRuntime implements Runtime {
     const sandbox = (await this.listPodSandbox()).find(({ id }) => id === sandboxId);
     if (sandbox === undefined) return;
     await this.stopPodSandbox(sandboxId);
+    // Before the sandbox is removed, so that a failure is retried.
+    await this.#imageVolumes.release(sandboxId);
     await unlessGone(this.#client.call('RemovePodSandbox', { podSandboxId: sandboxId }));
     this.#addresses.delete(sandboxId);
     await this.#platform.disk.removeTree(this.#logDirectoryOf(sandbox.config));
@@ -225,9 +235,10 @@ export class CriRuntime implements Runtime {
     const { nodeName } = this.#options;
     const logDirectory = this.#logDirectoryOf(sandbox.config);
     await this.#platform.disk.makeDirectory(`${logDirectory}/${config.name}`);
+    const mounts = await this.#imageVolumes.prepare(sandboxId, config.mounts ?? []);
     const { containerId } = await this.#client.call('CreateContainer', {
       podSandboxId: sandboxId,
-      config: containerMessage(config, sandbox.config, {
+      config: containerMessage({ ...config, mounts }, sandbox.config, {
         node: nodeName,
         logPath: `${config.name}/${config.attempt}.log`,
         imageRef,
@@ -334,19 +345,26 @@ export class CriRuntime implements Runtime {
   async containerStats(): Promise<readonly ContainerStats[]> {
     const filter = { labelSelector: entriesOf({ [labels.node]: this.#options.nodeName }) };
     const { stats } = await this.#client.call('ListContainerStats', { filter });
-    // Of those that have ended runtimes tell what they left on disk, and nothing else.
-    return stats.flatMap(({ attributes, cpu, memory }) =>
-      attributes === undefined || cpu === undefined || memory === undefined
-        ? []
-        : [
-            {
-              containerId: attributes.id,
-              cpuUsageNanos: cpu.usageCoreNanoSeconds?.value ?? 0,
-              workingSetBytes: memory.workingSetBytes?.value ?? 0,
-              atMillis: millisOf(cpu.timestamp),
-            },
-          ],
-    );
+    const running: ContainerStats[] = [];
+    for (const { attributes, cpu, memory, writableLayer } of stats) {
+      // Runtimes report only disk usage for containers that have exited.
+      if (attributes === undefined || cpu === undefined || memory === undefined) continue;
+      const logPath = this.#table.get(attributes.id)?.logPath;
+      const logs =
+        logPath === undefined ? undefined : await measureLog(this.#platform.disk, logFileAt(logPath));
+      const { usedBytes, inodesUsed } = writableLayer ?? {};
+      running.push({
+        containerId: attributes.id,
+        cpuUsageNanos: cpu.usageCoreNanoSeconds?.value ?? 0,
+        workingSetBytes: memory.workingSetBytes?.value ?? 0,
+        ...(usedBytes && {
+          writableLayer: { usedBytes: usedBytes.value, inodesUsed: inodesUsed?.value ?? 0 },
+        }),
+        ...(logs && { logs }),
+        atMillis: millisOf(cpu.timestamp),
+      });
+    }
+    return running;
   }
 
   async exec(containerId: string, options: ExecOptions): Promise<ContainerProcess> {

@@ -105,7 +105,18 @@ export async function openExecSession(
 const signalCodes = { SIGINT: 130, SIGKILL: 137, SIGTERM: 143 } as const;
 
 function settle(text: string, exited: ReturnType<typeof deferred<ExitStatus>>): void {
-  const { status, message = text, details } = JSON.parse(text) as Status;
+  let parsed: Status | null;
+  try {
+    parsed = JSON.parse(text) as Status | null;
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    // The connection broke in the middle of the status.
+    exited.reject(
+      new RuntimeError('Unavailable', `the container runtime sent an invalid exit status: ${text}`),
+    );
+    return;
+  }
+  const { status, message = text, details } = parsed ?? {};
   const code = details?.causes?.find(({ reason }) => reason === 'ExitCode')?.message;
   if (status === 'Success') exited.resolve({ exitCode: 0 });
   else if (code !== undefined) exited.resolve({ exitCode: Number(code) });

@@ -1,8 +1,9 @@
 import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { defaultLogBounds } from '../container-log.ts';
-import { listIfThere, openIfThere, removeIfThere } from '../files.ts';
+import { listIfThere, removeIfThere } from '../files.ts';
 import { logFileAt, rotatedPath, rotationsOf } from '../log-files.ts';
+import { readFileSize } from '../log-usage.ts';
 import { unlessGone } from './container-table.ts';
 import type { ContainerTable } from './container-table.ts';
 import type { CriClient } from './cri-client.ts';
@@ -53,21 +54,12 @@ export class LogRotation {
     for (const id of this.#counts.keys()) if (this.#table.get(id) === undefined) this.#counts.delete(id);
     for (const { id, logPath } of running) {
       try {
-        if ((await this.#sizeOf(logPath)) > this.#bytesMax) await this.#rotate(id, logPath);
+        const sizeBytes = (await readFileSize(this.#platform.disk, logPath)) ?? 0;
+        if (sizeBytes > this.#bytesMax) await this.#rotate(id, logPath);
       } catch (error) {
         if (!(error instanceof DiskError)) throw error;
         logger.warn('a container log cannot be begun anew', { path: logPath, problem: error.message });
       }
-    }
-  }
-
-  async #sizeOf(path: string): Promise<number> {
-    const file = await openIfThere(this.#platform.disk, path);
-    if (file === undefined) return 0;
-    try {
-      return await file.size();
-    } finally {
-      await file.close();
     }
   }
 

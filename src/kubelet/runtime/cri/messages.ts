@@ -38,6 +38,10 @@ export const profileType = {
   name: 'ProfileType',
   values: { RuntimeDefault: 0, Unconfined: 1, Localhost: 2 },
 } as const;
+export const mountPropagation = {
+  name: 'MountPropagation',
+  values: { Private: 0, HostToContainer: 1, Bidirectional: 2 },
+} as const;
 export const cgroupDriver = { name: 'CgroupDriver', values: { SYSTEMD: 0, CGROUPFS: 1 } } as const;
 
 // ── Sandboxes ─────────────────────────────────────────────────────────────────────────────────────
@@ -91,6 +95,7 @@ export const SandboxConfig = message('PodSandboxConfig', {
           privileged: bool(6),
         }),
       ),
+      sysctls: map(3),
     }),
   ),
 });
@@ -143,6 +148,15 @@ const SecurityContext = message('LinuxContainerSecurityContext', {
   ),
 });
 
+const Mount = message('Mount', {
+  container_path: string(1),
+  host_path: string(2),
+  readonly: bool(3),
+  propagation: enumeration(5, mountPropagation),
+  image: part(9, ImageSpec),
+  image_sub_path: string(10),
+});
+
 export const ContainerConfig = message('ContainerConfig', {
   metadata: part(1, ContainerMetadata),
   image: part(2, ImageSpec),
@@ -151,9 +165,7 @@ export const ContainerConfig = message('ContainerConfig', {
   working_dir: string(5),
   // The value has the same form on the wire whether the runtime calls it a string, as it did, or bytes.
   envs: repeated(part(6, message('KeyValue', { key: string(1), value: string(2) }))),
-  mounts: repeated(
-    part(7, message('Mount', { container_path: string(1), host_path: string(2), readonly: bool(3) })),
-  ),
+  mounts: repeated(part(7, Mount)),
   labels: map(9),
   annotations: map(10),
   log_path: string(11),
@@ -197,12 +209,14 @@ const FilesystemUsage = message('FilesystemUsage', {
   timestamp: int64(1),
   fs_id: part(2, message('FilesystemIdentifier', { mountpoint: string(1) })),
   used_bytes: part(3, UInt64Value),
+  inodes_used: part(4, UInt64Value),
 });
 
 const ContainerStats = message('ContainerStats', {
   attributes: part(1, message('ContainerAttributes', { id: string(1) })),
   cpu: part(2, message('CpuUsage', { timestamp: int64(1), usage_core_nano_seconds: part(2, UInt64Value) })),
   memory: part(3, message('MemoryUsage', { timestamp: int64(1), working_set_bytes: part(2, UInt64Value) })),
+  writable_layer: part(4, FilesystemUsage),
 });
 
 // ── Images ────────────────────────────────────────────────────────────────────────────────────────
@@ -327,7 +341,10 @@ export const runtimeService = {
 /** ImageService: request and answer of each method. */
 export const imageService = {
   ListImages: [nothing, message('ListImagesResponse', { images: repeated(part(1, Image)) })],
-  ImageStatus: [ofImage, message('ImageStatusResponse', { image: part(1, Image) })],
+  ImageStatus: [
+    message('ImageStatusRequest', { image: part(1, ImageSpec), verbose: bool(2) }),
+    message('ImageStatusResponse', { image: part(1, Image), info: map(2) }),
+  ],
   PullImage: [
     message('PullImageRequest', {
       image: part(1, ImageSpec),
@@ -343,6 +360,28 @@ export const imageService = {
     nothing,
     message('ImageFsInfoResponse', { image_filesystems: repeated(part(1, FilesystemUsage)) }),
   ],
+} as const;
+
+const ofSnapshot = message('SnapshotRequest', { snapshotter: string(1), key: string(2) });
+const snapshotMounts = message('MountsResponse', {
+  mounts: repeated(
+    part(1, message('SnapshotMount', { type: string(1), source: string(2), options: repeated(string(4)) })),
+  ),
+});
+
+/** containerd's own snapshot service, which is not part of CRI but is served on the same socket. */
+export const snapshotService = {
+  View: [
+    message('ViewSnapshotRequest', {
+      snapshotter: string(1),
+      key: string(2),
+      parent: string(3),
+      labels: map(4),
+    }),
+    snapshotMounts,
+  ],
+  Mounts: [ofSnapshot, snapshotMounts],
+  Remove: [ofSnapshot, nothing],
 } as const;
 
 /** What GetContainerEvents streams, since 1.26: that something changed is all that is read of it. */
