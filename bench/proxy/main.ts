@@ -5,6 +5,9 @@ import Table from 'cli-table3';
 import { Command } from 'commander';
 
 import type { EndpointSlice, Service } from '../../src/api/types.ts';
+import { must } from '../../src/base/assert.ts';
+import { cmd } from '../../src/linux/command-text.ts';
+import { parseIpAddress } from '../../src/linux/command-values.ts';
 import { NetworkCommands } from '../../src/linux/network-commands.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { NftablesBackend } from '../../src/proxy/nftables-backend.ts';
@@ -86,9 +89,11 @@ async function main(): Promise<void> {
   const platform = createOsPlatform({ hostname: 'bench' });
   const commands = new NetworkCommands(platform);
   await commands.ip([
-    'link set lo up',
-    ...[target.ip, '10.9.0.1', '10.9.0.2'].map((ip) => `address add ${ip}/32 dev lo`),
-    'route add default dev lo',
+    cmd`link set lo up`,
+    ...[target.ip, '10.9.0.1', '10.9.0.2'].map(
+      (ip) => cmd`address add ${must(parseIpAddress(ip))}/32 dev lo`,
+    ),
+    cmd`route add default dev lo`,
   ]);
   const nftables = new NftablesBackend(platform, { commands, podCidrs: [], serviceCidrs: [] });
   const services = Array.from({ length: count }, (_, i) => serviceAt(i));

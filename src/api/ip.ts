@@ -1,63 +1,15 @@
 /** IP addresses and CIDR blocks, as Kubernetes reads them and in its sentences. */
 
-/** 4 bytes, or 16. IPv4 addresses that are written as IPv6 have 16. */
-type Ip = readonly number[];
+import { formatIp, isMapped, maskedIp, parseCidr, parseIp } from '../base/ip.ts';
 
-const mapped: Ip = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff];
-
-/** The bytes of an address, or undefined. Old clients put zeros before decimal numbers: that is read, too. */
-function parseIp(text: string): Ip | undefined {
-  return text.includes(':') ? parseIpV6(text) : parseIpV4(text);
-}
-
-function parseIpV4(text: string): Ip | undefined {
-  const parts = text.split('.');
-  if (parts.length !== 4 || !parts.every((part) => /^\d+$/.test(part) && Number(part) <= 255))
-    return undefined;
-  return parts.map(Number);
-}
-
-function parseIpV6(text: string): Ip | undefined {
-  const halves = text.split('::');
-  if (halves.length > 2) return undefined;
-  const [head, tail = []] = halves.map((half) => (half === '' ? [] : half.split(':')));
-  const last = halves.length === 2 ? tail : head!;
-  const embedded = last.at(-1)?.includes('.') === true ? parseIpV4(last.pop()!) : [];
-  if (embedded === undefined) return undefined;
-  const groups = [...head!, ...tail];
-  if (!groups.every((group) => /^[0-9a-fA-F]{1,4}$/.test(group))) return undefined;
-  const bytesOf = (list: readonly string[]): number[] =>
-    list.flatMap((group) => [Number.parseInt(group, 16) >> 8, Number.parseInt(group, 16) & 0xff]);
-  const begin = bytesOf(head!);
-  const end = [...bytesOf(tail), ...embedded];
-  const missing = 16 - begin.length - end.length;
-  if (halves.length === 2 ? missing < 1 : missing !== 0) return undefined;
-  return [...begin, ...Array.from({ length: missing }, () => 0), ...end];
-}
+export { isSmallerCidr, parseCidr } from '../base/ip.ts';
 
 export function isIpV4(text: string): boolean {
-  return !text.includes(':') && parseIpV4(text) !== undefined;
+  return !text.includes(':') && parseIp(text) !== undefined;
 }
 
 export function isIpV6(text: string): boolean {
-  return text.includes(':') && parseIpV6(text) !== undefined;
-}
-
-/** RFC 5952; addresses that are only written as IPv6 come out as what they are. */
-function formatIp(ip: Ip): string {
-  if (ip.length === 4) return ip.join('.');
-  if (isMapped(ip)) return ip.slice(12).join('.');
-  const groups = Array.from({ length: 8 }, (_, index) =>
-    ((ip[2 * index]! << 8) | ip[2 * index + 1]!).toString(16),
-  );
-  let best = { from: -1, length: 1 };
-  for (let from = 0; from < 8; from++) {
-    let length = 0;
-    while (groups[from + length] === '0') length++;
-    if (length > best.length) best = { from, length };
-  }
-  if (best.from < 0) return groups.join(':');
-  return `${groups.slice(0, best.from).join(':')}::${groups.slice(best.from + best.length).join(':')}`;
+  return text.includes(':') && parseIp(text) !== undefined;
 }
 
 export type IpFamily = 'IPv4' | 'IPv6';
@@ -79,10 +31,6 @@ export function ipOf(text: string): IpNumber | undefined {
 export function ipText({ family, value }: IpNumber): string {
   const length = family === 'IPv4' ? 4 : 16;
   return formatIp(Array.from({ length }, (_, i) => Number((value >> BigInt(8 * (length - 1 - i))) & 0xffn)));
-}
-
-function isMapped(ip: Ip): boolean {
-  return ip.length === 16 && mapped.every((byte, index) => ip[index] === byte);
 }
 
 function hasLeadingZeros(text: string): boolean {
@@ -127,23 +75,6 @@ export function specialIpProblems(text: string): readonly string[] {
   return problems;
 }
 
-export interface Cidr {
-  readonly ip: Ip;
-  readonly bits: number;
-}
-
-export function parseCidr(text: string): Cidr | undefined {
-  const [, address = '', length = ''] = /^([^/]*)\/(\d+)$/.exec(text) ?? [];
-  const ip = parseIp(address);
-  const bits = Number(length);
-  return ip === undefined || length === '' || bits > ip.length * 8 ? undefined : { ip, bits };
-}
-
-/** The first address of a block. */
-function maskedIp({ ip, bits }: Cidr): Ip {
-  return ip.map((byte, index) => byte & (0xff00 >> Math.min(Math.max(bits - 8 * index, 0), 8)) & 0xff);
-}
-
 /** What is wrong with a block in a field that has always taken blocks in any form. */
 export function legacyCidrProblems(text: string): readonly string[] {
   const cidr = parseCidr(text);
@@ -183,22 +114,4 @@ export function cidrWarnings(text: string, field: string): readonly string[] {
   return [
     `${field}: IPv6 CIDR value ${shown} should be in RFC 5952 canonical format (${JSON.stringify(canonical)})`,
   ];
-}
-
-/** Whether `inner` is a part of `outer`, and not all of it. */
-export function isSmallerCidr(inner: Cidr, outer: Cidr): boolean {
-  const start = maskedIp({ ip: inner.ip, bits: Math.min(outer.bits, inner.ip.length * 8) });
-  const sameStart =
-    start.length === outer.ip.length && maskedIp(outer).every((byte, at) => byte === start[at]);
-  return sameStart && outer.bits < inner.bits;
-}
-
-/** Blocks without those that lie in another of them. All are valid. */
-export function outermostCidrs(cidrs: readonly string[]): readonly string[] {
-  const blocks = [...new Set(cidrs)].map((text) => ({ text, block: parseCidr(text) }));
-  const isInner = ({ block }: (typeof blocks)[number]): boolean =>
-    blocks.some(
-      (other) => block !== undefined && other.block !== undefined && isSmallerCidr(block, other.block),
-    );
-  return blocks.filter((each) => !isInner(each)).map(({ text }) => text);
 }

@@ -11,8 +11,9 @@ import { NodeRoutes } from '../kubelet/network/node-routes.ts';
 import { parseResolverFile } from '../kubelet/pod-sandbox-config.ts';
 import type { ClusterDns } from '../kubelet/pod-sandbox-config.ts';
 import type { PodNetwork } from '../kubelet/runtime/pod-network.ts';
+import { cmd, joinScripts } from '../linux/command-text.ts';
 import { NetworkCommandError, NetworkCommands } from '../linux/network-commands.ts';
-import { nftFamilies } from '../linux/nft-family.ts';
+import { deleteTableScript } from '../linux/nft-family.ts';
 import { tableName as policyTable } from '../network-policy/policy-rules.ts';
 import { PolicyEnforcer } from '../network-policy/policy-enforcer.ts';
 import { NetworkError, ProcessError } from '../platform/errors.ts';
@@ -29,6 +30,7 @@ export type ProxyMode = (typeof proxyModes)[number];
 
 const clusterDomain = 'cluster.local';
 const dnsPort = 53;
+const resolvedStub = '127.0.0.53';
 /** By custom the cluster's name service is the tenth address of the services' block. */
 const dnsHost = 10;
 
@@ -70,13 +72,17 @@ export async function openAgentNetwork(
     const backend = new UserspaceBackend(platform, { serviceAddress, nodePortHost: nodeAddress });
     return { backend, tasks, ...(dns !== undefined && { dns }) };
   }
-  const pods = await BridgeNetwork.open({ podCidrs: [podCidr], commands });
+  const pods = await BridgeNetwork.open({ podCidrs: [podCidr], commands, logger: platform.logger });
   const informers = new Informers(client, platform);
   const routes = new NodeRoutes(platform, nodeName, pods, informers.get(nodes));
   const policies = new PolicyEnforcer(platform, { client, nodeName, commands });
   const { tasks, dns } = await openDns(platform, client, pods.gateways[0]!, (clusterIP) => clusterIP);
   return {
-    backend: new NftablesBackend(platform, { commands, podCidrs: [podCidr], serviceCidrs: [serviceCidr] }),
+    backend: new NftablesBackend(platform, {
+      commands,
+      podCidrs: pods.podCidrs,
+      serviceCidrs: [new AddressBlock(serviceCidr).cidr],
+    }),
     pods,
     ...(dns !== undefined && { dns }),
     tasks: [
@@ -101,11 +107,7 @@ export async function openLeftNetwork(
   const pods = await BridgeNetwork.open({ podCidrs: [podCidr], commands });
   const remove = async (): Promise<void> => {
     await pods.remove();
-    const tables = nftFamilies.flatMap(({ table }) =>
-      [proxyTable, policyTable].map((name) => `${table} ${name}`),
-    );
-    // Only what is there can be deleted.
-    await commands.nft(tables.map((table) => `add table ${table}\ndelete table ${table}\n`).join(''));
+    await commands.nft(joinScripts([proxyTable, policyTable].map(deleteTableScript)));
   };
   return { pods, remove };
 }
@@ -135,7 +137,7 @@ async function usesNftables(
 /** Why this process may not use nftables, if so. */
 export async function nftablesProblem(commands: NetworkCommands): Promise<Error | undefined> {
   try {
-    await commands.run(['nft', 'list', 'tables']);
+    await commands.run(['nft', cmd`list`, cmd`tables`]);
     return undefined;
   } catch (error) {
     if (error instanceof ProcessError || error instanceof NetworkCommandError) return error;
@@ -161,9 +163,10 @@ async function openDns(
         services: serviceInformer.lister,
         slices: sliceInformer.lister,
         serviceAddress,
+        serverAddress: host,
       }),
       isReady: () => serviceInformer.synced && sliceInformer.synced,
-      upstream: hostNameServers(host),
+      upstream: upstreamServers(host).map((server) => ({ host: server, port: dnsPort })),
     });
     const run = async (signal: AbortSignal): Promise<void> => {
       try {
@@ -182,10 +185,19 @@ async function openDns(
   }
 }
 
-function hostNameServers(own: string): readonly { readonly host: string; readonly port: number }[] {
-  const path = '/etc/resolv.conf';
-  const { servers } = parseResolverFile(existsSync(path) ? readFileSync(path, 'utf8') : '');
-  return servers.filter((host) => host !== own).map((host) => ({ host, port: dnsPort }));
+/**
+ * The servers that receive queries for names outside the cluster. The agent runs in the host's network, so it
+ * reaches systemd-resolved's stub, which follows DHCP and per-link domains. The stub's own upstream servers
+ * come last, for when it does not respond.
+ */
+export function upstreamServers(ownAddress: string, serversIn = nameServersIn): readonly string[] {
+  const configured = serversIn('/etc/resolv.conf');
+  const fallback = configured.includes(resolvedStub) ? serversIn('/run/systemd/resolve/resolv.conf') : [];
+  return [...new Set([...configured, ...fallback])].filter((server) => server !== ownAddress);
+}
+
+function nameServersIn(path: string): readonly string[] {
+  return existsSync(path) ? parseResolverFile(readFileSync(path, 'utf8')).servers : [];
 }
 
 function dnsAddressOf(serviceCidr: string): string {

@@ -3,7 +3,8 @@ import { join, resolve } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { ipOf } from '../api/ip.ts';
+import { podCidrProblem } from '../kubelet/network/address-block.ts';
+import { quoteAll } from '../kubelet/runtime/shell.ts';
 import { writeFileAtomically } from './atomic-file.ts';
 import { CliError } from './cli-error.ts';
 import { packageFolder } from './program.ts';
@@ -38,15 +39,15 @@ Examples:
 
 /** Writes two plugins and a configuration, and returns their paths. @throws CliError when a block is none */
 function installCni({ podCidr, binDir, confDir }: CniOptions): readonly string[] {
-  const wrong = podCidr.find(
-    (cidr) => !/\/\d+$/.test(cidr) || ipOf(cidr.replace(/\/\d+$/, '')) === undefined,
-  );
-  if (wrong !== undefined) throw new CliError(`--pod-cidr ${wrong} is no block: write it like 10.244.1.0/24`);
+  for (const cidr of podCidr) {
+    const problem = podCidrProblem(cidr);
+    if (problem !== undefined) throw new CliError(`invalid --pod-cidr ${JSON.stringify(cidr)}: ${problem}`);
+  }
   const plugin = join(resolve(binDir), 'drydock');
   const loopback = join(resolve(binDir), 'loopback');
   const configuration = join(resolve(confDir), '10-drydock.conflist');
   const script = join(packageFolder, 'dist/cni/plugin.js');
-  writeFileAtomically(plugin, `#!/bin/sh\nexec '${process.execPath}' '${script}'\n`);
+  writeFileAtomically(plugin, `#!/bin/sh\nexec ${quoteAll([process.execPath, script])}\n`);
   writeFileAtomically(loopback, loopbackPlugin);
   for (const path of [plugin, loopback]) chmodSync(path, 0o755);
   const network = {

@@ -6,8 +6,11 @@ import { ApiError } from '../api/status.ts';
 import { encodeUtf8 } from '../base/bytes.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { serviceCidrs } from '../client/resources.ts';
+import { parseIpPrefix } from '../linux/command-values.ts';
+import type { IpPrefix } from '../linux/command-values.ts';
 import { NetworkCommands } from '../linux/network-commands.ts';
-import { nftFamilies } from '../linux/nft-family.ts';
+import { deleteTableScript } from '../linux/nft-family.ts';
+import { SkippedValueLog, skipInto, type SkippedValue } from '../linux/skipped-values.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Listener } from '../platform/network.ts';
 import { createOsPlatform } from '../platform/os/os-platform.ts';
@@ -69,7 +72,7 @@ async function runProxy(given: GivenFlags<FlagName>, signal: AbortSignal): Promi
     .trim()
     .toLowerCase();
   const { mode, backend } = await openBackend(platform, client, flags, signal);
-  const metrics = new ProxyMetrics(processFacts);
+  const metrics = new ProxyMetrics(processFacts, platform.containment);
   const proxy = new ServiceProxy(platform, {
     client,
     nodeName,
@@ -110,6 +113,11 @@ async function openBackend(
   const wanted = String(flags['proxy-mode'] ?? '');
   if (!['', 'nftables', 'userspace'].includes(wanted))
     throw usage(`--proxy-mode ${wanted}: there are nftables, which does the same, and userspace`);
+  const podCidrs = listValue(flags['cluster-cidr']).map((text) => {
+    const prefix = parseIpPrefix(text);
+    if (prefix !== undefined) return prefix;
+    throw usage(`invalid --cluster-cidr ${JSON.stringify(text)}: expected a CIDR such as 10.244.0.0/16`);
+  });
   const commands = new NetworkCommands(platform);
   const problem = wanted === 'userspace' ? undefined : await nftablesProblem(commands);
   if (wanted === 'nftables' && problem !== undefined)
@@ -125,7 +133,7 @@ async function openBackend(
     return { mode: 'userspace', backend };
   }
   const place = {
-    podCidrs: listValue(flags['cluster-cidr']),
+    podCidrs,
     serviceCidrs: await readServiceCidrs(platform, client, signal),
   };
   return { mode: 'nftables', backend: new NftablesBackend(platform, { commands, ...place }) };
@@ -136,11 +144,19 @@ async function readServiceCidrs(
   platform: Platform,
   client: ApiClient,
   signal: AbortSignal,
-): Promise<readonly string[]> {
+): Promise<readonly IpPrefix[]> {
   while (!signal.aborted) {
     try {
       const { items } = await client.resource(serviceCidrs).list();
-      return items.flatMap(({ spec }) => spec?.cidrs ?? []);
+      const skipped: SkippedValue[] = [];
+      const cidrs = items.flatMap(({ metadata, spec }) => {
+        const skip = skipInto(skipped, `ServiceCIDR ${metadata.name}`);
+        return (spec?.cidrs ?? []).flatMap(
+          (text) => parseIpPrefix(text) ?? skip('cidrs', text, 'not a CIDR') ?? [],
+        );
+      });
+      new SkippedValueLog(platform.logger).update(skipped);
+      return cidrs;
     } catch (error) {
       if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
       platform.logger.warn('the API server does not tell the ServiceCIDRs, will try again', {
@@ -180,8 +196,5 @@ async function serve(
 }
 
 async function cleanUp(platform: Platform): Promise<void> {
-  const commands = new NetworkCommands(platform);
-  const tables = nftFamilies.map(({ table }) => `${table} ${tableName}`);
-  // Only what is there can be deleted.
-  await commands.nft(tables.map((table) => `add table ${table}\ndelete table ${table}\n`).join(''));
+  await new NetworkCommands(platform).nft(deleteTableScript(tableName));
 }

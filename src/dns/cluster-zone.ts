@@ -13,6 +13,8 @@ export interface ClusterZoneOptions {
   readonly slices: Lister<EndpointSlice>;
   /** Where a ClusterIP is reached. Default: there. */
   readonly serviceAddress?: (clusterIP: string) => string;
+  /** The address of the DNS server itself. `kube-dns.kube-system` resolves to it unless that Service exists. */
+  readonly serverAddress?: string;
 }
 
 /** Where an answer goes on: at a name outside of the cluster. */
@@ -28,6 +30,7 @@ export interface Alias {
  *   HOSTNAME.SERVICE.NAMESPACE.svc.DOMAIN      an endpoint of a Service without a ClusterIP
  *   _PORT._PROTOCOL.SERVICE.NAMESPACE.svc.…    SRV: port and name of where it is served
  *   10-244-1-7.NAMESPACE.pod.DOMAIN            the address in it
+ *   kube-dns.kube-system.svc.DOMAIN            this server, for programs that take their resolver by name
  */
 export class ClusterZone {
   readonly #options: ClusterZoneOptions;
@@ -84,13 +87,17 @@ export class ClusterZone {
     if (kind === 'pod' && namespace !== undefined) return podRecords(rest, name);
     if (kind !== 'svc') return kind === 'pod' ? [] : undefined;
     const [serviceName, ...inner] = rest;
-    const { services } = this.#options;
+    const { services, serverAddress } = this.#options;
+    const hasServerName = namespace === 'kube-system' && serverAddress !== undefined;
     if (serviceName === undefined) {
-      const isKnown = namespace === undefined || listNamespace(services, namespace).length > 0;
+      const isKnown =
+        namespace === undefined || hasServerName || listNamespace(services, namespace).length > 0;
       return isKnown ? [] : undefined;
     }
     const service = services.get(`${namespace}/${serviceName}`);
-    return service === undefined ? undefined : this.#serviceRecords(service, inner, name);
+    if (service !== undefined) return this.#serviceRecords(service, inner, name);
+    const isServerName = hasServerName && serviceName === 'kube-dns' && inner.length === 0;
+    return isServerName ? [addressRecord(name, serverAddress)] : undefined;
   }
 
   #serviceRecords(

@@ -11,6 +11,7 @@
  *   D4  What does not fit into a datagram is asked again by TCP.
  */
 
+import type { Containment } from '../platform/containment.ts';
 import type { Datagrams, DatagramSocket } from '../platform/datagrams.ts';
 import type { Address, Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
@@ -35,6 +36,7 @@ export interface DnsServerOptions {
 }
 
 export class DnsServer {
+  readonly #containment: Containment;
   readonly #options: DnsServerOptions;
   readonly #upstream: Upstream;
   #socket: DatagramSocket | undefined;
@@ -42,7 +44,11 @@ export class DnsServer {
 
   /** Listens by UDP and TCP. Rejects with a NetworkError when the address cannot be had. */
   static async open(platform: Platform, options: DnsServerOptions): Promise<DnsServer> {
-    const server = new DnsServer(options, await Upstream.open(platform, options.datagrams, options.upstream));
+    const server = new DnsServer(
+      platform.containment,
+      options,
+      await Upstream.open(platform, options.datagrams, options.upstream),
+    );
     try {
       await server.#listen(platform);
     } catch (error) {
@@ -52,7 +58,8 @@ export class DnsServer {
     return server;
   }
 
-  private constructor(options: DnsServerOptions, upstream: Upstream) {
+  private constructor(containment: Containment, options: DnsServerOptions, upstream: Upstream) {
+    this.#containment = containment;
     this.#options = options;
     this.#upstream = upstream;
   }
@@ -81,21 +88,28 @@ export class DnsServer {
     );
   }
 
+  /** Returns undefined for a message that gets no response. An exception fails only this query. */
   async #answer(message: Uint8Array, transport: 'udp' | 'tcp'): Promise<Uint8Array | undefined> {
-    const { zone, isReady, ttlSeconds = ttlSecondsDefault } = this.#options;
-    const query = readQuery(message);
-    if (query === undefined) return undefined;
-    const reply = (answer: DnsAnswer): Uint8Array =>
-      writeAnswer(query, answer, ttlSeconds, transport === 'udp' ? query.udpBytesMax : undefined);
-    const known = zone.answer(query.name, query.type);
-    const failed: DnsAnswer = { code: 'SERVFAIL', answers: [] };
-    if (known === undefined) return (await this.#upstream.ask(message, transport)) ?? reply(failed);
-    if (!isReady()) return reply(failed);
-    if (!('alias' in known)) return reply(known);
-    return reply({
-      code: 'NOERROR',
-      answers: [known.alias, ...(await this.#follow(known.alias.data, query))],
-    });
+    const { ttlSeconds = ttlSecondsDefault } = this.#options;
+    let failure: Uint8Array | undefined;
+    try {
+      const query = readQuery(message);
+      if (query === undefined) return undefined;
+      const reply = (answer: DnsAnswer): Uint8Array =>
+        writeAnswer(query, answer, ttlSeconds, transport === 'udp' ? query.udpBytesMax : undefined);
+      failure = reply({ code: 'SERVFAIL', answers: [] });
+      const known = this.#options.zone.answer(query.name, query.type);
+      if (known === undefined) return (await this.#upstream.ask(message, transport)) ?? failure;
+      if (!this.#options.isReady()) return failure;
+      if (!('alias' in known)) return reply(known);
+      return reply({
+        code: 'NOERROR',
+        answers: [known.alias, ...(await this.#follow(known.alias.data, query))],
+      });
+    } catch (error) {
+      this.#containment.contain('request', error, { server: 'dns', transport });
+      return failure;
+    }
   }
 
   /** The addresses of a name elsewhere: resolvers of programs do not ask for them themselves. */

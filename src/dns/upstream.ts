@@ -16,7 +16,8 @@ export class Upstream {
   readonly #platform: Platform;
   readonly #servers: readonly Address[];
   readonly #pending = new Map<number, Pending>();
-  #socket: DatagramSocket | undefined;
+  /** One socket for each address family among the servers, by its wildcard address. */
+  readonly #sockets = new Map<string, DatagramSocket>();
 
   static async open(
     platform: Platform,
@@ -24,11 +25,17 @@ export class Upstream {
     servers: readonly Address[],
   ): Promise<Upstream> {
     const upstream = new Upstream(platform, servers);
-    if (servers.length > 0) {
-      const host = servers[0]!.host.includes(':') ? '::' : '0.0.0.0';
-      upstream.#socket = await datagrams.open({ host, port: 0 }, (bytes, from) =>
-        upstream.#receive(bytes, from),
-      );
+    for (const host of new Set(servers.map(wildcardOf))) {
+      try {
+        const socket = await datagrams.open({ host, port: 0 }, (bytes, from) =>
+          upstream.#receive(bytes, from),
+        );
+        upstream.#sockets.set(host, socket);
+      } catch (error) {
+        // resolv.conf can name IPv6 servers on a host that has IPv6 disabled.
+        if (!(error instanceof NetworkError)) throw error;
+        platform.logger.warn('failed to open a socket for upstream DNS servers', { problem: error.message });
+      }
     }
     return upstream;
   }
@@ -51,11 +58,12 @@ export class Upstream {
 
   async close(): Promise<void> {
     for (const pending of this.#pending.values()) pending.done(undefined);
-    await this.#socket?.close();
+    for (const socket of this.#sockets.values()) await socket.close();
   }
 
   #askByUdp(query: Uint8Array, server: Address): Promise<Uint8Array | undefined> {
-    if (this.#pending.size >= pendingMax) return Promise.resolve(undefined);
+    const socket = this.#sockets.get(wildcardOf(server));
+    if (socket === undefined || this.#pending.size >= pendingMax) return Promise.resolve(undefined);
     // An id that nobody can guess: else anybody could answer.
     let id = this.#platform.random.integer(65_536);
     while (this.#pending.has(id)) id = (id + 1) & 0xffff;
@@ -67,7 +75,7 @@ export class Upstream {
       };
       const timer: Timer = this.#platform.clock.setTimer(timeoutMillis, () => done(undefined));
       this.#pending.set(id, { server, done });
-      this.#socket?.send(withId(query, Uint8Array.of(id >> 8, id & 0xff)), server);
+      socket.send(withId(query, Uint8Array.of(id >> 8, id & 0xff)), server);
     });
   }
 
@@ -112,6 +120,10 @@ export class Upstream {
 interface Pending {
   readonly server: Address;
   readonly done: (answer: Uint8Array | undefined) => void;
+}
+
+function wildcardOf({ host }: Address): string {
+  return host.includes(':') ? '::' : '0.0.0.0';
 }
 
 /** `message` with the first two bytes of `idOf`. */

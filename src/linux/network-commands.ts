@@ -7,11 +7,15 @@
  * Invariants
  *   N1  A script is one transaction (`nft -f -`): all of it or nothing.
  *   N2  What a command says when it fails reaches the caller, in its own words.
+ *   N3  Scripts and variable arguments are CommandText: literals and parsed values, without line breaks in a value.
  */
 
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../base/bytes.ts';
 import { ProcessError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
+import { cmd, joinLines, singleLine } from './command-text.ts';
+import type { CommandText, CommandValue } from './command-text.ts';
+import type { AbsolutePath } from './command-values.ts';
 
 /** Where the host's own tools are looked for. */
 export const searchPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
@@ -59,36 +63,40 @@ export class NetworkCommands {
   }
 
   /** The same host's, in another namespace. */
-  inNamespace(namespacePath: string): NetworkCommands {
+  inNamespace(namespacePath: AbsolutePath): NetworkCommands {
     return new NetworkCommands(this.#platform, { namespacePath });
   }
 
   /** Runs lines of `ip`, one after the other, until one fails. */
-  async ip(lines: readonly string[]): Promise<void> {
-    await this.run(['ip', '-batch', '-'], `${lines.join('\n')}\n`);
+  async ip(lines: readonly CommandText[]): Promise<void> {
+    await this.run(['ip', cmd`-batch`, cmd`-`], joinLines(lines));
   }
 
   /** What `ip -json` answers. Empty when it answers nothing. */
-  async ipJson(...words: readonly string[]): Promise<readonly unknown[]> {
-    const text = await this.run(['ip', '-json', ...words]);
+  async ipJson(...words: readonly CommandValue[]): Promise<readonly unknown[]> {
+    const text = await this.run(['ip', cmd`-json`, ...words]);
     return text.trim() === '' ? [] : (JSON.parse(text) as readonly unknown[]);
   }
 
   /** Applies a script of nftables as one transaction. */
-  async nft(script: string): Promise<void> {
-    await this.run(['nft', '-f', '-'], script);
+  async nft(script: CommandText): Promise<void> {
+    await this.run(['nft', cmd`-f`, cmd`-`], script);
   }
 
-  /** Sets kernel parameters of the namespace by their paths below /proc/sys; those that this kernel has not are left out. */
-  async sysctl(values: Readonly<Record<string, string>>): Promise<void> {
-    const lines = Object.entries(values).map(
-      ([path, value]) => `[ ! -e /proc/sys/${path} ] || echo ${value} > /proc/sys/${path}`,
+  /** Sets kernel parameters of the namespace, by their paths below /proc/sys. Skips those that the kernel lacks. */
+  async sysctl(settings: readonly (readonly [path: CommandText, value: CommandText])[]): Promise<void> {
+    const lines = settings.map(
+      ([path, value]) => cmd`[ ! -e /proc/sys/${path} ] || echo ${value} > /proc/sys/${path}`,
     );
-    await this.run(['sh', '-ec', lines.join('\n')]);
+    await this.run(['sh', cmd`-es`], joinLines(lines));
   }
 
-  /** Runs a command to its end and returns what it wrote. */
-  async run(command: readonly [string, ...string[]], input = ''): Promise<string> {
+  /** Runs a program until it exits and returns its standard output. */
+  async run(
+    [program, ...words]: readonly ['ip' | 'nft' | 'conntrack' | 'sh', ...CommandValue[]],
+    input = cmd``,
+  ): Promise<string> {
+    const command = [program, ...words.map(singleLine)] as const;
     const output: Uint8Array[] = [];
     const complaints: Uint8Array[] = [];
     let outputBytes = 0;

@@ -1,6 +1,8 @@
 import type { Timer } from '../platform/clock.ts';
 import { ProcessError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
+import { cmd } from './command-text.ts';
+import type { CommandText } from './command-text.ts';
 import { NetworkCommandError } from './network-commands.ts';
 import type { NetworkCommands } from './network-commands.ts';
 
@@ -9,7 +11,7 @@ export interface NftWriterOptions {
   /** What the tables are for, as the log says it: `Services`. */
   readonly subject: string;
   /** The script that writes everything, in place of whatever was there. */
-  readonly whole: () => string;
+  readonly whole: () => CommandText;
   /** How often everything is written anew, in case that somebody else has changed it. Default one hour. */
   readonly resyncMillis?: number;
   /** The wait after everything was refused. Default 30 000, kube-proxy's. */
@@ -35,7 +37,7 @@ export class NftWriter {
   }
 
   /** Applies a change to what was applied before. What the kernel refuses is logged and tried again: it does not reject. */
-  write(script: string): Promise<void> {
+  write(script: CommandText): Promise<void> {
     this.#working = this.#working.then(() => this.#apply(script));
     return this.#working;
   }
@@ -47,7 +49,7 @@ export class NftWriter {
     await this.#working;
   }
 
-  async #apply(script: string): Promise<void> {
+  async #apply(script: CommandText): Promise<void> {
     const { commands, whole, subject, resyncMillis, retryMillis } = this.#options;
     const wasWhole = this.#isWhole;
     try {
@@ -56,15 +58,19 @@ export class NftWriter {
       this.#isWhole = true;
       if (!wasWhole) this.#rewriteIn(resyncMillis);
     } catch (error) {
-      if (!(error instanceof NetworkCommandError) && !(error instanceof ProcessError)) throw error;
       this.#isWhole = false;
+      if (!(error instanceof NetworkCommandError) && !(error instanceof ProcessError)) {
+        this.#platform.containment.contain('background-task', error, { task: 'nftables', subject });
+        this.#rewriteIn(retryMillis);
+        return;
+      }
       this.#platform.logger.warn('nftables refused a change: everything will be written anew', {
         subject,
         problem: error.message,
         retryMillis: wasWhole ? 0 : retryMillis,
       });
       // What failed as a change may be right as a whole: somebody else may have touched the table.
-      if (wasWhole) await this.#apply('');
+      if (wasWhole) await this.#apply(cmd``);
       else this.#rewriteIn(retryMillis);
     }
   }
@@ -74,7 +80,7 @@ export class NftWriter {
     if (this.#isClosed) return;
     this.#next = this.#platform.clock.setTimer(delayMillis, () => {
       this.#isWhole = false;
-      if (!this.#isClosed) void this.write('');
+      if (!this.#isClosed) void this.write(cmd``);
     });
   }
 }

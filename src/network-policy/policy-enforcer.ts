@@ -8,6 +8,7 @@
  *   E2  Before all caches have synced nothing is written: a restart never opens what was closed.
  *   E3  The node itself always reaches its pods: the kubelet's probes are no business of a policy. Answers follow what was let through.
  *   E4  A pod is held to its policies from the moment when the API knows its address.
+ *   E5  An invalid peer or port allows nothing, and its policy still isolates the selected pods.
  */
 
 import type { ApiObject } from '../api/types.ts';
@@ -15,16 +16,22 @@ import type { ApiClient } from '../client/api-client.ts';
 import { namespaces, networkPolicies, pods } from '../client/resources.ts';
 import { runTogether } from '../client/run-together.ts';
 import { Informers } from '../client/shared-informer.ts';
+import { cmd, joinLines, joinScripts } from '../linux/command-text.ts';
+import type { CommandText } from '../linux/command-text.ts';
 import type { NetworkCommands } from '../linux/network-commands.ts';
 import { nftFamilies } from '../linux/nft-family.ts';
 import { noObjects, ScriptLines } from '../linux/nft-objects.ts';
 import type { NftObjects } from '../linux/nft-objects.ts';
 import { NftWriter } from '../linux/nft-writer.ts';
+import { SkippedValueLog } from '../linux/skipped-values.ts';
+import type { SkippedValue } from '../linux/skipped-values.ts';
 import type { Platform } from '../platform/platform.ts';
 import { policyObjects, tableName } from './policy-rules.ts';
 
 /** Changes within this time are written together. */
 const minSyncMillis = 100;
+/** The delay before a sync that threw is retried. The previous rules stay in force. */
+const retryMillis = 5_000;
 
 export interface PolicyEnforcerOptions {
   readonly client: ApiClient;
@@ -63,6 +70,7 @@ export class PolicyEnforcer {
       ended.addEventListener('abort', () => wake(), { once: true });
       if (!(await informers.waitForSync(ended))) return;
       const table = new PolicyTable(this.#platform, this.#options.commands);
+      const skippedLog = new SkippedValueLog(this.#platform.logger);
       while (!ended.aborted) {
         if (isDirty) {
           isDirty = false;
@@ -71,7 +79,18 @@ export class PolicyEnforcer {
             pods: podInformer.lister.list(),
             namespaces: namespaceInformer.lister.list(),
           };
-          await table.apply(policyObjects(world, this.#options.nodeName));
+          try {
+            const skipped: SkippedValue[] = [];
+            await table.apply(policyObjects(world, this.#options.nodeName, skipped));
+            skippedLog.update(skipped);
+          } catch (error) {
+            this.#platform.containment.contain('background-task', error, {
+              task: 'network-policy',
+              retryMillis,
+            });
+            isDirty = true;
+            await this.#platform.clock.sleep(retryMillis, ended);
+          }
         } else {
           await new Promise<void>((resolve) => {
             wake = resolve;
@@ -91,10 +110,13 @@ export class PolicyTable {
   #objects: NftObjects = noObjects;
 
   constructor(platform: Platform, commands: NetworkCommands) {
-    const whole = (): string => {
+    const whole = (): CommandText => {
       const lines = new ScriptLines();
       lines.change(noObjects, this.#objects);
-      return nftFamilies.map(({ table, address }) => skeletonOf(table, address)).join('') + lines.text();
+      return joinScripts([
+        ...nftFamilies.map(({ table, address }) => skeletonOf(table, address)),
+        lines.text(),
+      ]);
     };
     this.#writer = new NftWriter(platform, { commands, subject: 'NetworkPolicies', whole });
   }
@@ -102,10 +124,11 @@ export class PolicyTable {
   async apply(objects: NftObjects): Promise<void> {
     const lines = new ScriptLines();
     const abandoned = lines.change(this.#objects, objects);
+    const script = lines.text();
     this.#objects = objects;
-    await this.#writer.write(lines.text());
+    await this.#writer.write(script);
     // In a transaction of its own: older kernels hold on to a chain until what led to it is gone.
-    await this.#writer.write(abandoned.map((chain) => `delete chain ${chain}\n`).join(''));
+    await this.#writer.write(joinLines(abandoned.map((chain) => cmd`delete chain ${chain}`)));
   }
 
   async close(): Promise<void> {
@@ -114,8 +137,8 @@ export class PolicyTable {
 }
 
 /** What goes from pod to pod must be let out and let in: an accept ends only the chain of its own hook. */
-function skeletonOf(table: string, address: string): string {
-  return `add table ${table} ${tableName}
+function skeletonOf(table: CommandText, address: CommandText): CommandText {
+  return cmd`add table ${table} ${tableName}
 delete table ${table} ${tableName}
 table ${table} ${tableName} {
   comment "NetworkPolicies, written by drydock";

@@ -1,13 +1,25 @@
-import { outermostCidrs } from '../api/ip.ts';
 import { matchesLabelSelector } from '../api/selector.ts';
 import type { Namespace, Pod } from '../api/types.ts';
 import type { NetworkPolicy, PolicyPeer, PolicyPort } from '../api/types/networking.ts';
 import { compareStrings } from '../base/order.ts';
-import { nftFamilies } from '../linux/nft-family.ts';
+import { addressInName, cmd, joinValues, protocolKeywords } from '../linux/command-text.ts';
+import type { CommandText } from '../linux/command-text.ts';
+import {
+  outermostPrefixes,
+  parseIpAddress,
+  parseIpPrefix,
+  parseName,
+  parsePort,
+  parseProtocol,
+} from '../linux/command-values.ts';
+import type { IpAddress, IpPrefix } from '../linux/command-values.ts';
+import { familyOf, nftFamilies } from '../linux/nft-family.ts';
 import type { NftFamily } from '../linux/nft-family.ts';
 import type { NftObjects } from '../linux/nft-objects.ts';
+import { skipInto } from '../linux/skipped-values.ts';
+import type { Skip, SkippedValue } from '../linux/skipped-values.ts';
 
-export const tableName = 'network-policy';
+export const tableName = cmd`network-policy`;
 /** A policy with a longer name is known by its uid: for one chain's name of more than 255 characters nft refuses the whole table. */
 const nameLengthMax = 128;
 
@@ -21,15 +33,17 @@ export interface PolicyWorld {
 /** A pod that has an address of its own. Those on the host's network have the node's: no policy is about them. */
 interface NetworkedPod {
   readonly pod: Pod;
-  readonly ips: readonly string[];
+  readonly ips: readonly IpAddress[];
 }
 
 type Direction = 'ingress' | 'egress';
 
+const directionKeywords = { ingress: cmd`ingress`, egress: cmd`egress` };
+
 /** One rule of a policy as matches: each of `whom` is let to each of `where`. */
 interface Allowance {
-  readonly whom: readonly string[];
-  readonly where: readonly string[];
+  readonly whom: readonly CommandText[];
+  readonly where: readonly CommandText[];
 }
 
 /** With more pairs the ports get a chain of their own: a policy of some kilobytes would make millions of rules. */
@@ -38,42 +52,56 @@ const pairsMax = 64;
 /**
  * What the policies are in nftables on one node. A policy is a chain that accepts what it allows; a pod that is selected is a chain that
  * asks each of its policies and drops what none has accepted; a map leads from a pod's address to its chain. A pod that no policy selects
- * is in no map.
+ * is in no map. Invalid values are left out and appended to `skipped`.
  */
-export function policyObjects(world: PolicyWorld, nodeName: string): NftObjects {
-  const chains = new Map<string, readonly string[]>();
-  const elements = new Map<string, string>();
-  const index = new PeerIndex(world);
-  const policies = world.policies.toSorted((a, b) => compareStrings(nameOf(a), nameOf(b)));
+export function policyObjects(
+  world: PolicyWorld,
+  nodeName: string,
+  skipped: SkippedValue[] = [],
+): NftObjects {
+  const chains = new Map<CommandText, readonly CommandText[]>();
+  const elements = new Map<CommandText, CommandText>();
+  const index = new PeerIndex(world, skipped);
+  const policies = world.policies
+    .flatMap((policy) => {
+      const { namespace, name, uid } = policy.metadata;
+      const skip = skipInto(skipped, `NetworkPolicy ${namespace}/${name}`);
+      const id = chainIdOf(policy) ?? skip('uid', uid, 'not usable in a chain name');
+      return id === undefined ? [] : [{ policy, id, skip }];
+    })
+    .toSorted((a, b) => compareStrings(a.id, b.id));
   for (const direction of ['ingress', 'egress'] as const) {
-    const asked = new Map<string, string[]>();
-    for (const policy of policies) {
+    const keyword = directionKeywords[direction];
+    const asked = new Map<IpAddress, CommandText[]>();
+    for (const { policy, id, skip } of policies) {
       if (!isAbout(policy, direction)) continue;
       const selected = index
         .podsIn(policy.metadata.namespace ?? '', policy.spec?.podSelector ?? {})
         .filter(({ pod }) => pod.spec.nodeName === nodeName);
       const ips = selected.flatMap((pod) => pod.ips);
       if (ips.length === 0) continue;
-      const chain = `${direction}/${nameOf(policy)}`;
+      const chain = cmd`${keyword}/${id}`;
       for (const family of nftFamilies) {
         const own = ips.filter((ip) => isOf(family, ip));
         if (own.length === 0) continue;
-        const rules = allowances(policy, direction, family, selected, index).flatMap(({ whom, where }, i) => {
-          const accepts = where.map((port) => `${port}accept`);
-          if (whom.length * where.length <= pairsMax)
-            return whom.flatMap((who) => accepts.map((accept) => who + accept));
-          chains.set(place(family, `${chain}/${i}`), accepts);
-          return whom.map((who) => `${who}jump ${chain}/${i}`);
-        });
+        const rules = allowances(policy, direction, family, selected, index, skip).flatMap(
+          ({ whom, where }, i) => {
+            const accepts = where.map((port) => cmd`${port}accept`);
+            if (whom.length * where.length <= pairsMax)
+              return whom.flatMap((who) => accepts.map((accept) => cmd`${who}${accept}`));
+            chains.set(place(family, cmd`${chain}/${i}`), accepts);
+            return whom.map((who) => cmd`${who}jump ${chain}/${i}`);
+          },
+        );
         chains.set(place(family, chain), rules);
       }
       for (const ip of ips) asked.set(ip, [...(asked.get(ip) ?? []), chain]);
     }
     for (const [ip, own] of asked) {
-      const family = nftFamilies.find((each) => isOf(each, ip))!;
-      const chain = `${direction}-of/${ip.replaceAll(':', '_')}`;
-      chains.set(place(family, chain), [...own.map((each) => `jump ${each}`), 'drop']);
-      elements.set(`${place(family, `${direction}-pods`)} { ${ip}`, `goto ${chain}`);
+      const family = familyOf(ip);
+      const chain = cmd`${keyword}-of/${addressInName(ip)}`;
+      chains.set(place(family, chain), [...own.map((each) => cmd`jump ${each}`), cmd`drop`]);
+      elements.set(cmd`${place(family, cmd`${keyword}-pods`)} { ${ip}`, cmd`goto ${chain}`);
     }
   }
   return { sets: new Map(), chains, elements, shared: [] };
@@ -85,64 +113,93 @@ function allowances(
   family: NftFamily,
   selected: readonly NetworkedPod[],
   index: PeerIndex,
+  skip: Skip,
 ): readonly Allowance[] {
   const rules =
     direction === 'ingress'
       ? (spec?.ingress ?? []).map(({ from, ports }) => ({ peers: from, ports }))
       : (spec?.egress ?? []).map(({ to, ports }) => ({ peers: to, ports }));
-  const side = `${family.table} ${direction === 'ingress' ? 'saddr' : 'daddr'}`;
+  const side = cmd`${family.table} ${direction === 'ingress' ? cmd`saddr` : cmd`daddr`}`;
   return rules.map(({ peers = [], ports = [] }) => {
     const pods = index.peersOf(metadata.namespace ?? '', peers);
     const whom =
       peers.length === 0
-        ? ['']
+        ? [cmd``]
         : [
             ...matchOf(
               side,
               pods.flatMap(({ ips }) => ips).filter((ip) => isOf(family, ip)),
             ),
-            ...peers.flatMap(({ ipBlock }) => blockMatch(side, family, ipBlock)),
+            ...peers.flatMap(({ ipBlock }) => blockMatch(side, family, ipBlock, skip)),
           ];
     // The name of a port is that of whoever listens: the selected pods, or those that are spoken to.
     const listeners = direction === 'ingress' ? selected : peers.length === 0 ? index.all : pods;
-    const where = ports.length === 0 ? [''] : ports.flatMap((port) => portMatch(port, family, listeners));
+    const where =
+      ports.length === 0 ? [cmd``] : ports.flatMap((port) => portMatch(port, family, listeners, skip));
     return { whom, where };
   });
 }
 
-function matchOf(side: string, ips: readonly string[]): readonly string[] {
-  return ips.length === 0 ? [] : [`${side} { ${[...new Set(ips)].toSorted(compareStrings).join(', ')} } `];
+function matchOf(side: CommandText, values: readonly (IpAddress | CommandText)[]): readonly CommandText[] {
+  if (values.length === 0) return [];
+  return [cmd`${side} { ${joinValues([...new Set(values)].toSorted(compareStrings), ', ')} } `];
 }
 
-function blockMatch(side: string, family: NftFamily, block: PolicyPeer['ipBlock']): readonly string[] {
-  if (block === undefined || !isOf(family, block.cidr)) return [];
-  const { cidr, except = [] } = block;
-  const others = except.length === 0 ? '' : `${side} != { ${outermostCidrs(except).join(', ')} } `;
-  return [`${side} ${cidr} ${others}`];
+function blockMatch(
+  side: CommandText,
+  family: NftFamily,
+  block: PolicyPeer['ipBlock'],
+  skip: Skip,
+): readonly CommandText[] {
+  if (block === undefined) return [];
+  const cidr = parseIpPrefix(block.cidr) ?? skip('ipBlock.cidr', block.cidr, 'not a CIDR');
+  if (cidr === undefined || !isOf(family, cidr)) return [];
+  const except: IpPrefix[] = [];
+  for (const text of block.except ?? []) {
+    const prefix = parseIpPrefix(text);
+    if (prefix === undefined || !isOf(family, prefix)) {
+      // Skipping only the exception would allow more than the policy does.
+      skip('ipBlock.except', text, `not a CIDR of the family of ${cidr}, so the whole ipBlock is skipped`);
+      return [];
+    }
+    except.push(prefix);
+  }
+  const others =
+    except.length === 0 ? cmd`` : cmd`${side} != { ${joinValues(outermostPrefixes(except), ', ')} } `;
+  return [cmd`${side} ${cidr} ${others}`];
 }
 
 function portMatch(
-  { port, endPort, protocol = 'TCP' }: PolicyPort,
+  { port, endPort, protocol: given = 'TCP' }: PolicyPort,
   family: NftFamily,
   listeners: readonly NetworkedPod[],
-): readonly string[] {
-  const name = protocol.toLowerCase();
-  if (port === undefined) return [`meta l4proto ${name} `];
-  if (typeof port === 'number')
-    return [`${name} dport ${port}${endPort === undefined ? '' : `-${endPort}`} `];
+  skip: Skip,
+): readonly CommandText[] {
+  const protocol = parseProtocol(given) ?? skip('protocol', given, 'not TCP, UDP or SCTP');
+  if (protocol === undefined) return [];
+  const keyword = protocolKeywords[protocol];
+  if (port === undefined) return [cmd`meta l4proto ${keyword} `];
+  if (typeof port === 'number') {
+    const [first, last] = [parsePort(port), parsePort(endPort ?? port)];
+    if (first === undefined || last === undefined || last < first) {
+      skip('port', endPort === undefined ? port : `${port}-${endPort}`, 'not a port or port range');
+      return [];
+    }
+    return [first === last ? cmd`${keyword} dport ${first} ` : cmd`${keyword} dport ${first}-${last} `];
+  }
   const places = listeners.flatMap(({ pod, ips }) =>
     pod.spec.containers
       .flatMap(({ ports = [] }) => ports)
       .filter((each) => each.name === port && (each.protocol ?? 'TCP') === protocol)
-      .flatMap(({ containerPort }) =>
-        ips.filter((ip) => isOf(family, ip)).map((ip) => `${ip} . ${containerPort}`),
-      ),
+      .flatMap(
+        ({ containerPort }) =>
+          parsePort(containerPort) ??
+          skip(`port ${port} of pod ${pod.metadata.name}`, containerPort, 'not a port') ??
+          [],
+      )
+      .flatMap((number) => ips.filter((ip) => isOf(family, ip)).map((ip) => cmd`${ip} . ${number}`)),
   );
-  return places.length === 0
-    ? []
-    : [
-        `${family.table} daddr . ${name} dport { ${[...new Set(places)].toSorted(compareStrings).join(', ')} } `,
-      ];
+  return matchOf(cmd`${family.table} daddr . ${keyword} dport`, places);
 }
 
 /** Pods by namespace, and namespaces by their labels. */
@@ -151,12 +208,16 @@ class PeerIndex {
   readonly #byNamespace = new Map<string, NetworkedPod[]>();
   readonly #namespaces: readonly Namespace[];
 
-  constructor({ pods, namespaces }: PolicyWorld) {
+  constructor({ pods, namespaces }: PolicyWorld, skipped: SkippedValue[]) {
     this.all = pods.flatMap((pod) => {
       const { podIP, podIPs = podIP === undefined ? [] : [{ ip: podIP }], phase } = pod.status ?? {};
       const isOver = phase === 'Succeeded' || phase === 'Failed';
       if (pod.spec.hostNetwork === true || isOver || podIPs.length === 0) return [];
-      return [{ pod, ips: podIPs.map(({ ip }) => ip) }];
+      const skip = skipInto(skipped, `Pod ${pod.metadata.namespace}/${pod.metadata.name}`);
+      const ips = podIPs.flatMap(
+        ({ ip }) => parseIpAddress(ip) ?? skip('podIPs', ip, 'not an IP address') ?? [],
+      );
+      return [{ pod, ips }];
     });
     for (const each of this.all) {
       const namespace = each.pod.metadata.namespace ?? '';
@@ -192,14 +253,18 @@ function isAbout({ spec }: NetworkPolicy, direction: Direction): boolean {
   return types.includes(direction === 'ingress' ? 'Ingress' : 'Egress');
 }
 
-function nameOf({ metadata }: NetworkPolicy): string {
-  return metadata.name.length > nameLengthMax ? metadata.uid : `${metadata.namespace}/${metadata.name}`;
+/** Identifies a policy in chain names: by namespace and name if nftables accepts them, otherwise by UID. */
+function chainIdOf({ metadata }: NetworkPolicy): CommandText | undefined {
+  const [namespace, name, uid] = [metadata.namespace, metadata.name, metadata.uid].map(parseName);
+  if (namespace !== undefined && name !== undefined && name.length <= nameLengthMax)
+    return cmd`${namespace}/${name}`;
+  return uid === undefined ? undefined : cmd`${uid}`;
 }
 
-function isOf({ table }: NftFamily, address: string): boolean {
-  return address.includes(':') === (table === 'ip6');
+function isOf(family: NftFamily, address: IpAddress | IpPrefix): boolean {
+  return familyOf(address) === family;
 }
 
-function place({ table }: NftFamily, name: string): string {
-  return `${table} ${tableName} ${name}`;
+function place({ table }: NftFamily, name: CommandText): CommandText {
+  return cmd`${table} ${tableName} ${name}`;
 }

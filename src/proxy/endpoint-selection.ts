@@ -1,5 +1,7 @@
 import type { Endpoint, EndpointSlice } from '../api/types.ts';
 import { compareStrings } from '../base/order.ts';
+import { isIpv6, parseIpAddress, parsePort } from '../linux/command-values.ts';
+import type { Skip } from '../linux/skipped-values.ts';
 import type { ProxyEndpoint } from './proxy-table.ts';
 
 /** Where a proxy is. */
@@ -26,13 +28,9 @@ export function selectEndpoints(
   protocol: string,
   slices: readonly EndpointSlice[],
   place: ProxyPlace,
+  skip: Skip = () => undefined,
 ): SelectedEndpoints {
-  const candidates = slices.flatMap((slice) => {
-    const port = slice.ports?.find(
-      (candidate) => (candidate.name ?? '') === portName && (candidate.protocol ?? 'TCP') === protocol,
-    )?.port;
-    return port === undefined ? [] : (slice.endpoints ?? []).map((endpoint) => ({ port, endpoint }));
-  });
+  const candidates = slices.flatMap((slice) => candidatesOf(slice, portName, protocol, skip));
   const isHere = ({ endpoint }: Candidate): boolean => endpoint.nodeName === place.nodeName;
   const choose = (from: readonly Candidate[], near: (ready: Candidate[]) => Candidate[]): ProxyEndpoint[] => {
     // An absent condition means yes, but for `terminating`.
@@ -43,11 +41,9 @@ export function selectEndpoints(
         : from.filter(
             ({ endpoint: { conditions } }) => conditions?.serving === true && conditions.terminating === true,
           );
-    const endpoints = chosen.flatMap((candidate): (readonly [string, ProxyEndpoint])[] => {
-      const ip = candidate.endpoint.addresses[0];
-      const { port } = candidate;
-      if (ip === undefined) return [];
-      return [[`${ip}:${port}`, { ip, port, ...(isHere(candidate) && { isLocal: true }) }]];
+    const endpoints = chosen.map((candidate): readonly [string, ProxyEndpoint] => {
+      const { ip, port } = candidate;
+      return [`${ip}:${port}`, { ip, port, ...(isHere(candidate) && { isLocal: true }) }];
     });
     return [...new Map(endpoints)].toSorted((a, b) => compareStrings(a[0], b[0])).map(([, each]) => each);
   };
@@ -57,9 +53,30 @@ export function selectEndpoints(
   };
 }
 
-interface Candidate {
-  readonly port: number;
+interface Candidate extends Pick<ProxyEndpoint, 'ip' | 'port'> {
   readonly endpoint: Endpoint;
+}
+
+/** The endpoints of a slice that serve the port and have a valid address of the slice's family. */
+function candidatesOf(
+  slice: EndpointSlice,
+  portName: string,
+  protocol: string,
+  skip: Skip,
+): readonly Candidate[] {
+  const number = slice.ports?.find(
+    (candidate) => (candidate.name ?? '') === portName && (candidate.protocol ?? 'TCP') === protocol,
+  )?.port;
+  if (number === undefined) return [];
+  const port = parsePort(number) ?? skip('endpoint port', number, 'not a port');
+  if (port === undefined) return [];
+  return (slice.endpoints ?? []).flatMap((endpoint) => {
+    const [address] = endpoint.addresses;
+    const ip = parseIpAddress(address);
+    if (ip !== undefined && isIpv6(ip) === (slice.addressType === 'IPv6')) return [{ ip, port, endpoint }];
+    skip('endpoint address', address, `not an ${slice.addressType} address`);
+    return [];
+  });
 }
 
 /**

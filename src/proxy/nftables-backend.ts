@@ -1,3 +1,4 @@
+import { cmd } from '../linux/command-text.ts';
 import { NetworkCommandError } from '../linux/network-commands.ts';
 import { NftWriter } from '../linux/nft-writer.ts';
 import type { NftWriterOptions } from '../linux/nft-writer.ts';
@@ -48,7 +49,7 @@ export class NftablesBackend implements ProxyBackend {
   async #forget(changes: Parameters<typeof staleUdpFlows>[0]): Promise<void> {
     for (const search of this.#hasConntrack ? staleUdpFlows(changes) : []) {
       try {
-        await this.#options.commands.run(['conntrack', '--delete', '--proto', 'udp', ...search]);
+        await this.#options.commands.run(['conntrack', cmd`--delete`, cmd`--proto`, cmd`udp`, ...search]);
       } catch (error) {
         if (error instanceof ProcessError) {
           this.#hasConntrack = false;

@@ -1,15 +1,19 @@
-import { nftFamilies } from '../linux/nft-family.ts';
+import { cmd, joinScripts, joinValues } from '../linux/command-text.ts';
+import type { CommandText } from '../linux/command-text.ts';
+import { outermostPrefixes } from '../linux/command-values.ts';
+import type { IpPrefix } from '../linux/command-values.ts';
+import { familyOf, nftFamilies } from '../linux/nft-family.ts';
 import type { NftFamily } from '../linux/nft-family.ts';
 import { tableName } from './nftables-rules.ts';
 
 /** Bit 14 of a packet's mark: it leaves with the node's address. Kubernetes' own choice. */
-const mark = '0x4000';
+const mark = cmd`0x4000`;
 
 export interface NftablesPlace {
   /** Blocks of this node's pods. What comes to a ClusterIP from elsewhere leaves with the node's address, so that answers come back here. */
-  readonly podCidrs: readonly string[];
+  readonly podCidrs: readonly IpPrefix[];
   /** Blocks of ClusterIPs: what is nobody's is dropped. */
-  readonly serviceCidrs: readonly string[];
+  readonly serviceCidrs: readonly IpPrefix[];
 }
 
 /**
@@ -19,19 +23,25 @@ export interface NftablesPlace {
  *   after routing     no endpoints: refused; an unknown port of a ClusterIP: refused; an unknown ClusterIP: dropped
  *   on the way out    what must come back through here gets the node's address
  */
-export function skeletonScript(place: NftablesPlace): string {
-  return nftFamilies.map((family) => familyScript(family, place)).join('');
+export function skeletonScript(place: NftablesPlace): CommandText {
+  return joinScripts(nftFamilies.map((family) => familyScript(family, place)));
 }
 
-function familyScript({ table, address, loopback }: NftFamily, place: NftablesPlace): string {
-  const own = (cidrs: readonly string[]): readonly string[] =>
-    cidrs.filter((cidr) => cidr.includes(':') === (table === 'ip6'));
+function familyScript({ table, address, loopback }: NftFamily, place: NftablesPlace): CommandText {
+  const own = (cidrs: readonly IpPrefix[]): readonly IpPrefix[] =>
+    outermostPrefixes(cidrs.filter((cidr) => familyOf(cidr).table === table));
   const pods = own(place.podCidrs);
   const services = own(place.serviceCidrs);
-  const place3 = `${table} daddr . meta l4proto . th dport`;
-  const key3 = `${address} . inet_proto . inet_service`;
-  const toNode = `fib daddr type local ${table} daddr != ${loopback}`;
-  return `add table ${table} ${tableName}
+  const place3 = cmd`${table} daddr . meta l4proto . th dport`;
+  const key3 = cmd`${address} . inet_proto . inet_service`;
+  const toNode = cmd`fib daddr type local ${table} daddr != ${loopback}`;
+  const masqueradeOutsiders =
+    pods.length === 0
+      ? cmd``
+      : cmd`${table} daddr @cluster-ips ${table} saddr != { ${joinValues(pods, ', ')} } jump mark-for-masquerade`;
+  const dropUnknown =
+    services.length === 0 ? cmd`` : cmd`${table} daddr { ${joinValues(services, ', ')} } drop`;
+  return cmd`add table ${table} ${tableName}
 delete table ${table} ${tableName}
 table ${table} ${tableName} {
   comment "Services, written by drydock";
@@ -50,7 +60,8 @@ table ${table} ${tableName} {
   }
   chain mark-for-masquerade { meta mark set meta mark or ${mark}; }
   chain find-service {
-${pods.length === 0 ? '' : `    ${table} daddr @cluster-ips ${table} saddr != { ${pods.join(', ')} } jump mark-for-masquerade\n`}    ${place3} vmap @services
+    ${masqueradeOutsiders}
+    ${place3} vmap @services
     ${toNode} meta l4proto . th dport vmap @nodeports
   }
   chain find-no-endpoints {
@@ -59,7 +70,8 @@ ${pods.length === 0 ? '' : `    ${table} daddr @cluster-ips ${table} saddr != { 
   }
   chain find-unknown {
     ${table} daddr @cluster-ips goto refuse
-${services.length === 0 ? '' : `    ${table} daddr { ${services.join(', ')} } drop\n`}  }
+    ${dropUnknown}
+  }
 
   chain filter-prerouting { type filter hook prerouting priority -110; ct state new ${place3} vmap @firewalls; }
   chain filter-input { type filter hook input priority -110; ct state new jump find-no-endpoints; }

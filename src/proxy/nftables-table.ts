@@ -1,3 +1,5 @@
+import { cmd, joinScripts } from '../linux/command-text.ts';
+import type { CommandText } from '../linux/command-text.ts';
 import { noObjects, ScriptLines } from '../linux/nft-objects.ts';
 import type { NftObjects } from '../linux/nft-objects.ts';
 import { nftObjectsOf } from './nftables-rules.ts';
@@ -13,9 +15,9 @@ export class NftablesTable {
   readonly #place: NftablesPlace;
   readonly #rules = new Map<string, { readonly rule: ProxyRule; readonly objects: NftObjects }>();
   /** How many rules have each shared element. */
-  readonly #shared = new Map<string, number>();
+  readonly #shared = new Map<CommandText, number>();
   /** Chains that nothing leads to any more. Older kernels (before 6.2) let go of them only after a moment. */
-  #abandoned = new Set<string>();
+  #abandoned = new Set<CommandText>();
 
   constructor(place: NftablesPlace) {
     this.#place = place;
@@ -26,44 +28,46 @@ export class NftablesTable {
   }
 
   /** The whole table, in place of whatever was there. */
-  script(): string {
+  script(): CommandText {
     this.#abandoned.clear();
     const lines = new ScriptLines();
     for (const { objects } of this.#rules.values()) lines.change(noObjects, objects);
-    for (const element of this.#shared.keys()) lines.added.push(`add element ${element} }`);
-    return skeletonScript(this.#place) + lines.text();
+    for (const element of this.#shared.keys()) lines.added.push(cmd`add element ${element} }`);
+    return joinScripts([skeletonScript(this.#place), lines.text()]);
   }
 
   /** Takes a change in, and returns the script that makes it. */
-  change({ set, removed }: ProxyTableChange): string {
+  change({ set, removed }: ProxyTableChange): CommandText {
+    // Rendered before any state changes, so that an exception leaves the table as it was.
+    const rendered = set.map((rule) => [rule, nftObjectsOf(rule, this.#place.podCidrs)] as const);
     const lines = new ScriptLines();
-    for (const chain of this.#abandoned) lines.last.push(`delete chain ${chain}`);
-    const abandoned = new Set<string>();
-    const counts = new Map<string, number>();
-    const count = (elements: readonly string[], by: number): void => {
+    for (const chain of this.#abandoned) lines.last.push(cmd`delete chain ${chain}`);
+    const abandoned = new Set<CommandText>();
+    const counts = new Map<CommandText, number>();
+    const count = (elements: readonly CommandText[], by: number): void => {
       for (const element of elements) counts.set(element, (counts.get(element) ?? 0) + by);
     };
-    const replace = (key: string, rule: ProxyRule | undefined): void => {
+    const replace = (key: string, rule: ProxyRule | undefined, objects: NftObjects): void => {
       const before = this.#rules.get(key)?.objects ?? noObjects;
-      const objects = rule === undefined ? noObjects : nftObjectsOf(rule, this.#place.podCidrs);
       if (rule === undefined) this.#rules.delete(key);
       else this.#rules.set(key, { rule, objects });
       count(before.shared, -1);
       count(objects.shared, 1);
       for (const chain of lines.change(before, objects)) abandoned.add(chain);
       for (const chain of objects.chains.keys()) {
-        if (this.#abandoned.delete(chain)) lines.last.splice(lines.last.indexOf(`delete chain ${chain}`), 1);
+        if (this.#abandoned.delete(chain))
+          lines.last.splice(lines.last.indexOf(cmd`delete chain ${chain}`), 1);
       }
     };
-    for (const key of removed) replace(key, undefined);
-    for (const rule of set) replace(rule.key, rule);
+    for (const key of removed) replace(key, undefined, noObjects);
+    for (const [rule, objects] of rendered) replace(rule.key, rule, objects);
     for (const [element, by] of counts) {
       const before = this.#shared.get(element) ?? 0;
       const after = before + by;
       if (after === 0) this.#shared.delete(element);
       else this.#shared.set(element, after);
-      if (before === 0 && after > 0) lines.added.push(`add element ${element} }`);
-      if (before > 0 && after === 0) lines.removed.push(`delete element ${element} }`);
+      if (before === 0 && after > 0) lines.added.push(cmd`add element ${element} }`);
+      if (before > 0 && after === 0) lines.removed.push(cmd`delete element ${element} }`);
     }
     this.#abandoned = abandoned;
     return lines.text();

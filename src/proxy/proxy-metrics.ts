@@ -1,5 +1,6 @@
 import { exponentialBounds, Metrics, type Histogram } from '../base/metrics.ts';
 import { addProcessMetrics, type ProcessFacts } from '../base/process-metrics.ts';
+import { addContainmentMetrics, noContainment, type Containment } from '../platform/containment.ts';
 
 /** GET /metrics of a proxy that is a process of its own, under kube-proxy's names (pkg/proxy/metrics). */
 export class ProxyMetrics {
@@ -8,8 +9,9 @@ export class ProxyMetrics {
   #lastSeconds: number | undefined;
   #ruleCount = 0;
 
-  constructor(processFacts: () => ProcessFacts) {
+  constructor(processFacts: () => ProcessFacts, containment: Containment = noContainment) {
     addProcessMetrics(this.#metrics, processFacts);
+    addContainmentMetrics(this.#metrics, containment);
     this.#durations = this.#metrics.histogram(
       'kubeproxy_sync_proxy_rules_duration_seconds',
       'Time until a change of Services or endpoints was in force.',

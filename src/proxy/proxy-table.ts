@@ -1,12 +1,17 @@
 import { compareStrings } from '../base/order.ts';
 import type { EndpointSlice, Service, ServicePort } from '../api/types.ts';
 import { groupByService } from '../api/endpoint-slices.ts';
+import { isIpv6, parseIpAddress, parseIpPrefix, parsePort, parseProtocol } from '../linux/command-values.ts';
+import type { IpAddress, IpPrefix, Port, Protocol } from '../linux/command-values.ts';
+import { skipInto } from '../linux/skipped-values.ts';
+import type { Skip, SkippedValue } from '../linux/skipped-values.ts';
+import { withoutConflicts } from './address-conflicts.ts';
 import { selectEndpoints } from './endpoint-selection.ts';
 import type { ProxyPlace } from './endpoint-selection.ts';
 
 export interface ProxyEndpoint {
-  readonly ip: string;
-  readonly port: number;
+  readonly ip: IpAddress;
+  readonly port: Port;
   /** It is on the proxy's own node. */
   readonly isLocal?: true;
 }
@@ -17,9 +22,9 @@ export interface ProxyRule {
   readonly key: string;
   /** `namespace/name`, with `:port` if the port has a name. For people. */
   readonly service: string;
-  readonly clusterIP: string;
-  readonly port: number;
-  readonly protocol: 'TCP' | 'UDP' | 'SCTP';
+  readonly clusterIP: IpAddress;
+  readonly port: Port;
+  readonly protocol: Protocol;
   /** How long a client stays with its endpoint (sessionAffinity ClientIP). */
   readonly affinitySeconds?: number;
   /** In order, without doubles. None: connections are refused. */
@@ -32,11 +37,11 @@ export interface ProxyRule {
 
 /** externalIPs, addresses of a load balancer, and a port of every node. */
 export interface ProxyEntrance {
-  readonly nodePort?: number;
+  readonly nodePort?: Port;
   /** Of the family of the ClusterIP. */
-  readonly ips: readonly string[];
+  readonly ips: readonly IpAddress[];
   /** Those of `ips` that only clients from these blocks may use (loadBalancerSourceRanges). */
-  readonly guarded?: { readonly ips: readonly string[]; readonly sourceRanges: readonly string[] };
+  readonly guarded?: { readonly ips: readonly IpAddress[]; readonly sourceRanges: readonly IpPrefix[] };
   /** For everybody, or with `localEndpoints` for pods and the node itself. */
   readonly endpoints: readonly ProxyEndpoint[];
   /** externalTrafficPolicy Local: clients from outside get these alone, which see the client's own address. */
@@ -55,16 +60,25 @@ export interface ProxyTableChange {
 
 /** The API's default of sessionAffinityConfig.clientIP.timeoutSeconds. */
 const affinitySecondsDefault = 10_800;
+/** The API's limit for the same field. */
+const affinitySecondsMax = 86_400;
 
 /** Rules that were built before, by the service's key: used again while service and slices are the same objects. */
-export type BuiltRules = Map<string, { readonly from: readonly unknown[]; readonly rules: ProxyTable }>;
+export type BuiltRules = Map<
+  string,
+  { readonly from: readonly unknown[]; readonly rules: ProxyTable; readonly skipped: readonly SkippedValue[] }
+>;
 
-/** The table that the services and slices ask for at a place, whatever order they come in. */
+/**
+ * Builds the table of one node, independent of the order of the inputs. Values that cannot be applied are left
+ * out and appended to `skipped`.
+ */
 export function buildProxyTable(
   services: readonly Service[],
   slices: readonly EndpointSlice[],
   place: ProxyPlace = { nodeName: '' },
   built: BuiltRules = new Map(),
+  skipped: SkippedValue[] = [],
 ): ProxyTable {
   const slicesByService = groupByService(slices);
   const rules = new Map<string, ProxyRule>();
@@ -75,29 +89,36 @@ export function buildProxyTable(
     const from = [service, place.zone, ...own];
     let entry = built.get(name);
     if (entry?.from.length !== from.length || !entry.from.every((each, i) => each === from[i])) {
-      entry = { from, rules: rulesOf(service, name, own, place) };
+      const found: SkippedValue[] = [];
+      const skip = skipInto(found, `Service ${name}`);
+      entry = { from, rules: rulesOf(service, name, own, place, skip), skipped: found };
       built.set(name, entry);
     }
     names.add(name);
+    for (const value of entry.skipped) skipped.push(value);
     for (const rule of entry.rules) {
       // Two services never have one address; while a list is older than another it may look so.
       if (!rules.has(rule.key)) rules.set(rule.key, rule);
     }
   }
   for (const name of built.keys()) if (!names.has(name)) built.delete(name);
-  return [...rules.values()].toSorted((a, b) => compareStrings(a.key, b.key));
+  return withoutConflicts([...rules.values()], skipped).toSorted((a, b) => compareStrings(a.key, b.key));
 }
 
-/** What turns `before` into `after`. */
-export function diffProxyTables(before: ProxyTable, after: ProxyTable): ProxyTableChange {
+/** The change that turns `before` into `after`. It includes `uncertainKeys` even if their rules are equal. */
+export function diffProxyTables(
+  before: ProxyTable,
+  after: ProxyTable,
+  uncertainKeys: ReadonlySet<string> = new Set(),
+): ProxyTableChange {
   const known = new Map(before.map((rule) => [rule.key, rule]));
   const wanted = new Set(after.map((rule) => rule.key));
   return {
     set: after.filter((rule) => {
       const old = known.get(rule.key);
-      return old !== rule && JSON.stringify(old) !== JSON.stringify(rule);
+      return uncertainKeys.has(rule.key) || (old !== rule && JSON.stringify(old) !== JSON.stringify(rule));
     }),
-    removed: before.filter((rule) => !wanted.has(rule.key)).map((rule) => rule.key),
+    removed: [...new Set([...known.keys(), ...uncertainKeys])].filter((key) => !wanted.has(key)),
   };
 }
 
@@ -106,76 +127,92 @@ function rulesOf(
   name: string,
   slices: readonly EndpointSlice[],
   place: ProxyPlace,
+  skip: Skip,
 ): ProxyTable {
   const { clusterIP = '', type, ports = [] } = service.spec;
   if (type === 'ExternalName' || clusterIP === '' || clusterIP === 'None') return [];
   const { clusterIPs = [clusterIP] } = service.spec;
-  return clusterIPs.flatMap((ip) => {
-    const ofFamily = slices.filter(({ addressType }) => addressType === (isV6(ip) ? 'IPv6' : 'IPv4'));
-    return ports.map((port) => ruleOf(service, name, ip, port, ofFamily, place));
+  return parseAddresses('clusterIPs', clusterIPs, skip).flatMap((ip) => {
+    const ofFamily = slices.filter(({ addressType }) => addressType === (isIpv6(ip) ? 'IPv6' : 'IPv4'));
+    return ports.flatMap((port) => ruleOf(service, name, ip, port, ofFamily, place, skip) ?? []);
   });
 }
 
 function ruleOf(
   service: Service,
   name: string,
-  clusterIP: string,
-  port: ServicePort,
+  clusterIP: IpAddress,
+  servicePort: ServicePort,
   slices: readonly EndpointSlice[],
   place: ProxyPlace,
-): ProxyRule {
-  const protocol = port.protocol ?? 'TCP';
-  const portName = port.name ?? '';
-  const { sessionAffinity, sessionAffinityConfig, internalTrafficPolicy } = service.spec;
-  const { cluster, local } = selectEndpoints(portName, protocol, slices, place);
+  skip: Skip,
+): ProxyRule | undefined {
+  const protocol = parseProtocol(servicePort.protocol ?? 'TCP');
+  if (protocol === undefined) return skip('protocol', servicePort.protocol, 'not TCP, UDP or SCTP');
+  const port = parsePort(servicePort.port);
+  if (port === undefined) return skip('port', servicePort.port, 'not a port');
+  const portName = servicePort.name ?? '';
+  const { sessionAffinity, internalTrafficPolicy } = service.spec;
+  const { cluster, local } = selectEndpoints(portName, protocol, slices, place, skip);
   const endpoints = internalTrafficPolicy === 'Local' ? local : cluster;
-  const entrance = entranceOf(service, clusterIP, port, { cluster, local });
+  const entrance = entranceOf(service, clusterIP, servicePort, { cluster, local }, skip);
   return {
-    key: `${clusterIP}:${port.port}/${protocol}`,
+    key: `${clusterIP}:${port}/${protocol}`,
     service: portName === '' ? name : `${name}:${portName}`,
     clusterIP,
-    port: port.port,
+    port,
     protocol,
-    ...(sessionAffinity === 'ClientIP' && {
-      affinitySeconds: sessionAffinityConfig?.clientIP?.timeoutSeconds ?? affinitySecondsDefault,
-    }),
+    ...(sessionAffinity === 'ClientIP' && { affinitySeconds: affinitySecondsOf(service, skip) }),
     endpoints,
     ...(endpoints.length === 0 && cluster.length > 0 && { isElsewhere: true }),
     ...(entrance !== undefined && { entrance }),
   };
 }
 
+function affinitySecondsOf({ spec }: Service, skip: Skip): number {
+  const seconds = spec.sessionAffinityConfig?.clientIP?.timeoutSeconds ?? affinitySecondsDefault;
+  if (Number.isInteger(seconds) && seconds > 0 && seconds <= affinitySecondsMax) return seconds;
+  skip('timeoutSeconds', seconds, `not between 1 and ${affinitySecondsMax}`);
+  return affinitySecondsDefault;
+}
+
 function entranceOf(
   { spec, status }: Service,
-  clusterIP: string,
-  { nodePort = 0 }: ServicePort,
+  clusterIP: IpAddress,
+  { nodePort: number = 0 }: ServicePort,
   { cluster, local }: ReturnType<typeof selectEndpoints>,
+  skip: Skip,
 ): ProxyEntrance | undefined {
   const { externalIPs = [], loadBalancerSourceRanges = [], externalTrafficPolicy } = spec;
-  const isOfFamily = (text: string): boolean => isV6(text) === isV6(clusterIP);
+  const isOfFamily = (address: IpAddress | IpPrefix): boolean => isIpv6(address) === isIpv6(clusterIP);
   // Traffic to a balancer of the mode Proxy goes through the balancer.
-  const balancers = (spec.type === 'LoadBalancer' ? (status?.loadBalancer?.ingress ?? []) : [])
-    .flatMap(({ ip, ipMode }) => (ip === undefined || ipMode === 'Proxy' ? [] : [ip]))
+  const ingress = (spec.type === 'LoadBalancer' ? (status?.loadBalancer?.ingress ?? []) : []).flatMap(
+    ({ ip, ipMode }) => (ip === undefined || ipMode === 'Proxy' ? [] : [ip]),
+  );
+  const balancers = parseAddresses('loadBalancer.ingress', ingress, skip).filter(isOfFamily);
+  const ips = [
+    ...new Set([...parseAddresses('externalIPs', externalIPs, skip).filter(isOfFamily), ...balancers]),
+  ];
+  const nodePort = number === 0 ? undefined : (parsePort(number) ?? skip('nodePort', number, 'not a port'));
+  if (nodePort === undefined && ips.length === 0) return undefined;
+  // A skipped range admits no client, so the load balancer stays closed even if every range is invalid.
+  const sourceRanges = loadBalancerSourceRanges
+    .flatMap(
+      (range) => parseIpPrefix(range.trim()) ?? skip('loadBalancerSourceRanges', range, 'not a CIDR') ?? [],
+    )
     .filter(isOfFamily);
-  const ips = [...new Set([...externalIPs.filter(isOfFamily), ...balancers])];
-  if (nodePort === 0 && ips.length === 0) return undefined;
   return {
-    ...(nodePort !== 0 && { nodePort }),
+    ...(nodePort !== undefined && { nodePort }),
     ips,
     ...(loadBalancerSourceRanges.length > 0 &&
-      balancers.length > 0 && {
-        guarded: {
-          ips: balancers,
-          sourceRanges: loadBalancerSourceRanges.map((range) => range.trim()).filter(isOfFamily),
-        },
-      }),
+      balancers.length > 0 && { guarded: { ips: balancers, sourceRanges } }),
     endpoints: cluster,
     ...(externalTrafficPolicy === 'Local' && { localEndpoints: local }),
   };
 }
 
-function isV6(address: string): boolean {
-  return address.includes(':');
+function parseAddresses(field: string, texts: readonly string[], skip: Skip): readonly IpAddress[] {
+  return texts.flatMap((text) => parseIpAddress(text) ?? skip(field, text, 'not an IP address') ?? []);
 }
 
 function byName(a: Service, b: Service): number {

@@ -1,7 +1,6 @@
 import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
-import type { ProxyEndpoint } from './proxy-table.ts';
 
 /** What a client may send before its endpoint is found; more breaks the connection. */
 const earlyBytesMax = 1024 * 1024;
@@ -40,10 +39,10 @@ export class Relay {
   }
 
   /** Connects to an endpoint, trying them in the given order. Returns the one that answered. */
-  async connect(
-    endpoints: readonly ProxyEndpoint[],
+  async connect<Endpoint extends { readonly ip: string; readonly port: number }>(
+    endpoints: readonly Endpoint[],
     connectTimeoutMillis: number,
-  ): Promise<ProxyEndpoint | undefined> {
+  ): Promise<Endpoint | undefined> {
     this.#client.pause();
     for (const endpoint of endpoints) {
       if (this.#closed) return undefined;

@@ -11,6 +11,7 @@
  *   X3  The backend is told differences, one call at a time, in order.
  *   X4  A service without endpoints refuses at once; it never hangs.
  *   X5  An API that does not answer leaves the last table in force.
+ *   X6  An invalid value affects only its own Service, and a sync that throws is retried.
  */
 
 import type { ApiClient } from '../client/api-client.ts';
@@ -18,15 +19,19 @@ import type { ResourceEventHandler } from '../client/informer.ts';
 import { endpointSlices, nodes, services } from '../client/resources.ts';
 import { createInformer } from '../client/shared-informer.ts';
 import type { ApiObject } from '../api/types.ts';
+import { SkippedValueLog } from '../linux/skipped-values.ts';
+import type { SkippedValue } from '../linux/skipped-values.ts';
 import type { Platform } from '../platform/platform.ts';
 import { HealthCheckServers, healthChecksOf } from './health-checks.ts';
 import type { ProxyMetrics } from './proxy-metrics.ts';
 import type { ProxyBackend } from './proxy-backend.ts';
 import { buildProxyTable, diffProxyTables } from './proxy-table.ts';
-import type { BuiltRules, ProxyTable } from './proxy-table.ts';
+import type { BuiltRules, ProxyTable, ProxyTableChange } from './proxy-table.ts';
 
 /** Of nodes. */
 const zoneLabel = 'topology.kubernetes.io/zone';
+/** The delay before a sync that threw is retried. */
+const retryMillis = 5_000;
 
 export interface ServiceProxyOptions {
   readonly client: ApiClient;
@@ -45,6 +50,8 @@ export class ServiceProxy {
   readonly #platform: Platform;
   readonly #options: ServiceProxyOptions;
   #table: ProxyTable = [];
+  /** Keys of a change that threw. The backend may have applied any part of it, so they are sent again. */
+  #uncertainKeys: ReadonlySet<string> = new Set();
   #dirty = true;
   #behindSinceMillis: number | undefined;
   #wake = (): void => {};
@@ -94,13 +101,23 @@ export class ServiceProxy {
     const healthChecks =
       healthCheckHost === undefined ? undefined : new HealthCheckServers(this.#platform, healthCheckHost);
     const built: BuiltRules = new Map();
+    const skippedLog = new SkippedValueLog(this.#platform.logger);
     const sync = async (): Promise<void> => {
       if (!(await serviceInformer.waitForSync(ended.signal))) return;
       if (!(await sliceInformer.waitForSync(ended.signal))) return;
       await this.#syncLoop(ended.signal, async () => {
         const [known, slices, zone] = [serviceInformer.lister.list(), sliceInformer.lister.list(), zoneOf()];
         await healthChecks?.apply(healthChecksOf(known, slices, nodeName));
-        return buildProxyTable(known, slices, { nodeName, ...(zone !== undefined && { zone }) }, built);
+        const skipped: SkippedValue[] = [];
+        const table = buildProxyTable(
+          known,
+          slices,
+          { nodeName, ...(zone !== undefined && { zone }) },
+          built,
+          skipped,
+        );
+        skippedLog.update(skipped);
+        return table;
       });
     };
     const tasks = [serviceInformer.run(ended.signal), sliceInformer.run(ended.signal), sync()];
@@ -118,11 +135,8 @@ export class ServiceProxy {
   }
 
   async #syncLoop(signal: AbortSignal, desired: () => Promise<ProxyTable>): Promise<void> {
-    const { backend, minSyncMillis = 100, nodeName, metrics } = this.#options;
-    const { clock } = this.#platform;
-    const settled = (): void => {
-      if (!this.#dirty) this.#behindSinceMillis = undefined;
-    };
+    const { minSyncMillis = 100 } = this.#options;
+    const { clock, containment } = this.#platform;
     while (!signal.aborted) {
       if (!this.#dirty) {
         await new Promise<void>((resolve) => {
@@ -131,23 +145,33 @@ export class ServiceProxy {
         if (!(await clock.sleep(minSyncMillis, signal))) return;
       }
       this.#dirty = false;
-      const startMillis = clock.monotonicMillis();
-      const table = await desired();
-      const change = diffProxyTables(this.#table, table);
-      if (change.set.length === 0 && change.removed.length === 0) {
-        settled();
-        continue;
+      try {
+        const startMillis = clock.monotonicMillis();
+        const table = await desired();
+        const change = diffProxyTables(this.#table, table, this.#uncertainKeys);
+        if (change.set.length > 0 || change.removed.length > 0) await this.#apply(table, change, startMillis);
+        if (!this.#dirty) this.#behindSinceMillis = undefined;
+      } catch (error) {
+        containment.contain('background-task', error, { task: 'service-proxy', retryMillis });
+        this.#dirty = true;
+        await clock.sleep(retryMillis, signal);
       }
-      await backend.apply(change);
-      this.#table = table;
-      settled();
-      metrics?.applied(table.length, clock.monotonicMillis() - startMillis, clock.wallMillis());
-      this.#platform.logger.debug('proxy table applied', {
-        node: nodeName,
-        rules: table.length,
-        set: change.set.length,
-        removed: change.removed.length,
-      });
     }
+  }
+
+  async #apply(table: ProxyTable, change: ProxyTableChange, startMillis: number): Promise<void> {
+    const { backend, nodeName, metrics } = this.#options;
+    const { clock, logger } = this.#platform;
+    this.#uncertainKeys = new Set([...change.removed, ...change.set.map(({ key }) => key)]);
+    await backend.apply(change);
+    this.#uncertainKeys = new Set();
+    this.#table = table;
+    metrics?.applied(table.length, clock.monotonicMillis() - startMillis, clock.wallMillis());
+    logger.debug('proxy table applied', {
+      node: nodeName,
+      rules: table.length,
+      set: change.set.length,
+      removed: change.removed.length,
+    });
   }
 }

@@ -1,3 +1,6 @@
+import { cmd } from '../linux/command-text.ts';
+import type { CommandValue } from '../linux/command-text.ts';
+import type { IpAddress } from '../linux/command-values.ts';
 import type { ProxyRule } from './proxy-table.ts';
 
 /** More are not looked for one by one: all that was ever led to an endpoint is forgotten. */
@@ -9,19 +12,19 @@ const searchesMax = 32;
  */
 export function staleUdpFlows(
   changes: readonly { readonly before: ProxyRule | undefined; readonly after: ProxyRule | undefined }[],
-): readonly (readonly string[])[] {
+): readonly (readonly CommandValue[])[] {
   const searches = changes.flatMap(({ before, after }) => {
     if (before?.protocol !== 'UDP') return [];
     const left = new Set(targetsOf(after));
     const gone = targetsOf(before).filter((ip) => !left.has(ip));
     const isNewlyServed = targetsOf(before).length === 0 && left.size > 0;
     return [
-      ...entrancesOf(before).flatMap((entrance) => gone.map((ip) => [...entrance, '--reply-src', ip])),
+      ...entrancesOf(before).flatMap((entrance) => gone.map((ip) => [...entrance, cmd`--reply-src`, ip])),
       ...(isNewlyServed ? entrancesOf(before) : []),
     ];
   });
   const early = changes.flatMap(({ before, after }) => earlyFlows(before, after));
-  return [...(searches.length > searchesMax ? [['--dst-nat']] : searches), ...early];
+  return [...(searches.length > searchesMax ? [[cmd`--dst-nat`]] : searches), ...early];
 }
 
 /**
@@ -31,25 +34,25 @@ export function staleUdpFlows(
 function earlyFlows(
   before: ProxyRule | undefined,
   after: ProxyRule | undefined,
-): readonly (readonly string[])[] {
+): readonly (readonly CommandValue[])[] {
   if (after?.protocol !== 'UDP') return [];
   const { nodePort, ips = [] } = after.entrance ?? {};
   const flows = ips
     .filter((ip) => before?.entrance?.ips.includes(ip) !== true)
-    .map((ip) => ['--orig-dst', ip, '--orig-port-dst', String(after.port), '--reply-src', ip]);
+    .map((ip) => [cmd`--orig-dst`, ip, cmd`--orig-port-dst`, cmd`${after.port}`, cmd`--reply-src`, ip]);
   if (nodePort === undefined || nodePort === before?.entrance?.nodePort) return flows;
-  return [...flows, ['--orig-port-dst', String(nodePort), '--reply-port-src', String(nodePort)]];
+  return [...flows, [cmd`--orig-port-dst`, cmd`${nodePort}`, cmd`--reply-port-src`, cmd`${nodePort}`]];
 }
 
-function targetsOf(rule: ProxyRule | undefined): readonly string[] {
+function targetsOf(rule: ProxyRule | undefined): readonly IpAddress[] {
   const { endpoints = [], entrance } = rule ?? {};
   return [...new Set([...endpoints, ...(entrance?.endpoints ?? [])].map(({ ip }) => ip))];
 }
 
-function entrancesOf({ clusterIP, port, entrance }: ProxyRule): readonly (readonly string[])[] {
+function entrancesOf({ clusterIP, port, entrance }: ProxyRule): readonly (readonly CommandValue[])[] {
   const { nodePort, ips = [] } = entrance ?? {};
   return [
-    ...[clusterIP, ...ips].map((ip) => ['--orig-dst', ip, '--orig-port-dst', String(port)]),
-    ...(nodePort === undefined ? [] : [['--orig-port-dst', String(nodePort)]]),
+    ...[clusterIP, ...ips].map((ip) => [cmd`--orig-dst`, ip, cmd`--orig-port-dst`, cmd`${port}`]),
+    ...(nodePort === undefined ? [] : [[cmd`--orig-port-dst`, cmd`${nodePort}`]]),
   ];
 }

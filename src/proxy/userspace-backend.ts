@@ -148,7 +148,7 @@ class ServicePortal {
         retryMillis: bindRetryMillis,
       });
       if (this.#closed) return;
-      this.#retry = this.#platform.clock.setTimer(bindRetryMillis, () => void this.open());
+      this.#retry = this.#platform.clock.setTimer(bindRetryMillis, () => this.#runDetached(this.open()));
     }
   }
 
@@ -168,7 +168,7 @@ class ServicePortal {
         ? this.#chooser.choose(client.remoteHost, nowMillis, connectAttemptsMax)
         : [];
     this.#relays.add(relay);
-    void this.#relay(relay, client, endpoints);
+    this.#runDetached(this.#relay(relay, client, endpoints), () => relay.destroy());
     const { clientEvents } = relay;
     return {
       ...clientEvents,
@@ -177,6 +177,15 @@ class ServicePortal {
         clientEvents.closed(error);
       },
     };
+  }
+
+  /** An exception in work that no caller awaits must not end the agent. */
+  #runDetached(work: Promise<void>, cleanUp = (): void => {}): void {
+    work.catch((error: unknown) => {
+      cleanUp();
+      const { service } = this.#chooser.rule;
+      this.#platform.containment.contain('background-task', error, { task: 'userspace-proxy', service });
+    });
   }
 
   async #relay(relay: Relay, client: ByteStream, endpoints: readonly ProxyEndpoint[]): Promise<void> {

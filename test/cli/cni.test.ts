@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 
+import { runCniPlugin } from '../../src/kubelet/network/cni-plugin.ts';
 import { hostsCanBeMade, TestHosts } from '../linux/test-hosts.ts';
 import { ask } from '../linux/traffic.ts';
 
@@ -54,6 +55,12 @@ it.skipIf(!isBuilt || !hostsCanBeMade('the CNI plugin'))(
     await machines.serve(`/run/netns/${machines.prefix}-one`, 80, 'one');
     expect(await ask(host, added.ips[0]!.address.split('/')[0]!, 80)).toBe('one 10.244.1.1');
     expect(await ask(host, machines.addressOf(0), 8088)).toMatch(/^one /);
+    const sysctl = [
+      `--net=/run/netns/${machines.prefix}-one`,
+      'cat',
+      '/proc/sys/net/ipv4/ip_unprivileged_port_start',
+    ];
+    expect(spawnSync('nsenter', sysctl, { encoding: 'utf8' }).stdout).toBe('0\n');
     expect(call(plugin!, 'CHECK', 'one')).toEqual({ status: 0 });
     expect(call(plugin!, 'CHECK', 'two')).toMatchObject({ status: 1, code: 3 });
     expect(call(plugin!, 'DEL', 'one')).toEqual({ status: 0 });
@@ -61,3 +68,23 @@ it.skipIf(!isBuilt || !hostsCanBeMade('the CNI plugin'))(
     expect(call(plugin!, 'VERSION', '')).toMatchObject({ status: 0, cniVersion: '1.0.0' });
   },
 );
+
+it.each([
+  [{ CNI_CONTAINERID: 'a" up' }, {}, 4, 'CNI_CONTAINERID'],
+  [{ CNI_NETNS: '/run/netns/a\nsecond line' }, {}, 4, 'CNI_NETNS'],
+  [{ CNI_IFNAME: 'eth0 up' }, {}, 4, 'CNI_IFNAME'],
+  [{}, { bridge: 'br0; x' }, 7, 'bridge'],
+  [{}, { podCidrs: ['10.244.1.0/24\n'] }, 7, 'podCidrs'],
+  [{}, { podCidrs: ['10.244.1.0/31'] }, 7, 'podCidrs'],
+])('rejects %j %j before it runs a command', async (variables, config, code, name) => {
+  const { exitCode, output } = await runCniPlugin(
+    { processes: { spawn: () => expect.unreachable() } },
+    { CNI_COMMAND: 'ADD', CNI_CONTAINERID: 'a', CNI_NETNS: '/run/netns/a', ...variables },
+    JSON.stringify({ podCidrs: ['10.244.1.0/24'], ...config }),
+  );
+  expect({ exitCode, ...JSON.parse(output) }).toMatchObject({
+    exitCode: 1,
+    code,
+    msg: expect.stringContaining(`invalid ${name}`),
+  });
+});

@@ -2,7 +2,7 @@ import { Resolver } from 'node:dns/promises';
 import { connect } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import type { EndpointSlice, Service } from '../../src/api/types.ts';
 import { ObjectStore } from '../../src/client/object-store.ts';
@@ -125,5 +125,70 @@ describe('the cluster’s names', () => {
     isReady = false;
     await expect(resolver.resolve4(`nobody.${zone}`)).rejects.toMatchObject({ code: 'ESERVFAIL' });
     isReady = true;
+  });
+});
+
+describe('a DNS server', () => {
+  const serverName = 'kube-dns.kube-system.svc.cluster.local';
+
+  async function open(zone, { upstream = [], containment } = {}) {
+    const platform = createOsPlatform({ hostname: 'dns', logger: silent });
+    const server = await DnsServer.open(
+      { ...platform, containment: containment ?? platform.containment },
+      {
+        listen: { host: '127.0.0.1', port: 0 },
+        datagrams: new OsDatagrams(),
+        zone,
+        isReady: () => true,
+        upstream,
+      },
+    );
+    onTestFinished(() => server.close());
+    const resolver = new Resolver({ timeout: 10_000, tries: 1 });
+    resolver.setServers([`127.0.0.1:${server.address.port}`]);
+    return { resolver, address: server.address };
+  }
+
+  function zoneWith(services = new ObjectStore()) {
+    return new ClusterZone({
+      domain: 'cluster.local',
+      services,
+      slices: new ObjectStore(),
+      serverAddress: '10.244.1.1',
+    });
+  }
+
+  it('resolves kube-dns to itself unless a Service has that name', async () => {
+    const services = new ObjectStore();
+    const { resolver } = await open(zoneWith(services));
+    expect(await resolver.resolve4(serverName)).toEqual(['10.244.1.1']);
+    await expect(resolver.resolve4('kube-dns.default.svc.cluster.local')).rejects.toMatchObject({
+      code: 'ENOTFOUND',
+    });
+    services.set('kube-system/kube-dns', serviceOf({ clusterIP: '10.96.0.10' }, 'kube-dns'));
+    expect(await resolver.resolve4(serverName)).toEqual(['10.96.0.10']);
+  });
+
+  it('reaches an IPv4 upstream server that follows an IPv6 one', async () => {
+    const { address } = await open(zoneWith());
+    const upstream = [{ host: '::1', port: address.port }, address];
+    const { resolver } = await open({ answer: () => undefined }, { upstream });
+    expect(await resolver.resolve4(serverName)).toEqual(['10.244.1.1']);
+  });
+
+  it('responds with SERVFAIL to a query that throws, and keeps serving', async () => {
+    const zone = zoneWith();
+    const answer = (name, type) => {
+      if (name.startsWith('bug.')) throw new TypeError('injected');
+      return zone.answer(name, type);
+    };
+    const contained = [];
+    const { resolver } = await open(
+      { answer },
+      { containment: { contain: (_, error) => contained.push(error.message) } },
+    );
+    await expect(resolver.resolve4('bug.cluster.local')).rejects.toMatchObject({ code: 'ESERVFAIL' });
+    expect(await resolver.resolve4(serverName)).toEqual(['10.244.1.1']);
+    expect(new Set(contained)).toEqual(new Set(['injected']));
   });
 });

@@ -9,9 +9,9 @@ import { drydock } from '../e2e/live-cluster.ts';
 export class TestCluster extends HostedCluster {
   readonly #doors = new Map<TestHost, number>();
 
-  /** `first` will found it. */
-  constructor(first: TestHost) {
-    super({ first, drydock: [process.execPath, drydock] });
+  /** `first` bootstraps the cluster. `program` defaults to this checkout's build. */
+  constructor(first: TestHost, program: readonly string[] = [process.execPath, drydock]) {
+    super({ first, drydock: program });
   }
 
   /** Starts the first server, or one more; resolves when it serves. Again on a host where it was: starts it as after a reboot. */

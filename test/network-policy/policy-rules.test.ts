@@ -89,6 +89,33 @@ describe('NetworkPolicies as nftables', () => {
     expect(chains['ingress/default/p/0']).toEqual(ports.map(({ port }) => `tcp dport ${port} accept`));
   });
 
+  it('skip invalid values without allowing more than they specify', () => {
+    const ingress = [
+      { from: [{ ipBlock: { cidr: '192.0.2.0/24 accept' } }] },
+      { from: [{ ipBlock: { cidr: '192.0.2.0/24', except: ['fd00::/64'] } }] },
+      { ports: [{ port: 70_000 }, { port: 90, endPort: 80 }, { protocol: 'ICMP' }] },
+      { from: [{ podSelector: {} }], ports: [{ port: 80 }] },
+    ];
+    const world = {
+      policies: [policyOf({ podSelector: web, ingress }, 'two words')],
+      pods: [...pods, podOf('odd', '10.0.0.4\nsecond line', { app: 'web' })],
+      namespaces,
+    };
+    const skipped = [];
+    expect(Object.fromEntries(policyObjects(world, 'node-1', skipped).chains)).toEqual({
+      'ip network-policy ingress/u': ['ip saddr { 10.0.0.1, 10.0.0.2 } tcp dport 80 accept'],
+      'ip network-policy ingress-of/10.0.0.1': ['jump ingress/u', 'drop'],
+    });
+    expect(skipped.map(({ field }) => field)).toEqual([
+      'podIPs',
+      'ipBlock.cidr',
+      'ipBlock.except',
+      'port',
+      'port',
+      'protocol',
+    ]);
+  });
+
   it('may have more rules than a function takes arguments', () => {
     const chains = new Map([['a', Array.from({ length: 130_000 }, () => 'accept')]]);
     expect(new ScriptLines().change(noObjects, { ...noObjects, chains })).toEqual([]);

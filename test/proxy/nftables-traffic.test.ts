@@ -97,6 +97,42 @@ describe.skipIf(!hostsCanBeMade('Services through nftables'))('Services through 
     expect(new Set(answers)).toEqual(new Set([`near ${client.ips[0]}`, `far ${client.ips[0]}`]));
   });
 
+  it('skips invalid and conflicting values, and applies the rest', async () => {
+    const external = '192.0.2.9';
+    const services = [
+      serviceOf({ clusterIP: vip, externalIPs: [external, '192.0.2.10\nsecond line'] }),
+      serviceOf(
+        { clusterIP: '10.96.0.11', externalIPs: [external, vip], ports: [{ port: 80 }, { port: 0 }] },
+        'x',
+      ),
+      serviceOf({ clusterIP: '10.96.0.12 }' }, 'y'),
+    ];
+    const slices = [
+      sliceOf([near.ips[0], 'fd00::1', 'example.org']),
+      sliceOf([far.ips[0]], [{ port: 70_000 }]),
+      sliceOf([far.ips[0]], undefined, 'x'),
+    ];
+    const skipped = [];
+    const table = buildProxyTable(services, slices, { nodeName: 'h1' }, new Map(), skipped);
+    await backends[0].apply(diffProxyTables(tables[0], table));
+    tables[0] = table;
+    expect(new Set(skipped.map(({ value }) => value))).toEqual(
+      new Set([
+        '192.0.2.10\nsecond line',
+        'fd00::1',
+        'example.org',
+        70_000,
+        0,
+        '10.96.0.12 }',
+        external,
+        vip,
+      ]),
+    );
+    expect(await fromPod(vip, 80)).toEqual([expect.stringMatching(/^near /)]);
+    expect(await fromPod(external, 80)).toEqual([expect.stringMatching(/^near /)]);
+    expect(await fromPod('10.96.0.11', 80)).toEqual([expect.stringMatching(/^far /)]);
+  });
+
   it('leads a pod to itself, and the node to pods', async () => {
     await show(serviceOf({ clusterIP: vip }), [near]);
     expect(await ask(near.namespacePath!, vip, 80)).toBe('near 10.244.1.1');

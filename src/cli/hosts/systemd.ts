@@ -34,9 +34,9 @@ export function writeUnit(
 }
 
 /** Pods are processes of the agent's group: a stop of the agent alone leaves them to it. */
-function unitOf(command: 'server' | 'agent', directory: string, flags: readonly string[]): string {
+export function unitOf(command: 'server' | 'agent', directory: string, flags: readonly string[]): string {
   const quoted = [process.execPath, scriptPath('drydock'), command, '--data-dir', directory, ...flags].map(
-    (word) => `"${word}"`,
+    (word, i) => quoteUnitWord(word, i === 0),
   );
   return `[Unit]
 Description=drydock ${command}
@@ -56,4 +56,25 @@ OOMScoreAdjust=-999
 [Install]
 WantedBy=multi-user.target
 `;
+}
+
+/**
+ * Quotes one word of `ExecStart=` so that systemd passes it on unchanged (systemd.service(5), "Command lines").
+ * systemd expands `$` in arguments but not in the path of the program.
+ *
+ * @throws CliError for a control character, because a line break would start another directive
+ */
+function quoteUnitWord(word: string, isProgram: boolean): string {
+  if (/\p{Cc}/u.test(word)) {
+    throw new CliError(
+      `cannot write ${JSON.stringify(word)} to a systemd unit: it contains a control character`,
+    );
+  }
+  if (isProgram && /["'\\]/.test(word)) {
+    throw new CliError(
+      `systemd does not run ${JSON.stringify(word)}: install Node.js at a path without quotes or backslashes`,
+    );
+  }
+  const escaped = word.replaceAll(/["\\]/g, '\\$&').replaceAll(isProgram ? /%/g : /[%$]/g, '$&$&');
+  return `"${escaped}"`;
 }

@@ -1,39 +1,50 @@
-import { assert, must } from '../../base/assert.ts';
-import { ipOf, ipText } from '../../api/ip.ts';
+import { ipOf, ipText, legacyCidrProblems } from '../../api/ip.ts';
 import type { IpFamily } from '../../api/ip.ts';
+import { assert, must } from '../../base/assert.ts';
+import { parseIpAddress, parseIpPrefix } from '../../linux/command-values.ts';
+import type { IpAddress, IpPrefix } from '../../linux/command-values.ts';
 
 /** Host numbers go into interface names, and no node runs more pods than this. */
 const hostsMax = 65_534;
 
+/** Returns why `cidr` cannot be a node's pod CIDR, or undefined if it can. */
+export function podCidrProblem(cidr: string): string | undefined {
+  const [problem] = legacyCidrProblems(cidr);
+  return problem ?? (hostBitsOf(cidr) < 2 ? 'must have at least four addresses' : undefined);
+}
+
 /** The pods' addresses of one family on one node. The host with number 1 is the node itself. */
 export class AddressBlock {
-  readonly cidr: string;
+  readonly cidr: IpPrefix;
   readonly family: IpFamily;
+  readonly prefixLength: number;
   /** The highest number of a host in it. */
   readonly lastHost: number;
   readonly #base: bigint;
 
   constructor(cidr: string) {
-    const [address = '', length = ''] = cidr.split('/');
-    const { family, value } = must(ipOf(address), () => `not a block of addresses: ${cidr}`);
-    const bits = family === 'IPv4' ? 32 : 128;
-    const hostBits = BigInt(bits - Number(length));
-    assert(hostBits >= 2n, () => `${cidr} has no room for pods: it needs at least four addresses`);
-    assert(value % (1n << hostBits) === 0n, () => `${cidr} has bits set beyond its length`);
-    this.cidr = cidr;
+    const problem = podCidrProblem(cidr);
+    assert(problem === undefined, () => `invalid CIDR ${JSON.stringify(cidr)}: ${problem}`);
+    this.cidr = must(parseIpPrefix(cidr));
+    const [address = '', length = ''] = this.cidr.split('/');
+    const { family, value } = must(ipOf(address));
     this.family = family;
+    this.prefixLength = Number(length);
     this.#base = value;
-    // The last address is that of everybody.
-    const last = (1n << hostBits) - 2n;
-    this.lastHost = last > BigInt(hostsMax) ? hostsMax : Number(last);
+    // The last address is the broadcast address.
+    this.lastHost = Math.min(2 ** hostBitsOf(cidr) - 2, hostsMax);
   }
 
-  /** What pods send to that is not for themselves. */
-  get gateway(): string {
+  /** The node's own address on the bridge, and the pods' default gateway. */
+  get gateway(): IpAddress {
     return this.at(1);
   }
 
-  at(host: number): string {
-    return ipText({ family: this.family, value: this.#base + BigInt(host) });
+  at(host: number): IpAddress {
+    return must(parseIpAddress(ipText({ family: this.family, value: this.#base + BigInt(host) })));
   }
+}
+
+function hostBitsOf(cidr: string): number {
+  return (cidr.includes(':') ? 128 : 32) - Number(cidr.split('/')[1]);
 }

@@ -13,47 +13,54 @@
  *   B4  Everything is said in a form that may be said again.
  */
 
-import { assert } from '../../base/assert.ts';
+import { assert, must } from '../../base/assert.ts';
 import { fnv1a32 } from '../../base/hash.ts';
-import { ProcessError } from '../../platform/errors.ts';
-import { familyOf } from '../../linux/nft-family.ts';
+import { cmd, joinLines, joinScripts, joinValues } from '../../linux/command-text.ts';
+import type { CommandText } from '../../linux/command-text.ts';
+import { parseAbsolutePath, parseMacAddress, parseName } from '../../linux/command-values.ts';
+import type { AbsolutePath, IpAddress, IpPrefix, MacAddress, Name } from '../../linux/command-values.ts';
 import { NetworkCommandError } from '../../linux/network-commands.ts';
 import type { NetworkCommands } from '../../linux/network-commands.ts';
+import { familyOf } from '../../linux/nft-family.ts';
+import { SkippedValueLog, skipInto } from '../../linux/skipped-values.ts';
+import type { SkippedValue } from '../../linux/skipped-values.ts';
+import { ProcessError } from '../../platform/errors.ts';
+import type { Logger } from '../../platform/logger.ts';
 import type { PodAddress, PodNetwork } from '../runtime/pod-network.ts';
 import { RuntimeError } from '../runtime/runtime.ts';
 import type { HostPort } from '../runtime/runtime.ts';
 import { AddressBlock } from './address-block.ts';
-import { bridgeTable, hostPortLines, hostPortRemovals } from './bridge-table.ts';
+import { bridgeTable } from './bridge-table.ts';
+import { closeHostPorts, openHostPorts, parseHostPorts } from './host-ports.ts';
+import { replaceRoutes } from './route-table.ts';
+import type { NodeRoute } from './route-table.ts';
 
 /** How often another address is tried when somebody else was faster. */
 const attemptsMax = 16;
 /** Linux gives an interface 15 characters; five are for `-` and the number. */
-const bridgeNameLengthMax = 10;
+export const bridgeNameLengthMax = 10;
 /** Where `ip netns` keeps namespaces. */
 const namespaces = '/run/netns';
 /** At the end of an interface's alias: the pod has ports of the node. */
-const portsSuffix = ' ports';
-/** Routes to other nodes carry this number, so that they can be told from everybody else's. */
-const routeProtocol = '220';
+const portsSuffix = cmd` ports`;
+const defaultBridge = must(parseName('drydock0'));
+const podInterface = must(parseName('eth0'));
 
 export interface BridgeNetworkOptions {
   /** The node's blocks: the main one first, at most one of each family. */
   readonly podCidrs: readonly [string, ...string[]];
   /** Name of the bridge and of its nftables table, and the beginning of its pods' namespaces' names. Default `drydock0`. */
-  readonly bridge?: string;
+  readonly bridge?: Name;
   /** Of the namespace where the bridge is. */
   readonly commands: NetworkCommands;
-}
-
-/** Another node: its pods' blocks and its own address. */
-export interface NodeRoute {
-  readonly podCidr: string;
-  readonly via: string;
+  /** Receives warnings about settings of a pod that were skipped. */
+  readonly logger?: Pick<Logger, 'warn'>;
 }
 
 export class BridgeNetwork implements PodNetwork {
   readonly #commands: NetworkCommands;
-  readonly #bridge: string;
+  readonly #logger: Pick<Logger, 'warn'>;
+  readonly #bridge: Name;
   readonly #blocks: readonly [AddressBlock, ...AddressBlock[]];
   /** Numbers that are being given out now. */
   readonly #pending = new Set<number>();
@@ -71,7 +78,7 @@ export class BridgeNetwork implements PodNetwork {
   }
 
   private constructor(options: BridgeNetworkOptions) {
-    const { podCidrs, bridge = 'drydock0', commands } = options;
+    const { podCidrs, bridge = defaultBridge, commands, logger = { warn() {} } } = options;
     assert(
       bridge.length <= bridgeNameLengthMax,
       `a bridge's name has at most ${bridgeNameLengthMax} characters`,
@@ -80,31 +87,37 @@ export class BridgeNetwork implements PodNetwork {
     this.#blocks = [new AddressBlock(first), ...others.map((cidr) => new AddressBlock(cidr))];
     this.#bridge = bridge;
     this.#commands = commands;
+    this.#logger = logger;
   }
 
-  attach(uid: string, hostPorts: readonly HostPort[]): Promise<PodAddress> {
-    const name = this.#namespaceOf(uid);
-    return asRuntimeError(
+  async attach(uid: string, hostPorts: readonly HostPort[]): Promise<PodAddress> {
+    const id = parseName(uid);
+    if (id === undefined) {
+      throw new RuntimeError(
+        'StartFailed',
+        `pod UID ${JSON.stringify(uid)} is not a valid network namespace name`,
+      );
+    }
+    const name = this.#namespaceOf(id);
+    const path = must(parseAbsolutePath(`${namespaces}/${name}`));
+    return await asRuntimeError(
       `pod ${uid} gets no network`,
-      this.#plug(uid, `${namespaces}/${name}`, 'eth0', hostPorts, [`netns add ${name}`]),
+      this.#plug(id, path, podInterface, hostPorts, name),
     );
   }
 
-  /** The same with a namespace that somebody else has made, as CNI wants it. */
+  /** Like `attach`, for a namespace that the container runtime created, as in CNI. */
   async plug(
-    uid: string,
-    namespacePath: string,
-    interfaceName: string,
+    uid: Name,
+    namespacePath: AbsolutePath,
+    interfaceName: Name,
     hostPorts: readonly HostPort[],
   ): Promise<PodAddress> {
-    return await this.#plug(uid, namespacePath, interfaceName, hostPorts, []);
+    return await this.#plug(uid, namespacePath, interfaceName, hostPorts, undefined);
   }
 
   async makeBridgeIfMissing(): Promise<void> {
-    const bridges = await this.#commands.ipJson('link', 'show', 'type', 'bridge');
-    if (!(bridges as readonly { ifname: string }[]).some(({ ifname }) => ifname === this.#bridge)) {
-      await this.#makeBridge();
-    }
+    if ((await this.#findBridge()) === undefined) await this.#makeBridge();
   }
 
   /** Undoes `plug`. The namespace is its maker's. Idempotent. */
@@ -120,11 +133,14 @@ export class BridgeNetwork implements PodNetwork {
 
   async #detach(uid: string): Promise<void> {
     await this.unplug(uid);
-    const name = this.#namespaceOf(uid);
-    const isThere = (await this.#commands.ipJson('netns', 'list')).some(
+    const id = parseName(uid);
+    // `attach` creates no namespace for such a UID.
+    if (id === undefined) return;
+    const name = this.#namespaceOf(id);
+    const isThere = (await this.#commands.ipJson(cmd`netns`, cmd`list`)).some(
       (each) => (each as { name: string }).name === name,
     );
-    if (isThere) await ignoring(/No such file/, this.#commands.ip([`netns delete ${name}`]));
+    if (isThere) await ignoring(/No such file/, this.#commands.ip([cmd`netns delete ${name}`]));
   }
 
   async list(): Promise<ReadonlyMap<string, PodAddress>> {
@@ -132,14 +148,18 @@ export class BridgeNetwork implements PodNetwork {
     return new Map(
       interfaces.map(({ uid, host }) => [
         uid,
-        { ips: this.#ipsOf(host), namespacePath: `${namespaces}/${this.#namespaceOf(uid)}` },
+        { ips: this.#ipsOf(host), namespacePath: `${namespaces}/${this.#bridge}-${uid}` },
       ]),
     );
   }
 
   /** What pods send to that is not for themselves, the main block's first. */
-  get gateways(): readonly string[] {
+  get gateways(): readonly IpAddress[] {
     return this.#blocks.map((block) => block.gateway);
+  }
+
+  get podCidrs(): readonly IpPrefix[] {
+    return this.#blocks.map((block) => block.cidr);
   }
 
   /**
@@ -149,36 +169,16 @@ export class BridgeNetwork implements PodNetwork {
   async setRoutes(routes: readonly NodeRoute[]): Promise<ReadonlyMap<string, string>> {
     const problems = new Map<string, string>();
     for (const block of this.#blocks) {
-      const { table } = familyOf(block.cidr);
-      const family = table === 'ip' ? '-4' : '-6';
-      const wanted = routes.filter(({ podCidr }) => podCidr.includes(':') === (table === 'ip6'));
-      const listed = (await this.#commands.ipJson(
-        family,
-        'route',
-        'list',
-        'proto',
-        routeProtocol,
-      )) as readonly {
-        dst: string;
-        gateway?: string;
-      }[];
-      const present = new Map(listed.map(({ dst, gateway = '' }) => [dst, gateway]));
-      for (const { podCidr, via } of wanted) {
-        if (present.get(podCidr) === via) continue;
-        try {
-          await this.#commands.ip([`route replace ${podCidr} via ${via} proto ${routeProtocol}`]);
-        } catch (error) {
-          if (!(error instanceof NetworkCommandError)) throw error;
-          problems.set(podCidr, error.complaint.trim());
-        }
+      const family = familyOf(block.cidr);
+      const wanted = routes.filter(({ podCidr }) => familyOf(podCidr) === family);
+      for (const [podCidr, problem] of await replaceRoutes(this.#commands, block.family, wanted)) {
+        problems.set(podCidr, problem);
       }
-      const gone = [...present.keys()].filter((cidr) => !wanted.some(({ podCidr }) => podCidr === cidr));
-      if (gone.length > 0) {
-        await this.#commands.ip(gone.map((cidr) => `route delete ${cidr} proto ${routeProtocol}`));
-      }
-      const set = `${table} ${this.#bridge} cluster`;
-      const members = [block.cidr, ...wanted.flatMap(({ podCidr, via }) => [podCidr, via])];
-      await this.#commands.nft(`flush set ${set}\nadd element ${set} { ${members.join(', ')} }\n`);
+      const set = cmd`${family.table} ${this.#bridge} cluster`;
+      const members = joinValues([block.cidr, ...wanted.flatMap(({ podCidr, via }) => [podCidr, via])], ', ');
+      const update = joinLines([cmd`flush set ${set}`, cmd`add element ${set} { ${members} }`]);
+      // Writing the table again restores the protection of the loopback addresses if the ruleset was flushed.
+      await this.#commands.nft(joinScripts([bridgeTable(this.#bridge, block), update]));
     }
     return problems;
   }
@@ -187,39 +187,63 @@ export class BridgeNetwork implements PodNetwork {
   async remove(): Promise<void> {
     for (const uid of (await this.list()).keys()) await this.detach(uid);
     await this.setRoutes([]);
-    await this.#commands.ip([`link delete ${this.#bridge}`]);
+    await this.#commands.ip([cmd`link delete ${this.#bridge}`]);
     await this.#commands.nft(
-      this.#blocks.map((block) => `delete table ${familyOf(block.cidr).table} ${this.#bridge}\n`).join(''),
+      joinLines(this.#blocks.map((block) => cmd`delete table ${familyOf(block.cidr).table} ${this.#bridge}`)),
+    );
+  }
+
+  async #findBridge(): Promise<{ readonly address?: string } | undefined> {
+    const bridges = await this.#commands.ipJson(cmd`link`, cmd`show`, cmd`type`, cmd`bridge`);
+    return (bridges as readonly { ifname: string; address?: string }[]).find(
+      ({ ifname }) => ifname === this.#bridge,
     );
   }
 
   async #makeBridge(): Promise<void> {
     const bridge = this.#bridge;
-    await ignoring(/File exists/, this.#commands.ip([`link add name ${bridge} type bridge`]));
+    // Without an explicit MAC address, a bridge takes the lowest one of its ports, and pods lose their gateway
+    // when that pod leaves. An existing bridge keeps its address, because running pods have it cached.
+    const current = parseMacAddress((await this.#findBridge())?.address);
+    const mac = current === undefined || current === '00:00:00:00:00:00' ? macOf(this.#blocks[0]) : current;
+    await ignoring(
+      /File exists/,
+      this.#commands.ip([cmd`link add name ${bridge} address ${mac} type bridge`]),
+    );
     await this.#commands.ip([
+      cmd`link set ${bridge} address ${mac}`,
       ...this.#blocks.map(
-        ({ cidr, gateway, family }) =>
-          `address replace ${gateway}/${cidr.split('/')[1]} dev ${bridge}${family === 'IPv6' ? ' nodad' : ''}`,
+        ({ gateway, prefixLength, family }) =>
+          cmd`address replace ${gateway}/${prefixLength} dev ${bridge}${family === 'IPv6' ? cmd` nodad` : cmd``}`,
       ),
-      `link set ${bridge} up`,
+      cmd`link set ${bridge} up`,
     ]);
-    await this.#commands.sysctl({
-      'net/ipv4/ip_forward': '1',
-      // Else the node tells pods of a shorter way to their neighbours: past its rules.
-      'net/ipv4/conf/all/send_redirects': '0',
-      [`net/ipv4/conf/${bridge}/send_redirects`]: '0',
-      ...(this.#blocks.some(({ family }) => family === 'IPv6') && { 'net/ipv6/conf/all/forwarding': '1' }),
-    });
-    await this.#commands.nft(this.#blocks.map((block) => bridgeTable(bridge, block)).join(''));
+    const hasIpv6 = this.#blocks.some(({ family }) => family === 'IPv6');
+    await this.#commands.sysctl([
+      [cmd`net/ipv4/ip_forward`, cmd`1`],
+      // Redirects would give pods a direct route to their neighbors, which bypasses the node's rules.
+      [cmd`net/ipv4/conf/all/send_redirects`, cmd`0`],
+      [cmd`net/ipv4/conf/${bridge}/send_redirects`, cmd`0`],
+      ...(hasIpv6 ? [[cmd`net/ipv6/conf/all/forwarding`, cmd`1`] as const] : []),
+    ]);
+    const scripts = this.#blocks.flatMap((block) => [
+      bridgeTable(bridge, block),
+      joinLines([cmd`add element ${familyOf(block.cidr).table} ${bridge} cluster { ${block.cidr} }`]),
+    ]);
+    await this.#commands.nft(joinScripts(scripts));
   }
 
+  /** `ownNamespace` names the namespace to create; it is undefined if the namespace is the caller's. */
   async #plug(
-    uid: string,
-    namespacePath: string,
-    interfaceName: string,
+    uid: Name,
+    namespacePath: AbsolutePath,
+    interfaceName: Name,
     hostPorts: readonly HostPort[],
-    before: readonly string[],
+    ownNamespace: CommandText | undefined,
   ): Promise<PodAddress> {
+    const skipped: SkippedValue[] = [];
+    const ports = parseHostPorts(hostPorts, skipInto(skipped, `Pod sandbox ${uid}`));
+    new SkippedValueLog(this.#logger).update(skipped);
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const interfaces = await this.#interfaces();
       const known = interfaces.find((each) => each.uid === uid);
@@ -227,22 +251,24 @@ export class BridgeNetwork implements PodNetwork {
       this.#pending.add(host);
       try {
         if (known === undefined) {
+          if (ownNamespace !== undefined) await this.#commands.ip([cmd`netns add ${ownNamespace}`]);
+          await this.#setDefaultSysctls(uid, namespacePath);
+          const link = this.#interfaceOf(host);
           await this.#commands.ip([
-            ...before,
-            `link add name ${this.#interfaceOf(host)} type veth peer name ${interfaceName} netns ${namespacePath}`,
-            `link set ${this.#interfaceOf(host)} alias "${uid}${hostPorts.length > 0 ? portsSuffix : ''}" master ${this.#bridge} up`,
+            cmd`link add name ${link} type veth peer name ${interfaceName} netns ${namespacePath}`,
+            cmd`link set ${link} alias "${uid}${ports.length > 0 ? portsSuffix : cmd``}" master ${this.#bridge} up`,
             // With br_netfilter a packet that comes back to its sender does not leave the bridge.
-            `link set ${this.#interfaceOf(host)} type bridge_slave hairpin on`,
+            cmd`link set ${link} type bridge_slave hairpin on`,
           ]);
         }
         await this.#addressPod(namespacePath, interfaceName, host);
-        await this.#openPorts(host, hostPorts);
+        await openHostPorts(this.#commands, { bridge: this.#bridge, blocks: this.#blocks, host }, ports);
         return { ips: this.#ipsOf(host), namespacePath };
       } catch (error) {
         if (!(error instanceof NetworkCommandError)) throw error;
         // Somebody else took the address, or a life that was cut short left half of a pod.
         const isTaken = error.complaint.includes('File exists');
-        if (before.length > 0) await this.#detach(uid);
+        if (ownNamespace !== undefined) await this.#detach(uid);
         if (!isTaken || known !== undefined) throw error;
       } finally {
         this.#pending.delete(host);
@@ -251,52 +277,51 @@ export class BridgeNetwork implements PodNetwork {
     throw new RuntimeError('NoAddress', `pod ${uid} found every address taken ${attemptsMax} times`);
   }
 
-  async #addressPod(namespacePath: string, interfaceName: string, host: number): Promise<void> {
+  /**
+   * Lets every user of a pod bind ports below 1024 and send pings, as containerd 2 does. This runs only before
+   * the pod has an interface, so it never overwrites the pod's own sysctls, which the runtime applies later.
+   */
+  async #setDefaultSysctls(uid: Name, namespacePath: AbsolutePath): Promise<void> {
+    try {
+      await this.#commands.inNamespace(namespacePath).sysctl([
+        [cmd`net/ipv4/ip_unprivileged_port_start`, cmd`0`],
+        // Last, because it fails in a user namespace that does not map all of these groups.
+        [cmd`net/ipv4/ping_group_range`, cmd`0 2147483647`],
+      ]);
+    } catch (error) {
+      if (!(error instanceof NetworkCommandError)) throw error;
+      this.#logger.warn('failed to set default sysctls of pod', { sandbox: uid, problem: error.message });
+    }
+  }
+
+  async #addressPod(namespacePath: AbsolutePath, interfaceName: Name, host: number): Promise<void> {
     await this.#commands.inNamespace(namespacePath).ip([
-      'link set lo up',
-      `link set ${interfaceName} up`,
+      cmd`link set lo up`,
+      cmd`link set ${interfaceName} up`,
       ...this.#blocks.flatMap((block) => {
         const [all, length, noCheck] =
-          block.family === 'IPv4' ? ['0.0.0.0/0', 32, ''] : ['::/0', 128, ' nodad'];
+          block.family === 'IPv4' ? [cmd`0.0.0.0/0`, 32, cmd``] : [cmd`::/0`, 128, cmd` nodad`];
         return [
-          `address replace ${block.at(host)}/${length} dev ${interfaceName}${noCheck}`,
-          `route replace ${block.gateway} dev ${interfaceName} scope link`,
-          `route replace ${all} via ${block.gateway} dev ${interfaceName}`,
+          cmd`address replace ${block.at(host)}/${length} dev ${interfaceName}${noCheck}`,
+          cmd`route replace ${block.gateway} dev ${interfaceName} scope link`,
+          cmd`route replace ${all} via ${block.gateway} dev ${interfaceName}`,
         ];
       }),
     ]);
   }
 
-  async #openPorts(host: number, hostPorts: readonly HostPort[]): Promise<void> {
-    if (hostPorts.length === 0) return;
-    const lines = this.#blocks.flatMap((block) =>
-      hostPortLines(this.#bridge, block, block.at(host), hostPorts),
-    );
-    await this.#commands.nft(`${lines.join('\n')}\n`);
-  }
-
-  async #unplug({ name, host, hasPorts }: BridgePort): Promise<void> {
-    if (hasPorts) {
-      for (const block of this.#blocks) {
-        const { table } = familyOf(block.cidr);
-        const removals: string[] = [];
-        for (const map of ['host-ports', 'host-ip-ports']) {
-          const listed = await this.#commands.run(['nft', '--json', 'list', 'map', table, this.#bridge, map]);
-          removals.push(...hostPortRemovals(this.#bridge, block, block.at(host), listed));
-        }
-        if (removals.length > 0) await this.#commands.nft(`${removals.join('\n')}\n`);
-      }
-    }
-    await ignoring(/Cannot find device/, this.#commands.ip([`link delete ${name}`]));
+  async #unplug({ host, hasPorts }: BridgePort): Promise<void> {
+    if (hasPorts) await closeHostPorts(this.#commands, { bridge: this.#bridge, blocks: this.#blocks, host });
+    await ignoring(/Cannot find device/, this.#commands.ip([cmd`link delete ${this.#interfaceOf(host)}`]));
   }
 
   async #interfaces(): Promise<readonly BridgePort[]> {
-    const links = await this.#commands.ipJson('link', 'show', 'master', this.#bridge);
+    const links = await this.#commands.ipJson(cmd`link`, cmd`show`, cmd`master`, this.#bridge);
     return (links as readonly { ifname: string; ifalias?: string }[]).flatMap(({ ifname, ifalias = '' }) => {
       if (!ifname.startsWith(`${this.#bridge}-`)) return [];
       const hasPorts = ifalias.endsWith(portsSuffix);
       const uid = hasPorts ? ifalias.slice(0, -portsSuffix.length) : ifalias;
-      return [{ name: ifname, host: Number(ifname.slice(this.#bridge.length + 1)), uid, hasPorts }];
+      return [{ host: Number(ifname.slice(this.#bridge.length + 1)), uid, hasPorts }];
     });
   }
 
@@ -317,19 +342,23 @@ export class BridgeNetwork implements PodNetwork {
     return [first.at(host), ...others.map((block) => block.at(host))];
   }
 
-  #interfaceOf(host: number): string {
-    return `${this.#bridge}-${host}`;
+  #interfaceOf(host: number): CommandText {
+    return cmd`${this.#bridge}-${host}`;
   }
 
-  #namespaceOf(uid: string): string {
-    assert(/^[\w.-]+$/.test(uid), () => `a pod's uid names its network namespace: ${uid}`);
-    return `${this.#bridge}-${uid}`;
+  #namespaceOf(uid: Name): CommandText {
+    return cmd`${this.#bridge}-${uid}`;
   }
+}
+
+/** A locally administered address that depends only on the CIDR, so that concurrent CNI calls agree on it. */
+function macOf({ cidr }: AddressBlock): MacAddress {
+  const bytes = (fnv1a32(cidr) >>> 0).toString(16).padStart(8, '0').replaceAll(/../g, ':$&');
+  return must(parseMacAddress(`02:dd${bytes}`));
 }
 
 /** One pod's end at the bridge. */
 interface BridgePort {
-  readonly name: string;
   readonly host: number;
   readonly uid: string;
   readonly hasPorts: boolean;

@@ -1,9 +1,11 @@
+import { parseAbsolutePath, parseName } from '../../linux/command-values.ts';
 import { NetworkCommandError, NetworkCommands } from '../../linux/network-commands.ts';
 import { ProcessError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { RuntimeError } from '../runtime/runtime.ts';
 import type { HostPort } from '../runtime/runtime.ts';
-import { BridgeNetwork } from './bridge-network.ts';
+import { podCidrProblem } from './address-block.ts';
+import { bridgeNameLengthMax, BridgeNetwork } from './bridge-network.ts';
 
 const cniVersions = ['0.3.0', '0.3.1', '0.4.0', '1.0.0', '1.1.0'];
 
@@ -33,7 +35,7 @@ export interface CniOutcome {
  * `environment` has CNI's variables, `input` the configuration as JSON.
  */
 export async function runCniPlugin(
-  platform: Pick<Platform, 'processes'>,
+  platform: Pick<Platform, 'processes'> & Partial<Pick<Platform, 'logger'>>,
   environment: Readonly<Record<string, string | undefined>>,
   input: string,
 ): Promise<CniOutcome> {
@@ -55,18 +57,39 @@ export async function runCniPlugin(
   }
   const [podCidr, ...others] = config.podCidrs ?? [];
   if (podCidr === undefined) return refuse(7, 'the configuration has no podCidrs: name this node’s block');
+  for (const cidr of [podCidr, ...others]) {
+    const problem = podCidrProblem(String(cidr));
+    if (problem !== undefined) return refuse(7, `invalid podCidrs entry ${JSON.stringify(cidr)}: ${problem}`);
+  }
+  const bridge = parseName(config.bridge);
+  if (config.bridge !== undefined && (bridge === undefined || bridge.length > bridgeNameLengthMax)) {
+    const expected = `an interface name of at most ${bridgeNameLengthMax} characters`;
+    return refuse(7, `invalid bridge ${JSON.stringify(config.bridge)}: expected ${expected}`);
+  }
   const network = BridgeNetwork.existing({
     podCidrs: [podCidr, ...others],
     commands: new NetworkCommands(platform),
-    ...(config.bridge !== undefined && { bridge: config.bridge }),
+    ...(bridge !== undefined && { bridge }),
+    ...(platform.logger !== undefined && { logger: platform.logger }),
   });
   const { CNI_NETNS: namespacePath = '', CNI_IFNAME: interfaceName = 'eth0' } = environment;
   try {
     switch (command) {
       case 'ADD': {
         if (id === '' || namespacePath === '') return refuse(4, 'ADD needs CNI_CONTAINERID and CNI_NETNS');
+        const invalid = (variable: string, expected: string): CniOutcome =>
+          refuse(4, `invalid ${variable} ${JSON.stringify(environment[variable])}: expected ${expected}`);
+        const [sandbox, path, link] = [
+          parseName(id),
+          parseAbsolutePath(namespacePath),
+          parseName(interfaceName),
+        ];
+        const word = 'letters, digits, "_", "." and "-"';
+        if (sandbox === undefined) return invalid('CNI_CONTAINERID', word);
+        if (path === undefined) return invalid('CNI_NETNS', `an absolute path of ${word}`);
+        if (link === undefined) return invalid('CNI_IFNAME', word);
         await network.makeBridgeIfMissing();
-        const { ips } = await network.plug(id, namespacePath, interfaceName, hostPortsOf(config));
+        const { ips } = await network.plug(sandbox, path, link, hostPortsOf(config));
         const { gateways } = network;
         const result = {
           cniVersion,

@@ -1,10 +1,21 @@
 import type { Node } from '../../api/types.ts';
 import type { Informer } from '../../client/informer.ts';
+import {
+  hostPrefixOf,
+  isIpv6,
+  parseIpAddress,
+  parseIpPrefix,
+  prefixContains,
+} from '../../linux/command-values.ts';
+import type { IpPrefix } from '../../linux/command-values.ts';
 import { NetworkCommandError } from '../../linux/network-commands.ts';
+import { SkippedValueLog, skipInto } from '../../linux/skipped-values.ts';
+import type { SkippedValue } from '../../linux/skipped-values.ts';
 import { ProcessError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
-import type { BridgeNetwork, NodeRoute } from './bridge-network.ts';
+import type { BridgeNetwork } from './bridge-network.ts';
+import type { NodeRoute } from './route-table.ts';
 
 /** How often the host's routes are compared with what they should be although no node has changed. */
 const resyncMillis = 60_000;
@@ -21,6 +32,9 @@ export class NodeRoutes {
   readonly #network: BridgeNetwork;
   readonly #nodes: Informer<Node>;
   readonly #wakeup: Wakeup;
+  readonly #skippedLog: SkippedValueLog;
+  /** The routes of the last sync, as JSON. */
+  #applied = '';
 
   /** `nodes` sees all of them, and is run by whoever made it. */
   constructor(platform: Platform, nodeName: string, network: BridgeNetwork, nodes: Informer<Node>) {
@@ -29,30 +43,41 @@ export class NodeRoutes {
     this.#network = network;
     this.#nodes = nodes;
     this.#wakeup = new Wakeup(platform.clock);
+    this.#skippedLog = new SkippedValueLog(platform.logger);
   }
 
   async run(signal: AbortSignal): Promise<void> {
     if (!(await this.#nodes.waitForSync(signal))) return;
-    let applied = '';
     const changed = (): void => {
       // Nodes change every few seconds; their places hardly ever do.
-      if (JSON.stringify(this.#wanted()) !== applied) this.#wakeup.notify();
+      if (JSON.stringify(this.#wanted()) !== this.#applied) this.#wakeup.notify();
     };
     this.#nodes.addHandler({ added: changed, updated: changed, deleted: changed });
     while (!signal.aborted) {
-      const wanted = this.#wanted();
-      const problems = await this.#apply(wanted);
-      applied = JSON.stringify(wanted);
-      for (const [podCidr, problem] of problems) {
-        this.#platform.logger.warn('no route to the pods of another node, will try again', {
-          podCidr,
-          problem,
-          remedy: 'nodes must reach each other without a router between them',
-          retryMillis,
-        });
+      let isDone = false;
+      try {
+        isDone = await this.#sync();
+      } catch (error) {
+        this.#platform.containment.contain('background-task', error, { task: 'node-routes', retryMillis });
       }
-      await this.#wakeup.wait(problems.size > 0 ? retryMillis : resyncMillis, signal);
+      await this.#wakeup.wait(isDone ? resyncMillis : retryMillis, signal);
     }
+  }
+
+  /** Returns whether every route was applied. */
+  async #sync(): Promise<boolean> {
+    const wanted = this.#wanted();
+    const problems = await this.#apply(wanted);
+    this.#applied = JSON.stringify(wanted);
+    for (const [podCidr, problem] of problems) {
+      this.#platform.logger.warn('no route to the pods of another node, will try again', {
+        podCidr,
+        problem,
+        remedy: 'nodes must reach each other without a router between them',
+        retryMillis,
+      });
+    }
+    return problems.size === 0;
   }
 
   async #apply(wanted: readonly NodeRoute[]): Promise<ReadonlyMap<string, string>> {
@@ -65,17 +90,46 @@ export class NodeRoutes {
   }
 
   #wanted(): readonly NodeRoute[] {
-    return this.#nodes.lister.list().flatMap((node) => routesTo(node, this.#nodeName));
+    const skipped: SkippedValue[] = [];
+    const { podCidrs } = this.#network;
+    const routes = this.#nodes.lister
+      .list()
+      .flatMap((node) => routesTo(node, this.#nodeName, podCidrs, skipped));
+    this.#skippedLog.update(skipped);
+    return routes;
   }
 }
 
-/** None to the node itself, and none to a node that has no block or no address of that family yet. */
-export function routesTo(node: Node, ownName: string): readonly NodeRoute[] {
+/**
+ * The routes to a node's pods. There are none to this node itself, or for a family in which the node has no
+ * address yet. A node writes its own Node object, so unusable values are left out and appended to `skipped`.
+ */
+export function routesTo(
+  node: Node,
+  ownName: string,
+  ownCidrs: readonly IpPrefix[] = [],
+  skipped: SkippedValue[] = [],
+): readonly NodeRoute[] {
   const { podCIDR, podCIDRs = podCIDR === undefined ? [] : [podCIDR] } = node.spec;
   if (node.metadata.name === ownName) return [];
-  const addresses = (node.status?.addresses ?? []).filter(({ type }) => type === 'InternalIP');
-  return podCIDRs.flatMap((podCidr) => {
-    const via = addresses.find(({ address }) => address.includes(':') === podCidr.includes(':'))?.address;
-    return via === undefined ? [] : [{ podCidr, via }];
-  });
+  const skip = skipInto(skipped, `Node ${node.metadata.name}`);
+  const addresses = (node.status?.addresses ?? [])
+    .filter(({ type }) => type === 'InternalIP')
+    .flatMap(
+      ({ address }) => parseIpAddress(address) ?? skip('InternalIP', address, 'not an IP address') ?? [],
+    );
+  const routeTo = (text: string): NodeRoute | undefined => {
+    const podCidr = parseIpPrefix(text);
+    if (podCidr === undefined) return skip('podCIDRs', text, 'not a CIDR');
+    if (ownCidrs.some((own) => prefixContains(own, podCidr) || prefixContains(podCidr, own))) {
+      return skip('podCIDRs', text, "overlaps this node's pod CIDR");
+    }
+    const via = addresses.find((address) => isIpv6(address) === isIpv6(podCidr));
+    if (via === undefined) return undefined;
+    // Such a route would capture the traffic between the nodes themselves.
+    if (prefixContains(podCidr, hostPrefixOf(via)))
+      return skip('podCIDRs', text, "contains the node's address");
+    return { podCidr, via };
+  };
+  return podCIDRs.flatMap((text) => routeTo(text) ?? []);
 }

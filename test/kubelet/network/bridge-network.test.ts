@@ -1,8 +1,25 @@
+import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 
 import { BridgeNetwork } from '../../../src/kubelet/network/bridge-network.ts';
 import { hostsCanBeMade, TestHosts } from '../../linux/test-hosts.ts';
 import { ask } from '../../linux/traffic.ts';
+
+async function openBridge(machines, options = {}) {
+  const bridge = `${machines.prefix}-b1`;
+  const [host] = machines.hosts;
+  const network = await BridgeNetwork.open({
+    commands: host,
+    podCidrs: ['10.244.1.0/24'],
+    bridge,
+    ...options,
+  });
+  return { bridge, host, network };
+}
+
+function shell(namespacePath, script) {
+  return execFileSync('nsenter', [`--net=${namespacePath}`, 'sh', '-ec', script], { encoding: 'utf8' });
+}
 
 describe.skipIf(!hostsCanBeMade('the pod network'))('BridgeNetwork', () => {
   it('gives pods addresses by which they reach each other, over nodes too', async () => {
@@ -54,6 +71,120 @@ describe.skipIf(!hostsCanBeMade('the pod network'))('BridgeNetwork', () => {
       expect(await host.run(['nft', 'list', 'ruleset'])).toBe('');
       expect(await host.ipJson('link', 'show', 'type', 'bridge')).toEqual([]);
     }
+  });
+
+  it.each(['new', 'created without an address'])(
+    'keeps the MAC address of a bridge that is %s',
+    async (kind) => {
+      using machines = new TestHosts(1);
+      const [host] = machines.hosts;
+      const bridge = `${machines.prefix}-b1`;
+      const macOfBridge = async () => (await host.ipJson('link', 'show', bridge))[0].address;
+      if (kind !== 'new') {
+        await host.ip([
+          `link add ${bridge} type bridge`,
+          `link add old address 02:00:00:00:00:01 master ${bridge} type veth`,
+        ]);
+      }
+      const { network } = await openBridge(machines);
+      const mac = await macOfBridge();
+      if (kind !== 'new') {
+        expect(mac).toBe('02:00:00:00:00:01');
+        await host.ip(['link delete old']);
+      }
+      await network.attach('pod', []);
+      expect(await macOfBridge()).toBe(mac);
+      await network.detach('pod');
+      await openBridge(machines);
+      expect(await macOfBridge()).toBe(mac);
+    },
+  );
+
+  it('opens low ports and ping to all users of a pod, unless the pod sets other values', async () => {
+    using machines = new TestHosts(1);
+    const { host, network } = await openBridge(machines);
+    const read = 'cd /proc/sys/net/ipv4; cat ip_unprivileged_port_start ping_group_range';
+    const { namespacePath } = await network.attach('pod', []);
+    expect(shell(namespacePath, read)).toBe('0\n0\t2147483647\n');
+    expect(shell(host.namespacePath, read)).toBe('1024\n1\t0\n');
+    shell(namespacePath, 'echo 1024 > /proc/sys/net/ipv4/ip_unprivileged_port_start');
+    await network.attach('pod', []);
+    expect(shell(namespacePath, read)).toBe('1024\n0\t2147483647\n');
+  });
+
+  it('serves a host port on 127.0.0.1 to the node alone', async () => {
+    using machines = new TestHosts(2);
+    const { host, network } = await openBridge(machines);
+    const node = machines.addressOf(0);
+    const portOn = (hostIP) => [{ protocol: 'TCP', hostIP, hostPort: 8088, containerPort: 80 }];
+    const local = await network.attach('local', portOn('127.0.0.1'));
+    const outer = await network.attach('outer', portOn(node));
+    await machines.serve(local.namespacePath, 80, 'local');
+    await machines.serve(outer.namespacePath, 80, 'outer');
+    await machines.serve(host.namespacePath, 9000, 'node');
+    expect(await ask(host.namespacePath, '127.0.0.1', 8088)).toBe('local 10.244.1.1');
+    expect(await ask(host.namespacePath, node, 8088)).toBe(`outer ${node}`);
+    expect(await ask(host.namespacePath, '127.0.0.1', 9000)).toBe('node 127.0.0.1');
+    const fromNodeAddress = `require('net').connect({ host: '127.0.0.1', port: 8088, localAddress: '${node}' }).pipe(process.stdout)`;
+    expect(shell(host.namespacePath, `${process.execPath} -e "${fromNodeAddress}"`)).toBe(`local ${node}`);
+
+    // A pod and a neighboring host that route 127.0.0.0/8 to the node get no response.
+    const neighbor = machines.hosts[1].namespacePath;
+    for (const [path, gateway] of [
+      [outer.namespacePath, '10.244.1.1'],
+      [neighbor, node],
+    ]) {
+      shell(
+        path,
+        `ip address flush dev lo; echo 1 > /proc/sys/net/ipv4/conf/eth0/route_localnet; ip route add 127.0.0.0/8 via ${gateway}`,
+      );
+    }
+    expect(await ask(outer.namespacePath, '127.0.0.1', 9000)).toBe('timeout');
+    expect(await ask(neighbor, '127.0.0.1', 8088)).toBe('timeout');
+    await host.nft('flush ruleset');
+    await network.setRoutes([]);
+    expect(await ask(outer.namespacePath, '127.0.0.1', 9000)).toBe('timeout');
+  });
+
+  it('skips and logs an invalid host port, and opens the others', async () => {
+    using machines = new TestHosts(1);
+    const skipped = [];
+    const { host, network } = await openBridge(machines, {
+      logger: { warn: (_, { field }) => skipped.push(field) },
+    });
+    const valid = { protocol: 'TCP', hostIP: '127.0.0.1', hostPort: 8088, containerPort: 80 };
+    const invalid = {
+      hostIP: '10.77.0.11\nsecond line',
+      hostPort: 70_000,
+      containerPort: '80 }',
+      protocol: 'ICMP',
+    };
+    const ports = Object.entries(invalid).map(([field, value]) => ({ ...valid, [field]: value }));
+    const pod = await network.attach('pod', [...ports, valid]);
+    await machines.serve(pod.namespacePath, 80, 'pod');
+    expect(skipped).toEqual(Object.keys(invalid));
+    expect(await ask(host.namespacePath, '127.0.0.1', 8088)).toBe('pod 10.244.1.1');
+    await network.detach('pod');
+    expect(await ask(host.namespacePath, '127.0.0.1', 8088)).toBe('refused');
+    await expect(network.attach('two words', [])).rejects.toMatchObject({ code: 'StartFailed' });
+  });
+
+  it('applies the other routes when one is rejected or they overlap', async () => {
+    using machines = new TestHosts(1);
+    const { host, network } = await openBridge(machines);
+    const routes = [
+      { podCidr: '10.244.2.0/24', via: '255.255.255.255' },
+      { podCidr: '10.244.4.0/23', via: '10.77.0.12' },
+      { podCidr: '10.244.5.0/24', via: '10.77.0.12' },
+      { podCidr: '10.244.6.1/32', via: '10.77.0.13' },
+    ];
+    const listed = async () => (await host.ipJson('route', 'list', 'proto', '220')).map(({ dst }) => dst);
+    for (const _ of ['first', 'again']) {
+      expect([...(await network.setRoutes(routes)).keys()]).toEqual(['10.244.2.0/24']);
+      expect(await listed()).toEqual(['10.244.4.0/23', '10.244.5.0/24', '10.244.6.1']);
+    }
+    await network.setRoutes([]);
+    expect(await listed()).toEqual([]);
   });
 
   it('says when no address is left', async () => {

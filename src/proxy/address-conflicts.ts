@@ -1,0 +1,40 @@
+import { isIpv6 } from '../linux/command-values.ts';
+import { skipInto } from '../linux/skipped-values.ts';
+import type { SkippedValue } from '../linux/skipped-values.ts';
+import type { ProxyRule } from './proxy-table.ts';
+
+/**
+ * Gives each address and port to one rule. The API lets two Services name the same external IP, and nftables
+ * rejects the whole transaction if a map gets two values for one key. A ClusterIP wins over an external
+ * address; otherwise the earlier rule wins. Rules without a conflict are returned as the same objects.
+ */
+export function withoutConflicts(rules: readonly ProxyRule[], skipped: SkippedValue[]): readonly ProxyRule[] {
+  const owners = new Map(rules.map(({ key, service }) => [key, service]));
+  return rules.map((rule) => {
+    const { entrance, service, protocol, port, clusterIP } = rule;
+    if (entrance === undefined) return rule;
+    const claim = (field: string, value: string | number, key: string): boolean => {
+      const owner = owners.get(key);
+      if (owner === undefined) owners.set(key, service);
+      else skipInto(skipped, `Service ${service}`)(field, value, `already used by Service ${owner}`);
+      return owner === undefined;
+    };
+    const { nodePort, guarded, ...rest } = entrance;
+    const ips = entrance.ips.filter((ip) => claim('external address', ip, `${ip}:${port}/${protocol}`));
+    const keepsNodePort =
+      nodePort === undefined ||
+      claim('nodePort', nodePort, `${isIpv6(clusterIP) ? '::' : ''}:${nodePort}/${protocol}`);
+    if (keepsNodePort && ips.length === entrance.ips.length) return rule;
+    return {
+      ...rule,
+      entrance: {
+        ...rest,
+        ips,
+        ...(keepsNodePort && nodePort !== undefined && { nodePort }),
+        ...(guarded !== undefined && {
+          guarded: { ...guarded, ips: guarded.ips.filter((ip) => ips.includes(ip)) },
+        }),
+      },
+    };
+  });
+}

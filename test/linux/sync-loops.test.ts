@@ -1,0 +1,113 @@
+/** The loops that configure a node's network survive invalid objects and unexpected exceptions. */
+
+import { expect, it } from 'vitest';
+
+import { nodes } from '../../src/client/resources.ts';
+import { createInformer } from '../../src/client/shared-informer.ts';
+import { NodeRoutes } from '../../src/kubelet/network/node-routes.ts';
+import { PolicyEnforcer } from '../../src/network-policy/policy-enforcer.ts';
+import { ServiceProxy } from '../../src/proxy/service-proxy.ts';
+import { FakeApiClient } from '../kubelet/fake-api-client.ts';
+import { silent, simWorld } from '../kubelet/worlds.ts';
+import { serviceOf, sliceOf } from '../proxy/objects.ts';
+
+/** Runs `work` in simulated time, with a platform that contains exceptions as a real cluster does. */
+async function simulate(work) {
+  const world = await simWorld();
+  const seen = { contained: [], skipped: [] };
+  await world.run(async () => {
+    const platform = {
+      ...world.platform,
+      containment: { contain: (_site, _error, { task }) => seen.contained.push(task) },
+      logger: { ...silent, warn: (_, { object, value }) => object && seen.skipped.push([object, value]) },
+    };
+    const stop = new AbortController();
+    const tasks = [];
+    const start = (task) => tasks.push(task.run(stop.signal));
+    await work({
+      platform,
+      api: new FakeApiClient(),
+      start,
+      sleep: (millis) => platform.clock.sleep(millis),
+    });
+    stop.abort();
+    await Promise.all(tasks);
+  });
+  return seen;
+}
+
+/** Records the first argument of each call in `calls`, and throws in the first call. */
+function failingOnce(calls, result) {
+  return async (argument) => {
+    if (calls.push(argument) === 1) throw new TypeError('injected');
+    return result;
+  };
+}
+
+it('the proxy undoes and repeats a change that threw', async () => {
+  const changes = [];
+  const seen = await simulate(async ({ platform, api, start, sleep }) => {
+    api.put('services', serviceOf());
+    api.put('services', serviceOf({ clusterIP: '127.96.0.11' }, 'brief'));
+    api.put('endpointslices', sliceOf(['127.20.0.2', 'no address']));
+    const backend = { apply: failingOnce(changes), close: async () => {} };
+    start(new ServiceProxy(platform, { client: api, nodeName: 'a', backend }));
+    await sleep(1000);
+    api.delete('services', 'brief', 'default', 0);
+    await sleep(60_000);
+  });
+  expect(changes.slice(1)).toMatchObject([
+    {
+      set: [{ key: '127.96.0.10:80/TCP', endpoints: [{ ip: '127.20.0.2' }] }],
+      removed: ['127.96.0.11:80/TCP'],
+    },
+  ]);
+  expect(seen).toEqual({ contained: ['service-proxy'], skipped: [['Service default/web', 'no address']] });
+});
+
+it('the route loop retries, and routes to every node with usable values', async () => {
+  const calls = [];
+  const seen = await simulate(async ({ platform, api, start, sleep }) => {
+    for (const [name, podCIDR, address] of [
+      ['b', '10.244.2.0/24', '10.77.0.12\nsecond line'],
+      ['c', '10.244.3.0/24', '10.77.0.13'],
+      ['d', '0.0.0.0/0', '10.77.0.14'],
+      ['e', '10.77.0.0/25', '10.77.0.15'],
+      ['f', '10.244.6.0/24 dev lo', '10.77.0.16'],
+    ]) {
+      const status = { addresses: [{ type: 'InternalIP', address }] };
+      api.put('nodes', { apiVersion: 'v1', kind: 'Node', metadata: { name }, spec: { podCIDR }, status });
+    }
+    const informer = createInformer(api, platform, nodes);
+    const network = { podCidrs: ['10.244.1.0/24'], setRoutes: failingOnce(calls, new Map()) };
+    start(informer);
+    start(new NodeRoutes(platform, 'a', network, informer));
+    await sleep(20_000);
+  });
+  expect(calls[1]).toEqual([{ podCidr: '10.244.3.0/24', via: '10.77.0.13' }]);
+  expect(seen.contained).toEqual(['node-routes']);
+  expect(seen.skipped.map(([object]) => object)).toEqual(['Node b', 'Node d', 'Node e', 'Node f']);
+});
+
+it('the policy loop continues after exceptions in computing and in writing its rules', async () => {
+  const scripts = [];
+  const seen = await simulate(async ({ platform, api, start, sleep }) => {
+    const metadata = { name: 'web', namespace: 'default' };
+    const policyWith = (ingress) => ({ kind: 'NetworkPolicy', metadata, spec: { podSelector: {}, ingress } });
+    api.put('pods', {
+      kind: 'Pod',
+      metadata,
+      spec: { nodeName: 'a', containers: [] },
+      status: { podIP: '10.0.0.1' },
+    });
+    api.put('networkpolicies', policyWith([null]));
+    start(
+      new PolicyEnforcer(platform, { client: api, nodeName: 'a', commands: { nft: failingOnce(scripts) } }),
+    );
+    await sleep(1000);
+    api.put('networkpolicies', policyWith([{ ports: [{ port: 80 }] }]));
+    await sleep(60_000);
+  });
+  expect(scripts[1]).toContain('ingress/default/web tcp dport 80 accept');
+  expect(seen.contained).toEqual(['network-policy', 'nftables']);
+});
