@@ -19,6 +19,8 @@ import type { Command } from 'commander';
 import { emptyBytes } from '../../base/bytes.ts';
 import { readAll } from '../../client/server-pool.ts';
 import { chooseIsolation } from '../../kubelet/runtime/isolation/choose-isolation.ts';
+import type { IsolationProblems } from '../../kubelet/runtime/isolation/choose-isolation.ts';
+import { probeLayerCount } from '../../kubelet/runtime/isolation/isolation-probe.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { stdoutColors } from '../colors.ts';
 import { CliError } from '../cli-error.ts';
@@ -58,6 +60,7 @@ export function addCheckCommand(program: Command): void {
         ...machine(),
         ...kernel(),
         ...(await isolation()),
+        ...imageTools(),
         ...(await ports()),
         ...(options.server === undefined ? [] : [await clockOf(options.server)]),
       ];
@@ -143,7 +146,7 @@ async function isolation(): Promise<readonly Finding[]> {
   const platform = createOsPlatform({ hostname: machineName() });
   try {
     const toolPath = process.env['PATH'] ?? '';
-    const { isolation: found, refusals } = await chooseIsolation(platform, { directory, toolPath });
+    const { isolation: found, refusals, problems } = await chooseIsolation(platform, { directory, toolPath });
     return [
       finding(
         'isolation',
@@ -157,10 +160,35 @@ async function isolation(): Promise<readonly Finding[]> {
         found.filtersCalls ? 'profiles of pods are kept' : 'not there',
         'pods that ask for a profile are refused, or run without one where they are plain processes: install perl',
       ),
+      ...(found.level === 'process' ? [] : probedFeatures(problems)),
     ];
   } finally {
     rmSync(directory, { recursive: true });
   }
+}
+
+/** Reports what a probe container has exercised. */
+function probedFeatures(problems: IsolationProblems): readonly Finding[] {
+  const features = [
+    ['limits', problems.limits, 'the CPU and memory limits of pods are not all enforced'],
+    [`images of ${probeLayerCount} layers`, problems.layers, 'images with many layers cannot start'],
+    ['exec', problems.exec, 'kubectl exec and exec probes fail'],
+  ] as const;
+  return features.map(([what, problem, consequence]) =>
+    problem === undefined
+      ? finding(what, 'good', 'works', '')
+      : finding(what, 'lacking', 'does not work', `${consequence}: ${problem}`),
+  );
+}
+
+/** Checks the programs that unpack and measure images. */
+function imageTools(): readonly Finding[] {
+  return [
+    tool('tar', ['--version'], 'tar', 'images cannot be unpacked'),
+    tool('gzip', ['--version'], 'gzip', 'images with gzip layers cannot be unpacked'),
+    tool('zstd', ['--version'], 'zstd', 'images with zstd layers cannot be unpacked'),
+    tool('du', ['--version'], 'coreutils', 'the disk usage of containers is not measured'),
+  ];
 }
 
 async function ports(): Promise<readonly Finding[]> {
@@ -213,7 +241,8 @@ function tool(name: string, args: readonly string[], source: string, otherwise: 
     return finding(name, 'good', 'works', '');
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    const remedy = isMissing ? `install the package ${source}` : 'run as root';
+    const needsRoot = !isMissing && !args.includes('--version');
+    const remedy = needsRoot ? 'run as root' : `install the package ${source}`;
     return finding(name, 'lacking', isMissing ? 'not there' : 'may not be used', `${otherwise}: ${remedy}`);
   }
 }

@@ -37,10 +37,10 @@ export function buildMountTables(spec: ContainerSpec): MountTables {
   };
   const system = [
     ...rootEntries(spec, lowerOption),
+    ...stageEntries(spec, lowerOption),
     ...deviceEntries(spec),
     ...kernelEntries(spec),
     ...cgroupEntries(spec),
-    ...stageEntries(spec, lowerOption),
   ];
   const places = (isFile: boolean): string =>
     spec.volumes.map((volume, i) => (isFileVolume(volume) === isFile ? placeEntry(volume, i) : '')).join('');
@@ -95,16 +95,9 @@ function deviceEntries(spec: ContainerSpec): readonly string[] {
   ];
 }
 
-function hostDeviceMounts({ base, root, privileges, hasTerminal }: ContainerSpec): MountTables['devices'] {
+function hostDeviceMounts({ base, root, privileges }: ContainerSpec): MountTables['devices'] {
   const names = base.deviceNodes === undefined || privileges.hasUserNamespace ? Object.keys(devices) : [];
-  const sources = [
-    ...names.map((name) => [`/dev/${name}`, name] as const),
-    ...(hasTerminal ? [['/proc/self/fd/0', 'console'] as const] : []),
-  ];
-  return {
-    names: sources.map(([, name]) => name),
-    table: sources.map(([source, name]) => bind(source, `${root}/dev/${name}`)).join(''),
-  };
+  return { names, table: names.map((name) => bind(`/dev/${name}`, `${root}/dev/${name}`)).join('') };
 }
 
 function kernelEntries(spec: ContainerSpec): readonly string[] {
@@ -115,12 +108,17 @@ function kernelEntries(spec: ContainerSpec): readonly string[] {
     const bindTree = (path: string): string => entry(path, `${root}${path}`, 'none', 'rbind', 'rprivate');
     return [shares.pid ? bindTree('/proc') : proc, bindTree('/sys')];
   }
-  // A new sysfs shows the interfaces of the pod's network namespace.
-  const sys = filesystem(spec, '/sys', 'sysfs', ...restricted, isPrivileged ? 'rw' : 'ro');
-  if (isPrivileged) return [proc, sys];
+  // A new sysfs shows the interfaces of the pod's network namespace. All containers of the pod share its
+  // superblock, so only a bind mount of it is read-only.
+  const staged = `${root}${stagePath}/sys`;
+  const sys = [
+    entry(sourceName(spec, '/sys', 'sysfs'), staged, 'sysfs', ...restricted),
+    bind(staged, `${root}/sys`, ...restricted, isPrivileged ? 'rw' : 'ro'),
+  ];
+  if (isPrivileged) return [proc, ...sys];
   return [
     proc,
-    sys,
+    ...sys,
     ...base.readOnlyPaths.map((path) => bind(`${root}${path}`, `${root}${path}`, 'ro', ...restricted)),
     ...base.maskedPaths.map(({ path, isDirectory }) =>
       isDirectory ? filesystem(spec, path, 'tmpfs', 'ro') : bind('/dev/null', `${root}${path}`, 'ro'),
@@ -182,13 +180,16 @@ function placeEntry(volume: Volume, index: number): string {
   );
 }
 
-/**
- * Mounts a new file system. `mount -a` skips a volume if its target has a mount with the same source name, as a
- * hostPath /sys would. So a file system that a volume covers gets another name.
- */
 function filesystem(spec: ContainerSpec, path: string, type: string, ...options: readonly string[]): string {
-  const isCovered = spec.volumes.some(({ containerPath }) => containerPath === path);
-  return entry(isCovered ? 'covered' : type, `${spec.root}${path}`, type, ...options);
+  return entry(sourceName(spec, path, type), `${spec.root}${path}`, type, ...options);
+}
+
+/**
+ * `mount -a` skips a volume if its target has a mount with the same source name, as for a hostPath /sys. So a new
+ * file system that a volume covers gets another name.
+ */
+function sourceName({ volumes }: ContainerSpec, path: string, type: string): string {
+  return volumes.some(({ containerPath }) => containerPath === path) ? 'covered' : type;
 }
 
 function bind(source: string, target: string, ...options: readonly string[]): string {

@@ -82,6 +82,7 @@ function runSubdirectories({ base, layers, volumes }: ContainerSpec): readonly s
       `host/${i}.work`,
     ]),
     'stage/host',
+    'stage/sys',
     ...volumes.flatMap((volume, i) => (isFileVolume(volume) ? [] : [`stage/${i}`])),
   ];
 }
@@ -140,17 +141,10 @@ function assembleRoot(spec: ContainerSpec, { devices }: MountTables): readonly L
   const { base, root, cgroup, isPrivileged, privileges } = spec;
   const dev = quote(`${root}/dev`);
   const nodes = privileges.hasUserNamespace ? undefined : base.deviceNodes;
-  const readOnly = [
-    ...(cgroup?.isUnified === false && !isPrivileged ? [cgroupRoot] : []),
-    ...(privileges.hasUserNamespace
-      ? [
-          toolsPath,
-          ...spec.volumes.flatMap((each, i) =>
-            'readOnly' in each && each.readOnly ? [`${stagePath}/${i}`] : [],
-          ),
-        ]
-      : []),
-  ];
+  const readOnlyVolumes = spec.volumes.flatMap((volume, i) =>
+    'readOnly' in volume && volume.readOnly ? [`${stagePath}/${i}`] : [],
+  );
+  const readOnly = privileges.hasUserNamespace ? [toolsPath, ...readOnlyVolumes] : [];
   // Controllers that share a hierarchy (`cpu,cpuacct`) are also found under their own names.
   const aliases = (cgroup?.views ?? [])
     .filter(({ name }) => name.includes(','))
@@ -167,6 +161,8 @@ function assembleRoot(spec: ContainerSpec, { devices }: MountTables): readonly L
       `(cd /dev && find . -xdev \\( -type b -o -type c \\) ! -path ./console -exec cp -RPpn --parents -t ${dev} {} +) 2>/dev/null`,
     ...devices.names.map((name) => `: >${dev}/${name}`),
     devices.names.length > 0 && 'attempt mount -i -n -a -T ../fstab.devices',
+    spec.hasTerminal &&
+      `: >${dev}/console; attempt mount -i -n --bind --make-private "$(tty)" ${dev}/console`,
     ...aliases.map((link) => `attempt ln -s ${quoteAll(link)}`),
     ...readOnly.map((path) => `attempt mount -i -n ${remountReadOnly} ${quote(`${root}${path}`)}`),
   ];

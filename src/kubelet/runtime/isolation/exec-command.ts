@@ -2,7 +2,7 @@ import type { ProcessSpec } from '../../../platform/processes.ts';
 import type { ExecOptions } from '../runtime.ts';
 import { inTerminal, quote } from '../shell.ts';
 import type { ContainerPlace } from './isolation.ts';
-import { encodeEnvironment, finalSteps, tool } from './privileges.ts';
+import { encodeEnvironment, finalSteps, legacyToolsPath, tool } from './privileges.ts';
 import type { Privileges } from './privileges.ts';
 
 /** A running container, as `exec` needs it. */
@@ -15,8 +15,6 @@ export interface ExecTarget {
   readonly cgroupDirectories: readonly string[];
   readonly privileges: Privileges;
 }
-
-const legacyToolsPath = '/dev/.tools';
 
 /**
  * Runs `enter` with pipes as its standard streams. Node.js gives a child sockets, which cannot be opened through
@@ -51,6 +49,8 @@ export function buildExecCommand(
     ...(terminal && { TERM: 'xterm' }),
     ...place.environment,
   });
+  // The tools of an older release may not include perl.
+  const own = place.toolsPath === undefined ? { ...privileges, capset: undefined } : privileges;
   // nsenter is not given --root, because the container could have moved its first process to tools of its own with
   // chroot. It is not given --wdns either, which util-linux has only from 2.38.
   const script = `uid=${quote(uid)} gid=${quote(gid)} groups=${quote(groups)}
@@ -65,7 +65,7 @@ enter() {
 ${cgroupDirectories.map((directory) => `  echo 0 >${quote(`${directory}/cgroup.procs`)} || exit 125\n`).join('')}\
   exec nsenter --target=${pid} --preserve-credentials --mount $namespaces \\
     ${tool(toolsPath, 'env')} -C ${quote(workingDirectory)} \\
-    ${finalSteps(privileges, toolsPath, variables.length, command[0])} "$@"
+    ${finalSteps(own, toolsPath, variables.length, command[0])} "$@"
 }
 ${terminal ? 'enter "$@"' : withPipes}`;
   const shell = ['/bin/sh', '-c', script, 'drydock-exec', ...command] as const;

@@ -1,5 +1,6 @@
 import { ProcessError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
+import { lastStepProgram } from '../seccomp/last-step.ts';
 import { kernelPaths } from './kernel-paths.ts';
 import { readKernelFile, runScript } from './host-access.ts';
 
@@ -53,6 +54,7 @@ keep() {
 if ! [ -e ready ]; then
   rm -rf tools bottom empty links nodes host
   mkdir -p tools/stage bottom/etc bottom/tmp empty links nodes host
+  printf '%s\\n' "$2" >tools/last-step.pl
   for tool in mount umount mkdir chown realpath setpriv env; do keep "$tool"; done
   # The tools run among a container's files with the host's privileges. These two files would name libraries to load.
   for file in tools/ld.so tools/libc.so.*; do
@@ -93,7 +95,13 @@ export async function prepareBase(
 ): Promise<IsolationBase> {
   const directory = `${parent}/${layout}`;
   await disk.makeDirectory(directory);
-  const { exitCode, stdout, stderr } = await runScript(processes, toolPath, script, directory);
+  const { exitCode, stdout, stderr } = await runScript(
+    processes,
+    toolPath,
+    script,
+    directory,
+    lastStepProgram,
+  );
   if (exitCode !== 0) throw new ProcessError('EOTHER', stderr);
   const findExisting = async (paths: readonly string[]) => {
     const found = await Promise.all(paths.map((path) => files.describe(path)));

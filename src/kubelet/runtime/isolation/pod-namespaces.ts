@@ -21,13 +21,13 @@ const networkSysctl = /^net(\.[\w-]+)+$/;
 /** Arguments: the directory, the network namespace (may be empty), and pairs of a sysctl file and its value. */
 const createScript = `
 set -e
-umask 022
+umask 077
 directory=$1 network=$2
 shift 2
 [ -e "$directory/ready" ] && exit
 if ! [ -e "$directory/ipc" ]; then
   mkdir -p "$directory"
-  mount -n -t tmpfs -o private,nosuid,nodev,noexec,mode=700,size=65536k shm "$directory"
+  mount -n -t tmpfs -o private,nosuid,nodev,noexec,size=65536k shm "$directory"
   mkdir -m 1777 "$directory/shm" "$directory/root"
   : >"$directory/ipc"
 fi

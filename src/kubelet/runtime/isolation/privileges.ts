@@ -21,6 +21,9 @@ export interface Privileges {
   readonly capset: number | undefined;
 }
 
+/** Where the tools are in containers that an older release started. */
+export const legacyToolsPath = '/dev/.tools';
+
 /** Returns the shell words that run a tool inside a container with its own loader and libraries. */
 export function tool(toolsPath: string, name: string): string {
   return `${toolsPath}/ld.so --library-path ${toolsPath} ${toolsPath}/${name}`;
@@ -36,6 +39,7 @@ export function encodeEnvironment(variables: readonly (readonly [string, string]
  *
  * Installing a filter requires either CAP_SYS_ADMIN or no_new_privs. So it comes last if no_new_privs is set, and
  * otherwise first. In the second case the profile must allow the calls of setpriv, as it must allow those of runc.
+ * The last step is perl if it is available and no filter is installed yet, and env otherwise.
  */
 export function finalSteps(
   privileges: Privileges,
@@ -59,9 +63,10 @@ export function finalSteps(
         : [`--inh-caps=${boundingSet}`, `--ambient-caps=${boundingSet}`]),
     ]),
   ];
+  const perlFile = toolsPath === legacyToolsPath ? undefined : `${toolsPath}/last-step.pl`;
   const perl = (options: Parameters<typeof lastStepArguments>[0]): string =>
-    `${tool(toolsPath, 'perl')} ${quoteAll(lastStepArguments(options))}`;
-  if (noNewPrivileges && (filter !== undefined || capset !== undefined)) {
+    `${tool(toolsPath, 'perl')} ${quoteAll(lastStepArguments(options, perlFile))}`;
+  if (filter === undefined ? privileges.capset !== undefined : noNewPrivileges) {
     return [...setpriv, perl({ filter, capset, variableCount })].join(' ');
   }
   const references = Array.from({ length: variableCount }, (_unused, i) => `\${E${i}}`);

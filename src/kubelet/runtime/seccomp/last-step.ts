@@ -9,19 +9,34 @@ interface LastStep {
   readonly variableCount?: number;
 }
 
-/** Returns the arguments of perl that precede the command. perl makes the system calls that a shell cannot. */
-export function lastStepArguments({ filter, capset, variableCount }: LastStep): readonly string[] {
+/**
+ * Returns the arguments of perl that precede the command. perl makes the system calls that a shell cannot. `file`
+ * contains `lastStepProgram`. Without it perl opens /dev/null, which a container may have removed.
+ */
+export function lastStepArguments(
+  { filter, capset, variableCount }: LastStep,
+  file?: string,
+): readonly string[] {
   const values = [filter?.prctl, filter?.program, capset, variableCount];
-  return ['-e', program, '--', ...values.map((value) => String(value ?? ''))];
+  return [
+    // -f keeps perl from loading a sitecustomize.pl of the image.
+    '-f',
+    ...(file === undefined ? ['-e', lastStepProgram, '--'] : [file]),
+    ...values.map((value) => String(value ?? '')),
+  ];
 }
 
 /**
+ * It first closes the descriptors that the agent passed on by accident, which a shell can do only up to 9.
  * capget(2) is the call before capset(2), and 0x20080522 is the version of their structures. PR_SET_SECCOMP is 22
  * and SECCOMP_MODE_FILTER is 2. `struct sock_fprog` is a length and a pointer. Only execve is called once the filter
  * is installed, so a profile does not need to allow more than its program uses.
  */
-const program = `
+export const lastStepProgram = `
 my ($prctl, $filter, $capset, $count) = splice @ARGV, 0, 4;
+opendir my $open, "/proc/self/fd";
+my @inherited = grep { $_ > 2 && $_ != fileno $open } readdir $open;
+for (@inherited) { my $file; close $file if open $file, "<&=", $_ }
 %ENV = map { split /=/, $ENV{"E$_"}, 2 } 0 .. $count - 1 if length $count;
 if (length $capset) {
   my ($header, $sets) = (pack("L l", 0x20080522, 0), "\\0" x 24);
