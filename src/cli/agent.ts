@@ -23,11 +23,15 @@ import { proxyComponent } from './cluster-plan.ts';
 import type { AgentConfig } from './cluster-plan.ts';
 import { createComponentPlatform, runUntilSignal, withDirectoryLocked } from './component.ts';
 import { timingOf } from './failover.ts';
+import { updateCniPodCidr } from './hosts/cni-pod-cidr.ts';
+import { endNode, stopPods } from './hosts/end-node.ts';
 import { keepAgent, KnownServers } from './hosts/keep-agent.ts';
+import { keepNode, type KeptNode } from './hosts/keep-node.ts';
 import { keepTunnels } from './hosts/keep-tunnels.ts';
 import { defaultDataDirectory } from './hosts/machine-address.ts';
+import { ensureAgentId, isLoopbackCidr } from './hosts/node-claim.ts';
 import { writeUnit } from './hosts/systemd.ts';
-import { openAgent, type AgentOptions } from './hosts/open-agent.ts';
+import { openAgent, updateAgentConfig, type AgentOptions } from './hosts/open-agent.ts';
 import { readMachineUsage } from './machine-usage.ts';
 import { isMachineStopping } from './machine-stopping.ts';
 import { describeMachine, memoryDirectoryFor } from './machine.ts';
@@ -129,97 +133,37 @@ export async function runAgent(
   const proxyClient = clientOf(
     await createComponentPlatform(config.nodeName, join(config.pkiDirectory, proxyComponent)),
   );
-  const relayAddress = (clusterIP: string): string =>
-    mapServiceAddress(clusterIP, config.serviceCidr, config.serviceBlock);
   // Two agents on one folder would each end the pods of the other.
   await withDirectoryLocked(platform, directory, async () => {
     // Before anything of the node is opened: an agent that cannot serve leaves its data as it was.
     await checkPortsFree([config.kubeletListen], 'change it in agent.json');
-    const { podCidr, runtime: kept = 'embedded' } = config;
-    const wanted = { ...choice, runtime: choice.runtime ?? kept };
-    const containerd = await openContainerd(platform, wanted, {
-      nodeName: config.nodeName,
-      dataDirectory: directory,
-      hostIP: config.kubeletListen.host,
-    });
-    const network = await openAgentNetwork(platform, {
-      ...config,
-      nodeAddress: config.kubeletListen.host,
-      proxy: choice.proxy,
-      serviceAddress: relayAddress,
-      client: proxyClient,
-    });
-    const node =
-      containerd === undefined
-        ? await openNodeRuntime(platform, {
-            directory,
-            podCidr,
-            choice: wanted.runtime,
-            network: network.pods,
-          })
-        : containerdNode(containerd);
-    const kubelet = new Kubelet(platform, {
-      ...node,
-      nodeName: config.nodeName,
-      client,
-      listen: config.kubeletListen,
-      advertise: config.kubeletListen,
-      tls: 'mutual',
-      podCidr: config.podCidr,
-      dataDirectory: directory,
-      ...describeMachine(directory),
-      reserved: config.reserved,
-      machineUsage: readMachineUsage,
-      isMachineStopping,
-      // On a loopback address the machine is somebody's own, and the node a guest on it.
-      eviction: {
-        ...config.eviction,
-        hard: {
-          ...(config.kubeletListen.host.startsWith('127.')
-            ? sharedEvictionThresholds
-            : defaultEvictionThresholds),
-          ...config.eviction?.hard,
-        },
+    const clients = { node: client, proxy: proxyClient };
+    const { nodeName, kubeletListen } = config;
+    const node: KeptNode = {
+      run: (podCidr, ended) => runNode(platform, clients, directory, { ...config, podCidr }, choice, ended),
+      stopPods: (podCidr) =>
+        endNode(directory, { ...config, podCidr }, choice.containerRuntimeEndpoint, stopPods),
+      changePodCidr(previous, podCidr) {
+        const runtime = choice.runtime ?? config.runtime;
+        if (runtime === 'containerd' || runtime === 'auto')
+          updateCniPodCidr(platform.logger, previous, podCidr);
+        updateAgentConfig(directory, config, { podCidr });
       },
-      staticPods: {
-        directory: join(directory, 'manifests'),
-        check: async (manifest) => (await import('../kubelet/static-pod-check.ts')).checkStaticPod(manifest),
-      },
-      ...memoryDirectoryFor(directory),
-      timing: timingOf[config.failover].kubelet,
-      // With a pod network, nftables routes the ClusterIPs. Only the userspace proxy listens on the loopback.
-      serviceAddress: network.pods === undefined ? relayAddress : (clusterIP) => clusterIP,
-      // Containers with a network of their own do not reach the node's loopback.
-      ...(network.dns !== undefined &&
-        (network.pods !== undefined || containerd === undefined) && { clusterDns: network.dns }),
-    });
-    const proxy = new ServiceProxy(platform, {
-      client: proxyClient,
-      nodeName: config.nodeName,
-      backend: network.backend,
-      usesTopology: true,
-      healthCheckHost: config.kubeletListen.host,
-    });
+    };
+    const runRegistered = (ended: AbortSignal): Promise<void> => {
+      const { podCidr } = config;
+      if (isPlanned(config)) return node.run(podCidr, ended);
+      const claim = { nodeName, agentId: ensureAgentId(directory), address: kubeletListen.host, podCidr };
+      return keepNode(platform, client, claim, node, ended);
+    };
+    const runTunnels = (ended: AbortSignal): Promise<void> =>
+      keepTunnels(platform, { servers: () => servers.all, kubelet: kubeletListen }, ended);
+    const runRenewals = (ended: AbortSignal): Promise<void> =>
+      keepAgent(platform, clients, { directory, config, servers }, ended);
     const tasks = [
-      (ended: AbortSignal) => kubelet.run(ended),
-      (ended: AbortSignal) => proxy.run(ended),
-      (ended: AbortSignal) =>
-        runContained(
-          platform,
-          'tunnels',
-          (each) =>
-            keepTunnels(platform, { servers: () => servers.all, kubelet: config.kubeletListen }, each),
-          ended,
-        ),
-      (ended: AbortSignal) =>
-        runContained(
-          platform,
-          'keep-agent',
-          (each) =>
-            keepAgent(platform, { node: client, proxy: proxyClient }, { directory, config, servers }, each),
-          ended,
-        ),
-      ...network.tasks,
+      runRegistered,
+      (ended: AbortSignal) => runContained(platform, 'tunnels', runTunnels, ended),
+      (ended: AbortSignal) => runContained(platform, 'keep-agent', runRenewals, ended),
     ];
     try {
       await runTogether(tasks, signal);
@@ -227,4 +171,89 @@ export async function runAgent(
       throw error instanceof NetworkError ? new CliError(error.message, { cause: error }) : error;
     }
   });
+}
+
+/** Whether the agent is in a cluster of `drydock up` or `drydock init`, which plans node names and pod CIDRs itself. */
+function isPlanned({ serviceCidr }: AgentConfig): boolean {
+  return isLoopbackCidr(serviceCidr);
+}
+
+/** Runs everything that depends on the pod CIDR, until `signal` aborts: network, runtime, kubelet and proxy. */
+async function runNode(
+  platform: Platform,
+  { node: client, proxy: proxyClient }: { readonly node: ApiClient; readonly proxy: ApiClient },
+  directory: string,
+  config: AgentConfig,
+  choice: AgentChoices,
+  signal: AbortSignal,
+): Promise<void> {
+  const relayAddress = (clusterIP: string): string =>
+    mapServiceAddress(clusterIP, config.serviceCidr, config.serviceBlock);
+  const { podCidr, runtime: kept = 'embedded' } = config;
+  const wanted = { ...choice, runtime: choice.runtime ?? kept };
+  const containerd = await openContainerd(platform, wanted, {
+    nodeName: config.nodeName,
+    dataDirectory: directory,
+    hostIP: config.kubeletListen.host,
+  });
+  const network = await openAgentNetwork(platform, {
+    ...config,
+    nodeAddress: config.kubeletListen.host,
+    proxy: choice.proxy,
+    serviceAddress: relayAddress,
+    client: proxyClient,
+  });
+  const node =
+    containerd === undefined
+      ? await openNodeRuntime(platform, {
+          directory,
+          podCidr,
+          choice: wanted.runtime,
+          network: network.pods,
+        })
+      : containerdNode(containerd);
+  const kubelet = new Kubelet(platform, {
+    ...node,
+    nodeName: config.nodeName,
+    client,
+    listen: config.kubeletListen,
+    advertise: config.kubeletListen,
+    tls: 'mutual',
+    podCidr,
+    registerNode: isPlanned(config),
+    dataDirectory: directory,
+    ...describeMachine(directory),
+    reserved: config.reserved,
+    machineUsage: readMachineUsage,
+    isMachineStopping,
+    // A node on a loopback address shares a personal machine, so it uses other thresholds.
+    eviction: {
+      ...config.eviction,
+      hard: {
+        ...(config.kubeletListen.host.startsWith('127.')
+          ? sharedEvictionThresholds
+          : defaultEvictionThresholds),
+        ...config.eviction?.hard,
+      },
+    },
+    staticPods: {
+      directory: join(directory, 'manifests'),
+      check: async (manifest) => (await import('../kubelet/static-pod-check.ts')).checkStaticPod(manifest),
+    },
+    ...memoryDirectoryFor(directory),
+    timing: timingOf[config.failover].kubelet,
+    // With a pod network, nftables routes the ClusterIPs. Only the userspace proxy listens on the loopback.
+    serviceAddress: network.pods === undefined ? relayAddress : (clusterIP) => clusterIP,
+    // Containers with a network of their own do not reach the node's loopback.
+    ...(network.dns !== undefined &&
+      (network.pods !== undefined || containerd === undefined) && { clusterDns: network.dns }),
+  });
+  const proxy = new ServiceProxy(platform, {
+    client: proxyClient,
+    nodeName: config.nodeName,
+    backend: network.backend,
+    usesTopology: true,
+    healthCheckHost: config.kubeletListen.host,
+  });
+  await runTogether([(ended) => kubelet.run(ended), (ended) => proxy.run(ended), ...network.tasks], signal);
 }

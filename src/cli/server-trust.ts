@@ -76,7 +76,7 @@ function openKubeletHttp(
     cert,
     key,
   });
-  const http = new OsHttp(forKubelets(own));
+  const http = new OsHttp(forKubelets(own), platform.containment);
   watchCertificate(platform, pkiDirectory, (renewed) => http.renewTls(forKubelets(renewed)));
   return http;
 }

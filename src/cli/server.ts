@@ -287,6 +287,7 @@ export async function runServer(
       rootCa,
       tokenKeys,
       signCertificate: trust.signCertificate,
+      protectsNodeNames: true,
       clusterCidrs: config.clusterCidr?.split(','),
     }).run(stop.signal),
     runContained(platform, 'kubelet-ca-rollout', trust.run, stop.signal),

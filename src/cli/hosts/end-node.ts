@@ -7,12 +7,13 @@ import { openNodeRuntime } from '../node-runtime.ts';
 
 /**
  * Ends what outlives the agent in `directory`, which runs no more: its pods, and all that it has made in this host's network.
- * `endpoint`: where its containerd listens, if not at a usual place.
+ * `endpoint`: where its containerd listens, if not at a usual place. `end` is applied to each runtime.
  */
 export async function endNode(
   directory: string,
   { nodeName, podCidr, kubeletListen }: AgentConfig,
   endpoint: string | undefined,
+  end: (runtime: Runtime) => Promise<void> = endPods,
 ): Promise<void> {
   const platform = createOsPlatform({ hostname: nodeName });
   // An agent may have had one before: whatever is there is asked.
@@ -21,7 +22,7 @@ export async function endNode(
     { runtime: 'auto', ...(endpoint !== undefined && { containerRuntimeEndpoint: endpoint }) },
     { nodeName, dataDirectory: directory, hostIP: kubeletListen.host },
   );
-  if (containerd !== undefined) await endPods(containerd);
+  if (containerd !== undefined) await end(containerd);
   const network = await openLeftNetwork(platform, podCidr);
   const { runtime } = await openNodeRuntime(platform, {
     directory,
@@ -29,7 +30,7 @@ export async function endNode(
     choice: 'auto',
     network: network?.pods,
   });
-  await endPods(runtime);
+  await end(runtime);
   await network?.remove();
 }
 
@@ -37,5 +38,12 @@ export async function endNode(
 export async function endPods(runtime: Runtime): Promise<void> {
   const sandboxes = await runtime.listPodSandbox();
   await Promise.all(sandboxes.map(({ id }) => runtime.removePodSandbox(id)));
+  await runtime.shutdown();
+}
+
+/** Stops the pods but keeps their logs and restart counts, so that the next kubelet treats them as after a reboot. */
+export async function stopPods(runtime: Runtime): Promise<void> {
+  const sandboxes = await runtime.listPodSandbox();
+  await Promise.all(sandboxes.map(({ id }) => runtime.stopPodSandbox(id)));
   await runtime.shutdown();
 }

@@ -1,11 +1,14 @@
+import { X509Certificate } from 'node:crypto';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { isApiError } from '../../api/status.ts';
+import { must } from '../../base/assert.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
-import { nodes } from '../../client/resources.ts';
 import { tlsFiles } from '../../platform/os/tls.ts';
 import { writeFileAtomically } from '../atomic-file.ts';
+import { finishRenewals, loadCertificate } from '../certificates.ts';
 import { CliError } from '../cli-error.ts';
 import { proxyComponent } from '../cluster-plan.ts';
 import type { AgentConfig } from '../cluster-plan.ts';
@@ -17,7 +20,8 @@ import { findApiServers } from './api-servers.ts';
 import { meetCluster, parseServerUrl, tokenRefused } from './cluster-introduction.ts';
 import { bearerOf, parseJoinToken } from './join-token.ts';
 import { machineAddress, machineName } from './machine-address.ts';
-import { obtainCertificate } from './node-certificates.ts';
+import { isDue, obtainCertificate } from './node-certificates.ts';
+import { claimNode, ensureAgentId, NodeNameTakenError, type NodeClaim } from './node-claim.ts';
 
 /** In an agent's data directory. */
 export const agentConfigFile = 'agent.json';
@@ -52,9 +56,6 @@ export interface AgentOptions {
 /** Where a machine reaches Services and its pods whose agent may not give them addresses of the cluster: it is not root. */
 const serviceBlock = '127.96.0.0/16';
 const podBlock = '127.112.0.0/24';
-
-const patienceMillis = 30_000;
-const pollMillis = 50;
 
 /**
  * Who the agent in `directory` is: as it was written down, else a new node of the cluster that `server` and `token` name (H2): it asks for
@@ -91,7 +92,9 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
   });
   writeFileAtomically(join(pkiDirectory, tlsFiles.ca), ca);
   try {
-    await obtainCertificate(stranger, 'client', wish);
+    // Once the Node exists, a token no longer gets a certificate for its name.
+    if (!(await hasClientCertificate(pkiDirectory, nodeName)))
+      await obtainCertificate(stranger, 'client', wish);
   } catch (error) {
     if (isApiError(error, 'Unauthorized')) throw tokenRefused(server, token);
     throw error;
@@ -103,13 +106,19 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
       userAgent,
     });
   const node = await clientWith(pkiDirectory);
+  const podCidr = await registerNode(node, pkiDirectory, {
+    nodeName,
+    agentId: ensureAgentId(directory),
+    address: host,
+    podCidr: process.getuid?.() === 0 ? undefined : podBlock,
+  });
   await Promise.all([obtainCertificate(node, 'serving', wish), obtainCertificate(node, 'proxy', wish)]);
   const proxy = await clientWith(join(pkiDirectory, proxyComponent));
   const config: AgentConfig = {
     nodeName,
     apiServers: (await findApiServers(proxy)) ?? [server],
     kubeletListen,
-    podCidr: process.getuid?.() === 0 ? await obtainPodCidr(node, nodeName) : podBlock,
+    podCidr,
     serviceCidr,
     serviceBlock,
     failover,
@@ -119,26 +128,26 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
   return config;
 }
 
-/** Registers the node, and waits for its part of the pods' addresses. @throws CliError when it gets none */
-async function obtainPodCidr(client: ApiClient, nodeName: string): Promise<string> {
-  const resource = client.resource(nodes);
-  const until = performance.now() + patienceMillis;
+/** Whether an interrupted join has left a client certificate that can still be used. */
+async function hasClientCertificate(pkiDirectory: string, nodeName: string): Promise<boolean> {
+  finishRenewals(pkiDirectory);
   try {
-    await resource.create({ apiVersion: 'v1', kind: 'Node', metadata: { name: nodeName }, spec: {} });
+    const { subject } = new X509Certificate((await loadCertificate(nodeName, pkiDirectory)).cert);
+    return (
+      subject.split('\n').includes(`CN=system:node:${nodeName}`) && !isDue(pkiDirectory, 'client', Date.now())
+    );
   } catch (error) {
-    // One that was here before keeps what it had.
-    if (!isApiError(error, 'AlreadyExists')) throw error;
+    if (error instanceof CliError) return false;
+    throw error;
   }
-  for (;;) {
-    const { spec } = await resource.get(nodeName);
-    if (spec.podCIDR !== undefined) return spec.podCIDR;
-    if (performance.now() > until) {
-      throw new CliError(
-        `${nodeName} gets no addresses for its pods: see with \`kubectl describe node ${nodeName}\` whether the cluster's --cluster-cidr is used up`,
-      );
-    }
-    await new Promise((resume) => {
-      setTimeout(resume, pollMillis);
-    });
+}
+
+/** Claims the node name and returns the pod CIDR. A host that loses the name to another keeps no credentials. */
+async function registerNode(client: ApiClient, pkiDirectory: string, claim: NodeClaim): Promise<string> {
+  try {
+    return must(await claimNode(client, claim));
+  } catch (error) {
+    if (error instanceof NodeNameTakenError) rmSync(pkiDirectory, { recursive: true, force: true });
+    throw error;
   }
 }

@@ -1,13 +1,22 @@
 import { readRequest, requestBytes } from '../../api/certificates/request.ts';
+import { agentIdAnnotation, nodeNameTakenMessage } from '../nodes/node-ownership.ts';
+import { isApiError } from '../../api/status.ts';
 import type { CertificateSigningRequest } from '../../api/types/certificates.ts';
+import { must } from '../../base/assert.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import { certificateSigningRequests, subjectAccessReviews } from '../../client/resources.ts';
+import { certificateSigningRequests, nodes, subjectAccessReviews } from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
 import { decisionOf } from './request-state.ts';
-import { clientSigner, kubeletClientRule, kubeletClientSigner, proxyClientRule } from './signers.ts';
+import {
+  clientSigner,
+  kubeletClientRule,
+  kubeletClientSigner,
+  nodePrefix,
+  proxyClientRule,
+} from './signers.ts';
 
 const workers = 5;
 /** Who may not have a certificate yet may get the right to, and no event tells. */
@@ -21,14 +30,22 @@ const reviewAgainMillis = 5_000;
 export const certificateApproving: Controller = reconcilingController(
   'certificatesigningrequest-approving-controller',
   workers,
-  ({ client, informers }, queue) => {
+  ({ client, informers, protectsNodeNames = false }, queue) => {
     const requests = enqueueFrom(informers.get(certificateSigningRequests), queue);
     return async (key) => {
       const request = requests.get(key);
       if (request === undefined || decisionOf(request) !== undefined) return;
       const ways = waysToApprove(request);
       for (const { right, what } of ways) {
-        if (await mayCreate(client, request, right)) return approve(client, request, what);
+        if (!(await mayCreate(client, request, right))) continue;
+        const taken =
+          protectsNodeNames && right === 'nodeclient' ? await findTakenName(client, request) : undefined;
+        if (taken === undefined) return approve(client, request, what);
+        return decide(client, request, {
+          type: 'Denied',
+          reason: 'NodeNameTaken',
+          message: nodeNameTakenMessage(taken),
+        });
       }
       if (ways.length > 0) queue.addAfter(key, reviewAgainMillis);
     };
@@ -54,6 +71,24 @@ function waysToApprove({
   return isProxy && groups.includes('system:nodes')
     ? [{ right: 'nodeproxyclient', what: 'kube-proxy client' }]
     : [];
+}
+
+/** Returns the requested node name if another host has it. A Node that an administrator created in advance is free. */
+async function findTakenName(
+  client: ApiClient,
+  { spec }: CertificateSigningRequest,
+): Promise<string | undefined> {
+  const { commonName } = must(readRequest(requestBytes(spec.request) ?? emptyBytes));
+  if (spec.username === commonName) return undefined;
+  const name = commonName.slice(nodePrefix.length);
+  try {
+    const { metadata, status } = await client.resource(nodes).get(name);
+    const hasKubelet = (status?.nodeInfo?.['kubeletVersion'] ?? '') !== '';
+    return hasKubelet || metadata.annotations?.[agentIdAnnotation] !== undefined ? name : undefined;
+  } catch (error) {
+    if (isApiError(error, 'NotFound')) return undefined;
+    throw error;
+  }
 }
 
 async function mayCreate(
@@ -83,13 +118,24 @@ export async function approve(
   request: CertificateSigningRequest,
   what: string,
 ): Promise<void> {
-  const { status = {}, metadata } = request;
-  const approval = {
+  await decide(client, request, {
     type: 'Approved',
-    status: 'True',
     reason: 'AutoApproved',
     message: `Auto approving ${what} certificate after SubjectAccessReview.`,
-  };
-  const body = { ...request, status: { ...status, conditions: [...(status.conditions ?? []), approval] } };
+  });
+}
+
+async function decide(
+  client: ApiClient,
+  request: CertificateSigningRequest,
+  {
+    type,
+    reason,
+    message,
+  }: { readonly type: 'Approved' | 'Denied'; readonly reason: string; readonly message: string },
+): Promise<void> {
+  const { status = {}, metadata } = request;
+  const decision = { type, status: 'True', reason, message };
+  const body = { ...request, status: { ...status, conditions: [...(status.conditions ?? []), decision] } };
   await client.resource(certificateSigningRequests).subresource('PUT', metadata.name, 'approval', { body });
 }

@@ -8,10 +8,9 @@ import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { approve } from './approving.ts';
 import { decisionOf } from './request-state.ts';
-import { kubeletServingSigner, signerRules } from './signers.ts';
+import { kubeletServingSigner, nodePrefix, signerRules } from './signers.ts';
 
 const workers = 1;
-const nodePrefix = 'system:node:';
 
 /**
  * Approves what kubelets serve with, which Kubernetes leaves to people or to others' controllers: for the node itself, under its own

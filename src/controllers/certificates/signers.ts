@@ -61,7 +61,7 @@ export const signerRules: ReadonlyMap<string, SignerRule> = new Map([
   ['kubernetes.io/legacy-unknown', () => undefined],
 ]);
 
-const nodePrefix = 'system:node:';
+export const nodePrefix = 'system:node:';
 const notANode = 'subject common name does not begin with system:node:';
 const notOfNodes = 'subject organization is not system:nodes';
 const noEmails = 'Email subjectAltNames are not allowed';

@@ -27,14 +27,19 @@ export class CidrPool {
     this.#count = Math.min(blocksMax, 2 ** (this.#blockBits - bits));
   }
 
-  /** The next free block after the last one that was given, so that a node's addresses are not at once another's. undefined: all are taken. */
-  choose(): string | undefined {
+  /**
+   * Returns `preferred` if it is a free block of this pool. Otherwise returns the next free block after the last one
+   * returned, so that a node's addresses are not reused at once, or undefined if all are taken.
+   */
+  choose(preferred?: string): string | undefined {
+    const [wanted] = preferred === undefined ? [] : this.#blocksOf(preferred);
+    if (wanted !== undefined && !this.#users.has(wanted) && this.#cidrOf(wanted) === preferred)
+      return preferred;
     for (let tried = 0; tried < this.#count; tried++) {
       const index = (this.#next + tried) % this.#count;
       if (this.#users.has(index)) continue;
       this.#next = (index + 1) % this.#count;
-      const value = this.#base + (BigInt(index) << this.#hostBits);
-      return `${ipText({ family: this.#family, value })}/${this.#blockBits}`;
+      return this.#cidrOf(index);
     }
     return undefined;
   }
@@ -49,6 +54,11 @@ export class CidrPool {
       if (left === 0) this.#users.delete(index);
       else this.#users.set(index, left);
     }
+  }
+
+  #cidrOf(index: number): string {
+    const value = this.#base + (BigInt(index) << this.#hostBits);
+    return `${ipText({ family: this.#family, value })}/${this.#blockBits}`;
   }
 
   /** The blocks that `cidr` has a part of: nodes may have brought theirs, of any size. */

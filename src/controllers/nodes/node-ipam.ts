@@ -1,3 +1,4 @@
+import { previousPodCidrAnnotation } from './node-ownership.ts';
 import type { Node } from '../../api/types.ts';
 import { isApiError } from '../../api/status.ts';
 import { keyOf } from '../../client/informer.ts';
@@ -47,8 +48,9 @@ export const nodeIpam: Controller = reconcilingController(
     return async (key) => {
       const node = informer.lister.get(key);
       if (node === undefined || cidrsOf(node).length > 0) return;
+      const previous = node.metadata.annotations?.[previousPodCidrAnnotation];
       // Once chosen they are this node's, whatever becomes of the write: its outcome may be unknown.
-      const chosen = taken.get(node.metadata.uid) ?? pools.map((pool) => pool.choose());
+      const chosen = taken.get(node.metadata.uid) ?? pools.map((pool) => pool.choose(previous));
       const podCIDRs = chosen.filter((cidr) => cidr !== undefined);
       if (podCIDRs.length < pools.length) {
         const message = `Node ${key} status is now: CIDRNotAvailable`;

@@ -134,6 +134,31 @@ describe('requests for certificates', () => {
     expect(shown()?.status?.conditions?.[0]?.message).toMatch(message);
   });
 
+  const registered = { status: { nodeInfo: { kubeletVersion: 'v1.36.0' } } };
+  const claimed = { metadata: { name: 'agent-1', annotations: { 'drydock.dev/agent-id': 'a' } } };
+  const joiner = 'system:bootstrap:abcdef';
+
+  it.each([
+    ['Denied', 'a registered node', joiner, registered, true],
+    ['Denied', 'a node that is still joining', joiner, claimed, true],
+    ['Approved', 'a Node created in advance', joiner, {}, true],
+    ['Approved', 'the node itself', 'system:node:agent-1', registered, true],
+    ['Approved', 'a registered node, by default', joiner, registered, undefined],
+  ])('are %s for the name of %s', async (type, _what, username, node, protectsNodeNames) => {
+    lab = new Lab(given(certificateApproving, { protectsNodeNames }));
+    lab.server.intercept = ({ path }) =>
+      path.includes('subjectaccessreviews') ? json(201, { status: { allowed: true } }) : undefined;
+    lab.server.put('/api/v1/nodes', {
+      apiVersion: 'v1',
+      kind: 'Node',
+      metadata: { name: 'agent-1' },
+      ...node,
+    });
+    ask({ username });
+    await lab.pass(2);
+    expect(shown()?.status?.conditions).toMatchObject([{ type }]);
+  });
+
   it.each([
     ['of kube-proxy, by somebody who is no node', { ...ofProxy, groups: ['system:authenticated'] }],
     ['of somebody else, by a node', { ...ofProxy, request: nodeRequest }],
@@ -161,7 +186,7 @@ describe('requests for certificates', () => {
     ask({}, approved);
     await lab.pass(2);
     expect(shown()?.status).toEqual({ ...approved, certificate: btoa('certificate') });
-    expect(signed).toMatchObject([{ usages: clientUsages }]);
+    expect(signed).toMatchObject([{ usages: clientUsages, signerName: kubeletClient }]);
     ask({ usages: ['server auth'] }, approved);
     await lab.pass(2);
     expect(shown()?.status?.conditions).toMatchObject([

@@ -24,6 +24,18 @@ describe('a range of pod addresses', () => {
     wide.take('10.0.0.0/8');
     expect(wide.choose()).toBe('fd00:10:244:2::/64');
   });
+
+  it.each([
+    ['free', '10.244.3.0/24', '10.244.3.0/24'],
+    ['taken', '10.244.1.0/24', '10.244.0.0/24'],
+    ['outside the range', '10.245.3.0/24', '10.244.0.0/24'],
+    ['of another size', '10.244.2.0/23', '10.244.0.0/24'],
+    ['not a CIDR', '10.244.3.0/24\nlink', '10.244.0.0/24'],
+  ])('returns a preferred block only if it is one of its free blocks: %s', (_what, preferred, expected) => {
+    const pool = new CidrPool('10.244.0.0/22');
+    pool.take('10.244.1.0/24');
+    expect(pool.choose(preferred)).toBe(expected);
+  });
 });
 
 describe('nodes', () => {
