@@ -1,6 +1,8 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import { EmbeddedRuntime } from '../../src/kubelet/runtime/embedded-runtime.ts';
+import { ProcessIsolation } from '../../src/kubelet/runtime/isolation/process-isolation.ts';
+import { LineSplitter } from '../../src/kubelet/runtime/log-format.ts';
 import { StaticPods } from '../../src/kubelet/static-pods.ts';
 import { getText, isEmpty, withSimulatedKubelet } from './kubelet-fixture.ts';
 
@@ -78,6 +80,31 @@ describe('an unexpected exception', () => {
       expect(status('web')).toBeUndefined();
       expect(contained).toHaveLength(3);
       await until('cleaned up', () => isEmpty(world));
+    }));
+
+  it('in a delayed SIGKILL is retried', () =>
+    withContainment(async ({ api, apply, status, container, until, world }, contained) => {
+      apply('web', { does: 'ignore-sigterm' });
+      await until('running', () => container('web')?.ready);
+      api.delete('pods', 'web', 'default', 5);
+      await world.platform.clock.sleep(1000);
+      vi.spyOn(ProcessIsolation.prototype, 'signal').mockRejectedValueOnce(bug);
+      await world.platform.clock.sleep(65_000);
+      expect(contained).toHaveLength(1);
+      expect(status('web')).toBeUndefined();
+    }));
+
+  it('in copying output to the log loses no output', () =>
+    withContainment(async ({ world, logPort, apply, container, until }, contained) => {
+      const { push } = LineSplitter.prototype;
+      vi.spyOn(LineSplitter.prototype, 'push').mockImplementation(function (bytes) {
+        if (bytes.length > 0 && contained.length === 0) throw bug;
+        return push.call(this, bytes);
+      });
+      apply('job', { does: 'exit', code: 0, stdout: 'result\n' }, { spec: { restartPolicy: 'Never' } });
+      await until('ended', () => container('job')?.state?.terminated);
+      expect(contained).toMatchObject([{ task: 'container log' }]);
+      expect(await getText(world, logPort, '/containerLogs/default/job/main')).toBe('200 result\n');
     }));
 
   it('in a status write is retried', () =>

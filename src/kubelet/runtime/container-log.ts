@@ -1,9 +1,11 @@
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import type { Clock } from '../../platform/clock.ts';
+import type { Containment } from '../../platform/containment.ts';
 import type { Disk, DiskFile } from '../../platform/disk.ts';
 import { DiskError } from '../../platform/errors.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { KeptProcess, OutputPosition, OutputStream } from '../../platform/processes.ts';
+import { containFailure } from '../failures.ts';
 import { listIfThere, openEmpty, openIfThere, readWhole, removeIfThere, replaceWhole } from './files.ts';
 import { rotatedPath, rotationsOf } from './log-files.ts';
 import { formatLogEntry, LineSplitter } from './log-format.ts';
@@ -31,6 +33,7 @@ export interface ContainerLogOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly containment: Containment;
   readonly bounds: LogBounds;
   /** Where the log file is; absolute. */
   readonly directory: string;
@@ -190,7 +193,14 @@ export class ContainerLog {
     while (this.#hasMore && !this.#released) {
       this.#hasMore = false;
       for (const stream of streams) {
-        while (!this.#released && (await this.#takeChunk(stream)));
+        try {
+          while (!this.#released && (await this.#takeChunk(stream)));
+        } catch (error) {
+          // The next notification of output makes another attempt.
+          const { logger, directory } = this.#options;
+          const problem = containFailure(this.#options, 'background-task', error, { task: 'container log' });
+          logger.warn('failed to copy container output to its log', { directory, stream, problem });
+        }
       }
     }
   }

@@ -38,13 +38,26 @@ export class RunningContainer {
       this.#killTimer?.cancel();
       this.#killAtMillis = killAtMillis;
       if (timeoutMillis > 0) {
-        this.#killTimer = this.#clock.setTimer(timeoutMillis, () => void this.#signal('kill'));
-        if (isFirst) await this.#signal('stop');
+        const killed = new Promise<void>((resolve) => {
+          this.#killTimer = this.#clock.setTimer(timeoutMillis, () => resolve(this.#kill()));
+        });
+        // `killed` never settles if the timer is cancelled.
+        await Promise.all([Promise.race([killed, this.#ended.promise]), isFirst && this.#signal('stop')]);
       } else {
-        await this.#signal('kill');
+        await this.#kill();
       }
     }
     await this.#ended.promise;
+  }
+
+  async #kill(): Promise<void> {
+    try {
+      await this.#signal('kill');
+    } catch (error) {
+      // Lets the next call of `stop` try again.
+      this.#killAtMillis = Number.POSITIVE_INFINITY;
+      throw error;
+    }
   }
 
   /** To be called when its end is written down. */

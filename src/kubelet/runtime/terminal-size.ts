@@ -12,7 +12,7 @@ done 2>/dev/null`;
 
 /** Tells the terminal that `script` (inTerminal) has made how large it is; one size after the other. */
 export function terminalResizer(
-  { processes, logger }: Platform,
+  { processes, logger, containment }: Platform,
   toolPath: string,
   scriptPid: number,
 ): (size: TerminalSize) => void {
@@ -26,7 +26,7 @@ export function terminalResizer(
       });
       await child.exited;
     } catch (error) {
-      if (!(error instanceof ProcessError)) throw error;
+      if (!(error instanceof ProcessError)) return containment.contain('request', error, { scriptPid });
       logger.warn('a terminal keeps its size', { problem: error.message });
     }
   };

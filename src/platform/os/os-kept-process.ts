@@ -105,7 +105,7 @@ export class OsKeptProcess implements KeptProcess {
   release(): void {
     this.#watch.close();
     this.#changed = () => {};
-    for (const stream of Object.values(this.#streams)) void stream.close();
+    for (const stream of Object.values(this.#streams)) stream.release();
   }
 
   async #lookForEnd(): Promise<void> {
@@ -163,17 +163,35 @@ async function readExit(folder: string): Promise<KeptExit | undefined> {
 class Segments {
   readonly #stream: OutputStream;
   #open: { readonly segment: number; readonly file: FileHandle; isWhole: boolean } | undefined;
+  #isReading = false;
+  #isReleased = false;
 
   constructor(stream: OutputStream) {
     this.#stream = stream;
   }
 
   async read(folder: string, position: OutputPosition): Promise<OutputChunk> {
+    this.#isReading = true;
+    try {
+      return await this.#read(folder, position);
+    } finally {
+      this.#isReading = false;
+      if (this.#isReleased) await this.#close();
+    }
+  }
+
+  /** Closes the open segment. A read that is in progress, or comes later, closes it when it is done. */
+  release(): void {
+    this.#isReleased = true;
+    if (!this.#isReading) void this.#close();
+  }
+
+  async #read(folder: string, position: OutputPosition): Promise<OutputChunk> {
     const { segment, offset } = position;
     const pathOf = (number: number): string => join(folder, `${this.#stream}.${number}`);
     try {
       if (this.#open?.segment !== segment) {
-        await this.close();
+        await this.#close();
         this.#open = { segment, file: await open(pathOf(segment), 'r'), isWhole: false };
       }
       const current = this.#open!;
@@ -193,7 +211,7 @@ class Segments {
     }
   }
 
-  async close(): Promise<void> {
+  async #close(): Promise<void> {
     const file = this.#open?.file;
     this.#open = undefined;
     await file?.close();

@@ -1,13 +1,15 @@
 import { describe, expect, it, vi } from 'vitest';
 
 import { must } from '../../../src/base/assert.ts';
-import { decodeUtf8 } from '../../../src/base/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
+import { ContainerLog, defaultLogBounds } from '../../../src/kubelet/runtime/container-log.ts';
 import { LogTrail } from '../../../src/kubelet/runtime/log-trail.ts';
 import { DiskError } from '../../../src/platform/errors.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import type { ProgramProcess } from '../../../sim/programs.ts';
 import { World } from '../../../sim/world.ts';
 import { engine } from '../../sim/engine.ts';
+import { osWorld } from '../worlds.ts';
 import { openEmbedded } from './embedded.ts';
 
 const words = Array.from({ length: 400 }, (_, i) => `${i} ${'~'.repeat((i * 37) % 700)}\n`).join('');
@@ -94,6 +96,28 @@ describe('a container log', () => {
     const { failure } = await world.run({ until: () => result !== undefined, forMillis: 60_000 });
     expect(failure).toBeUndefined();
     expect(result).toEqual({ stdout: words, stderr: heard });
+  });
+
+  it('reads no output that arrives while it is being closed, because that would leave files open', async () => {
+    const world = await osWorld();
+    let notify = () => {};
+    const program = {
+      onOutput: (changed) => (notify = changed),
+      read: vi.fn(async (stream, next) => ({ bytes: encodeUtf8(stream), next, hasMore: false })),
+    };
+    const { platform, directory } = world;
+    const open = platform.disk.open.bind(platform.disk);
+    // The log file is first opened for the last, unterminated line.
+    vi.spyOn(platform.disk, 'open').mockImplementation((...args) => {
+      notify();
+      return open(...args);
+    });
+    const place = { directory, name: '0.log', positionDirectory: directory, bounds: defaultLogBounds };
+    await ContainerLog.begin({ ...platform, ...place, program }).close();
+    notify();
+    expect(program.read).toHaveBeenCalledTimes(2);
+    expect(await readStreams(platform, directory)).toEqual({ stdout: 'stdout', stderr: 'stderr' });
+    await world.close();
   });
 });
 
