@@ -64,9 +64,10 @@ export class ConvertingStore implements ObjectStore {
         try {
           await tell();
         } catch (error) {
-          if (!(error instanceof ApiError)) throw error;
           end();
-          heard.closed({ reason: error.message });
+          heard.closed({ reason: error instanceof Error ? error.message : String(error) });
+          // Becomes an unhandled rejection, which a server process contains. The watch must end all the same.
+          if (!(error instanceof ApiError)) throw error;
         }
       });
     };
