@@ -151,7 +151,7 @@ it.each([
     '"replicas":2,"replicas":3,"unknown":1',
     ['duplicate field "spec.replicas"', 'unknown field "spec.unknown"'],
   ],
-  ['"unknown":1,"unknown":2', ['unknown field "spec.unknown"']],
+  ['"unknown":{"a":1,"a":2},"unknown":2', ['unknown field "spec.unknown"']],
   ['"paused":true,"paused":true,"paused":true', ['duplicate field "spec.paused"']],
 ])('reports the strict errors of %s in document order, each once', (fields, warnings) => {
   const bytes = encodeUtf8(`{"spec":{${fields}}}`);

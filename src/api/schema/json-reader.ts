@@ -40,7 +40,10 @@ export function parseExactJson(text: string): unknown {
 function hasLargeNumber(value: unknown, depth: number): boolean {
   if (typeof value === 'number') return Math.abs(value) > Number.MAX_SAFE_INTEGER;
   if (typeof value !== 'object' || value === null || depth >= nestingMax) return false;
-  if (Array.isArray(value)) return value.some((item) => hasLargeNumber(item, depth + 1));
+  if (Array.isArray(value)) {
+    for (const item of value) if (hasLargeNumber(item, depth + 1)) return true;
+    return false;
+  }
   for (const key in value) {
     if (hasLargeNumber((value as Record<string, unknown>)[key], depth + 1)) return true;
   }
@@ -97,7 +100,7 @@ function isSpace(code: number): boolean {
   return code === 0x20 || code === 0x0a || code === 0x0d || code === 0x09;
 }
 
-type FieldListener = (path: string, isDuplicate: boolean) => void;
+type FieldListener = (path: string, isDuplicate: boolean, depth: number) => void;
 
 class Reader {
   readonly #text: string;
@@ -167,7 +170,7 @@ class Reader {
       const here = path === '' ? key : `${path}.${key}`;
       const isDuplicate = Object.hasOwn(result, key);
       if (isDuplicate) this.#duplicates.add(here);
-      this.#onField?.(here, isDuplicate);
+      this.#onField?.(here, isDuplicate, depth);
       const value = this.#value(here, depth + 1);
       if (this.#problem !== '') return undefined;
       Object.defineProperty(result, key, { value, enumerable: true, writable: true, configurable: true });

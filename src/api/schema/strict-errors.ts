@@ -14,14 +14,18 @@ export function duplicateFieldError(path: string): string {
 
 /**
  * The errors of strict decoding as Go reports them for a built-in kind: in the order of the JSON `text`, and
- * each once. An unknown field that is repeated is reported only as unknown.
+ * each once. Nothing else is reported about an unknown field or its content.
  */
 export function strictErrorsInOrder(text: string, unknownFields: readonly string[]): readonly string[] {
   const unknown = new Set(unknownFields);
   const errors = new Complaints();
-  forEachField(text, (path, isDuplicate) => {
-    if (errors.isFull) return;
-    if (path.length <= orderedPathLengthMax && unknown.has(path)) errors.add(unknownFieldError(path));
+  /** The depth of the unknown field that is being skipped. */
+  let skippedDepth = Infinity;
+  forEachField(text, (path, isDuplicate, depth) => {
+    if (errors.isFull || depth > skippedDepth) return;
+    const isUnknown = path.length <= orderedPathLengthMax && unknown.has(path);
+    skippedDepth = isUnknown ? depth : Infinity;
+    if (isUnknown) errors.add(unknownFieldError(path));
     else if (isDuplicate) errors.add(duplicateFieldError(path));
   });
   return [...new Set([...errors.list, ...unknownFields.map(unknownFieldError)])];
