@@ -218,15 +218,17 @@ export class RememberedAnswers implements Answers {
   #ask(node: NodeView): void {
     const { slot, generation } = node;
     if (slot >= this.#generations.length) this.#grow(slot + 1);
-    this.#generations[slot] = generation;
     const refusal = this.#fresh.refusalOf(node);
     const last = this.#survey?.bySlot[slot];
     // A node that came to fit and is full again is as it was: the survey stands.
     this.#refusals[slot] = isSameRefusal(last, refusal) ? last : refusal;
     this.#sums[slot] = refused;
-    if (refusal !== undefined) return;
-    for (const [scorer, scores] of this.#scores.entries()) scores[slot] = this.#fresh.scoreOf(scorer, node);
-    this.#sums[slot] = this.#fresh.sumOf(node);
+    if (refusal === undefined) {
+      for (const [scorer, scores] of this.#scores.entries()) scores[slot] = this.#fresh.scoreOf(scorer, node);
+      this.#sums[slot] = this.#fresh.sumOf(node);
+    }
+    // Last, so that a node for which a plugin threw is evaluated again instead of passing as feasible.
+    this.#generations[slot] = generation;
   }
 
   #grow(atLeast: number): void {
