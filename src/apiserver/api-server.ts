@@ -1,4 +1,10 @@
-import { internal, requestEntityTooLarge, timeout, unknownResource } from '../api/errors.ts';
+import {
+  internal,
+  methodNotAllowed,
+  requestEntityTooLarge,
+  timeout,
+  unknownResource,
+} from '../api/errors.ts';
 import { ApiError } from '../api/status.ts';
 import { storeMembers } from '../api/store-members.ts';
 import type { MemberAnswer } from '../api/store-members.ts';
@@ -64,6 +70,7 @@ import { tunnelPath } from './kubelets/tunnels.ts';
 import { parseRequestInfo } from './requests/request-info.ts';
 import type { RequestInfo, ResourceRequest } from './requests/request-info.ts';
 import { ResourceHandler } from './requests/resource-handler.ts';
+import { unknownPathResponse } from './requests/unknown-path.ts';
 import type { Annotate } from './requests/write-options.ts';
 import { ServerMetrics } from './server-metrics.ts';
 import { errorResponse, textResponse, valueResponse } from './requests/responses.ts';
@@ -493,14 +500,14 @@ export class ApiServer {
       return this.#resources.handle(request, info, user, annotate);
     if (this.#virtual.serves(info.group, info.version)) throw unknownResource();
     // A resource of a group that is not served is not there, whatever the method.
-    return textResponse(404, '404 page not found\n');
+    return unknownPathResponse(info.path);
   }
 
   async #answerOther(request: HttpServerRequest, info: RequestInfo, user: User): Promise<HttpResponse> {
     const own = await this.#options.ownPaths?.(request);
     if (own !== undefined) return own;
     const { method, path, query } = info;
-    if (method !== 'GET' && method !== 'HEAD') return textResponse(405, 'Method Not Allowed\n');
+    if (method !== 'GET' && method !== 'HEAD') throw methodNotAllowed();
     const health = await this.#health.handle(path, query);
     if (health !== undefined) return health;
     if (path === '/metrics') return textResponse(200, this.#metrics.text(), { 'content-type': metricsType });
@@ -511,8 +518,9 @@ export class ApiServer {
     if (path === '/debug/store/members') return valueResponse(200, storeMembers(await this.#askMembers()));
     if (path === tunnelPath) return this.#kubelets.tunnels.accept(request, user);
     if (path === tunnelStatusPath) return valueResponse(200, await this.#tunnelStatus());
-    const document = this.#issuer.handle(path) ?? (await this.#documents.handle(request, path, query));
-    return document ?? textResponse(404, '404 page not found\n');
+    const document =
+      this.#issuer.handle(request, path) ?? (await this.#documents.handle(request, path, query));
+    return document ?? unknownPathResponse(info.path);
   }
 
   async #tunnelStatus(): Promise<readonly TunnelStatus[]> {

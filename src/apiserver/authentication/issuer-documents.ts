@@ -1,6 +1,7 @@
-import type { HttpResponse } from '../../platform/http.ts';
+import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
 import { valueResponse } from '../requests/responses.ts';
+import { negotiateMediaType } from '../serialization/negotiation.ts';
 import type { ServiceAccountTokens } from './tokens/service-account-tokens.ts';
 
 const configurationPath = '/.well-known/openid-configuration';
@@ -19,13 +20,15 @@ export class IssuerDocuments {
   }
 
   /** undefined when there is no such document. */
-  handle(path: string): HttpResponse | undefined {
+  handle(request: HttpRequest, path: string): HttpResponse | undefined {
     const { issuer, keys } = this.#tokens;
     if (path === keysPath) {
+      negotiateMediaType(request, ['application/jwk-set+json', 'application/json']);
       const response = valueResponse(200, { keys: keys.publicKeys });
       return { ...response, headers: { 'content-type': 'application/jwk-set+json', ...headers } };
     }
     if (path !== configurationPath) return undefined;
+    negotiateMediaType(request, ['application/json']);
     const algorithms = [...new Set(keys.publicKeys.map(({ alg = '' }) => alg))];
     const configuration = {
       issuer,
