@@ -117,7 +117,7 @@ export class Aggregator {
         changes.begin();
         if (!(await this.#check())) pause = retryMillis;
       } catch (error) {
-        logPassing(this.#platform.logger, 'API services cannot be looked after yet', error);
+        logPassing(this.#platform, 'API services cannot be looked after yet', error);
         pause = retryMillis;
       }
       const next = new AbortController();

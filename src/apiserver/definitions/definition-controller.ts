@@ -113,7 +113,7 @@ export class DefinitionController {
         await Promise.all(writes);
         await changes.next();
       } catch (error) {
-        logPassing(this.#platform.logger, 'definitions cannot be looked after yet', error);
+        logPassing(this.#platform, 'definitions cannot be looked after yet', error);
         await clock.sleep(retryMillis, signal);
       }
     }
@@ -227,7 +227,7 @@ export class DefinitionController {
         return;
       } catch (error) {
         if (isApiError(error, 'NotFound')) return;
-        logPassing(this.#platform.logger, `the definition ${name} cannot be removed yet`, error);
+        logPassing(this.#platform, `the definition ${name} cannot be removed yet`, error);
         await this.#platform.clock.sleep(retryMillis, signal);
       }
     }

@@ -44,7 +44,7 @@ export async function keepSchemaStatus(
       await writeAll(schemas, levels, clock.wallMillis());
       await Promise.race(changes.map((each) => each.next()));
     } catch (error) {
-      logPassing(platform.logger, 'the status of flow schemas is not written yet', error);
+      logPassing(platform, 'the status of flow schemas is not written yet', error);
       await clock.sleep(retryMillis, signal);
     }
   }
