@@ -45,7 +45,7 @@ describe.skipIf(!canRun)('the setup of a container', { timeout: 60_000 }, () => 
     isolation.prepare = (plan) =>
       prepare({ ...plan, layers: [baseLayer], workingDirectory: '/', ...overrides });
     runtime = await openEmbedded({ platform, directory, programPath: '/bin' }, 1 << 20, isolation);
-    const applets = 'cat grep ls mkdir mount sh sleep stat tty'.split(' ');
+    const applets = 'cat grep ls mkdir mount sh sleep stat'.split(' ');
     baseLayer = await tree({}, Object.fromEntries(applets.map((name) => [`bin/${name}`, 'busybox'])));
     await copyFile(busybox, `${baseLayer}/bin/busybox`);
   }, 60_000);
@@ -350,6 +350,30 @@ describe.skipIf(!canRun)('the setup of a container', { timeout: 60_000 }, () => 
       const id = await start('exec sleep 60', { ...options, security });
       expect((await execOutput(runtime, id, ['/volume/a=b', word])).stdout).toBe(expected);
     }
+  });
+
+  it('runs exec in a container of the first release, whose tools are in /dev/.tools', async () => {
+    const { isolation } = choice;
+    vi.spyOn(isolation, 'prepare').mockImplementationOnce(async (plan) => {
+      // This call reaches the original, because the mock applies only once.
+      const { launch, place } = await isolation.prepare(plan);
+      const { toolsPath: _toolsPath, ...legacy } = place;
+      // That release also left a shell between `script` and the container.
+      const command = ['script', '-qefc', 'sh outside.sh; exit', '/dev/null'] as const;
+      return {
+        launch: { ...launch, command, workingDirectory: plan.runFolder },
+        place: { ...legacy, boundingSet: '-all,+kill' },
+      };
+    });
+    const id = await start('trap "exit 5" TERM; echo up; while :; do sleep 0.1; done', {
+      terminal: true,
+      mounts: [volume(`${directory}/base/v2/tools`, '/dev/.tools')],
+      security: { user: 101, noNewPrivileges: true, seccompProfile: 'RuntimeDefault' },
+    });
+    const result = await exec(id, 'grep -E "CapBnd|Seccomp:" /proc/self/status');
+    expect(result).toBe('CapBnd:\t0000000000000020\nSeccomp:\t2\n');
+    await runtime.stopContainer(id, 30_000);
+    expect(await runtime.containerStatus(id)).toMatchObject({ exitCode: 5 });
   });
 
   it('rejects a user or group that the image does not define properly', async () => {

@@ -28,6 +28,9 @@ attempt() { output=$("$@" 2>&1) || fail $output; }`;
  */
 const supervisor = 'trap : HUP INT QUIT TERM; exec 4>&2 2>/dev/null; (exec 2>&4 4>&-; . "$1"); exit $?';
 
+/** An argument of the supervisor, by which the agent recognizes it. */
+export const supervisorName = 'drydock-wait';
+
 /** -i and -n keep mount from running the image's helpers and from writing to its /run. */
 const mount = `${tool(toolsPath, 'mount')} -i -n`;
 const umount = `${tool(toolsPath, 'umount')} -i -n -l`;
@@ -67,7 +70,7 @@ export function outsideScript(spec: ContainerSpec): string {
     ...joinCgroup(spec),
     // The kernel rejects a value below the agent's own without CAP_SYS_RESOURCE.
     spec.oomScoreAdjust !== undefined && `echo ${spec.oomScoreAdjust} 2>/dev/null >/proc/self/oom_score_adj`,
-    `exec ${quoteAll([...enter, 'sh', '-c', supervisor, 'drydock-wait', `${runDirectory}/inside.sh`])}`,
+    `exec ${quoteAll([...enter, 'sh', '-c', supervisor, supervisorName, `${runDirectory}/inside.sh`])}`,
   );
 }
 

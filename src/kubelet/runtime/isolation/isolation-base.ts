@@ -42,7 +42,7 @@ umask 022
 cd "$1"
 keep() {
   path=$(command -v "$1") || { echo "$1 is not installed" >&2; exit 1; }
-  ldd "$path" | while read -r name arrow file rest; do
+  ldd "$(readlink -f "$path")" | while read -r name arrow file rest; do
     case $name:$arrow in
       */ld-*) [ -e tools/ld.so ] || cp -L "$name" tools/ld.so ;;
       *:'=>') case $file in /*) [ -e "tools/$name" ] || cp -L "$file" "tools/$name" ;; esac ;;

@@ -16,7 +16,7 @@ import { inTerminal, quoteAll, signalWord } from '../shell.ts';
 import { boundingSet } from './capabilities.ts';
 import type { Cgroups } from './cgroups.ts';
 import { buildMountTables } from './container-mounts.ts';
-import { identityFile, insideScript, outsideScript } from './container-script.ts';
+import { identityFile, insideScript, outsideScript, supervisorName } from './container-script.ts';
 import { toolsPath } from './container-spec.ts';
 import type { ContainerSpec } from './container-spec.ts';
 import { cleanPath, isReservedPath, prepareVolumes } from './container-volumes.ts';
@@ -40,6 +40,8 @@ export interface NamespaceIsolationOptions {
   readonly toolPath: string;
 }
 
+/** With a terminal, `script` is above the supervisor. In containers of older releases a shell is between them. */
+const supervisorDepthMax = 2;
 /** How much of the output of `exec` is searched for `notStarted`. */
 const startErrorLength = 200;
 /** The message of the last tool before a program that does not exist. */
@@ -125,7 +127,7 @@ export class NamespaceIsolation implements Isolation {
   async exec(place: ContainerPlace, program: KeptProcess, options: ExecOptions): Promise<ChildProcess> {
     const { disk, processes } = this.#platform;
     const { cgroups, toolPath } = this.#options;
-    const pid = await this.#firstProcess(place, program);
+    const pid = await this.#firstProcess(program);
     const identity = await readWhole(disk, identityFile(must(place.runFolder)));
     if (pid === undefined || identity === undefined || identity.length === 0) {
       throw new RuntimeError('NotFound', 'the container has just ended');
@@ -160,7 +162,7 @@ export class NamespaceIsolation implements Isolation {
 
   async signal(place: ContainerPlace, program: KeptProcess, how: 'stop' | 'kill'): Promise<void> {
     const { processes } = this.#platform;
-    const first = await this.#firstProcess(place, program);
+    const first = await this.#firstProcess(program);
     if (first === undefined) {
       // The container is still being prepared, or has exited.
       await processes.signal(program.pid, program.startId, 'SIGKILL');
@@ -286,10 +288,15 @@ export class NamespaceIsolation implements Isolation {
     return spec.hasTerminal ? ['sh', `${directory}/terminal.sh`] : outside;
   }
 
-  /** Returns the host's PID of the container's first process. */
-  async #firstProcess({ terminal }: ContainerPlace, { pid }: KeptProcess): Promise<number | undefined> {
-    const outer = terminal === true ? await this.#firstChild(pid) : pid;
-    return outer === undefined ? undefined : await this.#firstChild(outer);
+  /** Returns the host's PID of the container's first process, which is the child of its supervisor. */
+  async #firstProcess(program: KeptProcess): Promise<number | undefined> {
+    let pid: number | undefined = program.pid;
+    for (let depth = 0; depth <= supervisorDepthMax && pid !== undefined; depth++) {
+      const command = await readKernelFile(this.#platform.disk, `/proc/${pid}/cmdline`);
+      pid = await this.#firstChild(pid);
+      if (command?.split('\0').includes(supervisorName) === true) return pid;
+    }
+    return undefined;
   }
 
   async #firstChild(pid: number): Promise<number | undefined> {

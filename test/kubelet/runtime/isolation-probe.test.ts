@@ -1,0 +1,99 @@
+import { execFileSync } from 'node:child_process';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+
+import { Cgroups } from '../../../src/kubelet/runtime/isolation/cgroups.ts';
+import { chooseIsolation } from '../../../src/kubelet/runtime/isolation/choose-isolation.ts';
+import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
+import { silent } from '../worlds.ts';
+
+const isRoot = process.getuid?.() === 0;
+if (!isRoot) console.warn('SKIPPED: probing isolation by namespaces needs root');
+
+let directory: string;
+beforeEach(async () => {
+  directory = await mkdtemp(join(tmpdir(), 'drydock-probe-'));
+  await mkdir(`${directory}/bin`);
+});
+afterEach(() => rm(directory, { recursive: true, force: true }));
+
+/** Returns a platform on which some files of the kernel have other content. */
+async function platformWith(contents: Record<string, string>) {
+  const platform = createOsPlatform({ hostname: 'local', logger: silent });
+  const replacement = (path: string) => join(directory, path.replaceAll('/', '_'));
+  for (const [path, text] of Object.entries(contents)) await writeFile(replacement(path), text);
+  const open = platform.disk.open.bind(platform.disk);
+  vi.spyOn(platform.disk, 'open').mockImplementation((path, ...rest) =>
+    open(path in contents ? replacement(path) : path, ...rest),
+  );
+  return platform;
+}
+
+/** Chooses the isolation on a host where a program fails whenever a shell condition holds. */
+async function chooseWithBroken(program: string, condition: string, contents: Record<string, string> = {}) {
+  const real = execFileSync('sh', ['-c', `command -v ${program}`], { encoding: 'utf8' }).trim();
+  const platform = await platformWith(contents);
+  const toolPath = `${directory}/bin:${process.env['PATH']}`;
+  const spawn = platform.processes.spawn.bind(platform.processes);
+  // The wrapper is installed after the first script, which copies the real programs for use in containers.
+  vi.spyOn(platform.processes, 'spawn').mockImplementationOnce(async (spec) => {
+    const child = await spawn(spec);
+    await child.exited;
+    const wrapper = `#!/bin/sh\nif ${condition}; then echo "${program} is broken" >&2; exit 1; fi\nexec ${real} "$@"\n`;
+    await writeFile(`${directory}/bin/${program}`, wrapper, { mode: 0o755 });
+    return child;
+  });
+  return await chooseIsolation(platform, { directory: `${directory}/base`, toolPath });
+}
+
+describe.skipIf(!isRoot)('the isolation probe', { timeout: 90_000 }, () => {
+  it.each([
+    ['exec', 'nsenter', 'echo "$1" | grep -q target'],
+    ['layers', 'mount', 'grep -qsE "lowerdir=[0-9:]{256}" ../fstab'],
+    ['limits', 'mkdir', 'echo "$*" | grep -q /sys/fs/cgroup'],
+  ])('keeps the level and names the cause if only %s fail', async (feature, program, condition) => {
+    const { isolation, problems } = await chooseWithBroken(program, condition);
+    expect(isolation.level).toBe('namespaces');
+    expect(problems).toEqual({ [feature]: expect.stringContaining(`${program} is broken`) });
+    expect(isolation.withholds).toEqual(feature === 'limits' ? ['resources'] : []);
+  });
+});
+
+it('names the AppArmor setting that forbids user namespaces', { timeout: 90_000 }, async () => {
+  const { isolation, refusals } = await chooseWithBroken('unshare', 'true', {
+    '/proc/sys/kernel/apparmor_restrict_unprivileged_userns': '1\n',
+  });
+  expect(isolation.level).toBe('process');
+  expect(refusals[1]).toContain('sysctl -w kernel.apparmor_restrict_unprivileged_userns=0');
+});
+
+describe('cgroup v2', () => {
+  const resources = { cpuShares: 1024, memoryLimitBytes: 4096 };
+  const detect = async (controllers: string) =>
+    (await Cgroups.detect(await platformWith({ '/sys/fs/cgroup/cgroup.controllers': `${controllers}\n` })))!;
+
+  it('enables each available controller separately, and skips the limits of a missing one', async () => {
+    const cgroups = await detect('cpuset cpu io pids');
+    expect(cgroups.missingControllers).toEqual(['memory']);
+    expect(cgroups.delegation('/a/b').map(({ file, value }) => `${file} ${value}`)).toEqual([
+      '/sys/fs/cgroup/cgroup.subtree_control +cpu',
+      '/sys/fs/cgroup/cgroup.subtree_control +pids',
+      '/sys/fs/cgroup/a/cgroup.subtree_control +cpu',
+      '/sys/fs/cgroup/a/cgroup.subtree_control +pids',
+    ]);
+    expect(cgroups.limits('/a/b', resources)).toEqual([
+      { file: '/sys/fs/cgroup/a/b/cpu.weight', value: '39' },
+    ]);
+  });
+
+  it('gives a container no swap', async () => {
+    expect((await detect('cpu memory pids')).limits('/a', resources)).toContainEqual({
+      file: '/sys/fs/cgroup/a/memory.swap.max',
+      value: '0',
+      isOptional: true,
+    });
+  });
+});
