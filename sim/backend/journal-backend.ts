@@ -108,8 +108,8 @@ export class JournalBackend implements Backend {
     return this.#memory.get(main, sub);
   }
 
-  scan(fromMain: number, endMain: number, visit: VisitRecord): void {
-    this.#memory.scan(fromMain, endMain, visit);
+  scan(fromMain: number, endMain: number, visit: VisitRecord, fromSub = 0): void {
+    this.#memory.scan(fromMain, endMain, visit, fromSub);
   }
 
   value(name: string): Uint8Array | undefined {

@@ -92,7 +92,7 @@ export class MemberMeters {
     this.#openViews++;
     return {
       get: (main, sub) => view.get(main, sub),
-      scan: (from, end, visit) => view.scan(from, end, visit),
+      scan: (from, end, visit, fromSub) => view.scan(from, end, visit, fromSub),
       value: (name) => view.value(name),
       values: (prefix) => view.values(prefix),
       close: () => {

@@ -1,6 +1,8 @@
 import { decodeUtf8, encodeUtf8 } from '../base/bytes.ts';
 import { ProtoReader, ProtoWriter, varintBytes } from '../base/protobuf.ts';
 import type { Backend, BackendReader } from '../mvcc/backend.ts';
+import type { Change } from '../mvcc/key-index.ts';
+import { scanSlice, startOf } from '../mvcc/sliced-scan.ts';
 
 /**
  * The file that `etcdctl snapshot save` writes: the named values and the records of a backend, and then its SHA-256, which the
@@ -46,22 +48,15 @@ function* blobsOf(
     writer.end(start);
     if (writer.length >= blobBytes) yield writer.finish();
   }
-  for (
-    let after: { readonly main: number; readonly sub: number } | undefined = { main: 0, sub: -1 };
-    after !== undefined;
-  ) {
-    const from: { readonly main: number; readonly sub: number } = after;
-    after = undefined;
-    view.scan(from.main, Number.MAX_SAFE_INTEGER, (main, sub, record) => {
-      if (main === from.main && sub <= from.sub) return true;
+  for (let next: Change | undefined = startOf(0); next !== undefined;) {
+    next = scanSlice(view, next, Number.MAX_SAFE_INTEGER, blobBytes - writer.length, (main, sub, record) => {
+      const before = writer.length;
       const start = writer.begin(recordField);
       writer.int(1, main);
       writer.int(2, sub);
       writer.bytes(3, record);
       writer.end(start);
-      if (writer.length < blobBytes) return true;
-      after = { main, sub };
-      return false;
+      return writer.length - before;
     });
     if (writer.length > 0) yield writer.finish();
   }

@@ -1,6 +1,6 @@
 import { must } from '../base/assert.ts';
 import { crc32c } from '../base/crc32c.ts';
-import type { Backend, BackendView } from '../mvcc/backend.ts';
+import type { Backend, BackendView, VisitRecord } from '../mvcc/backend.ts';
 import { DiskError } from '../platform/errors.ts';
 import type { Link, LinkEvents } from '../platform/links.ts';
 import type { Platform } from '../platform/platform.ts';
@@ -119,14 +119,14 @@ function readChunk(view: BackendView, after: Position, bytesMax: number): Chunk 
   const records: (number | Uint8Array)[] = [];
   let bytes = 0;
   let next: Position | undefined;
-  view.scan(after.main, Number.MAX_SAFE_INTEGER, (main, sub, record) => {
-    if (main === after.main && sub <= after.sub) return true;
+  const visit: VisitRecord = (main, sub, record) => {
     records.push(main, sub, record.slice());
     bytes += record.length;
     if (bytes < bytesMax) return true;
     next = { main, sub };
     return false;
-  });
+  };
+  view.scan(after.main, Number.MAX_SAFE_INTEGER, visit, after.sub + 1);
   return { records, next };
 }
 

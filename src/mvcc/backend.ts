@@ -49,9 +49,10 @@ export interface BackendReader {
   get(main: number, sub: number): Uint8Array | undefined;
   /**
    * Visits the records with fromMain <= main < endMain by (main, sub) until `visit` returns false. `visit` must not change
-   * anything, and must not keep `record` beyond the call unless it copies it.
+   * anything, and must not keep `record` beyond the call unless it copies it. Within `fromMain`, the scan
+   * starts at `fromSub`, which defaults to 0.
    */
-  scan(fromMain: number, endMain: number, visit: VisitRecord): void;
+  scan(fromMain: number, endMain: number, visit: VisitRecord, fromSub?: number): void;
   value(name: string): Uint8Array | undefined;
   /** The named values whose name starts with `prefix`, in code-unit order of their names. */
   values(prefix: string): readonly (readonly [name: string, value: Uint8Array])[];

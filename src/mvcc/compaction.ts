@@ -2,8 +2,9 @@ import { assert } from '../base/assert.ts';
 import { decodeUtf8, encodeUtf8 } from '../base/bytes.ts';
 import type { Backend } from './backend.ts';
 import { CompactionHash, hashCost, type KvHash } from './hash-kv.ts';
-import type { KeyIndex } from './key-index.ts';
+import type { Change, KeyIndex } from './key-index.ts';
 import { decodeKey } from './key-value-codec.ts';
+import { scanSlice, startOf } from './sliced-scan.ts';
 import type { Key } from './types.ts';
 
 const scheduledName = 'compact/scheduled';
@@ -29,12 +30,12 @@ export class Compaction {
   /** -1, as in etcd, until the first compaction: compacting at 0 succeeds once. */
   #revision: number;
   #finished: number;
-  /** The next revision to look at; above `#revision` when all is done. */
-  #next: number;
+  /** The next record to scrub; above `#revision` when all is done. */
+  #next: Change;
   /** Of the compaction under way. It is not durable: after a restart in the middle there is none. */
   #hash: CompactionHash | undefined;
-  /** The next revision to be hashed of what the compaction before has left. */
-  #nextLeft = 0;
+  /** The next record to hash of those that the previous compaction left; undefined when all are hashed. */
+  #nextLeft: Change | undefined;
   /** The compaction before the one under way. */
   #previous = -1;
   #hashes: readonly KvHash[] = [];
@@ -44,7 +45,7 @@ export class Compaction {
     this.#index = index;
     this.#revision = read(backend, scheduledName);
     this.#finished = read(backend, finishedName);
-    this.#next = this.#finished < this.#revision ? Math.max(0, this.#finished) : this.#revision + 1;
+    this.#next = startOf(this.#finished < this.#revision ? Math.max(0, this.#finished) : this.#revision + 1);
   }
 
   /** Nothing before it can be read. */
@@ -68,10 +69,10 @@ export class Compaction {
       this.#backend.liveBytes <= hashedBytesMax
         ? new CompactionHash(this.#index, revision, this.#revision)
         : undefined;
-    this.#nextLeft = 0;
+    this.#nextLeft = this.#revision < 0 ? undefined : startOf(0);
     this.#previous = this.#revision;
     // A tombstone may have stayed for being at the last compaction's very revision, so start there.
-    this.#next = Math.min(this.#next, Math.max(0, this.#revision));
+    this.#next = startOf(Math.min(this.#next.main, Math.max(0, this.#revision)));
     this.#revision = revision;
     this.#backend.setValue(scheduledName, encodeUtf8(String(revision)));
   }
@@ -81,32 +82,22 @@ export class Compaction {
    * drops the one before it, so that a slice removes about as much as it looks at, however often a key changed.
    */
   scrub(recordsMax: number): boolean {
-    if (this.#next > this.#revision) return false;
+    if (this.#next.main > this.#revision) return false;
     if (this.#hashLeft(recordsMax)) return true;
     const hash = this.#hash;
-    const changes: (readonly [key: Key, main: number])[] = [];
-    let cost = 0;
-    let next = this.#revision + 1;
-    this.#backend.scan(this.#next, this.#revision + 1, (main, sub, record) => {
-      // Revisions are looked at as a whole.
-      if (cost >= recordsMax && main !== changes.at(-1)![1]) {
-        next = main;
-        return false;
-      }
-      changes.push([decodeKey(record), main]);
-      if (hash === undefined || main <= this.#previous) cost++;
-      else {
-        cost += hashCost(record);
-        hash.add(main, sub, record);
-      }
-      return true;
+    const changes: (readonly [key: Key, change: Change])[] = [];
+    const next = scanSlice(this.#backend, this.#next, this.#revision + 1, recordsMax, (main, sub, record) => {
+      changes.push([decodeKey(record), { main, sub }]);
+      if (hash === undefined || main <= this.#previous) return 1;
+      hash.add(main, sub, record);
+      return hashCost(record);
     });
-    for (const [key, at] of changes) {
-      for (const { main, sub } of this.#index.forgetBefore(key, at, this.#revision))
+    for (const [key, change] of changes) {
+      for (const { main, sub } of this.#index.forgetBefore(key, change.main, this.#revision, change.sub))
         this.#backend.delete(main, sub);
     }
-    this.#next = next;
-    if (next <= this.#revision) return true;
+    this.#next = next ?? startOf(this.#revision + 1);
+    if (next !== undefined) return true;
     this.#finished = this.#revision;
     this.#backend.setValue(finishedName, encodeUtf8(String(this.#finished)));
     if (hash !== undefined) this.#hashes = [...this.#hashes, hash.value].slice(-hashesMax);
@@ -117,21 +108,12 @@ export class Compaction {
   /** Hashes a slice of what the compaction before has left, before any of it is removed. Returns whether there was any. */
   #hashLeft(recordsMax: number): boolean {
     const hash = this.#hash;
-    if (hash === undefined || this.#nextLeft > this.#previous) return false;
-    let cost = 0;
-    let next = this.#previous + 1;
-    let last = -1;
-    this.#backend.scan(this.#nextLeft, this.#previous + 1, (main, sub, record) => {
-      if (cost >= recordsMax && main !== last) {
-        next = main;
-        return false;
-      }
-      last = main;
-      cost += hashCost(record);
+    if (hash === undefined || this.#nextLeft === undefined) return false;
+    const end = this.#previous + 1;
+    this.#nextLeft = scanSlice(this.#backend, this.#nextLeft, end, recordsMax, (main, sub, record) => {
       hash.add(main, sub, record);
-      return true;
+      return hashCost(record);
     });
-    this.#nextLeft = next;
     return true;
   }
 }

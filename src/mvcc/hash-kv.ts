@@ -2,9 +2,10 @@ import { assert } from '../base/assert.ts';
 import { encodeUtf8 } from '../base/bytes.ts';
 import { crc32c } from '../base/crc32c.ts';
 import type { BackendView } from './backend.ts';
-import type { KeyIndex } from './key-index.ts';
+import type { Change, KeyIndex } from './key-index.ts';
 import { decodeKey, isTombstone } from './key-value-codec.ts';
 import { unboundedEnd } from './key-range.ts';
+import { scanSlice, startOf } from './sliced-scan.ts';
 
 const bucketName = encodeUtf8('key');
 const underscore = '_'.charCodeAt(0);
@@ -61,8 +62,8 @@ export class HashKvRun {
   /** In force at this revision: what counts of the compacted past. */
   readonly #keptAt: number;
   readonly #sum = new RevisionSum();
-  #nextMain = 0;
-  #done = false;
+  /** The next record to hash; undefined when all are hashed. */
+  #next: Change | undefined = startOf(0);
 
   constructor(view: BackendView, index: KeyIndex, revision: number, compactRevision: number) {
     this.#view = view;
@@ -74,30 +75,19 @@ export class HashKvRun {
 
   /** Hashes about `recordsMax` more records. Returns whether there are more. */
   step(recordsMax: number): boolean {
-    if (this.#done) return false;
-    let cost = 0;
-    let next: number | undefined;
-    let last = -1;
-    this.#view.scan(this.#nextMain, this.revision + 1, (main, sub, record) => {
-      if (cost >= recordsMax && main !== last) {
-        next = main;
-        return false;
-      }
-      last = main;
-      cost += hashCost(record);
+    if (this.#next === undefined) return false;
+    this.#next = scanSlice(this.#view, this.#next, this.revision + 1, recordsMax, (main, sub, record) => {
       const tombstone = isTombstone(record);
       if (main > this.compactRevision || (!tombstone && inForce(this.#index, record, main, this.#keptAt))) {
         this.#sum.add(main, sub, tombstone, record);
       }
-      return true;
+      return hashCost(record);
     });
-    this.#done = next === undefined;
-    this.#nextMain = next ?? 0;
-    return !this.#done;
+    return this.#next !== undefined;
   }
 
   get hash(): number {
-    assert(this.#done, 'the hash is known when all is hashed');
+    assert(this.#next === undefined, 'the hash is known when all is hashed');
     return this.#sum.crc;
   }
 

@@ -104,10 +104,13 @@ export class KeyHistory {
   /**
    * Takes out and returns the changes before the last one at `main`, which that one superseded, and itself too if it is a tombstone
    * before `compactRevision`. A tombstone at the compacted revision stays: a watch that starts there must see the delete.
+   *
+   * Removes nothing if the key changes again in `main` after `visitedSub`. A scan that has only come that far has
+   * yet to hash the later record, and calls this again when it gets there.
    */
-  forgetBefore(main: number, compactRevision: number): Change[] {
+  forgetBefore(main: number, compactRevision: number, visitedSub = Infinity): Change[] {
     const at = this.#indexAt(main);
-    if (at < 0) return [];
+    if (at < 0 || (this.mainAt(at) === main && this.subAt(at) > visitedSub)) return [];
     const drop = this.isTombstone(at) && this.mainAt(at) < compactRevision ? at + 1 : at;
     if (drop === 0) return [];
     const dropped: Change[] = [];
@@ -168,10 +171,10 @@ export class KeyIndex {
   }
 
   /** Takes out and returns what `KeyHistory.forgetBefore` does; forgets the key when nothing is left of it. */
-  forgetBefore(key: Key, main: number, compactRevision: number): readonly Change[] {
+  forgetBefore(key: Key, main: number, compactRevision: number, visitedSub = Infinity): readonly Change[] {
     const history = this.#all.get(key);
     if (history === undefined) return [];
-    const dropped = history.forgetBefore(main, compactRevision);
+    const dropped = history.forgetBefore(main, compactRevision, visitedSub);
     if (history.length === 0) this.#all.delete(key);
     return dropped;
   }

@@ -18,17 +18,18 @@ class Tables implements BackendReader {
     return this.records.get(main)?.[sub];
   }
 
-  scan(fromMain: number, endMain: number, visit: VisitRecord): void {
+  scan(fromMain: number, endMain: number, visit: VisitRecord, fromSub = 0): void {
+    const firstSub = (main: number): number => (main === fromMain ? fromSub : 0);
     // Above the compacted revision every main is present; below, few are left of many.
     if (endMain - fromMain <= this.records.size) {
       for (let main = fromMain; main < endMain; main++) {
-        if (!visitAll(main, this.records.get(main), visit)) return;
+        if (!visitAll(main, this.records.get(main), firstSub(main), visit)) return;
       }
       return;
     }
     for (const [main, ofMain] of this.records) {
       if (main >= endMain) return;
-      if (main >= fromMain && !visitAll(main, ofMain, visit)) return;
+      if (main >= fromMain && !visitAll(main, ofMain, firstSub(main), visit)) return;
     }
   }
 
@@ -47,10 +48,11 @@ class Tables implements BackendReader {
 function visitAll(
   main: number,
   ofMain: readonly (Uint8Array | undefined)[] | undefined,
+  fromSub: number,
   visit: VisitRecord,
 ): boolean {
   if (ofMain === undefined) return true;
-  for (let sub = 0; sub < ofMain.length; sub++) {
+  for (let sub = fromSub; sub < ofMain.length; sub++) {
     const record = ofMain[sub];
     if (record !== undefined && visit(main, sub, record) === false) return false;
   }
@@ -103,11 +105,13 @@ export class MemoryBackend implements Backend {
     tables.count--;
     tables.bytes -= recordKeyBytes + record.length;
     ofMain[sub] = undefined;
-    if (ofMain.every((other) => other === undefined)) tables.records.delete(main);
+    // The last slot always holds a record, so that an empty revision is found without a search.
+    while (ofMain.length > 0 && ofMain.at(-1) === undefined) ofMain.pop();
+    if (ofMain.length === 0) tables.records.delete(main);
   }
 
-  scan(fromMain: number, endMain: number, visit: VisitRecord): void {
-    this.#tables.scan(fromMain, endMain, visit);
+  scan(fromMain: number, endMain: number, visit: VisitRecord, fromSub = 0): void {
+    this.#tables.scan(fromMain, endMain, visit, fromSub);
   }
 
   value(name: string): Uint8Array | undefined {

@@ -54,3 +54,11 @@ export class ProcessError extends Error {
     this.code = code;
   }
 }
+
+/**
+ * The remedy for a store member whose data is lost or damaged. The member must get a new ID, because a voter
+ * that has forgotten its votes and its log can erase acknowledged writes (Raft §5.2, §5.4).
+ */
+export const replaceMemberRemedy =
+  'replace this member: remove it from the cluster (`etcdctl member remove`, or `drydock server remove` for a ' +
+  'server), then add it again with a new data directory';

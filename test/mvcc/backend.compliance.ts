@@ -163,6 +163,30 @@ export function backendCompliance(
         }
       }));
 
+    it('starts a scan inside a revision', () =>
+      inWorld(async (backend) => {
+        const from = (reader: BackendReader, fromSub: number) => {
+          const found: string[] = [];
+          reader.scan(2, 4, (main, sub) => void found.push(`${main}.${sub}`), fromSub);
+          return [found.length, found[0], found.at(-1)].join(' ');
+        };
+        const check = (reader: BackendReader) =>
+          expect([0, 700, 1000].map((sub) => from(reader, sub))).toEqual([
+            '1001 2.0 3.0',
+            '301 2.700 3.0',
+            '1 3.0 3.0',
+          ]);
+        for (let sub = 0; sub < 1000; sub++) backend.put(2, sub, bytes(`record ${sub}`));
+        backend.put(3, 0, bytes('next'));
+        check(backend);
+        backend.commit();
+        await backend.flush();
+        check(backend);
+        const view = backend.view();
+        check(view);
+        view.close();
+      }));
+
     it('refuses to delete what is not there, and to put what is not newest', () =>
       inWorld(async (backend) => {
         backend.put(5, 1, bytes('x'));

@@ -706,13 +706,14 @@ class ReusingBackend implements Backend {
     this.#memory.delete(main, sub);
   }
 
-  scan(fromMain: number, endMain: number, visit: VisitRecord): void {
-    this.#memory.scan(fromMain, endMain, (main, sub, record) => {
+  scan(fromMain: number, endMain: number, visit: VisitRecord, fromSub?: number): void {
+    const lend: VisitRecord = (main, sub, record) => {
       const lent = record.slice();
       const goOn = visit(main, sub, lent);
       lent.fill(0xff);
       return goOn;
-    });
+    };
+    this.#memory.scan(fromMain, endMain, lend, fromSub);
   }
 
   value(name: string): Uint8Array | undefined {

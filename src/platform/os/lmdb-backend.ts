@@ -30,7 +30,7 @@ import type { Backend, Backends, BackendView, VisitRecord } from '../../mvcc/bac
 import { recordKeyBytes } from '../../mvcc/memory-backend.ts';
 
 import type { DiskFile, DiskLock } from '../disk.ts';
-import { DiskError } from '../errors.ts';
+import { DiskError, replaceMemberRemedy } from '../errors.ts';
 import { BlockReader, encodeBlocks } from './lmdb-backend-block.ts';
 import type { RevisionRecord } from './lmdb-backend-block.ts';
 import { OsDisk } from './os-disk.ts';
@@ -145,7 +145,7 @@ export class LmdbBackend implements Backend {
   /** All values as of the last commit. */
   readonly #values = new Map<string, Uint8Array>();
   /** Of the step that is not finished. */
-  readonly #stepDeletes = new Map<number, number[]>();
+  readonly #stepDeletes = new Map<number, Set<number>>();
   readonly #stepValues = new Map<string, Uint8Array | undefined>();
   #stepOperations = 0;
 
@@ -242,11 +242,12 @@ export class LmdbBackend implements Backend {
     return reader.copy(i);
   }
 
-  scan(fromMain: number, endMain: number, visit: VisitRecord): void {
+  scan(fromMain: number, endMain: number, visit: VisitRecord, fromSub = 0): void {
     const checked: VisitRecord = (main, sub, record) =>
       this.#isStepDeleted(main, sub) ? undefined : visit(main, sub, record);
-    if (!scanBlocks(this.#blocks, (block) => this.#reader(block), fromMain, endMain, checked)) return;
-    for (let i = this.#tailPlace(fromMain, 0); i < this.#tail.length; i++) {
+    if (!scanBlocks(this.#blocks, (block) => this.#reader(block), fromMain, fromSub, endMain, checked))
+      return;
+    for (let i = this.#tailPlace(fromMain, fromSub); i < this.#tail.length; i++) {
       const { main, sub, record, deleted } = this.#tail[i]!;
       if (main >= endMain) return;
       if (!deleted && checked(main, sub, record) === false) return;
@@ -283,8 +284,8 @@ export class LmdbBackend implements Backend {
     const length = this.#recordLength(main, sub);
     assert(length !== undefined, () => `no record at ${main}.${sub}`);
     const subs = this.#stepDeletes.get(main);
-    if (subs === undefined) this.#stepDeletes.set(main, [sub]);
-    else subs.push(sub);
+    if (subs === undefined) this.#stepDeletes.set(main, new Set([sub]));
+    else subs.add(sub);
     this.#liveBytes -= length + recordKeyBytes;
     this.#recordCount--;
     this.#stepOperations++;
@@ -390,7 +391,7 @@ export class LmdbBackend implements Backend {
   }
 
   #isStepDeleted(main: number, sub: number): boolean {
-    return this.#stepDeletes.size > 0 && this.#stepDeletes.get(main)?.includes(sub) === true;
+    return this.#stepDeletes.size > 0 && this.#stepDeletes.get(main)?.has(sub) === true;
   }
 
   /** The place of the first record of the tail at or after the revision. */
@@ -654,8 +655,8 @@ class LmdbView implements BackendView {
     return i === undefined ? undefined : reader.copy(i);
   }
 
-  scan(fromMain: number, endMain: number, visit: VisitRecord): void {
-    scanBlocks(this.#blocks, (block) => this.#reader(block), fromMain, endMain, visit);
+  scan(fromMain: number, endMain: number, visit: VisitRecord, fromSub = 0): void {
+    scanBlocks(this.#blocks, (block) => this.#reader(block), fromMain, fromSub, endMain, visit);
   }
 
   value(name: string): Uint8Array | undefined {
@@ -709,14 +710,15 @@ function scanBlocks(
   blocks: readonly Block[],
   readerOf: (block: Block) => BlockReader,
   fromMain: number,
+  fromSub: number,
   endMain: number,
   visit: VisitRecord,
 ): boolean {
-  for (let place = Math.max(0, blockPlace(blocks, fromMain, 0)); place < blocks.length; place++) {
+  for (let place = Math.max(0, blockPlace(blocks, fromMain, fromSub)); place < blocks.length; place++) {
     const block = blocks[place]!;
     if (block.main >= endMain) return true;
     const reader = readerOf(block);
-    for (let i = reader.search(fromMain, 0); i < reader.count; i++) {
+    for (let i = reader.search(fromMain, fromSub); i < reader.count; i++) {
       const main = reader.main(i);
       if (main >= endMain) return true;
       if (block.dead?.[i] !== 1 && visit(main, reader.sub(i), reader.record(i)) === false) return false;
@@ -837,8 +839,6 @@ async function checkMetaPage(directory: string, file: DiskFile, offset: number):
 }
 
 function damaged(directory: string, what: string, cause?: unknown): DiskError {
-  const message =
-    `the database ${directory}/${dataFile} ${what}; replace this member: \`etcdctl member remove\` it, empty its data ` +
-    'directory, and `etcdctl member add` it again';
+  const message = `the database ${directory}/${dataFile} ${what}; ${replaceMemberRemedy}`;
   return new DiskError('EOTHER', directory, message, { cause });
 }
