@@ -5,9 +5,11 @@ import type { LeaseId } from '../mvcc/types.ts';
 import { noLeaderError } from './errors.ts';
 import type { LeaseCheckpoint } from './request.ts';
 
-/** Most leases revoked per check (etcd: 1000 a second), and how many revocations may be out at once (etcd: 16). */
-const revokesPerCheckMax = 500;
-const revokesOutstandingMax = 16;
+/**
+ * The most revocations in flight. They share Raft batches and fsyncs, and the next batch follows as soon as
+ * they are applied, so that a client's write waits behind at most this many.
+ */
+const revocationsPerBatchMax = 500;
 const checkMillis = 500;
 /** A keep-alive of a lease that has expired waits for its end no longer than this before it looks again. */
 const revokedPollMillis = 50;
@@ -32,9 +34,8 @@ export interface LeaseKeeperOptions {
 export class LeaseKeeper {
   readonly #options: LeaseKeeperOptions;
   readonly #expiry = new LeaseExpiry();
-  readonly #revoking = new Set<LeaseId>();
   #leading = false;
-  #confirming = false;
+  #revoking = false;
   #checkpointing = false;
   #check: Timer | undefined;
 
@@ -51,7 +52,6 @@ export class LeaseKeeper {
 
   demote(): void {
     this.#leading = false;
-    this.#revoking.clear();
     this.#expiry.demote();
     this.#check?.cancel();
   }
@@ -61,7 +61,6 @@ export class LeaseKeeper {
   }
 
   revoked(id: LeaseId): void {
-    this.#revoking.delete(id);
     if (this.#leading) this.#expiry.revoked(id);
   }
 
@@ -120,31 +119,29 @@ export class LeaseKeeper {
   }
 
   /**
-   * A leader that was paused, or whose disk was slow, may have been replaced without knowing, and its revocation
-   * would reach the new leader, who renewed the lease (etcd#15247). So it asks a quorum first, and looks
-   * again: the renewals that waited with it have been served by then.
+   * Revokes expired leases in batches until none is left.
+   *
+   * A leader that was paused, or whose disk was slow, may have been replaced without knowing it, and the new
+   * leader may have renewed the lease (etcd#15247). So leadership is confirmed with a quorum before each batch is
+   * chosen. The renewals that waited for the same confirmation have been served by then.
    */
   async #revokeExpired(): Promise<void> {
-    if (this.#confirming || !this.#expiry.anyExpired(this.#now())) return;
-    this.#confirming = true;
+    if (this.#revoking) return;
+    this.#revoking = true;
+    const { confirmLeadership, revoke } = this.#options;
     try {
-      await this.#options.confirmLeadership();
+      while (this.#expiry.anyExpired(this.#now())) {
+        await confirmLeadership();
+        const expired = this.#expiry.expired(this.#now(), revocationsPerBatchMax);
+        const outcomes = await Promise.allSettled(expired.map((id) => revoke(id)));
+        // A partial batch was the last one. Without any success, an immediate retry would spin.
+        if (expired.length < revocationsPerBatchMax || outcomes.every(({ status }) => status === 'rejected'))
+          return;
+      }
     } catch {
-      // Found expired again at the next check, if this member still leads.
-      return;
+      // The leases are found expired again at the next check, if this member still leads.
     } finally {
-      this.#confirming = false;
-    }
-    if (!this.#leading) return;
-    for (const id of this.#expiry.expired(this.#now(), revokesPerCheckMax)) {
-      if (this.#revoking.size >= revokesOutstandingMax) break;
-      if (this.#revoking.has(id)) continue;
-      this.#revoking.add(id);
-      // A failed revocation is found expired again at the next check.
-      this.#options.revoke(id).then(
-        () => this.#revoking.delete(id),
-        () => this.#revoking.delete(id),
-      );
+      this.#revoking = false;
     }
   }
 

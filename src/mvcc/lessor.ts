@@ -10,7 +10,7 @@ import { type Key, type LeaseId, type MvccError, noLease } from './types.ts';
 export const leaseTtlSecondsMax = 9_000_000_000;
 
 /** After a promotion no more leases than this expire in any one second, so that revocations keep pace. */
-export const expiriesPerSecondMax = 750;
+export const expiriesPerSecondMax = 2000;
 
 /** How often what remains of a lease is told to all members (etcd's --lease-checkpoint-interval), and how many at once. */
 const checkpointIntervalMillis = 5 * 60_000;

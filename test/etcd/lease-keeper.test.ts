@@ -59,3 +59,59 @@ describe('a lease that the members were told is short of time', () => {
     keeper.stop();
   });
 });
+
+describe('expired leases', () => {
+  function setUpExpiry(count: number, failure?: Error) {
+    const clock = new FakeClock();
+    const seen = { revoked: 0, attempts: 0, inFlight: 0, inFlightMax: 0, confirmations: 0 };
+    const keeper = new LeaseKeeper({
+      clock,
+      confirmLeadership: async () => void seen.confirmations++,
+      async revoke(lease) {
+        seen.attempts++;
+        if (failure !== undefined) throw failure;
+        seen.inFlightMax = Math.max(seen.inFlightMax, ++seen.inFlight);
+        // A slow commit, on the fake clock.
+        await clock.sleep(50);
+        seen.inFlight--;
+        seen.revoked++;
+        keeper.revoked(lease);
+      },
+      checkpoint: async () => {},
+      tellsRemaining: () => false,
+    });
+    const ids = Array.from({ length: count }, (_, i) => BigInt(i + 1) as LeaseId);
+    return { clock, seen, keeper, ids };
+  }
+
+  it('are revoked by the thousand per second, in bounded batches that each confirm leadership', async () => {
+    const { clock, seen, keeper, ids } = setUpExpiry(3000);
+    keeper.promote([], 0);
+    for (const lease of ids) keeper.granted(lease, 2);
+    await clock.advance(1999);
+    expect(seen.attempts).toBe(0);
+    await clock.advance(1000);
+    expect(seen).toMatchObject({ revoked: 3000, attempts: 3000, inFlightMax: 500, confirmations: 6 });
+    keeper.stop();
+  });
+
+  it('are revoked at more than 1000 per second after a change of leader too', async () => {
+    const { clock, seen, keeper, ids } = setUpExpiry(3000);
+    keeper.promote(
+      ids.map((lease) => ({ id: lease, ttlSeconds: 2, remainingTtlSeconds: 0 })),
+      0,
+    );
+    await clock.advance(3900);
+    expect(seen.revoked).toBe(3000);
+    keeper.stop();
+  });
+
+  it('are retried once per check while revocations fail', async () => {
+    const { clock, seen, keeper, ids } = setUpExpiry(600, new Error('too many requests'));
+    keeper.promote([], 0);
+    for (const lease of ids) keeper.granted(lease, 2);
+    await clock.advance(2600);
+    expect(seen.attempts).toBe(1000);
+    keeper.stop();
+  });
+});
