@@ -258,6 +258,11 @@ export class RawNode {
     return this.#state.term;
   }
 
+  /** The index of the last log entry, durable or not. */
+  get lastIndex(): Index {
+    return this.#state.log.lastIndex;
+  }
+
   get role(): Role {
     return this.#state.role;
   }

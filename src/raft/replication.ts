@@ -75,6 +75,7 @@ export class Replication {
     let hint = rejectHint;
     // Skip what of ours is of a later term than the follower's at the hint: it cannot match (§5.3).
     if (logTerm > 0) hint = this.#state.log.findConflictByTerm(hint, logTerm).index;
+    if (progress.lostAcknowledged(index, hint, this.#state.log.committed)) return;
     if (!progress.maybeDecrease(index, hint)) return;
     if (progress.state === 'StateReplicate') progress.becomeProbe();
     this.sendAppend(from, progress, true);

@@ -48,13 +48,16 @@ export const emptySnapshot: Snapshot = {
   data: emptyBytes,
 };
 
+/** The index of `bootstrapSnapshot`. The first leader's first entry follows it. */
+export const bootstrapIndex = 1 as Index;
+
 /**
  * Where every first member of a cluster starts: its membership, at an index the log begins after. A member that
  * joins later starts from `emptySnapshot`, finds nothing to match, and is sent a snapshot; were the membership at
  * index 0 instead, it would replay the log without ever learning who founded the cluster.
  */
 export function bootstrapSnapshot(confState: ConfState, data: Uint8Array = emptyBytes): Snapshot {
-  return { metadata: { index: 1 as Index, term: 0 as Term, confState }, data };
+  return { metadata: { index: bootstrapIndex, term: 0 as Term, confState }, data };
 }
 
 /** Storage in memory: the whole of it for tests, the readable tail of the write-ahead log for a member. */

@@ -459,3 +459,40 @@ describe('a log that nobody commits is bounded', () => {
     expect(network.node(1).proposeAll([new Uint8Array(0)]), 'what has no bytes always fits').toBe('accepted');
   });
 });
+
+describe('a follower that has lost entries that it acknowledged', () => {
+  /** Member 1 leads five members. Member 2 has acknowledged `lost`, and now rejects a probe after it. */
+  function setUp(isCommitted: boolean) {
+    const network = TestNetwork.of(5);
+    network.elect(1);
+    if (!isCommitted) for (const number of [3, 4, 5]) network.isolate(number);
+    network.member(1).propose('lost');
+    network.settle();
+    const leader = network.node(1);
+    const { lastIndex: lost, term: at } = leader.status();
+    leader.reportUnreachable(id(2));
+    const hint = { rejectHint: index(lost - 1), logTerm: at };
+    leader.step({ type: 'MsgAppResp', from: id(2), to: id(1), term: at, index: lost, reject: true, ...hint });
+    return { network, leader, lost, at };
+  }
+
+  it('no longer counts toward their commit', () => {
+    const { leader, lost, at } = setUp(false);
+    leader.step(accepted(3, at, lost));
+    expect(leader.status().commit).toBe(lost - 1);
+    leader.step(accepted(2, at, lost));
+    expect(leader.status().commit).toBe(lost);
+  });
+
+  it('is not probed in a loop, and is still sent the commit index that exposes the loss', () => {
+    const { network, leader, lost } = setUp(true);
+    const sent = () =>
+      network
+        .member(1)
+        .handleReady()
+        .filter(({ to }) => to === id(2));
+    expect(sent()).toEqual([]);
+    leader.tick();
+    expect(sent()).toMatchObject([{ type: 'MsgHeartbeat', commit: lost }]);
+  });
+});
