@@ -1,19 +1,26 @@
 import type { FaultHits } from './fault-hits.ts';
 import type { Host } from './host.ts';
 
+interface ReplicaGroup {
+  readonly replicas: readonly Host[];
+  /** Whether every other replica knows that the one on `host` has started. */
+  readonly isKnown: (host: Host) => boolean;
+}
+
 /**
- * Where faults may destroy what was promised to be kept (TigerBeetle's ClusterFaultAtlas).
+ * Limits where faults may destroy durable data (TigerBeetle's ClusterFaultAtlas).
  *
- * The promise of a replicated store: what was acknowledged is not lost as long as a majority of its members kept what they
- * wrote. So of each group of replicas the disks of a minority may rot and misdirect, and no more, whatever a
- * scenario or the swarm asks for. A voter must never forget what it acknowledged and still go by its old name (Raft §5.2,
- * §5.4): a disk that is wiped, swapped or taken back to an old state is beyond the promise even on a single member.
+ * A replicated store guarantees that no acknowledged write is lost while a majority of its members keep their
+ * data. So in each group of replicas, only the disks of a minority may rot, misdirect writes or be wiped,
+ * whatever a scenario or the swarm requests. A disk is wiped only once the other members know that its member
+ * has started, because until then they cannot tell the restart from a first start. A disk that is swapped or
+ * rolled back to an old copy is outside the guarantee even on a single member (Raft §5.2, §5.4).
  *
- * `allowAll` goes beyond: then nothing may be lied about, but everything may be refused.
+ * `allowAll` lifts the limits. Members may then reject everything, but must still return no wrong result.
  */
 export class FaultAtlas {
   readonly #hits: FaultHits;
-  readonly #groups: (readonly Host[])[] = [];
+  readonly #groups: ReplicaGroup[] = [];
   readonly #harmed = new Set<Host>();
   #unlimited = false;
 
@@ -22,8 +29,8 @@ export class FaultAtlas {
   }
 
   /** These hosts hold copies of the same. */
-  protect(replicas: readonly Host[]): void {
-    this.#groups.push(replicas);
+  protect(replicas: readonly Host[], isKnown: ReplicaGroup['isKnown'] = () => false): void {
+    this.#groups.push({ replicas, isKnown });
   }
 
   /** Whether a scenario went beyond the promise: what was destroyed may be gone. */
@@ -42,19 +49,24 @@ export class FaultAtlas {
 
   /** Asks whether single sectors of a host's disk may be destroyed, and remembers it as harmed then. */
   mayDamage(host: Host): boolean {
-    return this.#may(host, (size) => Math.floor((size - 1) / 2));
+    return this.#may(host, minorityOf);
   }
 
-  /** Asks whether all that a host's disk holds may be lost or replaced. */
+  /** Whether a host's disk may be emptied. If so, records the host as harmed. */
+  mayWipe(host: Host): boolean {
+    return this.#may(host, (group) => (group.isKnown(host) ? minorityOf(group) : 0));
+  }
+
+  /** Whether a host's disk may be replaced by another one or by an old copy. */
   mayForget(host: Host): boolean {
     return this.#may(host, () => 0);
   }
 
-  #may(host: Host, most: (groupSize: number) => number): boolean {
+  #may(host: Host, most: (group: ReplicaGroup) => number): boolean {
     const spared = this.#groups.some((group) => {
-      if (!group.includes(host)) return false;
-      const harmed = group.filter((one) => one === host || this.#harmed.has(one)).length;
-      return harmed > most(group.length);
+      if (!group.replicas.includes(host)) return false;
+      const harmed = group.replicas.filter((one) => one === host || this.#harmed.has(one)).length;
+      return harmed > most(group);
     });
     if (spared && !this.#unlimited) {
       this.#hits.hit('spared');
@@ -63,4 +75,8 @@ export class FaultAtlas {
     this.#harmed.add(host);
     return true;
   }
+}
+
+function minorityOf({ replicas }: ReplicaGroup): number {
+  return Math.floor((replicas.length - 1) / 2);
 }

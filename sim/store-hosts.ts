@@ -1,5 +1,5 @@
 import { must } from '../src/base/assert.ts';
-import { DataDirectoryError, MemberRemovedError } from '../src/etcd/data-directory.ts';
+import { DataDirectoryError, LostDataError, MemberRemovedError } from '../src/etcd/data-directory.ts';
 import { memberIdOf, type ConfiguredMember } from '../src/etcd/cluster.ts';
 import { serveEtcdLink } from '../src/etcd/link-server.ts';
 import type { MemberOptions } from '../src/etcd/member-options.ts';
@@ -65,6 +65,8 @@ export class StoreHosts implements MembershipStage {
   readonly #seats = new Map<Host, 'founder' | 'joiner'>();
   /** Whose member an id is or was. */
   readonly #ids = new Map<MemberId, string>();
+  /** Removed members whose hosts were wiped for a new member. A lagging peer may still list them. */
+  readonly #replaced = new Set<MemberId>();
   readonly #options: StoreHostsOptions;
   readonly #atlas: FaultAtlas;
   readonly #records = new SharedBytes();
@@ -83,9 +85,19 @@ export class StoreHosts implements MembershipStage {
     });
     for (const host of this.all.slice(0, options.servers)) {
       this.#seats.set(host, 'founder');
-      this.#ids.set(memberIdOf(clusterToken, host.name), host.name);
+      this.#ids.set(memberIdOf(clusterToken, host.name, this.peerUrls(host.name)), host.name);
     }
-    world.atlas.protect(this.hosts);
+    world.atlas.protect(this.hosts, (host) => this.#isKnownAsStarted(host));
+  }
+
+  /** Whether every other intact member, running or not, has applied the publication of the member on `host`. */
+  #isKnownAsStarted(host: Host): boolean {
+    if (this.changes) return false;
+    return this.hosts.every((other) => {
+      if (other === host || this.#atlas.harmed.has(other)) return true;
+      const members = this.#members.get(other.name)?.member.members() ?? [];
+      return members.some(({ name, started }) => name === host.name && started === true);
+    });
   }
 
   /** Those that have a member now, in order. */
@@ -111,6 +123,7 @@ export class StoreHosts implements MembershipStage {
     this.#seats.set(host, 'joiner');
     host.crash();
     host.disk.wipe();
+    for (const [id, owner] of this.#ids) if (owner === name) this.#replaced.add(id);
     // The cluster may have gone on from the older one.
     host.release = 'newer';
     host.restart();
@@ -202,7 +215,8 @@ export class StoreHosts implements MembershipStage {
       const refused = error instanceof WalError || error instanceof DataDirectoryError;
       const broken = error instanceof DiskError || (error instanceof WalError && error.code === 'broken');
       const removed = error instanceof MemberRemovedError;
-      if (!broken && !removed && !(refused && this.#atlas.harmed.has(host))) throw error;
+      const replaced = error instanceof LostDataError && this.#replaced.has(error.memberId);
+      if (!broken && !removed && !replaced && !(refused && this.#atlas.harmed.has(host))) throw error;
       platform.logger.error('the member does not start', { error: error.message });
       this.#ended(host, error);
       return undefined;
@@ -210,6 +224,8 @@ export class StoreHosts implements MembershipStage {
     this.#members.set(host.name, { epoch: host.epoch, member });
     this.#ids.set(member.id, host.name);
     void member.failed.then((error) => {
+      // On an intact disk, this is a lost write or a false alarm.
+      if (error instanceof LostDataError && !this.#atlas.harmed.has(host)) throw error;
       platform.logger.error('the member has failed', { error: error.message });
       this.#ended(host, error);
     });

@@ -1,7 +1,7 @@
 import type { Host } from '../host.ts';
 import { hostsOf, roleSchema, rolesOf, rolesSchema, ScenarioError, type Action } from './action.ts';
 
-/** `wipe: server-2`: it loses power, and comes back with an empty disk when it is restarted. */
+/** `wipe: server-2`: the host loses power, and restarts with an empty disk and the same flags. */
 export const wipe: Action = {
   name: 'wipe',
   schema: rolesSchema,
@@ -10,7 +10,7 @@ export const wipe: Action = {
     const { world } = stage;
     const hosts = hostsOf(value, stage);
     for (const host of hosts) {
-      if (!world.atlas.mayForget(host)) continue;
+      if (!world.atlas.mayWipe(host)) continue;
       host.crash();
       host.disk.wipe();
     }

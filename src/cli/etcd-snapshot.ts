@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 
 import type { Command } from 'commander';
 
+import { etcdMigrationRemedy, isEtcdDatabase, rejectEtcdDirectory } from '../etcd/foreign-data.ts';
 import { restoreDataDirectory } from '../etcd/restore.ts';
 import { hashBytes, SnapshotFileError } from '../etcd/snapshot-file.ts';
 import { LmdbBackends } from '../platform/os/lmdb-backend.ts';
@@ -41,6 +42,8 @@ Examples:
     )
     .action(async (file: string, options: RestoreOptions) => {
       const directory = resolve(options.dataDir ?? `${options.name}.etcd`);
+      const platform = createOsPlatform({ hostname: options.name });
+      await rejectEtcdDirectory(platform.disk, directory);
       const made = !existsSync(directory);
       if (!made && readdirSync(directory).length > 0) {
         throw new CliError(`${directory} is not empty: name a --data-dir that is not there yet`);
@@ -56,12 +59,11 @@ Examples:
       }
       const content = readSnapshotContent(file, options.skipHashCheck === true);
       try {
-        const { records } = await restoreDataDirectory(
-          createOsPlatform({ hostname: options.name }),
-          new LmdbBackends(),
-          content,
-          { directory, name: options.name, cluster: { token: options.initialClusterToken, members } },
-        );
+        const { records } = await restoreDataDirectory(platform, new LmdbBackends(), content, {
+          directory,
+          name: options.name,
+          cluster: { token: options.initialClusterToken, members },
+        });
         process.stdout.write(
           `${directory}: ${records} records restored; start it with \`drydock etcd --data-dir ${options.dataDir ?? directory}\`\n`,
         );
@@ -91,6 +93,12 @@ export function readSnapshotContent(path: string, skipHash: boolean): Uint8Array
     file = readFileSync(path);
   } catch (error) {
     throw new CliError(`cannot read ${path}: ${(error as Error).message}`, { cause: error });
+  }
+  // Before the hash, because a database copied from etcd's data directory has none and is not damaged.
+  if (isEtcdDatabase(file)) {
+    throw new CliError(
+      `cannot use ${path}: it is a snapshot or database file of etcd. ${etcdMigrationRemedy}`,
+    );
   }
   if (skipHash) return file;
   const content = file.subarray(0, Math.max(0, file.length - hashBytes));

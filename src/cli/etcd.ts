@@ -6,13 +6,15 @@ import { TokenOptionsError } from '../etcd/auth/token-options.ts';
 import type { ClusterConfig, ConfiguredMember } from '../etcd/cluster.ts';
 import { EtcdService, type EtcdServiceOptions } from '../etcd/etcd-service.ts';
 import { etcdVersion } from '../etcd/cluster-version.ts';
+import { rejectEtcdDirectory } from '../etcd/foreign-data.ts';
 import { limitHeapGrowth } from '../platform/os/engine-limits.ts';
 import { LmdbBackends } from '../platform/os/lmdb-backend.ts';
 import { createBcrypt } from '../platform/os/os-bcrypt.ts';
 import { openTokenSigner } from '../platform/os/os-token-signer.ts';
-import { withoutSync } from '../platform/os/os-disk.ts';
+import { OsDisk, withoutSync } from '../platform/os/os-disk.ts';
 import { processFacts } from '../platform/os/process-facts.ts';
 import { createOsPlatform } from '../platform/os/os-platform.ts';
+import { Wal } from '../wal/wal.ts';
 import { CliError } from './cli-error.ts';
 import { aborted, runUntilSignal } from './component.ts';
 import { addEtcdCheckCommand } from './etcd-check.ts';
@@ -108,6 +110,10 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
     );
   }
   const dataDirectory = resolve(String(flags['data-dir'] ?? `${name}.etcd`));
+  const plainDisk = new OsDisk();
+  // Before --auto-tls writes its certificates into the directory.
+  await rejectEtcdDirectory(plainDisk, dataDirectory);
+  const hasData = await Wal.exists(plainDisk, `${dataDirectory}/wal`);
   const clientTls = clientSecure
     ? await readClientTls(flags, dataDirectory, hostsOf([...clientUrls, ...clientHttpUrls]))
     : undefined;
@@ -154,7 +160,7 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
   const options: EtcdServiceOptions = {
     member: {
       name,
-      cluster: readCluster(name, flags),
+      cluster: readCluster(name, flags, hasData),
       dataDirectory,
       backends: new LmdbBackends(
         batchInterval === undefined ? {} : { commitMillis: millis('backend-batch-interval') },
@@ -215,7 +221,8 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
   if (failure !== undefined) throw new CliError(`${name} stopped: ${failure.message}`);
 }
 
-function readCluster(name: string, flags: EtcdFlags): ClusterConfig {
+/** The `--initial-*` flags. They need not fit the member once it has data. */
+function readCluster(name: string, flags: EtcdFlags, hasData: boolean): ClusterConfig {
   const token = String(flags['initial-cluster-token']);
   const state = flags['initial-cluster-state'] === 'existing' ? 'existing' : 'new';
   const advertised = String(flags['initial-advertise-peer-urls']);
@@ -230,10 +237,10 @@ function readCluster(name: string, flags: EtcdFlags): ClusterConfig {
     peerAddress: urls[0]!.address,
     peerUrls: urls.map((url) => url.text),
   }));
-  if (!members.some((member) => member.name === name)) {
+  if (!hasData && !members.some((member) => member.name === name)) {
     throw usage(`--initial-cluster ${text} does not name this member (--name ${name})`);
   }
-  return { token, state, members };
+  return { token, state, members, bootstrapOnly: true };
 }
 
 /** etcd's default of 2 GiB; no limit for a negative one. */

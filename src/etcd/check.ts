@@ -10,6 +10,7 @@ import { readApplied } from './applied-state.ts';
 import { decode } from './codec.ts';
 import { type DataIdentity, DataDirectoryError } from './data-directory.ts';
 import { backendDirectory, recordTypes } from './durable-log.ts';
+import { rejectEtcdDirectory } from './foreign-data.ts';
 import { StateMachine } from './state-machine.ts';
 
 /** What a data directory holds, and what is wrong with it. Plain data: printed as text or as JSON. */
@@ -74,6 +75,7 @@ export async function verifyDataDirectory(
   if (!(await disk.exists(directory))) {
     throw new DataDirectoryError(`there is no data directory ${directory}: check the path`);
   }
+  await rejectEtcdDirectory(disk, directory);
   const lock = await disk.lock(directory).catch((error: unknown) => {
     if (!(error instanceof DiskError) || error.code !== 'ELOCKED') throw error;
     throw new DataDirectoryError(`a member runs on ${directory}: stop it first`, { cause: error });

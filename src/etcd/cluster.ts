@@ -1,8 +1,9 @@
-import { assert } from '../base/assert.ts';
+import { assert, must } from '../base/assert.ts';
 import { fnv1a64 } from '../base/hash.ts';
 import { compareStrings } from '../base/order.ts';
 import type { Address } from '../platform/network.ts';
 import { memberId, type MemberId } from '../raft/types.ts';
+import type { DataIdentity } from './data-directory.ts';
 import type { ClusterMember } from './membership.ts';
 import type { Peer } from './peers.ts';
 
@@ -27,11 +28,29 @@ export interface ClusterConfig {
   readonly members: readonly ConfiguredMember[];
   /** `existing`: this member was announced to a running cluster, whose members are listed too. Default `new`. */
   readonly state?: 'new' | 'existing';
+  /**
+   * Ignore this configuration once the data directory has data, as etcd does with its `--initial-*` flags.
+   * Defaults to false: a directory that was bootstrapped with another token or other member names is rejected.
+   */
+  readonly bootstrapOnly?: boolean;
 }
 
-/** A founder's id follows from its name and the cluster's token, so that all founders agree without talking. */
-export function memberIdOf(token: string, name: string): MemberId {
-  return idOf(`member ${token} ${name}`);
+/**
+ * How the founders of a cluster derive their IDs from its configuration, so that they agree without
+ * communicating. New clusters use `peer-urls`. Older releases used `names`, which gives two clusters with the
+ * same token and member names the same IDs.
+ */
+const idSchemes = ['peer-urls', 'names'] as const;
+type IdScheme = (typeof idSchemes)[number];
+
+/** The ID of a founder. Without `peerUrls`, it is the ID under the `names` scheme. */
+export function memberIdOf(token: string, name: string, peerUrls: readonly string[] = []): MemberId {
+  return idOf(['member', token, name, ...peerUrls.map(canonicalUrl).toSorted(compareStrings)].join(' '));
+}
+
+/** Founders must derive the same IDs even if their flags differ in case or in a trailing slash. */
+function canonicalUrl(url: string): string {
+  return url.toLowerCase().replace(/\/$/, '');
 }
 
 /** The id of a member that joins later; `chance` makes it new each time. */
@@ -44,10 +63,45 @@ function idOf(text: string): MemberId {
   return memberId(id === '0' ? '1' : id);
 }
 
-/** The id of the cluster: of its token and the names of its first members, in any order. */
+/** The ID of a new cluster. It depends on the token and on the founders' names and peer URLs, in any order. */
 export function clusterIdOf(config: ClusterConfig): string {
+  const ids = foundersOf(config).map(({ id }) => id);
+  return fnv1a64(`cluster ${config.token} ${ids.toSorted(compareStrings).join(' ')}`).toString(16);
+}
+
+/** The ID of a cluster under the `names` scheme. */
+export function nameBasedClusterId(config: ClusterConfig): string {
   const names = config.members.map((member) => member.name).toSorted(compareStrings);
   return fnv1a64(`cluster ${config.token} ${names.join(' ')}`).toString(16);
+}
+
+/** The founders of the cluster `clusterId` if `config` bootstraps it under either scheme, otherwise none. */
+export function foundersOfCluster(config: ClusterConfig, clusterId: string): readonly ClusterMember[] {
+  if (clusterId === clusterIdOf(config)) return foundersOf(config);
+  return clusterId === nameBasedClusterId(config) ? foundersOf(config, 'names') : [];
+}
+
+/**
+ * Whether `member` has taken part in its cluster. Older releases do not record `started`, so client URLs count
+ * too, and so does the name of a member that joined: only founders have a name before they start.
+ */
+export function hasStarted(member: ClusterMember, config: ClusterConfig): boolean {
+  if (member.started === true || member.clientUrls.length > 0) return true;
+  if (config.state !== 'existing' || member.name === '') return false;
+  return !idSchemes.some((scheme) => foundersOf(config, scheme).some(({ id }) => id === member.id));
+}
+
+export function peerUrlsOf({ peerUrls, peerAddress }: ConfiguredMember): readonly string[] {
+  return peerUrls ?? [`http://${peerAddress.host}:${peerAddress.port}`];
+}
+
+/** The one of `members` that has a peer URL of `configured`. */
+export function findByPeerUrl(
+  members: readonly ClusterMember[],
+  configured: ConfiguredMember,
+): ClusterMember | undefined {
+  const urls = new Set(peerUrlsOf(configured).map(canonicalUrl));
+  return members.find(({ peerUrls }) => peerUrls.some((url) => urls.has(canonicalUrl(url))));
 }
 
 /** @throws AssertionError when two members share a name, or nobody has `name` */
@@ -58,15 +112,28 @@ export function checkCluster(config: ClusterConfig, name: string): void {
 }
 
 /** The founders as the cluster will know them. */
-export function foundersOf({ token, members }: ClusterConfig): readonly ClusterMember[] {
-  return members.map(({ name, peerAddress, peerUrls, user }) => ({
-    id: memberIdOf(token, name),
-    name,
-    peerUrls: peerUrls ?? [`http://${peerAddress.host}:${peerAddress.port}`],
-    clientUrls: [],
-    learner: false,
-    ...(user !== undefined && { user }),
-  }));
+export function foundersOf(
+  { token, members }: ClusterConfig,
+  scheme: IdScheme = 'peer-urls',
+): readonly ClusterMember[] {
+  return members.map((member) => {
+    const { name, user } = member;
+    const peerUrls = peerUrlsOf(member);
+    return {
+      id: memberIdOf(token, name, scheme === 'peer-urls' ? peerUrls : []),
+      name,
+      peerUrls,
+      clientUrls: [],
+      learner: false,
+      ...(user !== undefined && { user }),
+    };
+  });
+}
+
+/** The identity of the founder `name` of a new cluster. */
+export function founderIdentity(config: ClusterConfig, name: string): DataIdentity {
+  const { id } = must(foundersOf(config).find((founder) => founder.name === name));
+  return { clusterId: clusterIdOf(config), memberId: id, name, configId: nameBasedClusterId(config) };
 }
 
 /** Where a member is reached: at the first of its peer URLs. */

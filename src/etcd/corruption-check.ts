@@ -1,7 +1,7 @@
 import type { Timer } from '../platform/clock.ts';
+import { replaceMemberRemedy } from '../platform/errors.ts';
 import type { MemberId } from '../raft/types.ts';
 import { DataDirectoryError } from './data-directory.ts';
-import { replacement } from './durable-log.ts';
 import { EtcdError } from './errors.ts';
 import type { EtcdServer } from './etcd-server.ts';
 
@@ -111,7 +111,7 @@ export class CorruptionCheck {
       return;
     }
     throw new DataDirectoryError(
-      `${directory} differs from ${first.name || first.id} at revision ${own.hashRevision} (hash ${own.hash} here, ${first.hash} there): ${replacement}; if it is the others that are wrong, start it with --initial-corrupt-check=false`,
+      `${directory} differs from ${first.name || first.id} at revision ${own.hashRevision} (hash ${own.hash} here, ${first.hash} there): ${replaceMemberRemedy}; if it is the others that are wrong, start it with --initial-corrupt-check=false`,
     );
   }
 

@@ -1,3 +1,4 @@
+import { replaceMemberRemedy } from '../platform/errors.ts';
 import type { MemberId } from '../raft/types.ts';
 
 /** Whose data a directory holds; written into every log segment, checked at every start. */
@@ -5,6 +6,10 @@ export interface DataIdentity {
   readonly clusterId: string;
   readonly memberId: MemberId;
   readonly name: string;
+  /** `nameBasedClusterId` of the configuration that created the directory. Older directories lack it. */
+  readonly configId?: string;
+  /** Set if the member bootstrapped a cluster of one with an empty store, so that it had no peer to query. */
+  readonly bootstrappedAlone?: true;
 }
 
 /** A data directory that this member must not or cannot use. One sentence: the place, what is wrong, the remedy. */
@@ -17,16 +22,43 @@ export class MemberRemovedError extends DataDirectoryError {
   override readonly name = 'MemberRemovedError';
 }
 
+/** This member no longer has log entries that it acknowledged, so it must not take part under its ID. */
+export class LostDataError extends DataDirectoryError {
+  override readonly name = 'LostDataError';
+  readonly memberId: MemberId;
+
+  /** `evidence` states how the loss was detected. */
+  constructor(
+    directory: string,
+    { memberId, name }: Pick<DataIdentity, 'memberId' | 'name'>,
+    evidence: string,
+  ) {
+    super(
+      `member ${name} (${memberId}) has already been bootstrapped, but ${directory} does not have its data: ` +
+        `${evidence}. Start it on its original data directory, or ${replaceMemberRemedy}`,
+    );
+    this.memberId = memberId;
+  }
+}
+
 /** @throws DataDirectoryError when `found` is somebody else's */
 export function checkIdentity(directory: string, found: DataIdentity, expected: DataIdentity): void {
-  if (found.clusterId !== expected.clusterId) {
-    throw new DataDirectoryError(
-      `${directory} holds data of cluster ${found.clusterId} (member ${found.name}), not of cluster ${expected.clusterId}: start it with that cluster's configuration, or choose an empty data directory`,
-    );
-  }
-  if (found.memberId !== expected.memberId) {
-    throw new DataDirectoryError(
-      `${directory} holds the data of member ${found.name}, not of ${expected.name}: give each member a data directory of its own`,
-    );
-  }
+  if (found.clusterId !== expected.clusterId) throw otherClusterError(directory, found, expected.clusterId);
+  if (found.memberId !== expected.memberId) throw otherMemberError(directory, found, expected.name);
+}
+
+export function otherClusterError(
+  directory: string,
+  found: DataIdentity,
+  clusterId: string,
+): DataDirectoryError {
+  return new DataDirectoryError(
+    `${directory} holds data of cluster ${found.clusterId} (member ${found.name}), not of cluster ${clusterId}: start it with that cluster's configuration, or restore this member's own data directory`,
+  );
+}
+
+export function otherMemberError(directory: string, found: DataIdentity, name: string): DataDirectoryError {
+  return new DataDirectoryError(
+    `${directory} holds the data of member ${found.name}, not of ${name}: start it under the name ${found.name}, or use the data directory of ${name}`,
+  );
 }

@@ -3,7 +3,7 @@ import { emptyBytes } from '../base/bytes.ts';
 import { settled } from '../base/microtask.ts';
 import type { Backend, Backends } from '../mvcc/backend.ts';
 import type { DiskLock } from '../platform/disk.ts';
-import { DiskError } from '../platform/errors.ts';
+import { DiskError, replaceMemberRemedy } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import { bootstrapSnapshot, emptySnapshot, MemoryStorage } from '../raft/storage.ts';
 import type { Entry, HardState, Index, SnapshotMetadata, Term } from '../raft/types.ts';
@@ -22,10 +22,6 @@ export const recordTypes = {
   installedSnapshot: 4,
   confChange: 5,
 } as const;
-
-/** A voter that forgot its votes and its log must not come back under its old name (Raft §5.2, §5.4). */
-export const replacement =
-  'replace this member: `etcdctl member remove` it, empty its data directory, and `etcdctl member add` it again';
 
 export interface DurableLogOptions {
   readonly directory: string;
@@ -67,10 +63,21 @@ export class DurableLog {
     bytes: encodeTerm(0 as Term),
   };
 
-  /** Whose data the directory holds; undefined when it holds none yet. @throws WalError, DiskError */
-  static async readIdentity({ disk }: Platform, directory: string): Promise<DataIdentity | undefined> {
-    const metadata = await Wal.readMetadata(disk, `${directory}/wal`);
-    return metadata && decode<DataIdentity>(metadata);
+  /**
+   * The identity stored in the directory, or undefined if it has no log yet.
+   *
+   * @throws DataDirectoryError if the directory is locked; WalError, DiskError
+   */
+  static async readIdentity(platform: Platform, directory: string): Promise<DataIdentity | undefined> {
+    if (!(await Wal.exists(platform.disk, `${directory}/wal`))) return undefined;
+    // A log that a running member is writing to can look damaged.
+    const lock = await lockDirectory(platform, directory);
+    try {
+      const metadata = await Wal.readMetadata(platform.disk, `${directory}/wal`);
+      return metadata && decode<DataIdentity>(metadata);
+    } finally {
+      await lock.release();
+    }
   }
 
   /**
@@ -144,7 +151,7 @@ export class DurableLog {
     const applied = readApplied(backend);
     if (applied === undefined) {
       throw new DataDirectoryError(
-        `${backendDirectory(directory, backendIndex)} holds no state although the log says so: ${replacement}`,
+        `${backendDirectory(directory, backendIndex)} holds no state although the log says so: ${replaceMemberRemedy}`,
       );
     }
     const { start, entries, hardState } = replay(directory, records, applied);
@@ -176,10 +183,12 @@ export class DurableLog {
     this.storage = storage;
   }
 
-  /** All entries that storage can still read. */
-  entries(): readonly Entry[] {
+  /** The entries that storage can still read, from index `from` on. */
+  entries(from = 0): readonly Entry[] {
+    const start = Math.max(from, this.storage.firstIndex()) as Index;
     const end = (this.storage.lastIndex() + 1) as Index;
-    const read = this.storage.entries(this.storage.firstIndex(), end, Infinity);
+    if (start >= end) return [];
+    const read = this.storage.entries(start, end, Infinity);
     return must(read.ok ? read.value : undefined, 'storage reads its own range');
   }
 
@@ -274,7 +283,7 @@ async function openBackend(
 ): Promise<Backend> {
   const path = backendDirectory(directory, index);
   if (!(await platform.disk.exists(path))) {
-    throw new DataDirectoryError(`${path} is missing: restore it as it was, or ${replacement}`);
+    throw new DataDirectoryError(`${path} is missing: restore it as it was, or ${replaceMemberRemedy}`);
   }
   await removeOtherBackends(platform, directory, index);
   return await backends.open(path);
@@ -302,7 +311,7 @@ async function refuseLeftovers(platform: Platform, directory: string): Promise<v
   const names = await platform.disk.list(directory);
   if (!names.some((name) => name.startsWith('db-'))) return;
   throw new DataDirectoryError(
-    `${directory} has a backend but no write-ahead log: it is incomplete; restore ${directory}/wal as it was, or ${replacement}`,
+    `${directory} has a backend but no write-ahead log: it is incomplete; restore ${directory}/wal as it was, or ${replaceMemberRemedy}`,
   );
 }
 
@@ -322,7 +331,7 @@ function replay(
   const start = marksOf(records).findLast(({ index }) => index <= applied.index);
   if (start === undefined) {
     throw new DataDirectoryError(
-      `${directory} has a log that begins after what is applied (index ${applied.index}): ${replacement}`,
+      `${directory} has a log that begins after what is applied (index ${applied.index}): ${replaceMemberRemedy}`,
     );
   }
   let entries: Entry[] = [];
@@ -359,7 +368,7 @@ function replay(
 
 function gapError(directory: string, last: number, next: number): DataDirectoryError {
   return new DataDirectoryError(
-    `${directory} has no log between index ${last} and ${next}: it is damaged; ${replacement}`,
+    `${directory} has no log between index ${last} and ${next}: it is damaged; ${replaceMemberRemedy}`,
   );
 }
 

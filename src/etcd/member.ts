@@ -31,6 +31,7 @@ import { decodeConfChange } from '../raft/conf-change.ts';
 import type { Message, MsgStorageAppend, MsgStorageApply } from '../raft/messages.ts';
 import { RawNode } from '../raft/raw-node.ts';
 import type { Ready } from '../raft/ready.ts';
+import { bootstrapIndex } from '../raft/storage.ts';
 import {
   noMember,
   type ConfState,
@@ -49,7 +50,7 @@ import { decideVersion, isOlder, leaseCheckpointsSince, releaseProblem } from '.
 import { peerOf } from './cluster.ts';
 import { ConfChanges } from './conf-changes.ts';
 import { CorruptionCheck } from './corruption-check.ts';
-import { DataDirectoryError, MemberRemovedError } from './data-directory.ts';
+import { DataDirectoryError, LostDataError, MemberRemovedError } from './data-directory.ts';
 import { DiskQueue } from './disk-queue.ts';
 import type { DurableLog } from './durable-log.ts';
 import {
@@ -65,10 +66,11 @@ import {
   tooManyRequestsError,
 } from './errors.ts';
 import { HistoryWork } from './history-work.ts';
-import type { ClusterIntroduction } from './joining.ts';
+import { startedBefore, type ClusterIntroduction } from './joining.ts';
 import { Introductions } from './introductions.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import { LinearizableReads } from './linearizable-reads.ts';
+import { EmptyLogGuard, withPendingPublications } from './lost-data.ts';
 import { MemberMeters } from './member-meters.ts';
 import { roundTicksMaxOf, withDefaults, type MemberOptions } from './member-options.ts';
 import type { Done, EtcdServer, ProposeOptions } from './etcd-server.ts';
@@ -105,6 +107,8 @@ export class Member implements EtcdServer {
   readonly #options: ReturnType<typeof withDefaults>;
   readonly #observer: MemberObserver | undefined;
   readonly #introductions: Introductions;
+  readonly #emptyLogGuard: EmptyLogGuard;
+  readonly #bootstrappedAlone: boolean;
   readonly #log: DurableLog;
   readonly #disk: DiskQueue;
   readonly #node: RawNode;
@@ -232,6 +236,19 @@ export class Member implements EtcdServer {
         if (!this.#stopped) this.#connect();
       },
     });
+    this.#bootstrappedAlone = opening.identity.bootstrappedAlone === true;
+    this.#emptyLogGuard = new EmptyLogGuard({
+      platform,
+      cluster: options.cluster,
+      clusterId,
+      self: id,
+      peer: (member) => this.#peer(member),
+      isLogEmpty: () => this.#node.lastIndex <= bootstrapIndex,
+      lost: (peer) => {
+        const peerName = this.#state.membership.get(peer)?.name || peer;
+        this.#stopOnFailure(startedBefore(options.dataDirectory, this.name, id, peerName));
+      },
+    });
     this.#watches = new MemberWatches(platform, this.store);
     this.#history = new HistoryWork(platform.clock, () => this.#state);
     this.#disk = new DiskQueue({
@@ -277,15 +294,22 @@ export class Member implements EtcdServer {
       isRemoved: (member) => this.#state.membership.isRemoved(member),
       receive: (from, message) => this.#receive(from, message),
       receiveSnapshot: (_from, link) => this.#snapshots.receive(link),
-      answerMembers: () =>
-        ({ type: 'cluster', clusterId, members: this.members() }) satisfies ClusterIntroduction,
+      answerMembers: (): ClusterIntroduction => ({
+        type: 'cluster',
+        clusterId,
+        members: withPendingPublications(this.members(), this.#log.entries(this.applied + 1)),
+      }),
       unreachable: (member) => this.#node.reportUnreachable(member),
       reachable: () => {
         this.#node.reportReachable();
         this.#queueDrive();
       },
-      stranger: (member) => this.#introductions.lookUp(member),
-      greeted: () => this.#considerVersion(),
+      stranger: (member) => this.#unknownPeer(member),
+      greeted: (member) => {
+        // Queries the peer now, so that its first Raft message is not dropped.
+        this.#emptyLogGuard.admits(member);
+        this.#considerVersion();
+      },
       removed: (reason) => this.#stopOnFailure(new MemberRemovedError(reason)),
     });
     this.#questions = new PeerQuestions({
@@ -325,7 +349,7 @@ export class Member implements EtcdServer {
       },
       received: (message) => {
         this.#peers.meters.of(message.from).snapshotsReceived.add();
-        if (this.#stopped) return;
+        if (this.#stopped || !this.#emptyLogGuard.admits(message.from)) return;
         this.#node.step(message);
         this.#drive();
       },
@@ -752,8 +776,34 @@ export class Member implements EtcdServer {
       return;
     }
     if (message.message.to !== this.id || message.message.from !== from) return;
-    this.#node.step(message.message);
+    if (!this.#emptyLogGuard.admits(from)) return;
+    const { lastIndex, term } = this.#node;
+    const raft = message.message;
+    // A heartbeat's commit index never exceeds what this member has acknowledged to that leader.
+    if (raft.type === 'MsgHeartbeat' && raft.term >= term && raft.commit > lastIndex) {
+      this.#stopOnLostData(
+        `it acknowledged entry ${raft.commit} to the leader, but its log ends at ${lastIndex}`,
+      );
+      return;
+    }
+    this.#node.step(raft);
     this.#queueDrive();
+  }
+
+  /** A peer with this cluster's ID has connected, but is not among the known members. */
+  #unknownPeer(peer: MemberId): void {
+    const [only, ...others] = this.members();
+    // No member can be added without the only voter, so the peer is from a history that this member has lost.
+    // Where peers must present a member's certificate, an unknown one proves nothing.
+    const knowsAllMembers = this.leading && others.length === 0 && this.applied === this.#node.lastIndex;
+    if (this.#bootstrappedAlone && knowsAllMembers && only?.user === undefined) {
+      this.#stopOnLostData(`member ${peer} belongs to this cluster, but the log has no record of it`);
+    } else this.#introductions.lookUp(peer);
+  }
+
+  #stopOnLostData(evidence: string): void {
+    const { dataDirectory, name } = this.#options;
+    this.#stopOnFailure(new LostDataError(dataDirectory, { memberId: this.id, name }, evidence));
   }
 
   // ── The drive ───────────────────────────────────────────────────────────────────────────────────

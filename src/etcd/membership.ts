@@ -15,6 +15,8 @@ export interface ClusterMember {
   /** Empty until the member has started and said them. */
   readonly clientUrls: readonly string[];
   readonly learner: boolean;
+  /** Set once the member has published its attributes. Older releases do not set it; see `hasStarted`. */
+  readonly started?: true;
   /** The user its certificate names; a link that claims to be this member must show it. Absent: nobody is asked. */
   readonly user?: string;
 }
@@ -152,7 +154,7 @@ export class Membership {
   /** What a member tells of itself; nothing when it was removed meanwhile. */
   setAttributes(id: MemberId, name: string, clientUrls: readonly string[]): void {
     const member = this.#members.get(id);
-    if (member !== undefined) this.#set({ ...member, name, clientUrls });
+    if (member !== undefined) this.#set({ ...member, name, clientUrls, started: true });
   }
 
   setVersion(version: string): void {

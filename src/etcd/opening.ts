@@ -3,10 +3,24 @@ import { emptyConfState } from '../raft/storage.ts';
 import type { ConfState, MemberId } from '../raft/types.ts';
 import { writeApplied } from './applied-state.ts';
 import { releaseProblem } from './cluster-version.ts';
-import { checkCluster, clusterIdOf, foundersOf, memberIdOf } from './cluster.ts';
-import { DataDirectoryError, MemberRemovedError, type DataIdentity } from './data-directory.ts';
+import {
+  checkCluster,
+  clusterIdOf,
+  founderIdentity,
+  foundersOfCluster,
+  nameBasedClusterId,
+  type ClusterConfig,
+} from './cluster.ts';
+import {
+  DataDirectoryError,
+  MemberRemovedError,
+  otherClusterError,
+  otherMemberError,
+  type DataIdentity,
+} from './data-directory.ts';
 import { DurableLog, type OpenedLog } from './durable-log.ts';
-import { findCluster } from './joining.ts';
+import { findEtcdData, rejectEtcdDirectory } from './foreign-data.ts';
+import { findCluster, queryFounders, type FoundCluster } from './joining.ts';
 import { withDefaults, type MemberOptions } from './member-options.ts';
 import { Membership, promoteMember, removeMember, type ClusterMember } from './membership.ts';
 
@@ -18,42 +32,54 @@ export interface Opening extends OpenedLog {
 }
 
 /**
- * Opens or creates the data directory: as a founder of a new cluster, or as one who joins a cluster that stands, which is asked
- * who is in it. Who has joined once knows the cluster, and its own id in it.
+ * Opens or creates the data directory. A member with data takes its identity from the directory. A member
+ * without data first queries its peers, and then bootstraps a new cluster or joins theirs.
  *
- * @throws DataDirectoryError when the directory is another member's, damaged, locked, or of a member that was removed
+ * @throws LostDataError if the directory has no data although the member has started before
+ * @throws DataDirectoryError if the directory is etcd's, another member's, damaged, locked, or a removed member's
  */
 export async function openMember(platform: Platform, options: MemberOptions): Promise<Opening> {
   const { cluster, name, backends } = options;
-  checkCluster(cluster, name);
   const { dataDirectory: directory, segmentBytes, release } = withDefaults(options);
   const forced = options.forceNewCluster === true;
-  const joining = cluster.state === 'existing' || forced;
-  let found: Awaited<ReturnType<typeof findCluster>> | undefined;
-  let identity: DataIdentity;
-  if (joining) {
-    const known = await DurableLog.readIdentity(platform, directory);
-    if (known === undefined && forced) {
-      throw new DataDirectoryError(`${directory} holds no data that could be gone on with alone`);
-    }
-    if (known === undefined) found = await findCluster(platform, cluster, name);
-    identity = known ?? { clusterId: found!.clusterId, memberId: found!.memberId, name };
-  } else {
-    identity = { clusterId: clusterIdOf(cluster), memberId: memberIdOf(cluster.token, name), name };
+  if ((await findEtcdData(platform.disk, directory)) !== undefined) {
+    await rejectEtcdDirectory(platform.disk, directory);
+    platform.logger.warn('ignoring the files of etcd in the data directory', { directory });
   }
-  const founders = joining ? [] : foundersOf(cluster);
-  const opened = await DurableLog.open(platform, backends, { directory, segmentBytes, identity, founders });
-  if (joining && !forced && opened.applied.index === 0) found ??= await findCluster(platform, cluster, name);
+  const stored = await DurableLog.readIdentity(platform, directory);
+  if (stored === undefined && forced) {
+    throw new DataDirectoryError(`${directory} holds no data that could be gone on with alone`);
+  }
+  if (stored === undefined || cluster.bootstrapOnly !== true) checkCluster(cluster, name);
+  if (stored !== undefined && !forced) checkOwner(directory, stored, cluster, name);
+  let found: FoundCluster | undefined;
+  if (stored === undefined) {
+    const query = cluster.state === 'existing' ? findCluster : queryFounders;
+    found = await query(platform, cluster, name, directory);
+  }
+  const identity = stored ?? newIdentity(cluster, name, found);
+  // Also used for a stored identity, if the first start crashed before it wrote the first log record.
+  const founders = foundersOfCluster(cluster, identity.clusterId);
+  const opened = await DurableLog.open(platform, backends, {
+    directory,
+    segmentBytes,
+    identity,
+    founders: founders.some(({ id }) => id === identity.memberId) ? founders : [],
+  });
   const membership = new Membership(opened.backend);
-  const refuse = async (error: DataDirectoryError): Promise<never> => {
+  const refuse = async (error: unknown): Promise<never> => {
     await opened.log.close();
     await opened.backend.close();
     throw error;
   };
+  // A joining member learns its peers from the leader's snapshot. Until then it needs the configuration.
+  if (opened.applied.index === 0 && !forced) {
+    found ??= await findCluster(platform, cluster, name, directory).catch(refuse);
+  }
   if (membership.isRemoved(identity.memberId)) {
     await refuse(
       new MemberRemovedError(
-        `${directory} is of a member that was removed from the cluster for good: empty it, and \`etcdctl member add\` the member again`,
+        `${directory} belongs to a member that was permanently removed from the cluster: to rejoin, add it again (\`etcdctl member add\`, or \`drydock server --join\`) with a new data directory`,
       ),
     );
   }
@@ -61,6 +87,30 @@ export async function openMember(platform: Platform, options: MemberOptions): Pr
   if (tooOld !== undefined) await refuse(new DataDirectoryError(`${directory}: ${tooOld}`));
   if (forced) await standAlone(platform, opened, identity.memberId);
   return { ...opened, identity, introduced: found?.members ?? [] };
+}
+
+function newIdentity(cluster: ClusterConfig, name: string, found: FoundCluster | undefined): DataIdentity {
+  if (found !== undefined) {
+    const { clusterId, memberId } = found;
+    return { clusterId, memberId, name, configId: nameBasedClusterId(cluster) };
+  }
+  return {
+    ...founderIdentity(cluster, name),
+    ...(cluster.members.length === 1 && { bootstrappedAlone: true }),
+  };
+}
+
+/** @throws DataDirectoryError if the stored identity shows that the directory was given to the wrong member */
+function checkOwner(directory: string, stored: DataIdentity, cluster: ClusterConfig, name: string): void {
+  // The configuration of a member that joined says nothing about how the cluster began, and it may be renamed.
+  if (cluster.state === 'existing') return;
+  if (
+    cluster.bootstrapOnly !== true &&
+    (stored.configId ?? stored.clusterId) !== nameBasedClusterId(cluster)
+  ) {
+    throw otherClusterError(directory, stored, clusterIdOf(cluster));
+  }
+  if (stored.name !== name) throw otherMemberError(directory, stored, name);
 }
 
 /** Makes this member its cluster. The others are removed for good: one that comes back is refused. */

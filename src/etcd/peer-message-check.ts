@@ -1,4 +1,5 @@
 import type { Message } from '../raft/messages.ts';
+import type { ClusterIntroduction } from './joining.ts';
 import type { PeerMessage, Wire } from './peers.ts';
 import type { TransferMessage } from './snapshot-transfer.ts';
 
@@ -116,6 +117,9 @@ const transfer: {
   end: { count, crc: count },
 };
 
+const member = shapeOf({ id: text, name: text, peerUrls: list(text), clientUrls: list(text), learner: flag });
+const introduction = shapeOf({ clusterId: text, members: list((value) => has(value, member)) });
+
 const transferShapes = shapesOf(transfer);
 const conversationShapes = shapesOf(conversation);
 
@@ -139,6 +143,10 @@ export function isPeerMessage(value: unknown): value is Wire {
 
 export function isTransferMessage(value: unknown): value is TransferMessage {
   return isObject(value) && fits(value, transferShapes);
+}
+
+export function isClusterIntroduction(value: unknown): value is ClusterIntroduction {
+  return has(value, introduction);
 }
 
 function fits(value: Readonly<Record<string, unknown>>, shapes: ReadonlyMap<unknown, Shape>): boolean {

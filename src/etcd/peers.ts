@@ -98,7 +98,7 @@ export interface PeersOptions {
   /** A member that is not known here wants a link. */
   readonly stranger: (member: MemberId) => void;
   /** A member has said who it is, and which release. */
-  readonly greeted: () => void;
+  readonly greeted: (member: MemberId) => void;
   /** Another member says that this one was removed. */
   readonly removed: (reason: string) => void;
 }
@@ -224,7 +224,7 @@ export class Peers {
           this.#accepted.set(link, { memberId, release: isRelease(release) ? release : undefined });
           if (hello.purpose === 'snapshot') snapshot = this.#options.receiveSnapshot(from, link);
           this.#dialled.get(memberId)?.dialBack();
-          this.#options.greeted();
+          this.#options.greeted(memberId);
         }
       },
       closed: (reason) => {

@@ -26,7 +26,7 @@ export async function publish(
       // A member that has just joined may have no link to the leader yet. A read that is lost is soon asked again; a proposal is not.
       await member.linearizableRead();
       const known = member.members().find(({ id }) => id === member.id);
-      if (known?.name !== member.name || !sameTexts(known.clientUrls, clientUrls))
+      if (known?.started !== true || known.name !== member.name || !sameTexts(known.clientUrls, clientUrls))
         await member.propose({
           type: 'member-attributes',
           memberId: member.id,

@@ -2,7 +2,7 @@ import type { Backends } from '../mvcc/backend.ts';
 import { skipTo } from '../mvcc/compaction.ts';
 import { Store } from '../mvcc/store.ts';
 import type { Platform } from '../platform/platform.ts';
-import { checkCluster, clusterIdOf, foundersOf, memberIdOf, type ClusterConfig } from './cluster.ts';
+import { checkCluster, founderIdentity, foundersOf, type ClusterConfig } from './cluster.ts';
 import { segmentBytesDefault } from './member-options.ts';
 import { DurableLog } from './durable-log.ts';
 import { restoreSnapshotFile } from './snapshot-file.ts';
@@ -33,7 +33,7 @@ export async function restoreDataDirectory(
   const { log, backend } = await DurableLog.open(platform, backends, {
     directory,
     segmentBytes: segmentBytesDefault,
-    identity: { clusterId: clusterIdOf(cluster), memberId: memberIdOf(cluster.token, name), name },
+    identity: founderIdentity(cluster, name),
     founders: foundersOf(cluster),
   });
   try {

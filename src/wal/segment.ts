@@ -2,16 +2,13 @@ import { assert } from '../base/assert.ts';
 import { isZero } from '../base/bytes.ts';
 
 import type { Disk } from '../platform/disk.ts';
+import { replaceMemberRemedy } from '../platform/errors.ts';
 import { WalError } from './errors.ts';
 import { decodeFrame, findFrame, recordTypeMax } from './frame.ts';
 import type { WalRecord } from './frame.ts';
 
 /** Of the first record of each segment: the owner's metadata, with the segment's number as its index. */
 export const metadataType = recordTypeMax + 1;
-
-/** What an acknowledged but unreadable record calls for. */
-const remedy =
-  'replace this member: `etcdctl member remove` it, empty its data directory, and `etcdctl member add` it again';
 
 /** One file of the log, checked from its first byte to its last. */
 export interface Segment {
@@ -121,7 +118,11 @@ export function checkChain(segments: readonly Segment[]): void {
 }
 
 function damaged(path: string, offset: number, what: string): WalError {
-  return new WalError('damaged', path, `the log is damaged: ${path} at byte ${offset}: ${what}; ${remedy}`);
+  return new WalError(
+    'damaged',
+    path,
+    `the log is damaged: ${path} at byte ${offset}: ${what}; ${replaceMemberRemedy}`,
+  );
 }
 
 async function readWhole(disk: Disk, path: string): Promise<Uint8Array> {

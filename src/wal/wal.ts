@@ -157,11 +157,7 @@ export class Wal {
     options: WalOptions & { readonly metadata: Uint8Array },
   ): Promise<Wal> {
     if (await Wal.exists(disk, directory)) {
-      throw new WalError(
-        'exists',
-        directory,
-        `there is a log in ${directory} already: open it, or remove it`,
-      );
+      throw new WalError('exists', directory, `cannot create a log in ${directory}: it already has one`);
     }
     await makeDurableDirectory(disk, directory);
     await removeTemporaries(disk, directory);

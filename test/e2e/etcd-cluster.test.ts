@@ -150,7 +150,7 @@ describe.skipIf(!hasEtcdctl)('a cluster of drydock etcd processes that changes u
     await writers.progress();
     // Its data is no way back.
     await expect(first.start()).rejects.toThrow(
-      /drydock: .* was removed from the cluster for good: empty it/,
+      /drydock: .* was permanently removed from the cluster: to rejoin, add it again/,
     );
 
     // A fourth, and then the third loses its disk and is replaced under the same name and address.
@@ -261,16 +261,7 @@ describe('a member of a cluster of drydock etcd processes', () => {
     expect(used.output).toMatch(/drydock: .*(in use|uses|runs)/);
 
     await one.stop();
-    // The directory is of a cluster with another token, or of another member.
-    const token = await runDrydock([
-      ...flagsOf(one.dataDirectory, ports),
-      '--initial-cluster',
-      own(ports),
-      '--initial-cluster-token',
-      'other',
-    ]);
-    expect(token.code).toBe(1);
-    expect(token.output).toMatch(/drydock: .* holds data of cluster .* choose an empty data directory/);
+    // The directory is another member's.
     const another = await runDrydock([
       ...flagsOf(one.dataDirectory, ports, 'other'),
       '--initial-cluster',

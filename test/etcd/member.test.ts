@@ -304,7 +304,7 @@ describe('a store of three members', () => {
     });
     await cluster.until('a refusal', () => refusal !== '');
     expect(refusal).toMatch(
-      /^DataDirectoryError: \/data holds data of cluster .* choose an empty data directory$/,
+      /^DataDirectoryError: \/data holds data of cluster .* restore this member's own data directory$/,
     );
     host.kill();
   });

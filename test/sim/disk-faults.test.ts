@@ -332,6 +332,13 @@ describe('the atlas', () => {
     }
   });
 
+  it('lets a minority be wiped, and only replicas that the others know as started', () => {
+    const world = new World({ seed: 1, engine });
+    const hosts = Array.from({ length: 5 }, (_, i) => world.addHost(`server-${i + 1}`));
+    world.atlas.protect(hosts, (host) => host !== hosts[0]);
+    expect(hosts.map((host) => world.atlas.mayWipe(host))).toEqual([false, true, true, false, false]);
+  });
+
   it('lets no replica forget, and all when it is told to', () => {
     const { world, hosts, atlas } = cluster(5);
     const agent = world.addHost('agent');

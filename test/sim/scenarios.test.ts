@@ -36,6 +36,7 @@ const seedsOf: Readonly<Record<string, readonly number[]>> = {
   'leader-crash.yaml': [7],
   'leader-partition.yaml': [1],
   'lossy-link.yaml': [1],
+  'lost-disk.yaml': [1],
   'maintenance.yaml': [1],
   'membership-across-terms.yaml': [1],
   'power-loss.yaml': [6],
@@ -113,6 +114,11 @@ function partsOf({ cluster, workload, timeline }: Scenario): readonly string[] {
   ]);
   return [hosts, ...Object.keys(workload), ...actions];
 }
+
+it('lost-disk.yaml wipes a disk within the limits of the atlas', async () => {
+  const { faults } = await run(parse(readFile('lost-disk.yaml'), 'lost-disk.yaml'), { seed: 2 });
+  expect(faults).toMatchObject({ 'disk-wiped': 1 });
+});
 
 describe('a run', () => {
   it('follows from its seed alone, whatever drains the microtasks', async () => {

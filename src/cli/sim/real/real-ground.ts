@@ -57,7 +57,7 @@ export class RealGround extends TimedGround<RelayPath> implements RealSite {
       const name = nameOf(i);
       return new MemberProcess(platform, {
         name,
-        id: memberIdOf(token, name),
+        id: memberIdOf(token, name, [urlOf(relays[i]!.address)]),
         command,
         flags: [...flagsOf[i]!, ...options.flags],
         clientAddress,
