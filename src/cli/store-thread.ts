@@ -42,7 +42,7 @@ async function main(): Promise<void> {
     message: (message) => events?.message(message),
     closed: (reason) => events?.closed(reason),
   });
-  events = serveEtcdLink(client, link);
+  events = serveEtcdLink(client, link, platform.containment);
   void member.failed.then((error) => report({ type: 'failed', message: error.message }));
   const administration = administrationOf(member);
   const stop = async (): Promise<never> => {

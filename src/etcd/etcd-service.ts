@@ -1,4 +1,5 @@
 import { encodeUtf8 } from '../base/bytes.ts';
+import { addContainmentMetrics } from '../platform/containment.ts';
 import type { Bcrypt, OpenTokenSigner } from '../platform/credentials.ts';
 import type { HttpHandler, HttpServeOptions, ServerTls } from '../platform/http.ts';
 import type { Address, Listener } from '../platform/network.ts';
@@ -114,6 +115,7 @@ export class EtcdService {
     metrics = new Metrics(),
   ): Promise<EtcdService> {
     addMemberMetrics(metrics, member);
+    addContainmentMetrics(metrics, platform.containment);
     if (options.processFacts !== undefined) addProcessMetrics(metrics, options.processFacts);
     const listeners: Listener[] = [];
     try {

@@ -43,7 +43,8 @@ export class HttpEndpoints {
     this.#member = member;
     this.#metrics = metrics;
     this.#checks = new HealthChecks(member, metrics);
-    this.#gateway = withGateway ? new Gateway(methods, member.platform.clock) : undefined;
+    const { clock, containment } = member.platform;
+    this.#gateway = withGateway ? new Gateway(methods, clock, containment) : undefined;
     this.#byCertificate = byCertificate;
   }
 

@@ -1,3 +1,4 @@
+import { noContainment } from '../platform/containment.ts';
 import type { Link, LinkEvents } from '../platform/links.ts';
 import type { EtcdClient, Event, Watch } from './client.ts';
 import { EtcdError } from './errors.ts';
@@ -8,7 +9,7 @@ function plain({ type, kv, prevKv }: Event): Event {
 }
 
 /** Serves `client` to whoever is at the other end of `link`. The link's events go to the returned receiver. */
-export function serveEtcdLink(client: EtcdClient, link: Link): LinkEvents {
+export function serveEtcdLink(client: EtcdClient, link: Link, containment = noContainment): LinkEvents {
   const watches = new Map<number, Watch>();
   const send = (message: ServerMessage): void => link.send(message);
 
@@ -17,8 +18,10 @@ export function serveEtcdLink(client: EtcdClient, link: Link): LinkEvents {
     try {
       send({ type: 'result', id, value: (await run(...args)) ?? null });
     } catch (error) {
-      if (!(error instanceof EtcdError)) throw error;
-      send({ type: 'error', id, code: error.code, message: error.message });
+      if (error instanceof EtcdError)
+        return send({ type: 'error', id, code: error.code, message: error.message });
+      containment.contain('request', error, { method });
+      send({ type: 'error', id, code: 'unknown', message: "internal error: see the server's log" });
     }
   }
 

@@ -361,7 +361,7 @@ export class Member implements EtcdServer {
       timeoutMillis,
       hasLeader: () => this.leader !== noMember,
       propose: (change) => {
-        const outcome = this.#node.proposeConfChange(change);
+        const outcome = this.#stopIfThrows(() => this.#node.proposeConfChange(change));
         this.#queueDrive();
         return outcome;
       },
@@ -645,8 +645,10 @@ export class Member implements EtcdServer {
 
   /** Whether `target` leads within so long. */
   async #transferTo(target: MemberId, timeoutMillis: number): Promise<boolean> {
-    this.#node.transferLeader(target);
-    this.#drive();
+    this.#stopIfThrows(() => {
+      this.#node.transferLeader(target);
+      this.#drive();
+    });
     const { clock } = this.platform;
     const deadline = clock.monotonicMillis() + timeoutMillis;
     while (this.leader !== target && !this.#stopped && clock.monotonicMillis() < deadline)
@@ -714,6 +716,19 @@ export class Member implements EtcdServer {
     this.#history.stop();
     this.#disk.close();
     this.#watches.close(reason);
+  }
+
+  /**
+   * Runs Raft within a client's request. The request contains exceptions, but after one in Raft the member's state
+   * cannot be trusted, so the member stops. Everywhere else Raft runs outside requests, and an exception is fatal.
+   */
+  #stopIfThrows<T>(run: () => T): T {
+    try {
+      return run();
+    } catch (error) {
+      this.#stopOnFailure(new Error(`unexpected exception in Raft: ${String(error)}`, { cause: error }));
+      throw error;
+    }
   }
 
   #stopOnFailure(reason: Error): void {

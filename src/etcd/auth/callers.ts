@@ -5,7 +5,7 @@ import type {
   StreamingMethod,
   UnaryMethod,
 } from '../../grpc/service.ts';
-import { grpcCode, type GrpcStatus } from '../../grpc/status.ts';
+import { grpcCode, unexpectedStatus, type GrpcStatus } from '../../grpc/status.ts';
 import type { AuthInfo, AuthStore } from '../../mvcc/auth/auth-store.ts';
 import type { Identity } from '../../platform/network.ts';
 import { EtcdError, fromAuthError, grpcCodes } from '../errors.ts';
@@ -68,10 +68,12 @@ export class Callers {
         const unknown = this.#unknown(call);
         if (unknown === undefined) method.handle(request, call);
         else {
-          void unknown.then((failure) => {
-            if (failure === undefined) method.handle(request, call);
-            else call.fail(failure);
-          });
+          void unknown
+            .then((failure) => {
+              if (failure === undefined) method.handle(request, call);
+              else call.fail(failure);
+            })
+            .catch((error: unknown) => call.fail(unexpectedStatus(error)));
         }
       },
     };
@@ -83,7 +85,9 @@ export class Callers {
         const unknown = this.#unknown(call);
         if (unknown === undefined) return method.open(call);
         const held = new HeldCall(call);
-        void unknown.then((failure) => held.begin(method, failure));
+        void unknown
+          .then((failure) => held.begin(method, failure))
+          .catch((error: unknown) => call.end(unexpectedStatus(error)));
         return held;
       },
     };

@@ -54,7 +54,14 @@ export function kvService(context: ServiceContext): GrpcMethods {
       return;
     }
     member.submit(request, { auth, encoded }, {
-      ok: (applied) => call.reply(encode(applied)),
+      ok: (applied) => {
+        // This runs while entries are applied. A bug in the response must fail the call, not the member.
+        try {
+          call.reply(encode(applied));
+        } catch (error) {
+          call.fail(statusOf(error));
+        }
+      },
       failed: (error) => call.fail(statusOf(error)),
     } satisfies Done<Applied<R>>);
   }

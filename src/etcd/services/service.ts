@@ -1,6 +1,6 @@
 import { ProtoError } from '../../base/protobuf.ts';
 import type { GrpcMethod, ServerCall } from '../../grpc/service.ts';
-import { grpcCode, type GrpcStatus } from '../../grpc/status.ts';
+import { grpcCode, unexpectedStatus, type GrpcStatus } from '../../grpc/status.ts';
 import { EtcdError, grpcCodes } from '../errors.ts';
 import type { EtcdServer } from '../etcd-server.ts';
 import type { RequestAuth } from '../request.ts';
@@ -24,13 +24,13 @@ export interface ServiceOptions {
   readonly progressNotifyMillis: number;
 }
 
-/** The status that a client gets for what went wrong. A bug is not told: it ends the process. */
+/** The status that a client gets for an error. A call that ends with the status of a bug contains that bug. */
 export function statusOf(error: unknown): GrpcStatus {
   if (error instanceof EtcdError) return { code: grpcCodes.indexOf(error.code), message: error.message };
   if (error instanceof ProtoError) {
     return { code: grpcCode.internal, message: `grpc: error unmarshalling request: ${error.message}` };
   }
-  throw error;
+  return unexpectedStatus(error);
 }
 
 /** The same where requests come in a stream: gRPC in Go has another sentence there for one that cannot be read. */

@@ -106,9 +106,8 @@ class WatchStream implements CallEvents {
     try {
       request = decodeWatchRequest(bytes);
     } catch (error) {
-      const { code, message } = streamStatusOf(error);
       this.#finish();
-      this.#call.end({ code, message });
+      this.#call.end(streamStatusOf(error));
       return;
     }
     switch (request?.type) {
