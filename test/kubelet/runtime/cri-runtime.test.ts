@@ -16,7 +16,7 @@ import type { Program } from '../../platform/worlds.ts';
 import { silent } from '../worlds.ts';
 import { Containerd, containerdMissing, removeCgroups } from './containerd.ts';
 import { tar } from './image-archive.ts';
-import { runtimeCompliance } from './runtime.compliance.ts';
+import { logOf, runtimeCompliance } from './runtime.compliance.ts';
 import type { RuntimeSubject } from './runtime.compliance.ts';
 
 const missing = containerdMissing();
@@ -91,6 +91,37 @@ describe.skipIf(missing !== undefined)('a containerd', { timeout: 120_000 }, () 
     const config = { name: 'main', attempt: 0, image, command: ['sh'], environment: {} };
     const created = runtime.createContainer(sandbox, config).finally(() => endPods(runtime));
     await expect(created).rejects.toMatchObject({ code: 'ImagePull' });
+  });
+
+  it('applies sysctls and mount propagation', async () => {
+    const { socket, directory } = must(containerd);
+    const options = { socket, nodeName: 'mounts', logDirectory: directory, hostIP: '127.0.0.1' };
+    const runtime = await CriRuntime.open(platform, options);
+    const hostPath = join(directory, 'shared');
+    await mkdir(hostPath);
+    // Stopping containerd unmounts it.
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'shared', 'test', hostPath]);
+    const pod = { namespace: 'default', name: 'mounts', uid: 'mounts', host: { network: true } };
+    const sandbox = await runtime.runPodSandbox({ ...pod, sysctls: { 'kernel.shm_rmid_forced': '1' } });
+    const mounts = ([undefined, 'HostToContainer', 'Bidirectional'] as const).map((propagation) => ({
+      hostPath,
+      containerPath: `/in/${propagation ?? 'None'}`,
+      readOnly: false,
+      propagation,
+    }));
+    const command = ['cat', '/proc/sys/kernel/shm_rmid_forced', '/proc/self/mountinfo'];
+    try {
+      const config = { name: 'main', attempt: 0, image, command, environment: {}, mounts };
+      const id = await runtime.createContainer(sandbox, config);
+      await runtime.startContainer(id);
+      const output = await logOf(runtime, id, { follow: true, timestamps: false });
+      expect(output).toMatch(/^1\n/);
+      expect(output).toMatch(/ \/in\/None \S+ - /);
+      expect(output).toMatch(/ \/in\/HostToContainer \S+ master:\d+ - /);
+      expect(output).toMatch(/ \/in\/Bidirectional \S+ shared:\d+ - /);
+    } finally {
+      await endPods(runtime);
+    }
   });
 
   it('has its logs begun anew when they are large, and may die without harm to containers', async () => {

@@ -76,7 +76,9 @@ describe.each(runtimeKinds.filter(canRun))('an image volume under %s', { timeout
     writeFileSync(`${store}/images.json`, JSON.stringify([...images, { ...stored, layers: ['old'] }]));
     await subject.runtime.pullImage(name, { never: true });
     const id = await subject.start(image, 'exec sleep 600', { mounts: [mount('/v', imageRef)] });
-    await expect(subject.start(image, 'true', { mounts: [mount('/v', imageRef, 'a')] })).rejects.toThrow('an older release');
+    await expect(subject.start(image, 'true', { mounts: [mount('/v', imageRef, 'a')] })).rejects.toThrow(
+      'an older release',
+    );
 
     await subject.import(name, [layer]);
     await subject.restart();
