@@ -115,7 +115,7 @@ export class Store {
       revision: () => this.#revision,
       compactRevision: () => this.compactRevision,
       kvAt: (key, main) => this.#kvAt(key, main),
-      scan: (fromMain, endMain, visit, fromSub) => this.#backend.scan(fromMain, endMain, visit, fromSub),
+      scan: (fromMain, endMain, visit) => this.#backend.scan(fromMain, endMain, visit),
     });
     this.#load();
   }
