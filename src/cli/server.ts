@@ -133,14 +133,15 @@ Examples:
   addServerRemoveCommand(command);
 }
 
-/** A member that served and starts from nothing has forgotten its votes and the writes it acknowledged. */
-function refuseLostLog(directory: string): void {
-  const log = join(directory, 'etcd/wal');
-  const served = existsSync(join(directory, 'pid'));
-  // Where something else is wrong, the store says so itself, and better.
-  if (!served || listIfThere(log).length > 0 || isFile(join(directory, 'etcd'))) return;
+/** A member that has served and restarts without its log has lost its votes and the writes it acknowledged. */
+function refuseLostLog(directory: string, name: string): void {
+  const store = join(directory, 'etcd');
+  const log = join(store, 'wal');
+  if (!existsSync(join(directory, 'pid')) || listIfThere(log).length > 0) return;
+  // The store reports these more precisely: a file in place of its directory, and a real etcd's data.
+  if (isFile(store) || existsSync(join(store, 'member'))) return;
   throw new CliError(
-    `${log} has no log, though this server has served before: restore ${join(directory, 'etcd')} as it was, or run without this server until membership can be changed (it would vote twice)`,
+    `cannot start the store: ${log} has no log, but this server has served before. Restore ${store} as it was, or replace this server: run \`drydock server remove ${name}\` on another server, then join again with a new --data-dir. If no other server is left, use \`drydock snapshot restore\``,
   );
 }
 
@@ -196,7 +197,7 @@ export async function runServer(
   const peerListen = bindHost(self.peerAddress);
   // Before the store is opened: a server that cannot serve leaves its data as it was.
   await checkPortsFree([apiListen, peerListen], 'change it in server.json');
-  refuseLostLog(directory);
+  refuseLostLog(directory, config.name);
   const timing = timingOf[config.failover];
   const starting = startStoreWorker({
     hostname: config.name,
@@ -231,12 +232,17 @@ export async function runServer(
       userAgent: `drydock-server/${config.name}`,
       ...(requestTimeoutMillis !== undefined && { requestTimeoutMillis }),
     });
-  const trust = await parts.openServerTrust(platform, {
-    config,
-    clusterCa,
-    client: clientOf(platform),
-    listServers: async () => (await store.administration.members()).map(nameOf),
-  });
+  const trust = await parts
+    .openServerTrust(platform, {
+      config,
+      clusterCa,
+      client: clientOf(platform),
+      listServers: async () => (await store.administration.members()).map(nameOf),
+    })
+    .catch(async (error: unknown) => {
+      await store.stop();
+      throw error;
+    });
   const apiServer = new ApiServer(parts.withHttp2(platform), {
     ...trust.apiServer,
     etcd: store.client,

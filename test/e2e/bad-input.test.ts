@@ -394,7 +394,7 @@ describe('a data directory', () => {
       'with a backend and no log',
       (copy) => rmSync(join(copy, 'server-1/etcd/wal'), { recursive: true }),
       serverOf,
-      /etcd\/wal has no log, though this server has served before: restore .* as it was, or run without this server/,
+      /etcd\/wal has no log, but this server has served before\. Restore .* as it was, .*server remove server-1/,
     ],
     [
       'with a log and no backend',
@@ -415,7 +415,7 @@ describe('a data directory', () => {
         mkdirSync(join(copy, 'server-1/etcd/wal'));
       },
       serverOf,
-      /etcd\/wal has no log, though this server has served before: restore .* as it was, or run without this server/,
+      /etcd\/wal has no log, but this server has served before\. Restore .* as it was, .*server remove server-1/,
     ],
     [
       'with a log damaged in the middle',
