@@ -257,3 +257,13 @@ it('a key of a Secret that has no value has an empty one', async () => {
   const secret = { metadata: { name: 'a' }, data: { b: null } };
   expect((await h.must('POST', '/api/v1/namespaces/default/secrets', secret))['data']).toEqual({ b: '' });
 });
+
+it.each(['subPath', 'subPathExpr'])('accepts a %s in the mount of an image volume', async (field) => {
+  const h = await Harness.start();
+  const volumeMounts = [{ name: 'v', mountPath: '/v', [field]: 'bin' }];
+  const spec = {
+    volumes: [{ name: 'v', image: { reference: 'busybox' } }],
+    containers: [{ name: 'c', image: 'busybox', volumeMounts }],
+  };
+  expect((await h.call('POST', pods, pod('p', { spec }))).status).toBe(201);
+});

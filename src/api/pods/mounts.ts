@@ -1,5 +1,5 @@
 import type { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
+import { listOf, mapOf, textOf } from '../json.ts';
 import type { JsonMap } from '../json.ts';
 import { eachAt } from './each.ts';
 import { checkRelativePath, leadsBack } from './paths.ts';
@@ -22,9 +22,8 @@ export function checkMounts(
   eachAt(mounts, `${path}.volumeMounts`, (mount, field) => {
     const name = textOf(mount['name']);
     const place = textOf(mount['mountPath']);
-    const volume = volumes.get(name);
     if (name === '') errors.required(`${field}.name`);
-    if (volume === undefined) errors.notFound(`${field}.name`, name);
+    if (!volumes.has(name)) errors.notFound(`${field}.name`, name);
     if (place === '') errors.required(`${field}.mountPath`);
     if (places.has(place)) errors.invalid(`${field}.mountPath`, 'must be unique', place);
     places.add(place);
@@ -32,7 +31,7 @@ export function checkMounts(
       errors.invalid(`${field}.name`, 'must not already exist in volumeDevices', name);
     if (devicePaths.has(place))
       errors.invalid(`${field}.mountPath`, 'must not already exist as a path in volumeDevices', place);
-    checkMount(mount, field, `${path}.volumeMounts`, volume, isPrivileged(container), errors);
+    checkMount(mount, field, `${path}.volumeMounts`, isPrivileged(container), errors);
   });
   if (devices.length > 0)
     checkDevices(devices, `${path}.volumeDevices`, valuesOf(mounts, 'name'), places, volumes, errors);
@@ -53,17 +52,10 @@ function checkMount(
   mount: JsonMap,
   field: string,
   list: string,
-  volume: JsonMap | undefined,
   privileged: boolean,
   errors: FieldErrors,
 ): void {
   const { subPath, subPathExpr, mountPropagation, recursiveReadOnly } = mount;
-  if (isMap(volume?.['image'])) {
-    if (subPath !== undefined)
-      errors.invalid(`${field}.subPath`, 'not allowed in image volume sources', subPath);
-    if (subPathExpr !== undefined)
-      errors.invalid(`${field}.subPathExpr`, 'not allowed in image volume sources', subPathExpr);
-  }
   if (subPath !== undefined) checkRelativePath(textOf(subPath), `${list}.subPath`, errors);
   if (subPathExpr !== undefined) {
     if (subPath !== undefined)
