@@ -70,6 +70,9 @@ it.each([
   ['/openapi/v2', openApiProtobuf, 200, openApiProtobuf],
   ['/openapi/v2', `application/json, ${openApiProtobuf};q=0.5`, 200, 'application/json'],
   ['/openapi/v3/apis/apps/v1', 'text/html', 406, 'application/json'],
+  ['/.well-known/openid-configuration', 'text/html', 406, 'application/json'],
+  ['/openid/v1/jwks', 'application/json', 200, 'application/jwk-set+json'],
+  ['/openid/v1/jwks', 'application/yaml', 406, 'application/yaml'],
   ['/healthz', protobuf, 200, 'text/plain; charset=utf-8'],
 ])('GET %s with Accept: %s returns %d as %s', async (path, accept, status, type) => {
   const response = await harness.get(path, { accept });
@@ -135,4 +138,16 @@ describe('Tables and metadata', () => {
     expect(first).toBeNull();
     expect(end.metadata.annotations).toEqual({ 'k8s.io/initial-events-end': 'true' });
   });
+});
+
+it.each([
+  ['GET', '/api/v2', 404],
+  ['GET', '/api/v2/pods', 404],
+  ['GET', '/apis/apps/v9', 404],
+  ['POST', '/apis/apps/v9/deployments', 404],
+  ['POST', '/api/v1', 405],
+  ['DELETE', '/version', 405],
+])('%s %s returns a Status with code %d', async (method, path, code) => {
+  const { status, json } = await harness.call(method, path);
+  expect([status, json]).toMatchObject([code, { kind: 'Status', code }]);
 });
