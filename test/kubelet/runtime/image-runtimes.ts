@@ -54,8 +54,8 @@ export function removeDirectory(directory: string): Promise<void> {
 export type ImageRuntime = Awaited<ReturnType<typeof openImageRuntime>>;
 
 /** Opens a runtime with one sandbox on the host's network. */
-export async function openImageRuntime(kind: RuntimeKind, parent = tmpdir()) {
-  const directory = mkdtempSync(join(parent, 'drydock-images-'));
+export async function openImageRuntime(kind: RuntimeKind) {
+  const directory = mkdtempSync(join(tmpdir(), 'drydock-images-'));
   const containerd = kind === 'containerd' ? await Containerd.start() : undefined;
   const images = await ImageStore.open(platform, {
     directory: `${directory}/images`,

@@ -6,13 +6,12 @@
  * mounts it on the host, and passes that directory as an ordinary mount.
  */
 
-import { mapOf, textOf } from '../../../api/json.ts';
 import { decodeUtf8 } from '../../../base/bytes.ts';
 import { Slots } from '../../../base/slots.ts';
-import { searchPath } from '../../../linux/network-commands.ts';
 import { DiskError, ProcessError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { listIfThere } from '../files.ts';
+import { usualPath } from '../images/manifest.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { Mount, MountImage } from '../runtime.ts';
 import { entriesOf, valueOf } from './configs.ts';
@@ -81,6 +80,12 @@ export class ImageVolumes {
       verbose: true,
     });
     if (image === undefined) throw new RuntimeError('ImagePull', `image "${imageRef}" is not on this node`);
+    // CRI has no field for the chain id, which names the snapshot of the image's top layer.
+    const { chainID } = JSON.parse(valueOf(info, 'info') ?? '{}') as { readonly chainID?: string };
+    if (chainID === undefined) {
+      const message = `no snapshot of image "${imageRef}" is reported: upgrade to containerd 2.2`;
+      throw new RuntimeError('Unsupported', message);
+    }
     const name = image.id.replaceAll(/\W/g, '-');
     const target = `${this.#directory}/${sandboxId}/${name}`;
     // Created first, because `release` finds the views by these directories.
@@ -90,8 +95,7 @@ export class ImageVolumes {
       (await unlessGone(this.#client.call('Mounts', view))) ??
       (await this.#client.call('View', {
         ...view,
-        // CRI has no field for the chain id, which names the snapshot of the image's top layer.
-        parent: textOf(mapOf(JSON.parse(valueOf(info, 'info') ?? '{}'))['chainID']),
+        parent: chainID,
         // Without this label containerd's garbage collector would remove the view.
         labels: entriesOf({ 'containerd.io/gc.root': sandboxId }),
       }));
@@ -136,7 +140,7 @@ export class ImageVolumes {
       const { exited } = await this.#platform.processes.spawn({
         command: ['sh', '-c', script, 'drydock-image-volume', ...parameters],
         // util-linux 2.39 and later otherwise use a system call that limits an option to 256 bytes.
-        environment: { PATH: searchPath, LIBMOUNT_FORCE_MOUNT2: 'always' },
+        environment: { PATH: usualPath, LIBMOUNT_FORCE_MOUNT2: 'always' },
         workingDirectory: '/',
         output: (_stream, bytes) => void (problem += decodeUtf8(bytes)),
       });
