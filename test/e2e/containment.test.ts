@@ -24,7 +24,7 @@ it('ends drydock etcd on SIGTERM although its data directory was removed', async
   rmSync(etcd.dataDirectory, { recursive: true });
   await etcd.stop('SIGTERM');
   expect(etcd.exitCode).toBe(1);
-  expect(etcd.output).toContain(`drydock: `);
+  expect(etcd.output).toContain(etcd.dataDirectory);
 }, 60_000);
 
 it('stops drydock etcd after an unhandled rejection', async () => {
