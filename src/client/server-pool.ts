@@ -38,8 +38,8 @@ const onlyServerProbeTimeoutMillis = 9000;
 
 /**
  * The API servers, of which one is used as long as it works. A server that fails is left for the next
- * in order; streams that are still open on it are broken then, because whoever does not answer a
- * request will not tell of changes either. A ServerWatchdog finds dead servers before requests time out.
+ * in order; streams that are still open on it are broken then, because a server that fails a
+ * request may not report changes either. A ServerWatchdog finds dead servers before requests time out.
  */
 export class ServerPool {
   readonly #platform: Platform;

@@ -81,7 +81,7 @@ export interface CoreOptions {
   readonly contain?: (error: unknown, pod: string | undefined) => void;
 }
 
-/** What a pod's owner is told about an exception. */
+/** The message of a pod's event and condition after an exception. */
 export const internalErrorMessage = "internal error: see the scheduler's log";
 
 /** A pod that has a node in hand. */
