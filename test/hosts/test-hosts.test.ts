@@ -71,6 +71,11 @@ describe.skipIf(!hostsCanRun('what only several machines can show'))('test hosts
     expect(existsSync(h1.pathOf('/var/lib/note'))).toBe(false);
   });
 
+  it('has its own /dev/shm', async () => {
+    expect((await h2.run('sh', ['-c', 'touch /dev/shm/note; ls /dev/shm'])).stdout).toBe('note\n');
+    expect((await h1.run('ls', ['/dev/shm'])).stdout).toBe('');
+  });
+
   it('cuts one way, and both', async () => {
     expect(await hears(h2, h1)).toBe(1);
     await hosts.cutOneWay(h1, h2);

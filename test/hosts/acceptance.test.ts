@@ -1,0 +1,279 @@
+/**
+ * The packed tarball on five hosts, running nginx, PostgreSQL and Traefik (acceptance.yaml), before and after the
+ * leader's host loses power. The tests of one runtime are consecutive steps on one cluster.
+ */
+
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { get } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+
+import { isPodReady } from '../../src/api/pods/state.ts';
+import { hostsCanRun, TestHosts } from '../../src/cli/test-hosts/test-hosts.ts';
+import { nodes, pods } from '../../src/client/resources.ts';
+import { eventually, findKubectl } from '../e2e/live-cluster.ts';
+import { Containerd, containerdMissing } from '../kubelet/runtime/containerd.ts';
+import { installPackage } from './installed-package.ts';
+import { TestCluster } from './test-cluster.ts';
+
+const what = 'the installed package with real workloads';
+const workloads = resolve(import.meta.dirname, '../../node_modules/.cache/drydock/workloads');
+const imagesByNode = { h4: ['traefik', 'postgres'], h5: ['nginx', 'postgres'] };
+const imageOf = (name) => `drydock.test/${name}:1`;
+const searchPath = '/usr/lib/postgresql/15/bin:/usr/sbin:/usr/bin:/bin';
+const traefikNodePort = 30_080;
+/** A bound for one step on a busy machine, not an expected duration. */
+const millisMax = 180_000;
+
+function isAvailable(subject, problem) {
+  if (problem !== undefined) console.warn(`\n*** SKIPPED: ${subject}: ${problem} ***\n`);
+  return problem === undefined;
+}
+
+const canRun =
+  hostsCanRun(what) &&
+  isAvailable(what, existsSync(workloads) ? undefined : 'no workloads: run .ci/fetch-workloads') &&
+  isAvailable(what, findKubectl() === undefined ? 'no kubectl: run .ci/fetch-kubectl' : undefined);
+
+describe.skipIf(!canRun)(what, { timeout: 3 * millisMax }, () => {
+  let directory;
+  let drydock;
+
+  beforeAll(async () => {
+    directory = await mkdtemp(join(tmpdir(), 'drydock-acceptance-'));
+    drydock = await installPackage(directory);
+    await Promise.all(
+      ['nginx', 'postgres', 'traefik'].map((name) => {
+        const flags = ['--tag', imageOf(name), '--env', `PATH=${searchPath}`, '--output', `${name}.tar`];
+        return promisify(execFile)(drydock, ['image', 'build', join(workloads, name), ...flags], {
+          cwd: directory,
+        });
+      }),
+    );
+  }, 3 * millisMax);
+
+  afterAll(() => rm(directory, { recursive: true, force: true }), millisMax);
+
+  const hasContainerd = canRun && isAvailable(`${what} under containerd`, containerdMissing());
+  for (const runtime of ['embedded', 'containerd']) {
+    describe.skipIf(runtime === 'containerd' && !hasContainerd)(`under the ${runtime} runtime`, () => {
+      const containerds = [];
+      let hosts;
+      let cluster;
+      /** The servers that have joined and have power. */
+      let servers;
+      let traefikPort;
+      let firstRow;
+      let hasFailed = false;
+
+      async function run(host, ...args) {
+        const output = await cluster.run(host, ...args);
+        expect(output).toMatchObject({ code: 0 });
+        return output.stdout;
+      }
+
+      function tryKubectl(...args) {
+        return servers[0].run(findKubectl(), ['--kubeconfig', '/var/lib/drydock/server/kubeconfig', ...args]);
+      }
+
+      async function kubectl(...args) {
+        const output = await tryKubectl(...args);
+        expect(output).toMatchObject({ code: 0 });
+        return output.stdout;
+      }
+
+      async function waitForPod(labelSelector, isWanted) {
+        const client = cluster.client(...servers);
+        let pod;
+        await eventually(`a pod with ${labelSelector}`, millisMax, async () => {
+          pod = (await client.resource(pods).list({ namespace: 'default', labelSelector })).items.find(
+            isWanted,
+          );
+          return pod !== undefined;
+        });
+        return pod;
+      }
+
+      /** The name of a pod of the CronJob's template that succeeded, and the rows that it read. */
+      async function waitForVisit(labelSelector) {
+        const { metadata } = await waitForPod(labelSelector, ({ status }) => status.phase === 'Succeeded');
+        return { name: metadata.name, rows: (await kubectl('logs', metadata.name)).trim().split('\n') };
+      }
+
+      async function request(host, path = '/') {
+        const options = { port: traefikPort, host: '127.0.0.1', path, headers: { host }, agent: false };
+        const [response] = await once(get({ ...options, signal: AbortSignal.timeout(20_000) }), 'response');
+        return `${response.statusCode} ${await text(response)}`;
+      }
+
+      async function addIngress(host) {
+        expect(await request(host)).toMatch(/^404 /);
+        await kubectl('create', 'ingress', host, `--rule=${host}/*=nginx:80`);
+        await eventually(
+          `Traefik routes ${host}`,
+          millisMax,
+          async () => (await request(host)) === `200 nginx serves ${host}`,
+        );
+      }
+
+      async function startEmbeddedAgent(host) {
+        await cluster.startAgent(host);
+        for (const name of imagesByNode[host.name]) {
+          await run(
+            host,
+            'image',
+            'import',
+            join(directory, `${name}.tar`),
+            '--data-dir',
+            '/var/lib/drydock/agent',
+          );
+        }
+      }
+
+      async function startContainerdAgent(host) {
+        const containerd = await Containerd.start(host);
+        containerds.push(containerd);
+        const flags = ['--runtime', 'containerd', '--container-runtime-endpoint', containerd.socket];
+        await cluster.launchAgent(host, true, flags).ready;
+        const { spec } = await cluster
+          .client(...servers)
+          .resource(nodes)
+          .get(host.name);
+        const cni = join(containerd.directory, 'cni');
+        await run(host, 'cni', '--pod-cidr', spec.podCIDR, '--bin-dir', cni, '--conf-dir', cni);
+        for (const name of imagesByNode[host.name]) {
+          await containerd.import(imageOf(name), await readFile(join(directory, `${name}.tar`)));
+        }
+      }
+
+      async function printDiagnostics() {
+        for (const args of [
+          ['get', 'pods,endpointslices,events'],
+          ['logs', '--selector=app', '--prefix', '--tail=20'],
+        ]) {
+          const { stdout, stderr } = await tryKubectl(...args);
+          console.log(stdout + stderr);
+        }
+        for (const host of [...servers, ...hosts.all.slice(3)])
+          console.log(`${host.name}:\n${cluster.processOf(host).output.slice(-3000)}`);
+      }
+
+      beforeAll(async () => {
+        hosts = await TestHosts.create(5);
+        servers = hosts.all.slice(0, 1);
+        cluster = new TestCluster(servers[0], [drydock]);
+      }, millisMax);
+
+      beforeEach(({ onTestFailed, skip }) => {
+        skip(hasFailed, 'an earlier step failed');
+        onTestFailed(async () => {
+          hasFailed = true;
+          await printDiagnostics();
+        }, millisMax);
+      });
+
+      afterAll(async () => {
+        await hosts?.close();
+        for (const containerd of containerds) await containerd.stop();
+      }, millisMax);
+
+      it('joins a server and two agents, and starts the workloads', async () => {
+        await cluster.startServer(servers[0]);
+        const agents = hosts.all.slice(3);
+        await Promise.all(agents.map(runtime === 'embedded' ? startEmbeddedAgent : startContainerdAgent));
+        await kubectl('apply', '--filename', join(import.meta.dirname, 'acceptance.yaml'));
+        // The controller catches up on a missed run at once, which saves waiting for the next full minute.
+        const lastScheduleTime = new Date(Date.now() - 90_000).toISOString().replace(/\.\d+/, '');
+        const patch = JSON.stringify({ status: { lastScheduleTime } });
+        await kubectl('patch', 'cronjob', 'visit', '--subresource=status', '--type=merge', '--patch', patch);
+        for (const app of ['nginx', 'postgres', 'traefik']) {
+          const { status } = await waitForPod(`app=${app}`, isPodReady);
+          expect(status.containerStatuses[0].containerID.startsWith('containerd:')).toBe(
+            runtime === 'containerd',
+          );
+        }
+        traefikPort = await agents[1].door(traefikNodePort, agents[0].address);
+        await eventually('Traefik responds', millisMax, async () =>
+          (await request('none')).startsWith('404 '),
+        );
+      });
+
+      it('routes an Ingress through Traefik to nginx, which runs as uid 101 and logs to stdout', async () => {
+        await addIngress('before.test');
+        expect(await request('before.test', '/by-name')).toBe(
+          '200 nginx serves nginx.default.svc.cluster.local',
+        );
+        const identity = 'echo "$(id -u) $KUBERNETES_SERVICE_HOST"';
+        expect(await kubectl('exec', 'deployment/nginx', '--', 'sh', '-c', identity)).toBe('101 10.96.0.1\n');
+        await eventually('the request is in the log', millisMax, async () =>
+          (await kubectl('logs', 'deployment/nginx')).includes('"GET /by-name HTTP/1.1" 200'),
+        );
+      });
+
+      // They join this late so that Traefik is connected to the first server, which is the leader.
+      it('joins two more servers', async () => {
+        for (const host of hosts.all.slice(1, 3)) {
+          await cluster.startServer(host);
+          servers.push(host);
+        }
+        // A node that knows only the first server could not fail over.
+        for (const agent of hosts.all.slice(3)) {
+          await eventually(`${agent.name} knows all servers`, millisMax, async () => {
+            const config = await readFile(agent.pathOf('/var/lib/drydock/agent/agent.json'), 'utf8');
+            return JSON.parse(config).apiServers.length === servers.length;
+          });
+        }
+      });
+
+      it('runs a non-root CronJob that writes to PostgreSQL by its DNS name', async () => {
+        const { name, rows } = await waitForVisit('app=visit');
+        expect(rows).toContain(name);
+        firstRow = name;
+      });
+
+      it("keeps serving after the leader's host loses power", async () => {
+        const status = JSON.parse(await run(servers[0], 'status', '--json'));
+        const leader = servers.find(({ name }) =>
+          status.servers.some((each) => each.name === name && each.role === 'leader'),
+        );
+        await leader.crash({ silently: true });
+        servers = servers.filter((host) => host !== leader);
+        expect(await request('before.test')).toBe('200 nginx serves before.test');
+        await eventually('the API accepts writes', millisMax, async () => {
+          const { code } = await tryKubectl(
+            'label',
+            'namespace',
+            'default',
+            'failed-over=true',
+            '--overwrite',
+          );
+          return code === 0;
+        });
+        await addIngress('after.test');
+        expect(await request('after.test', '/by-name')).toBe(
+          '200 nginx serves nginx.default.svc.cluster.local',
+        );
+        for (const app of ['nginx', 'postgres', 'traefik']) {
+          expect((await waitForPod(`app=${app}`, isPodReady)).status.containerStatuses).toMatchObject([
+            { restartCount: 0 },
+          ]);
+        }
+      });
+
+      it('still has the earlier row, also in a replacement of the PostgreSQL pod', async () => {
+        const { metadata } = await waitForPod('app=postgres', isPodReady);
+        await kubectl('delete', 'pod', metadata.name, '--wait=false');
+        await waitForPod('app=postgres', (pod) => pod.metadata.uid !== metadata.uid && isPodReady(pod));
+        await kubectl('create', 'job', 'after', '--from=cronjob/visit');
+        const { name, rows } = await waitForVisit('job-name=after');
+        expect(rows).toEqual(expect.arrayContaining([firstRow, name]));
+      });
+    });
+  }
+});

@@ -1,0 +1,191 @@
+# The workloads of acceptance.test.ts. Clients run on h4 and servers on h5, so that all traffic crosses hosts.
+apiVersion: v1
+kind: ConfigMap
+metadata: { name: nginx }
+data:
+  nginx.conf: |
+    daemon off;
+    pid /tmp/nginx.pid;
+    error_log /dev/stderr notice;
+    events {}
+    http {
+      access_log /dev/stdout;
+      client_body_temp_path /tmp/body;
+      proxy_temp_path /tmp/proxy;
+      fastcgi_temp_path /tmp/fastcgi;
+      uwsgi_temp_path /tmp/uwsgi;
+      scgi_temp_path /tmp/scgi;
+      resolver kube-dns.kube-system.svc.cluster.local ipv6=off;
+      server {
+        listen 80;
+        location / { return 200 "nginx serves $host"; }
+        # With a variable, nginx resolves the name through the resolver above.
+        location /by-name {
+          set $service nginx.default.svc.cluster.local;
+          proxy_pass http://$service/;
+        }
+      }
+    }
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: { name: nginx }
+spec:
+  selector: { matchLabels: { app: nginx } }
+  template:
+    metadata: { labels: { app: nginx } }
+    spec:
+      nodeSelector: { kubernetes.io/hostname: h5 }
+      securityContext: { runAsUser: 101, runAsNonRoot: true }
+      containers:
+        - name: nginx
+          image: drydock.test/nginx:1
+          command: [nginx, -e, /dev/stderr, -c, /config/nginx.conf]
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
+          readinessProbe: { httpGet: { port: 80 }, periodSeconds: 1, timeoutSeconds: 10 }
+          resources: { limits: { memory: 128Mi } }
+          volumeMounts: [{ name: config, mountPath: /config }]
+      volumes: [{ name: config, configMap: { name: nginx } }]
+---
+apiVersion: v1
+kind: Service
+metadata: { name: nginx }
+spec:
+  selector: { app: nginx }
+  ports: [{ port: 80 }]
+---
+apiVersion: v1
+kind: Secret
+metadata: { name: postgres }
+stringData: { PGPASSWORD: only-for-this-test }
+---
+apiVersion: v1
+kind: Service
+metadata: { name: postgres }
+spec:
+  clusterIP: None
+  selector: { app: postgres }
+  ports: [{ port: 5432 }]
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: { name: postgres }
+spec:
+  serviceName: postgres
+  selector: { matchLabels: { app: postgres } }
+  template:
+    metadata: { labels: { app: postgres } }
+    spec:
+      nodeSelector: { kubernetes.io/hostname: h5 }
+      securityContext: { runAsUser: 999, runAsGroup: 999, fsGroup: 999 }
+      containers:
+        - name: postgres
+          image: drydock.test/postgres:1
+          command:
+            - sh
+            - -ec
+            - |
+              if [ ! -e "$PGDATA/PG_VERSION" ]; then
+                initdb --no-locale --no-sync --pwfile=/secret/PGPASSWORD --auth-local=peer --auth-host=scram-sha-256
+                echo 'host all all all scram-sha-256' >>"$PGDATA/pg_hba.conf"
+              fi
+              # fsGroup makes the files group-writable whenever the volume is mounted, which PostgreSQL rejects.
+              chmod 700 "$PGDATA"
+              exec postgres -c listen_addresses='*' -c unix_socket_directories=/tmp
+          env: [{ name: PGDATA, value: /data/postgres }]
+          readinessProbe: { exec: { command: [pg_isready, -h, /tmp] }, periodSeconds: 2, timeoutSeconds: 10 }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: secret, mountPath: /secret }
+      volumes: [{ name: secret, secret: { secretName: postgres, defaultMode: 288 } }]
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }
+---
+# Each run inserts the name of its pod and prints all rows.
+apiVersion: batch/v1
+kind: CronJob
+metadata: { name: visit }
+spec:
+  schedule: '* * * * *'
+  concurrencyPolicy: Forbid
+  successfulJobsHistoryLimit: 100
+  jobTemplate:
+    spec:
+      template:
+        metadata: { labels: { app: visit } }
+        spec:
+          nodeSelector: { kubernetes.io/hostname: h4 }
+          restartPolicy: Never
+          securityContext: { runAsUser: 999, runAsNonRoot: true }
+          containers:
+            - name: psql
+              image: drydock.test/postgres:1
+              command:
+                - sh
+                - -ec
+                - |
+                  until pg_isready -q; do sleep 1; done
+                  psql -qAt -v ON_ERROR_STOP=1 -c 'SET client_min_messages = error' \
+                    -c 'CREATE TABLE IF NOT EXISTS visits (pod text)' \
+                    -c "INSERT INTO visits VALUES ('$POD')" -c 'SELECT pod FROM visits'
+              env:
+                - { name: PGHOST, value: postgres-0.postgres }
+                - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+              envFrom: [{ secretRef: { name: postgres } }]
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata: { name: traefik }
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: { name: traefik }
+rules:
+  - { apiGroups: [''], resources: [services, secrets, nodes], verbs: [get, list, watch] }
+  - { apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch] }
+  - { apiGroups: [networking.k8s.io], resources: [ingresses, ingressclasses], verbs: [get, list, watch] }
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: { name: traefik }
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: traefik }
+subjects: [{ kind: ServiceAccount, name: traefik, namespace: default }]
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: { name: traefik }
+spec:
+  selector: { matchLabels: { app: traefik } }
+  template:
+    metadata: { labels: { app: traefik } }
+    spec:
+      nodeSelector: { kubernetes.io/hostname: h4 }
+      serviceAccountName: traefik
+      securityContext: { runAsUser: 65532, runAsGroup: 65532, runAsNonRoot: true }
+      containers:
+        - name: traefik
+          image: drydock.test/traefik:1
+          command:
+            - /traefik
+            - --global.checkNewVersion=false
+            - --global.sendAnonymousUsage=false
+            - --entryPoints.web.address=:8000
+            - --providers.kubernetesIngress=true
+            - --providers.providersThrottleDuration=100ms
+            - --ping=true
+            - --log.level=INFO
+          # client-go needs 45 s by default to notice that its API server has lost power.
+          env:
+            - { name: HTTP2_READ_IDLE_TIMEOUT_SECONDS, value: '3' }
+            - { name: HTTP2_PING_TIMEOUT_SECONDS, value: '5' }
+          securityContext: { readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
+          readinessProbe: { httpGet: { path: /ping, port: 8080 }, periodSeconds: 1, timeoutSeconds: 10 }
+---
+apiVersion: v1
+kind: Service
+metadata: { name: traefik }
+spec:
+  type: NodePort
+  selector: { app: traefik }
+  ports: [{ port: 80, targetPort: 8000, nodePort: 30080 }]
