@@ -92,10 +92,12 @@ export class Compaction {
       hash.add(main, sub, record);
       return hashCost(record);
     });
-    for (const [key, change] of changes) {
-      for (const { main, sub } of this.#index.forgetBefore(key, change.main, this.#revision, change.sub))
-        this.#backend.delete(main, sub);
-    }
+    const forgotten = changes.flatMap(([key, { main, sub }]) =>
+      this.#index.forgetBefore(key, main, this.#revision, sub),
+    );
+    // In the backend's order, so that it reads each block once instead of alternating between distant ones.
+    for (const { main, sub } of forgotten.toSorted((a, b) => a.main - b.main || a.sub - b.sub))
+      this.#backend.delete(main, sub);
     this.#next = next ?? startOf(this.#revision + 1);
     if (next !== undefined) return true;
     this.#finished = this.#revision;

@@ -215,6 +215,16 @@ describe('LMDB on a real disk', () => {
     expect(await failure()).toBeUndefined();
   });
 
+  it('fails with a disk error when its directory is removed while it is open', async () => {
+    const backend = await new LmdbBackends().open(`${directory}/db`);
+    rmSync(`${directory}/db`, { recursive: true });
+    backend.put(2, 0, encodeUtf8('record'));
+    backend.commit();
+    await expect(backend.flush()).rejects.toThrow(/cannot write the database .*ENOENT/);
+    expect(await backend.failed).toBeInstanceOf(DiskError);
+    await backend.close();
+  });
+
   it('uses freed pages again: the file stops growing when what is alive does', async () => {
     const backend = await new LmdbBackends({ commitMillis: 1 }).open(`${directory}/db`);
     const record = new Uint8Array(300).fill(1);

@@ -543,6 +543,13 @@ export class LmdbBackend implements Backend {
   }
 
   #written(step: number): void {
+    try {
+      this.#fileBytes = statSync(`${this.#directory}/${dataFile}`).size;
+    } catch (error) {
+      // The file was removed while it was open, so the transaction would not survive a restart.
+      this.#fail(error);
+      return;
+    }
     this.#root.resetReadTxn();
     for (const { block, bytes } of this.#writing) {
       // A block that was replaced meanwhile is nobody's but the views', which have its bytes.
@@ -552,7 +559,6 @@ export class LmdbBackend implements Backend {
     this.#writing = [];
     this.#writingBytes = 0;
     this.#durable = step;
-    this.#fileBytes = statSync(`${this.#directory}/${dataFile}`).size;
     const done = this.#flushes.filter((flush) => flush.step <= step);
     this.#flushes = this.#flushes.filter((flush) => flush.step > step);
     for (const flush of done) flush.done.resolve();
