@@ -77,9 +77,15 @@ export class Children {
   }
 }
 
-/** Why a child ended, as it said so itself in its last sentence; undefined when it crashed or was killed. */
+/**
+ * The fatal error that a child printed, or undefined if it crashed or was killed. Background tasks may still log
+ * after the error, so it need not be the last line.
+ */
 export function refusalOf(child: Child): string | undefined {
-  return /^drydock: (.*)$/.exec(logOf(child).at(-1) ?? '')?.[1];
+  const prefix = 'drydock: ';
+  return logOf(child)
+    .findLast((line) => line.startsWith(prefix))
+    ?.slice(prefix.length);
 }
 
 /** The last lines of a child's log, for an error message. */

@@ -224,7 +224,18 @@ export async function runServer(
     const remedy = `copy the cluster's ${authorityKeyFile} to ${config.pkiDirectory}`;
     platform.logger.warn('requests for certificates stay pending while this server leads', { remedy });
   }
-  if (config.hasJoined === true) await parts.becomeVoter(platform, store.administration, config.name, signal);
+  if (config.hasJoined === true) {
+    // A member that fails while it catches up, for example because it has lost data, never becomes a voter.
+    const storeFailed = new AbortController();
+    const waiting = AbortSignal.any([signal, storeFailed.signal]);
+    const voting = parts.becomeVoter(platform, store.administration, config.name, waiting);
+    const reason = await Promise.race([voting.then(() => undefined), store.failed]);
+    if (reason !== undefined) {
+      storeFailed.abort();
+      await store.abandon();
+      throw new CliError(`${config.name} stopped: ${reason}`);
+    }
+  }
   const clientOf = (own: Platform, requestTimeoutMillis?: number): ApiClient =>
     createApiClient(own, {
       servers: config.apiServers,

@@ -222,7 +222,7 @@ describe('LMDB on a real disk', () => {
     backend.commit();
     await expect(backend.flush()).rejects.toThrow(/cannot write the database .*ENOENT/);
     expect(await backend.failed).toBeInstanceOf(DiskError);
-    await backend.close();
+    await expect(backend.close()).rejects.toThrow(/cannot unlock/);
   });
 
   it('uses freed pages again: the file stops growing when what is alive does', async () => {
