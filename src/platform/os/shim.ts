@@ -5,6 +5,7 @@
  *   report     who the program is: pid, boot id and /proc/PID/stat in one line. Its existence is the claim to start the program.
  *   stdout.N   what it wrote, in segments; so stderr.N. A reader removes those that it has taken.
  *   exit       its exit code as a shell gives it, complete with the line's end.
+ *   exit.draft holds the disk block for `exit`, because the program may fill the disk.
  *   stdout.end there when nothing more can come; so stderr.end.
  *   shim.log   what the shim has to complain of.
  *   stdin      a pipe that it reads from, if somebody may write to it; it has no end until something is written to `stdin.end`.
@@ -35,6 +36,7 @@ keep() {
   : >"$1.end"
 }
 mkfifo -m 600 stdout stderr || exit
+echo >exit.draft
 input=/dev/null holder=
 if [ -n "$DRYDOCK_INPUT" ]; then
   mkfifo -m 600 stdin stdin.end || exit
@@ -47,7 +49,7 @@ keep stderr <stderr &
 code=$?
 [ -z "$holder" ] || kill "$holder"
 read -r pid rest <report && kill -KILL "-$pid" 2>/dev/null
-echo "$code" >exit
+echo "$code" >exit || { echo "$code" 1<>exit.draft && mv exit.draft exit; }
 `;
 
 /**

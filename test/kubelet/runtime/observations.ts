@@ -1,4 +1,6 @@
-/** What a container can observe about its environment, as a busybox script that prints `name<TAB>value` lines. */
+/**
+ * What a container can observe about its environment, as a busybox script that prints `name<TAB>value` lines.
+ */
 export const observeScript = String.raw`
 row() { printf '%s\t%s\n' "$1" "$(printf %s "$2" | tr '\n\t' '; ')"; }
 try() { row "$1" "$( (eval "$2") 2>&1 | sed 's/.*: //')"; }

@@ -41,7 +41,9 @@ const users: Record<string, ContainerSecurity> = {
   privileged: { privileged: true },
 };
 
-/** Every difference that remains, as the value under the embedded runtime. docs/runtimes.md gives the reasons. */
+/**
+ * Every difference that remains, as the value under the embedded runtime. docs/runtimes.md gives the reasons.
+ */
 function differencesFor(user: string, reference: Record<string, string>) {
   const mknod = 1n << 27n;
   const withoutMknod = ['status CapPrm:', 'status CapEff:', 'status CapBnd:', 'file capabilities'].map(
@@ -212,7 +214,9 @@ async function buildImage(): Promise<Buffer> {
   return imageArchive(image, files, ['/bin/sh']);
 }
 
-/** CNI plugins that report an address and configure nothing, so that a pod gets an empty network namespace. */
+/**
+ * CNI plugins that report an address and configure nothing, so that a pod gets an empty network namespace.
+ */
 async function installEmptyNetwork(directory: string): Promise<void> {
   const result = {
     cniVersion: '0.3.1',

@@ -9,16 +9,17 @@ const known = `CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETU
 );
 
 /**
- * The default capabilities of containerd, without MKNOD. containerd can grant MKNOD because it blocks access to
- * devices with a BPF program, which a shell cannot load.
+ * The default capabilities of containerd, without MKNOD. containerd can grant MKNOD because it blocks access
+ * to devices with a BPF program, which a shell cannot load.
  */
 const defaults =
   `AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL NET_BIND_SERVICE NET_RAW SETFCAP SETGID SETPCAP
   SETUID SYS_CHROOT`.split(/\s+/);
 
 /**
- * Returns the container's bounding set in the syntax of setpriv. It uses numbers, because older versions of setpriv
- * do not know all names. Unknown names are ignored, as runc does. `hostMask` is the agent's own bounding set.
+ * Returns the container's bounding set in the syntax of setpriv. It uses numbers, because older versions of
+ * setpriv do not know all names. Unknown names are ignored, as runc does. `hostMask` is the agent's own
+ * bounding set.
  */
 export function boundingSet(security: ContainerSecurity, hostMask: bigint): string {
   const granted = known.flatMap((name, number) =>
@@ -27,7 +28,10 @@ export function boundingSet(security: ContainerSecurity, hostMask: bigint): stri
   return ['-all', ...granted].join();
 }
 
-/** Returns whether the container is granted a capability, named without `CAP_`. The precedence is containerd's. */
+/**
+ * Returns whether the container is granted a capability, named without `CAP_`. The precedence is
+ * containerd's.
+ */
 export function mayHave(security: ContainerSecurity, name: string): boolean {
   if (security.privileged === true) return true;
   const added = new Set((security.addCapabilities ?? []).map(normalize));

@@ -74,8 +74,8 @@ export class Cgroups {
   }
 
   /**
-   * Returns what a container sees of its cgroups. With version 1 that includes the hierarchies in which it stays in
-   * the agent's cgroup, because Java ignores all limits unless it also finds cpuset and blkio.
+   * Returns what a container sees of its cgroups. With version 1 that includes the hierarchies in which it
+   * stays in the agent's cgroup, because Java ignores all limits unless it also finds cpuset and blkio.
    */
   views(path: string): readonly CgroupView[] {
     if (this.isUnified) return [{ source: `${cgroupRoot}${path}`, name: '' }];
@@ -87,7 +87,9 @@ export class Cgroups {
     }));
   }
 
-  /** Returns the writes that enable the controllers, one each, because a write of several fails as a whole. */
+  /**
+   * Returns the writes that enable the controllers, one each, because a write of several fails as a whole.
+   */
   delegation(path: string): readonly CgroupWrite[] {
     if (!this.isUnified) return [];
     const names = path.split('/').slice(0, -1);
@@ -140,7 +142,9 @@ export class Cgroups {
     }
   }
 
-  /** Returns undefined if the cgroup no longer exists. Without the memory controller, the working set is 0. */
+  /**
+   * Returns undefined if the cgroup no longer exists. Without the memory controller, the working set is 0.
+   */
   async usage(path: string): Promise<Omit<ContainerStats, 'containerId' | 'atMillis'> | undefined> {
     const time = await this.#read(path, this.isUnified ? 'cpu.stat' : 'cpuacct.usage');
     const used = this.#controllers.includes('memory')

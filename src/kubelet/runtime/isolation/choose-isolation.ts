@@ -38,7 +38,9 @@ const userNamespaceSwitches = [
   { name: 'user.max_user_namespaces', forbids: '0', allows: '15000' },
 ];
 
-/** Probes the levels, the strongest first. Rejects with a ProcessError if the requested level does not work. */
+/**
+ * Probes the levels, the strongest first. Rejects with a ProcessError if the requested level does not work.
+ */
 export async function chooseIsolation(
   platform: Platform,
   request: IsolationRequest,

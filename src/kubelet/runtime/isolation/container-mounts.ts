@@ -20,7 +20,10 @@ export interface MountTables {
   readonly system: string;
   /** Bind mounts of the host's devices, by their names in /dev. */
   readonly devices: { readonly names: readonly string[]; readonly table: string };
-  /** These two bind the staged volumes to their places after `pivot_root`. Files come last: they contain no mounts. */
+  /**
+   * These two bind the staged volumes to their places after `pivot_root`. Files come last: they contain no
+   * mounts.
+   */
   readonly directories: string;
   readonly files: string;
 }
@@ -142,7 +145,8 @@ function cgroupEntries(spec: ContainerSpec): readonly string[] {
 
 function stageEntries(spec: ContainerSpec, lowerOption: LowerOption): readonly string[] {
   const { base, root, runDirectory, volumes, privileges } = spec;
-  // A user namespace must keep the other flags of a mount, so the script makes these read-only with a remount.
+  // A user namespace must keep the other flags of a mount, so the script makes these read-only with a
+  // remount.
   const readOnly = privileges.hasUserNamespace ? [] : ['ro'];
   return [
     bind(base.toolsDirectory, `${root}${toolsPath}`, ...readOnly),
@@ -185,8 +189,8 @@ function filesystem(spec: ContainerSpec, path: string, type: string, ...options:
 }
 
 /**
- * `mount -a` skips a volume if its target has a mount with the same source name, as for a hostPath /sys. So a new
- * file system that a volume covers gets another name.
+ * `mount -a` skips a volume if its target has a mount with the same source name, as for a hostPath /sys. So a
+ * new file system that a volume covers gets another name.
  */
 function sourceName({ volumes }: ContainerSpec, path: string, type: string): string {
   return volumes.some(({ containerPath }) => containerPath === path) ? 'covered' : type;

@@ -1,5 +1,6 @@
 /**
- * The two shell scripts that start a container. They report `ready`, or `failed` and the reason, on descriptor 3.
+ * The two shell scripts that start a container. They report `ready`, or `failed` and the reason, on
+ * descriptor 3.
  *
  * Invariants
  *   S1  Every value from a pod or an image is quoted. Paths are absolute, so that none is taken for an option.
@@ -23,8 +24,9 @@ fail() { printf '%s\\n' "failed $*" >&3; exit 125; }
 attempt() { output=$("$@" 2>&1) || fail $output; }`;
 
 /**
- * The only child of this shell is the first process of the new PID namespace. `unshare --fork` is not used, because
- * in util-linux 2.38 it exits with 1 if its child is killed. The trap protects it from `kill 0` in the container.
+ * The only child of this shell is the first process of the new PID namespace. `unshare --fork` is not used,
+ * because in util-linux 2.38 it exits with 1 if its child is killed. The trap protects it from `kill 0` in
+ * the container.
  */
 const supervisor = 'trap : HUP INT QUIT TERM; exec 4>&2 2>/dev/null; (exec 2>&4 4>&-; . "$1"); exit $?';
 
@@ -38,7 +40,9 @@ const mkdir = `${tool(toolsPath, 'mkdir')} -p`;
 /** Keeps the other flags of the mount, and ignores /etc/fstab. */
 const remountReadOnly = '--options-source mtab -o remount,bind,ro';
 
-/** The file with the container's uid, gid and groups in the first line, and its home directory in the second. */
+/**
+ * The file with the container's uid, gid and groups in the first line, and its home directory in the second.
+ */
 export function identityFile(runDirectory: string): string {
   return `${runDirectory}/rights`;
 }
@@ -95,7 +99,8 @@ function joinCgroup({ cgroup }: ContainerSpec): readonly Line[] {
   const { directories, delegation, limits, cpuQuota } = cgroup;
   return [
     `put() { echo "$1" 2>/dev/null >"$2" || fail cannot write "$1" to "$2"; }`,
-    // A parent may have enabled a controller already and forbid this write. The limits show whether it is enabled.
+    // A parent may have enabled a controller already and forbid this write. The limits show whether it is
+    // enabled.
     ...delegation.map(({ file, value }) => `echo ${quote(value)} 2>/dev/null >${quote(file)}`),
     ...limits.map(
       ({ file, value, isOptional }) =>
@@ -189,7 +194,9 @@ function detach(spec: ContainerSpec, path: string): readonly Line[] {
   ];
 }
 
-/** A user can reopen /dev/stdout only if it owns the pipe or terminal. The host's /dev/null is not passed on. */
+/**
+ * A user can reopen /dev/stdout only if it owns the pipe or terminal. The host's /dev/null is not passed on.
+ */
 function handOverStreams({ privileges }: ContainerSpec): string {
   return join(
     'streams="/proc/self/fd/1 /proc/self/fd/2"',
@@ -199,7 +206,9 @@ function handOverStreams({ privileges }: ContainerSpec): string {
   );
 }
 
-/** Like runc, these create the target of a dangling symbolic link, such as /var/run in an image without /run. */
+/**
+ * Like runc, these create the target of a dangling symbolic link, such as /var/run in an image without /run.
+ */
 const createPathFunctions = `resolveDangling() {
   resolved=$1 prefix=$1
   while [ -n "$prefix" ] && ! [ -e "$prefix" ]; do
@@ -216,7 +225,9 @@ makeFile() {
   true 2>&- >"$resolved" || fail cannot create the mount point "$1"
 }`;
 
-/** Enforces S3 with shell builtins. Exactly four mounts may match: the root, /proc, the tools and the stage. */
+/**
+ * Enforces S3 with shell builtins. Exactly four mounts may match: the root, /proc, the tools and the stage.
+ */
 const checkMountsFunction = `checkMounts() {
   count=0
   while read -r _ target _; do

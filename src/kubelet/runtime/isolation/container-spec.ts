@@ -5,7 +5,10 @@ import type { ImageMount } from './isolation.ts';
 import type { PodResources } from './pod-namespaces.ts';
 import type { Privileges } from './privileges.ts';
 
-/** Everything that the mount tables (container-mounts.ts) and scripts (container-script.ts) are generated from. */
+/**
+ * Everything that the mount tables (container-mounts.ts) and scripts (container-script.ts) are generated
+ * from.
+ */
 export interface ContainerSpec {
   readonly base: IsolationBase;
   /** Free of symbolic links. */

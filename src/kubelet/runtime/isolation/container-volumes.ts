@@ -9,7 +9,9 @@ import { writeText } from './host-access.ts';
 import type { ContainerPlan } from './isolation.ts';
 import { findMountOf, readMountTable } from './mount-table.ts';
 
-/** Returns an absolute path without `.`, `..` and empty segments. Like containerd, it does not consider links. */
+/**
+ * Returns an absolute path without `.`, `..` and empty segments. Like containerd, it does not consider links.
+ */
 export function cleanPath(path: string): string {
   const names: string[] = [];
   for (const name of path.split('/')) {
@@ -25,7 +27,9 @@ export function isReservedPath(containerPath: string): boolean {
   return path === '/' || path === '/proc' || `${path}/`.startsWith(`${toolsPath}/`);
 }
 
-/** Returns all volumes of a container in the order in which they are mounted, and writes its network files. */
+/**
+ * Returns all volumes of a container in the order in which they are mounted, and writes its network files.
+ */
 export async function prepareVolumes(
   platform: Platform,
   plan: ContainerPlan,

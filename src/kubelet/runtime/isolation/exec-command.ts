@@ -17,9 +17,10 @@ export interface ExecTarget {
 }
 
 /**
- * Runs `enter` with pipes as its standard streams. Node.js gives a child sockets, which cannot be opened through
- * /dev/stdout. Each `: |` creates a pipe, and a `cat` relays it. The shell does not wait for the relays, because a
- * background process of the command may keep a pipe open. Its own messages, such as "Killed", are discarded.
+ * Runs `enter` with pipes as its standard streams. Node.js gives a child sockets, which cannot be opened
+ * through /dev/stdout. Each `: |` creates a pipe, and a `cat` relays it. The shell does not wait for the
+ * relays, because a background process of the command may keep a pipe open. Its own messages, such as
+ * "Killed", are discarded.
  */
 const withPipes = `exec 3<&0 7>&2 2>/dev/null
 { cat <&3 3<&- 7>&- & } | {
@@ -51,8 +52,8 @@ export function buildExecCommand(
   });
   // The tools of an older release may not include perl.
   const own = place.toolsPath === undefined ? { ...privileges, capset: undefined } : privileges;
-  // nsenter is not given --root, because the container could have moved its first process to tools of its own with
-  // chroot. It is not given --wdns either, which util-linux has only from 2.38.
+  // nsenter is not given --root, because the container could have moved its first process to tools of its own
+  // with chroot. It is not given --wdns either, which util-linux has only from 2.38.
   const script = `uid=${quote(uid)} gid=${quote(gid)} groups=${quote(groups)}
 enter() {
   umask 022

@@ -9,8 +9,8 @@ const kernelReadBytes = 16 * 1024;
 const kernelFileBytesMax = 16 * 1024 * 1024;
 
 /**
- * Reads a file of /proc or /sys, which does not report its size. Returns undefined if it cannot be read, because
- * such a file disappears with its process (ESRCH) or cgroup (ENODEV), even while it is open.
+ * Reads a file of /proc or /sys, which does not report its size. Returns undefined if it cannot be read,
+ * because such a file disappears with its process (ESRCH) or cgroup (ENODEV), even while it is open.
  */
 export async function readKernelFile(disk: Disk, path: string): Promise<string | undefined> {
   try {
@@ -55,7 +55,10 @@ export async function runScript(
   };
 }
 
-/** Writes a generated file. It rejects NUL, because a shell drops it and then runs other text than was checked. */
+/**
+ * Writes a generated file. It rejects NUL, because a shell drops it and then runs other text than was
+ * checked.
+ */
 export async function writeText(disk: Disk, path: string, text: string): Promise<void> {
   if (text.includes('\0')) {
     throw new RuntimeError('StartFailed', 'a command, a variable or a path of the container holds a NUL');

@@ -13,7 +13,9 @@ export interface IsolationBase {
   readonly emptyLayer: string;
   /** The symbolic links of /dev. */
   readonly deviceLinks: string;
-  /** The device nodes of /dev. Undefined if the agent may not create any: then the host's are bind-mounted. */
+  /**
+   * The device nodes of /dev. Undefined if the agent may not create any: then the host's are bind-mounted.
+   */
   readonly deviceNodes: string | undefined;
   /** The root of image "host": the links and empty directories of the host's root. */
   readonly hostLayer: string;
@@ -30,7 +32,9 @@ export interface IsolationBase {
 /** The character devices of every container, with their major and minor numbers. */
 export const devices = { null: '1 3', zero: '1 5', full: '1 7', random: '1 8', urandom: '1 9', tty: '5 0' };
 
-/** Running containers keep using the files that they started with, so a changed layout gets a new directory. */
+/**
+ * Running containers keep using the files that they started with, so a changed layout gets a new directory.
+ */
 const layout = 'v2';
 /** Image "host" does not show these directories of the host. */
 const privateDirectories = new Set(['dev', 'proc', 'run', 'sys', 'tmp', 'lost+found']);

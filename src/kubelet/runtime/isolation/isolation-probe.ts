@@ -21,8 +21,8 @@ export interface ProbeResult {
 }
 
 /**
- * Starts a container with limits and a volume of `layerCount` layers, and reads a file of the lowest layer with
- * `exec`. It uses and then removes `directory`.
+ * Starts a container with limits and a volume of `layerCount` layers, and reads a file of the lowest layer
+ * with `exec`. It uses and then removes `directory`.
  */
 export async function probeIsolation(
   platform: Platform,

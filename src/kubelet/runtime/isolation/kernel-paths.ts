@@ -1,6 +1,6 @@
 /**
- * The parts of /proc and /sys that a container without privileges can only read, or cannot see at all. The lists
- * are the kubelet's defaults, and both runtimes apply them.
+ * The parts of /proc and /sys that a container without privileges can only read, or cannot see at all. The
+ * lists are the kubelet's defaults, and both runtimes apply them.
  */
 export const kernelPaths = {
   readonlyPaths: ['bus', 'fs', 'irq', 'sys', 'sysrq-trigger'].map((name) => `/proc/${name}`),

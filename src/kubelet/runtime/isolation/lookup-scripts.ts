@@ -1,4 +1,7 @@
-/** Shell fragments that look things up in a container's root, with builtins only. They call `fail` on an error. */
+/**
+ * Shell fragments that look things up in a container's root, with builtins only. They call `fail` on an
+ * error.
+ */
 
 import { quote } from '../shell.ts';
 

@@ -40,7 +40,9 @@ export interface NamespaceIsolationOptions {
   readonly toolPath: string;
 }
 
-/** With a terminal, `script` is above the supervisor. In containers of older releases a shell is between them. */
+/**
+ * With a terminal, `script` is above the supervisor. In containers of older releases a shell is between them.
+ */
 const supervisorDepthMax = 2;
 /** How much of the output of `exec` is searched for `notStarted`. */
 const startErrorLength = 200;

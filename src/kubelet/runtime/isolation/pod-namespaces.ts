@@ -18,7 +18,9 @@ const parentDirectory = '/run/drydock/pods';
 const ipcSysctl = /^(kernel\.(sem|shm\w+|msg\w+)|fs\.mqueue\.\w+)$/;
 const networkSysctl = /^net(\.[\w-]+)+$/;
 
-/** Arguments: the directory, the network namespace (may be empty), and pairs of a sysctl file and its value. */
+/**
+ * Arguments: the directory, the network namespace (may be empty), and pairs of a sysctl file and its value.
+ */
 const createScript = `
 set -e
 umask 077

@@ -1,9 +1,10 @@
 /**
- * The last steps before a container's command, the same for its first process and for `exec`: drop privileges,
- * install the seccomp filter, set the environment.
+ * The last steps before a container's command, the same for its first process and for `exec`: drop
+ * privileges, install the seccomp filter, set the environment.
  *
- * The container's variables reach these steps as `E0=NAME=VALUE`, `E1=...`. Under those names they cannot affect the
- * tools that still have the host's privileges (invariant I2), and they do not appear in any list of processes.
+ * The container's variables reach these steps as `E0=NAME=VALUE`, `E1=...`. Under those names they cannot
+ * affect the tools that still have the host's privileges (invariant I2), and they do not appear in any list
+ * of processes.
  */
 
 import { lastStepArguments } from '../seccomp/last-step.ts';
@@ -35,11 +36,12 @@ export function encodeEnvironment(variables: readonly (readonly [string, string]
 }
 
 /**
- * Returns the shell words that precede `program` and its arguments. They use the variables uid, gid and groups.
+ * Returns the shell words that precede `program` and its arguments. They use the variables uid, gid and
+ * groups.
  *
- * Installing a filter requires either CAP_SYS_ADMIN or no_new_privs. So it comes last if no_new_privs is set, and
- * otherwise first. In the second case the profile must allow the calls of setpriv, as it must allow those of runc.
- * The last step is perl if it is available and no filter is installed yet, and env otherwise.
+ * Installing a filter requires either CAP_SYS_ADMIN or no_new_privs. So it comes last if no_new_privs is set,
+ * and otherwise first. In the second case the profile must allow the calls of setpriv, as it must allow those
+ * of runc. The last step is perl if it is available and no filter is installed yet, and env otherwise.
  */
 export function finalSteps(
   privileges: Privileges,
@@ -48,8 +50,9 @@ export function finalSteps(
   program: string,
 ): string {
   const { hasUserNamespace, boundingSet, noNewPrivileges, filter } = privileges;
-  // With no_new_privs, file capabilities apply only if the previous program had them as permitted capabilities, as
-  // runc does. Ambient capabilities carry them to the last step, which clears the ambient set again.
+  // With no_new_privs, file capabilities apply only if the previous program had them as permitted
+  // capabilities, as runc does. Ambient capabilities carry them to the last step, which clears the ambient
+  // set again.
   const capset =
     noNewPrivileges && !hasUserNamespace && boundingSet.startsWith('-all,') ? privileges.capset : undefined;
   const setpriv = [

@@ -10,8 +10,8 @@ interface LastStep {
 }
 
 /**
- * Returns the arguments of perl that precede the command. perl makes the system calls that a shell cannot. `file`
- * contains `lastStepProgram`. Without it perl opens /dev/null, which a container may have removed.
+ * Returns the arguments of perl that precede the command. perl makes the system calls that a shell cannot.
+ * `file` contains `lastStepProgram`. Without it perl opens /dev/null, which a container may have removed.
  */
 export function lastStepArguments(
   { filter, capset, variableCount }: LastStep,
@@ -28,9 +28,9 @@ export function lastStepArguments(
 
 /**
  * It first closes the descriptors that the agent passed on by accident, which a shell can do only up to 9.
- * capget(2) is the call before capset(2), and 0x20080522 is the version of their structures. PR_SET_SECCOMP is 22
- * and SECCOMP_MODE_FILTER is 2. `struct sock_fprog` is a length and a pointer. Only execve is called once the filter
- * is installed, so a profile does not need to allow more than its program uses.
+ * capget(2) is the call before capset(2), and 0x20080522 is the version of their structures. PR_SET_SECCOMP
+ * is 22 and SECCOMP_MODE_FILTER is 2. `struct sock_fprog` is a length and a pointer. Only execve is called
+ * once the filter is installed, so a profile does not need to allow more than its program uses.
  */
 export const lastStepProgram = `
 my ($prctl, $filter, $capset, $count) = splice @ARGV, 0, 4;

@@ -1,0 +1,29 @@
+import { execFileSync } from 'node:child_process';
+import { mkdtemp, rmdir } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { expect, it } from 'vitest';
+
+import { OsProcesses } from '../../src/platform/os/os-processes.ts';
+
+const isRoot = process.getuid?.() === 0;
+if (!isRoot) console.warn('SKIPPED: mounting a small disk needs root');
+
+it.skipIf(!isRoot)('records the exit code of a program that has filled the disk', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'drydock-full-'));
+  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'test', folder]);
+  try {
+    const program = await new OsProcesses().launch({
+      folder,
+      command: ['sh', '-c', 'cat /dev/zero >full 2>/dev/null; exit 7'],
+      environment: { PATH: process.env['PATH'] ?? '' },
+      workingDirectory: folder,
+    });
+    expect(await program.exited).toMatchObject({ exitCode: 7 });
+    program.release();
+  } finally {
+    execFileSync('umount', ['-l', folder]);
+    await rmdir(folder);
+  }
+});
