@@ -138,7 +138,7 @@ describe.skipIf(!canRun)('the setup of a container', { timeout: 60_000 }, () => 
     'lets a non-root user open its standard streams (terminal: %s)',
     async (terminal) => {
       const script = 'echo out >/dev/stdout; echo err >/dev/stderr';
-      const id = await start(`${script}; exec sleep 60`, { terminal, security: { user: 101 } });
+      const id = await start(`${script}; exec sleep 600`, { terminal, security: { user: 101 } });
       await vi.waitFor(async () => {
         const log = await logOf(runtime, id, { follow: false, timestamps: false });
         expect(log.split(/\s+/).toSorted()).toEqual(['', 'err', 'out']);
@@ -153,7 +153,7 @@ describe.skipIf(!canRun)('the setup of a container', { timeout: 60_000 }, () => 
   );
 
   it('relays all input and output of exec, and does not wait for its background processes', async () => {
-    const id = await start('exec sleep 60', { security: { user: 101 } });
+    const id = await start('exec sleep 600', { security: { user: 101 } });
     const input = 'line\n'.repeat(200_000);
     const { stdout, ...rest } = await execOutput(runtime, id, ['cat', '/dev/stdin'], { input });
     expect({ ...rest, isSame: stdout === input }).toEqual({ exitCode: 0, stderr: '', isSame: true });
@@ -190,7 +190,7 @@ describe.skipIf(!canRun)('the setup of a container', { timeout: 60_000 }, () => 
       dropCapabilities: ['ALL'],
       addCapabilities: ['NET_BIND_SERVICE'],
     };
-    const id = await start('exec sleep 60', { security, plan: { layers: [layer, baseLayer] } });
+    const id = await start('exec sleep 600', { security, plan: { layers: [layer, baseLayer] } });
     const direct = await execOutput(runtime, id, ['/grep', 'CapEff', '/proc/self/status']);
     expect(direct.stdout).toBe('CapEff:\t0000000000000400\n');
     expect(await exec(id, 'grep -cE "^Cap(Inh|Prm|Eff|Amb):.0*$" /proc/self/status')).toBe('4\n');
@@ -199,7 +199,7 @@ describe.skipIf(!canRun)('the setup of a container', { timeout: 60_000 }, () => 
   });
 
   it('shows changed limits inside the container', async () => {
-    const id = await start('exec sleep 60', { resources: { cpuShares: 2, memoryLimitBytes: 64 << 20 } });
+    const id = await start('exec sleep 600', { resources: { cpuShares: 2, memoryLimitBytes: 64 << 20 } });
     const files = existsSync('/sys/fs/cgroup/cgroup.controllers')
       ? 'memory.max cpu.max'
       : 'memory/memory.limit_in_bytes cpu/cpu.cfs_quota_us';
@@ -260,8 +260,8 @@ describe.skipIf(!canRun)('the setup of a container', { timeout: 60_000 }, () => 
         await writeFile(`${shared}/${name}/file`, '');
       };
       await addMount('before');
-      const both = await start('exec sleep 60', { mounts, security: { privileged: true } });
-      const slave = await start('exec sleep 60', { mounts: mounts.slice(0, 2) });
+      const both = await start('exec sleep 600', { mounts, security: { privileged: true } });
+      const slave = await start('exec sleep 600', { mounts: mounts.slice(0, 2) });
       await addMount('after');
       await exec(
         both,
@@ -283,7 +283,7 @@ describe.skipIf(!canRun)('the setup of a container', { timeout: 60_000 }, () => 
 
   it('lets volumes cover /dev and /sys', async () => {
     const mounts = [volume(await tree({ mine: '' }), '/dev'), { ...volume('/sys', '/sys'), readOnly: true }];
-    const id = await start('exec sleep 60', { mounts });
+    const id = await start('exec sleep 600', { mounts });
     expect(await exec(id, 'ls /dev; grep -c " /sys " /proc/self/mounts')).toBe('mine\n2\n');
   });
 
@@ -347,7 +347,7 @@ describe.skipIf(!canRun)('the setup of a container', { timeout: 60_000 }, () => 
     // With a filter and without no_new_privs, env is the last step instead of perl.
     for (const security of [{}, { seccompProfile: 'RuntimeDefault' }]) {
       expect(await run('', { ...options, security, command: ['/volume/a=b', word] })).toBe(expected);
-      const id = await start('exec sleep 60', { ...options, security });
+      const id = await start('exec sleep 600', { ...options, security });
       expect((await execOutput(runtime, id, ['/volume/a=b', word])).stdout).toBe(expected);
     }
   });
