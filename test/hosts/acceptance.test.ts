@@ -106,8 +106,8 @@ describe.skipIf(!canRun)(what, { timeout: 3 * millisMax }, () => {
         return { name: metadata.name, rows: (await kubectl('logs', metadata.name)).trim().split('\n') };
       }
 
-      async function request(host, path = '/') {
-        const options = { port: traefikPort, host: '127.0.0.1', path, headers: { host }, agent: false };
+      async function request(host, path = '/', port = traefikPort) {
+        const options = { port, host: '127.0.0.1', path, headers: { host }, agent: false };
         const [response] = await once(get({ ...options, signal: AbortSignal.timeout(20_000) }), 'response');
         return `${response.statusCode} ${await text(response)}`;
       }
@@ -214,6 +214,15 @@ describe.skipIf(!canRun)(what, { timeout: 3 * millisMax }, () => {
         await eventually('the request is in the log', millisMax, async () =>
           (await kubectl('logs', 'deployment/nginx')).includes('"GET /by-name HTTP/1.1" 200'),
         );
+      });
+
+      it("applies a loopback host port, and a pod's own sysctl over the default", async () => {
+        const port = await hosts.all[4].door(8080, '127.0.0.1');
+        expect(await request('loopback', '/', port)).toBe('200 nginx serves loopback');
+        const files = ['ip_unprivileged_port_start', 'ping_group_range'].map(
+          (name) => `/proc/sys/net/ipv4/${name}`,
+        );
+        expect(await kubectl('exec', 'postgres-0', '--', 'cat', ...files)).toBe('1024\n0\t2147483647\n');
       });
 
       // They join this late so that Traefik is connected to the first server, which is the leader.

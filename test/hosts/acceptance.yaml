@@ -43,6 +43,7 @@ spec:
           command: [nginx, -e, /dev/stderr, -c, /config/nginx.conf]
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           readinessProbe: { httpGet: { port: 80 }, periodSeconds: 1, timeoutSeconds: 10 }
+          ports: [{ containerPort: 80, hostIP: 127.0.0.1, hostPort: 8080 }]
           resources: { limits: { memory: 128Mi } }
           volumeMounts: [{ name: config, mountPath: /config }]
       volumes: [{ name: config, configMap: { name: nginx } }]
@@ -77,7 +78,11 @@ spec:
     metadata: { labels: { app: postgres } }
     spec:
       nodeSelector: { kubernetes.io/hostname: h5 }
-      securityContext: { runAsUser: 999, runAsGroup: 999, fsGroup: 999 }
+      securityContext:
+        runAsUser: 999
+        runAsGroup: 999
+        fsGroup: 999
+        sysctls: [{ name: net.ipv4.ip_unprivileged_port_start, value: '1024' }]
       containers:
         - name: postgres
           image: drydock.test/postgres:1
