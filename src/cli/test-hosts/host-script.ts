@@ -67,9 +67,9 @@ units /etc/systemd/system
 log /var/log
 lib /var/lib
 PLACES
-mount -t tmpfs -o mode=755 tmpfs /run
 # Agents keep Secret volumes here, and remove those of pods that they do not know.
 mount -t tmpfs -o mode=1777 tmpfs /dev/shm
+mount -t tmpfs -o mode=755 tmpfs /run
 
 echo ready
 # As pid 1 bash collects every process that has lost its parent.
