@@ -11,7 +11,7 @@ export async function installPackage(directory: string): Promise<string> {
   // so the script shell is one that does nothing.
   const pack = ['pack', '--ignore-scripts', '--script-shell=true', '--pack-destination', directory];
   await run('npm', [...pack, '--loglevel=error'], { cwd: resolve(import.meta.dirname, '../..') });
-  const [tarball] = (await readdir(directory)).filter((name) => name.endsWith('.tgz'));
+  const tarball = (await readdir(directory)).find((name) => name.endsWith('.tgz'));
   const install = [
     'install',
     '--global',
