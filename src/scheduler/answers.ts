@@ -133,6 +133,33 @@ export class FreshAnswers implements Answers {
   }
 }
 
+const pluginFailure: Refusal = {
+  plugin: 'InternalError',
+  rejection: { reasons: ['node(s) caused an internal error'], unresolvable: true },
+};
+
+/** Rejects each node for which a filter or a scorer throws. Evaluates each scorer an extra time to find out. */
+export class TolerantAnswers extends FreshAnswers {
+  readonly #scorerCount: number;
+
+  constructor(shape: PodShape, filters: readonly LocalFilter[], scorers: readonly LocalScorer[]) {
+    super(shape, filters, scorers);
+    this.#scorerCount = scorers.length;
+  }
+
+  override refusalOf(node: NodeView): Refusal | undefined {
+    try {
+      const refusal = super.refusalOf(node);
+      if (refusal !== undefined) return refusal;
+      for (let scorer = 0; scorer < this.#scorerCount; scorer++) this.scoreOf(scorer, node);
+      this.sumOf(node);
+      return undefined;
+    } catch {
+      return pluginFailure;
+    }
+  }
+}
+
 /** Below every sum. */
 const refused = -1;
 

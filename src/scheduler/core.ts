@@ -3,7 +3,7 @@ import { isPodTerminal } from '../api/pods/state.ts';
 import type { Node, Pod } from '../api/types.ts';
 import { SchedulerCache } from './cache.ts';
 import type { ObjectKinds } from './cluster-objects.ts';
-import { SchedulingCycle, type Decision, type Scheduled } from './cycle.ts';
+import { SchedulingCycle, type DecideOptions, type Decision, type Scheduled } from './cycle.ts';
 import type { DecisionRecord } from './decision-record.ts';
 import { recordOf } from './decision-record.ts';
 import { pluginsOf, type ExtenderAnswers } from './extender-answers.ts';
@@ -418,13 +418,25 @@ export class SchedulerCore {
     ];
   }
 
+  /** One node that makes a plugin throw must not keep every pod from the other nodes. */
+  #decideAmongWorkingNodes(pod: PodView, options: DecideOptions): Decision {
+    const cycle = this.#cycleOf(pod);
+    try {
+      return cycle.decide(pod, this.snapshot(), options);
+    } catch (error) {
+      if (this.#options.contain === undefined) throw error;
+      const decision = cycle.decide(pod, this.snapshot(), { ...options, skipsFailingNodes: true });
+      // The pod itself may be the cause, so it is retried with backoff instead of waiting for an event.
+      if (decision.type !== 'scheduled') throw error;
+      this.#options.contain(error, pod.key);
+      return decision;
+    }
+  }
+
   #decideOn({ pod }: QueuedPod, answer: ExtenderAnswers | undefined, now: number): Decision {
     const { onDecision } = this.#options;
     const also = answer === undefined ? [] : pluginsOf(answer);
-    const decision = this.#cycleOf(pod).decide(pod, this.snapshot(), {
-      also,
-      explains: onDecision !== undefined,
-    });
+    const decision = this.#decideAmongWorkingNodes(pod, { also, explains: onDecision !== undefined });
     this.#decisions++;
     onDecision?.(
       recordOf(pod, decision, {

@@ -4,6 +4,7 @@ import {
   FreshAnswers,
   inRange,
   RememberedAnswers,
+  TolerantAnswers,
   type Answers,
   type LocalFilter,
   type LocalScorer,
@@ -97,6 +98,8 @@ export interface DecideOptions {
   readonly also?: Profile['plugins'];
   /** Whether somebody wants to know why it is this node: that costs several times as much as to find it. */
   readonly explains?: boolean;
+  /** Rejects the nodes for which a `filter` or `score` throws, instead of throwing. Slower. Defaults to false. */
+  readonly skipsFailingNodes?: boolean;
 }
 
 type Weighted<P> = { readonly plugin: P; readonly weight: number };
@@ -155,9 +158,11 @@ export class SchedulingCycle implements QueueRules {
   decide(
     pod: PodView,
     snapshot: NodeSnapshot,
-    { also = [], explains = false }: DecideOptions = {},
+    { also = [], explains = false, skipsFailingNodes = false }: DecideOptions = {},
   ): Decision {
-    const answers = this.#answersFor(pod.shape);
+    const answers = skipsFailingNodes
+      ? new TolerantAnswers(pod.shape, this.#filters, this.#scorers)
+      : this.#answersFor(pod.shape);
     const filters = this.#cycleFilters(pod, snapshot, also);
     if (this.#scoresAlone && !explains && also.length === 0 && this.#judgesAlone(filters, snapshot)) {
       const best = answers.best(snapshot.nodes);

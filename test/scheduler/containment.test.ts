@@ -67,6 +67,22 @@ it.each(['filter', 'score', 'reserve', 'permit', 'preBind'])(
   },
 );
 
+it.each(['filter', 'score'])('schedules on the other nodes when %s throws for one node', async (point) => {
+  const { platform, server, bound, start, put, contained } = setup({
+    [point](_, { name }) {
+      if (name === 'broken') throw new TypeError('bug');
+      return point === 'score' ? 0 : undefined;
+    },
+  });
+  server.put('/api/v1/nodes', node('broken', { allocatable: { cpu: '9', memory: '8Gi', pods: '10' } }));
+  for (const name of ['p1', 'p2', 'p3']) put(name);
+  start();
+  await platform.clock.advance(500);
+  // The working node has room for two.
+  expect(bound).toEqual(['p1', 'p2']);
+  expect(contained.map((each) => each.pod)).toEqual(['default/p1', 'default/p2', 'default/p3']);
+});
+
 it('wakes waiting pods although a queueing hint throws', async () => {
   let isOpen = false;
   const { platform, server, bound, start, put, contained } = setup({
