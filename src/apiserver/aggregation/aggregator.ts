@@ -12,7 +12,7 @@ import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { User } from '../authentication/user.ts';
 import { Changes } from '../definitions/changes.ts';
-import { logPassing } from '../registry/passing.ts';
+import { Retries } from '../registry/retries.ts';
 import type { Registries } from '../registry/registries.ts';
 import type { Registry } from '../registry/registry.ts';
 import { textResponse } from '../requests/responses.ts';
@@ -110,15 +110,16 @@ export class Aggregator {
     const { clock } = this.#platform;
     const changes = new Changes(this.#apiServices.cache);
     signal.addEventListener('abort', () => changes.stop(), { once: true });
+    const retries = new Retries(this.#platform, retryMillis);
     while (!signal.aborted) {
       let pause = recheckMillis;
       try {
         await this.#apiServices.waitUntilReady();
         changes.begin();
         if (!(await this.#check())) pause = retryMillis;
+        retries.succeeded();
       } catch (error) {
-        logPassing(this.#platform, 'API services cannot be looked after yet', error);
-        pause = retryMillis;
+        pause = retries.failed('failed to reconcile APIServices, retrying', error);
       }
       const next = new AbortController();
       const stop = (): void => next.abort();

@@ -16,7 +16,7 @@ import type { Platform } from '../../platform/platform.ts';
 import { Changes } from './changes.ts';
 import type { DeleteOptions } from '../requests/delete-options.ts';
 import type { ListOptions } from '../requests/list-options.ts';
-import { logPassing } from '../registry/passing.ts';
+import { Retries } from '../registry/retries.ts';
 import type { Registries } from '../registry/registries.ts';
 import type { Registry } from '../registry/registry.ts';
 import { ownWrites } from '../requests/write-options.ts';
@@ -102,6 +102,7 @@ export class DefinitionController {
     const changes = new Changes(this.#definitions.cache);
     const { clock } = this.#platform;
     signal.addEventListener('abort', () => changes.stop(), { once: true });
+    const retries = new Retries(this.#platform, retryMillis);
     while (!signal.aborted) {
       try {
         await this.#definitions.waitUntilReady();
@@ -111,10 +112,14 @@ export class DefinitionController {
         await Promise.allSettled(writes);
         this.#isSynced = true;
         await Promise.all(writes);
+        retries.succeeded();
         await changes.next();
       } catch (error) {
-        logPassing(this.#platform, 'definitions cannot be looked after yet', error);
+        const delayMillis = retries.failed('failed to reconcile CustomResourceDefinitions, retrying', error);
+        // A change ends a longer wait, so that one failing definition does not delay the others.
         await clock.sleep(retryMillis, signal);
+        if (delayMillis > retryMillis)
+          await Promise.race([changes.next(), clock.sleep(delayMillis - retryMillis, signal)]);
       }
     }
   }
@@ -214,6 +219,7 @@ export class DefinitionController {
     const tell = (condition: Condition): Promise<void> =>
       this.#writeStatus(definition, (status) => withCondition(status, condition, this.#now()));
     let isTold = false;
+    const retries = new Retries(this.#platform, retryMillis);
     while (!signal.aborted && isThere()) {
       try {
         if (await this.#hasObjects(name)) {
@@ -227,8 +233,8 @@ export class DefinitionController {
         return;
       } catch (error) {
         if (isApiError(error, 'NotFound')) return;
-        logPassing(this.#platform, `the definition ${name} cannot be removed yet`, error);
-        await this.#platform.clock.sleep(retryMillis, signal);
+        const delayMillis = retries.failed(`failed to remove the definition ${name}, retrying`, error);
+        await this.#platform.clock.sleep(delayMillis, signal);
       }
     }
   }

@@ -7,7 +7,7 @@ import type { ApiObject } from '../../api/types.ts';
 import { assert } from '../../base/assert.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Changes } from '../definitions/changes.ts';
-import { logPassing } from '../registry/passing.ts';
+import { Retries } from '../registry/retries.ts';
 import type { Registries } from '../registry/registries.ts';
 import type { Registry } from '../registry/registry.ts';
 import { writerOf } from '../registry/writer.ts';
@@ -37,15 +37,16 @@ export async function keepSchemaStatus(
   if (schemas === undefined || levels === undefined) return;
   const changes = [new Changes(schemas.cache), new Changes(levels.cache)];
   for (const each of changes) signal.addEventListener('abort', () => each.stop(), { once: true });
+  const retries = new Retries(platform, retryMillis);
   while (!signal.aborted) {
     try {
       await Promise.all([schemas.waitUntilReady(), levels.waitUntilReady()]);
       for (const each of changes) each.begin();
       await writeAll(schemas, levels, clock.wallMillis());
+      retries.succeeded();
       await Promise.race(changes.map((each) => each.next()));
     } catch (error) {
-      logPassing(platform, 'the status of flow schemas is not written yet', error);
-      await clock.sleep(retryMillis, signal);
+      await clock.sleep(retries.failed('failed to write the status of FlowSchemas, retrying', error), signal);
     }
   }
 }

@@ -1,0 +1,43 @@
+import { ApiError } from '../../api/status.ts';
+import { EtcdError } from '../../etcd/errors.ts';
+import type { Platform } from '../../platform/platform.ts';
+
+/** Others wrote, or a cache is not filled yet. */
+const usual: ReadonlySet<string> = new Set(['Conflict', 'NotFound', 'TooManyRequests', 'Timeout']);
+
+/** The longest delay after repeated unexpected exceptions. */
+const delayMillisMax = 60_000;
+
+/**
+ * Logs the failures of one of the API server's own controllers and chooses the delay before its next attempt.
+ * Its writes pass admission like any client's, so a policy or a webhook may reject them for any reason.
+ */
+export class Retries {
+  readonly #platform: Platform;
+  readonly #delayMillis: number;
+  #backoffMillis: number;
+
+  constructor(platform: Platform, delayMillis: number) {
+    this.#platform = platform;
+    this.#delayMillis = delayMillis;
+    this.#backoffMillis = delayMillis;
+  }
+
+  /** Returns the delay. It is constant after API and store errors, and doubles with each unexpected exception. */
+  failed(message: string, error: unknown): number {
+    const { logger, containment } = this.#platform;
+    if (error instanceof ApiError || error instanceof EtcdError) {
+      const isUsual = error instanceof EtcdError || usual.has(error.reason);
+      logger[isUsual ? 'debug' : 'warn'](message, { error: error.message });
+      return this.#delayMillis;
+    }
+    containment.contain('reconcile', error, { task: message });
+    const delayMillis = this.#backoffMillis;
+    this.#backoffMillis = Math.min(2 * delayMillis, delayMillisMax);
+    return delayMillis;
+  }
+
+  succeeded(): void {
+    this.#backoffMillis = this.#delayMillis;
+  }
+}
