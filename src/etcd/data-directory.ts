@@ -41,7 +41,7 @@ export class LostDataError extends DataDirectoryError {
   }
 }
 
-/** @throws DataDirectoryError when `found` is somebody else's */
+/** @throws DataDirectoryError if `found` belongs to another cluster or member */
 export function checkIdentity(directory: string, found: DataIdentity, expected: DataIdentity): void {
   if (found.clusterId !== expected.clusterId) throw otherClusterError(directory, found, expected.clusterId);
   if (found.memberId !== expected.memberId) throw otherMemberError(directory, found, expected.name);

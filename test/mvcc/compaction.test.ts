@@ -84,9 +84,7 @@ describe('a compaction after one revision has deleted many keys', () => {
       store.compact(4);
       while (store.scrub(size));
       store.checkInvariants();
-      const run = store.hashKv(4).value;
-      while (run.step(size));
-      return run.hash;
+      return store.compactionHash(4).hash;
     });
     expect(new Set(hashes).size).toBe(1);
   });
