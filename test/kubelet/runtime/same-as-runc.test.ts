@@ -186,7 +186,6 @@ describe.skipIf(missing !== undefined)(
         const [embedded, runc] = await Promise.all(runtimes.map((each) => observe(each, user)));
         for (const kind of ['main', 'exec'] as const) {
           const reference = runc![kind];
-          console.log(reference['file capabilities'], embedded![kind]['file capabilities']);
           expect(reference).toMatchObject({ 'reopen 1': 'ok', 'sysctl kernel/shm_rmid_forced': '1' });
           expect(embedded![kind], kind).toEqual({ ...reference, ...differencesFor(user, reference) });
         }
