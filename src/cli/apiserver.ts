@@ -89,7 +89,12 @@ function readServiceRanges(flags: ApiServerFlags): readonly string[] {
 const heapGrowthPercent = 100;
 const inlinedBytesMax = 150;
 
-async function runApiServer(command: Command, version: string | false, signal: AbortSignal, extendShutdown: (millis: number) => void): Promise<void> {
+async function runApiServer(
+  command: Command,
+  version: string | false,
+  signal: AbortSignal,
+  extendShutdown: (millis: number) => void,
+): Promise<void> {
   limitHeapGrowth(heapGrowthPercent);
   limitInlining(inlinedBytesMax);
   collectAloneOnFewCores();

@@ -83,7 +83,14 @@ Start here:
   );
 
 /** Servers whose main thread holds no store member. `etcd` is absent because it must stop when in doubt. */
-const containingCommands = new Set(['server', 'agent', 'apiserver', 'scheduler', 'controller-manager', 'proxy']);
+const containingCommands = new Set([
+  'server',
+  'agent',
+  'apiserver',
+  'scheduler',
+  'controller-manager',
+  'proxy',
+]);
 program.hook('preAction', (_, action) => {
   if (action.parent === program && containingCommands.has(action.name())) containUnhandledRejections();
 });

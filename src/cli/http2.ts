@@ -12,7 +12,12 @@ export function withHttp2(platform: Platform, streamsMax = http2StreamsMax): Pla
     request: (...given) => network.http.request(...given),
     serve(address, handle, options) {
       const { reportsLargeBodies } = options;
-      const server = new GrpcServer(platform, { methods: new Map(), http: handle, reportsLargeBodies, streamsMax });
+      const server = new GrpcServer(platform, {
+        methods: new Map(),
+        http: handle,
+        reportsLargeBodies,
+        streamsMax,
+      });
       return network.http.serve(address, handle, { ...options, http2: server.accept });
     },
   };

@@ -106,7 +106,8 @@ export class ControllerManager {
       const run = controller.start({ ...context, ...facts, controller: controller.name });
       return (each: AbortSignal) => runContained(platform, controller.name, run, each);
     });
-    if (usesAccounts) runs.push((each) => runContained(platform, 'controller-tokens', () => accounts.run(each), each));
+    if (usesAccounts)
+      runs.push((each) => runContained(platform, 'controller-tokens', () => accounts.run(each), each));
     const control = async (controlling: AbortSignal): Promise<void> => {
       if (await informers.waitForSync(controlling))
         await runTogether([(each) => served.run(each), ...runs], controlling);

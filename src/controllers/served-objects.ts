@@ -94,7 +94,8 @@ export class ServedObjects {
       try {
         this.#follow((await discoverResources(this.#client)).served);
       } catch (error) {
-        if (isRefusal(error)) this.#logger.debug('resources not discovered, will try again', { error: error.message });
+        if (isRefusal(error))
+          this.#logger.debug('resources not discovered, will try again', { error: error.message });
         else this.#platform.containment.contain('background-task', error, { task: 'discovery' });
         pauseMillis = this.#timing.informerBackoff.baseMillis;
       }
@@ -127,7 +128,7 @@ export class ServedObjects {
       if (wanted.get(name)?.version === ref.version) continue;
       stop.abort();
       this.#monitors.delete(name);
-      for (const object of informer.lister.list()) this.#tell(object, (handler) => handler.lost?.(object));
+      for (const object of informer.lister.list()) this.#notify(object, (handler) => handler.lost?.(object));
     }
     for (const [name, ref] of wanted) if (!this.#monitors.has(name)) this.#monitor(name, ref);
   }
@@ -142,14 +143,14 @@ export class ServedObjects {
     this.#monitors.set(name, { ref, informer, stop });
     this.#refs.set(name, ref);
     informer.addHandler({
-      added: (object) => this.#tell(object, (handler) => handler.changed?.(undefined, object)),
-      updated: (before, object) => this.#tell(object, (handler) => handler.changed?.(before, object)),
-      deleted: (object) => this.#tell(object, (handler) => handler.gone?.(object)),
+      added: (object) => this.#notify(object, (handler) => handler.changed?.(undefined, object)),
+      updated: (before, object) => this.#notify(object, (handler) => handler.changed?.(before, object)),
+      deleted: (object) => this.#notify(object, (handler) => handler.gone?.(object)),
     });
     if (shared === undefined) void informer.run(stop.signal);
   }
 
-  #tell(object: ApiObject, what: (handler: ServedObjectHandler) => void): void {
+  #notify(object: ApiObject, what: (handler: ServedObjectHandler) => void): void {
     for (const handler of this.#handlers) {
       try {
         what(handler);

@@ -141,8 +141,11 @@ export class GatewayCall implements ServerCall {
 
   #notifyCancelled(reason: string): void {
     try {
- this.events?.cancelled(reason);
-    this.onCancelled?.(reason);} catch (error) { this.end(unexpectedStatus(error)); }
+      this.events?.cancelled(reason);
+      this.onCancelled?.(reason);
+    } catch (error) {
+      this.end(unexpectedStatus(error));
+    }
   }
 
   #end(status: GrpcStatus): void {

@@ -1,7 +1,12 @@
 import { concatBytes, emptyBytes } from '../base/bytes.ts';
 import type { Containment } from '../platform/containment.ts';
 import { DiskError, NetworkError } from '../platform/errors.ts';
-import { bodyTooLargeResponse, internalErrorResponse, requestBodyBytesMax, withoutQuery } from '../platform/http.ts';
+import {
+  bodyTooLargeResponse,
+  internalErrorResponse,
+  requestBodyBytesMax,
+  withoutQuery,
+} from '../platform/http.ts';
 import type { HttpHandler, HttpRequest, HttpResponse, HttpServerRequest } from '../platform/http.ts';
 import { errorCode } from './frame.ts';
 import type { HeaderBlock } from './header-block.ts';
@@ -102,7 +107,10 @@ export class HttpExchange implements StreamOwner {
       if (response.body instanceof Uint8Array) this.#sendWhole(response, response.body);
       else await this.#sendBody(response, response.body);
     } catch (error) {
-      const fields = { method: this.#block.get(':method'), path: withoutQuery(this.#block.get(':path') ?? '') };
+      const fields = {
+        method: this.#block.get(':method'),
+        path: withoutQuery(this.#block.get(':path') ?? ''),
+      };
       containment.contain(this.#isHeadSent ? 'watch' : 'request', error, fields);
       if (this.#isHeadSent) this.#stream.reset(errorCode.internalError);
       else this.#sendWhole(internalErrorResponse, internalErrorResponse.body);

@@ -104,7 +104,8 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
   }
 
   end(status: GrpcStatus = okStatus): void {
-    if ('exception' in status) this.#home.containment.contain('request', status.exception, { method: this.path });
+    if ('exception' in status)
+      this.#home.containment.contain('request', status.exception, { method: this.path });
     if (this.#finished) return;
     if (status.code === grpcCode.ok) {
       this.#writeHeaders();
@@ -140,8 +141,9 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
     this.cancelled = true;
     this.end({ code: grpcCode.deadlineExceeded, message: 'context deadline exceeded' });
     this.#guard(() => {
-    events?.cancelled('context deadline exceeded');
-    onCancelled?.('context deadline exceeded');});
+      events?.cancelled('context deadline exceeded');
+      onCancelled?.('context deadline exceeded');
+    });
   }
 
   headers(_block: HeaderBlock, endStream: boolean): void {
@@ -162,8 +164,9 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
     this.cancelled = true;
     this.#release();
     this.#guard(() => {
-    events?.cancelled(reason);
-    onCancelled?.(reason);});
+      events?.cancelled(reason);
+      onCancelled?.(reason);
+    });
   }
 
   drained(): void {

@@ -16,8 +16,17 @@ async function run(chosen, prepare = (_server) => {}) {
   const server = new FakeApiServer();
   prepare(server);
   platform.network.http.handlers.set(1, server.handle);
-  const client = createApiClient(platform, { servers: [{ host: 's', port: 1 }], tls: 'none', userAgent: 'test' });
-  const manager = new ControllerManager(platform, { client, identity: 'a', timing: fastControllerTiming, controllers: chosen });
+  const client = createApiClient(platform, {
+    servers: [{ host: 's', port: 1 }],
+    tls: 'none',
+    userAgent: 'test',
+  });
+  const manager = new ControllerManager(platform, {
+    client,
+    identity: 'a',
+    timing: fastControllerTiming,
+    controllers: chosen,
+  });
   const stop = new AbortController();
   const running = manager.run(stop.signal);
   await platform.clock.advance(40_000);
@@ -40,17 +49,21 @@ it('retries a reconcile that throws with backoff, while its only worker serves o
   const { contained } = await run([controller]);
   expect(done).toEqual(['good']);
   // Delays of 5 ms, doubling: the 13th attempt is at 20.5 s and the next at 41 s.
-  expect(contained).toEqual(Array(13).fill({ site: 'reconcile', message: 'bug', controller: 'test', key: 'bad' }));
+  expect(contained).toEqual(
+    Array.from({ length: 13 }, () => ({ site: 'reconcile', message: 'bug', controller: 'test', key: 'bad' })),
+  );
 });
 
 it('restarts a periodic controller that throws, and no other', async () => {
   const starts = { failing: 0, healthy: 0 };
   const controller = (name) => ({
     name,
-    start: ({ platform }) => async (signal) => {
-      if (++starts[name] < 3 && name === 'failing') throw new TypeError('bug');
-      await platform.clock.sleep(600_000, signal);
-    },
+    start:
+      ({ platform }) =>
+      async (signal) => {
+        if (++starts[name] < 3 && name === 'failing') throw new TypeError('bug');
+        await platform.clock.sleep(600_000, signal);
+      },
   });
   await run([controller('failing'), controller('healthy')]);
   expect(starts).toEqual({ failing: 3, healthy: 1 });

@@ -22,7 +22,7 @@ export interface Fixture {
   restart(meanwhile: () => void): Promise<void>;
   apply(name: string, program: Program, pod?: Parameters<typeof podOf>[0]): void;
   status(name: string): PodStatus | undefined;
-  /** Of the pod's only container. */
+  /** The status of the pod's only container. */
   container(name: string): ContainerStatus | undefined;
 }
 

@@ -36,7 +36,12 @@ async function handle({ path, isBodyTooLarge }) {
   if (path === '/breaks') return { status: 200, headers: {}, body: breaking() };
   if (path === '/upgrade') {
     const upgrade = () => ({ data: bug, drained() {}, ended() {}, closed: () => released.push('upgrade') });
-    return { status: 101, headers: { connection: 'Upgrade', upgrade: 'test' }, body: new Uint8Array(), upgrade };
+    return {
+      status: 101,
+      headers: { connection: 'Upgrade', upgrade: 'test' },
+      body: new Uint8Array(),
+      upgrade,
+    };
   }
   return { status: isBodyTooLarge ? 413 : 200, headers: {}, body: encodeUtf8('from the handler') };
 }
@@ -45,7 +50,10 @@ const methods = new Map([
   ['/t.T/Echo', { handle: (request, call) => call.reply(request) }],
   ['/t.T/Unary', { handle: bug }],
   ['/t.T/Open', { open: bug }],
-  ['/t.T/Message', { open: () => ({ message: bug, halfClosed() {}, drained() {}, cancelled: () => released.push('call') }) }],
+  [
+    '/t.T/Message',
+    { open: () => ({ message: bug, halfClosed() {}, drained() {}, cancelled: () => released.push('call') }) },
+  ],
 ]);
 
 beforeAll(async () => {
@@ -67,7 +75,10 @@ afterAll(async () => {
 
 const clients = {
   async 'HTTP/1.1'(path, body) {
-    const [response] = await once(http1Request({ ...listener.address, path, method: 'POST' }).end(body), 'response');
+    const [response] = await once(
+      http1Request({ ...listener.address, path, method: 'POST' }).end(body),
+      'response',
+    );
     return [response.statusCode, await text(response)];
   },
   async 'HTTP/2'(path, body) {
@@ -97,7 +108,10 @@ describe.each(Object.entries(clients))('a server of %s', (_, send) => {
 
 it('closes an upgraded connection whose receiver throws', async () => {
   const headers = { connection: 'Upgrade', upgrade: 'test' };
-  const [, socket] = await once(http1Request({ ...listener.address, path: '/upgrade', headers }).end(), 'upgrade');
+  const [, socket] = await once(
+    http1Request({ ...listener.address, path: '/upgrade', headers }).end(),
+    'upgrade',
+  );
   socket.on('error', () => {}).resume();
   socket.write('bytes');
   await new Promise((resolve) => socket.once('close', resolve));
@@ -107,19 +121,27 @@ it('closes an upgraded connection whose receiver throws', async () => {
 
 describe('a gRPC method that throws', () => {
   async function statusOf(name) {
-    const stream = session.request({ ':path': `/t.T/${name}`, ':method': 'POST', 'content-type': 'application/grpc' });
+    const stream = session.request({
+      ':path': `/t.T/${name}`,
+      ':method': 'POST',
+      'content-type': 'application/grpc',
+    });
     let status;
-    for (const event of ['response', 'trailers']) stream.on(event, (fields) => (status = fields['grpc-status']));
+    for (const event of ['response', 'trailers'])
+      stream.on(event, (fields) => (status = fields['grpc-status']));
     await once(stream.end(Buffer.alloc(5)).resume(), 'close');
     return status;
   }
 
-  it.each(['Unary', 'Open', 'Message'])('ends its call with INTERNAL, not the connection: %s', async (name) => {
-    expect(await statusOf(name)).toBe('13');
-    expect(contained).toEqual([{ site: 'request', message: 'bug', method: `/t.T/${name}` }]);
-    expect(released).toEqual(name === 'Message' ? ['call'] : []);
-    expect(await statusOf('Echo')).toBe('0');
-  });
+  it.each(['Unary', 'Open', 'Message'])(
+    'ends its call with INTERNAL, not the connection: %s',
+    async (name) => {
+      expect(await statusOf(name)).toBe('13');
+      expect(contained).toEqual([{ site: 'request', message: 'bug', method: `/t.T/${name}` }]);
+      expect(released).toEqual(name === 'Message' ? ['call'] : []);
+      expect(await statusOf('Echo')).toBe('0');
+    },
+  );
 });
 
 it('restarts a background task with backoff until it is stopped', async () => {
@@ -134,7 +156,9 @@ it('restarts a background task with backoff until it is stopped', async () => {
   await clock.advance(200_000);
   stop.abort();
   await running;
-  expect(startedAt.slice(1).map((millis, i) => (millis - startedAt[i]) / 1000)).toEqual([1, 2, 4, 8, 16, 32, 60, 60]);
+  expect(startedAt.slice(1).map((millis, i) => (millis - startedAt[i]) / 1000)).toEqual([
+    1, 2, 4, 8, 16, 32, 60, 60,
+  ]);
 });
 
 it('counts every exception, but logs a bounded number of stacks', () => {

@@ -303,11 +303,11 @@ export class WatchCache {
       },
     );
     try {
-    return await ended.promise;
+      return await ended.promise;
     } finally {
-    signal.removeEventListener('abort', aborted);
-    this.#watch?.cancel();
-    this.#watch = undefined;
+      signal.removeEventListener('abort', aborted);
+      this.#watch?.cancel();
+      this.#watch = undefined;
     }
   }
 

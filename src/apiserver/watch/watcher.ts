@@ -140,8 +140,12 @@ export class Watcher implements AsyncIterable<Uint8Array> {
 
   #pushBookmark(bookmark: (() => Uint8Array | undefined) | undefined): void {
     try {
- const frame = bookmark?.();
-    if (frame !== undefined) this.push(frame);} catch (error) { this.#failure = { error }; this.end(); }
+      const frame = bookmark?.();
+      if (frame !== undefined) this.push(frame);
+    } catch (error) {
+      this.#failure = { error };
+      this.end();
+    }
   }
 }
 

@@ -74,7 +74,7 @@ class NodeMonitor {
         heartbeats.set(name, heartbeat);
         nodes.push(node);
       } catch (error) {
-        reportFailure(this.#context, 'node not judged', error, { node: name });
+        reportFailure(this.#context, 'failed to check node health', error, { node: name });
       }
     }
     this.#heartbeats = heartbeats;
@@ -95,7 +95,7 @@ class NodeMonitor {
         if (!isNodeReady(judged)) await this.#markNotReady(podsByNode.get(name) ?? []);
       } catch (error) {
         // The next pass sees the newer state and decides again.
-        reportFailure(this.#context, 'node not judged', error, { node: name });
+        reportFailure(this.#context, 'failed to check node health', error, { node: name });
       }
     });
   }

@@ -91,9 +91,16 @@ export async function serveUpgrade(
   socket.off('error', ignoreLoss);
 }
 
-async function answer(service: Service, request: IncomingMessage, body: Body, response: ServerResponse): Promise<void> {
+async function answer(
+  service: Service,
+  request: IncomingMessage,
+  body: Body,
+  response: ServerResponse,
+): Promise<void> {
   if (body !== 'too-large') return write(service, response, await ask(service, request, body, response));
-  const refusal = service.reportsLargeBodies ? await ask(service, request, body, response) : bodyTooLargeResponse;
+  const refusal = service.reportsLargeBodies
+    ? await ask(service, request, body, response)
+    : bodyTooLargeResponse;
   return write(service, response, closing(refusal));
 }
 
@@ -101,7 +108,12 @@ function closing(response: HttpResponse): HttpResponse {
   return { ...response, headers: { ...response.headers, connection: 'close' } };
 }
 
-async function ask(service: Service, request: IncomingMessage, body: Body, response: ServerResponse): Promise<HttpResponse> {
+async function ask(
+  service: Service,
+  request: IncomingMessage,
+  body: Body,
+  response: ServerResponse,
+): Promise<HttpResponse> {
   try {
     return await service.handle(serverRequestOf(request, body, response));
   } catch (error) {
