@@ -13,7 +13,9 @@ export interface ClusterZoneOptions {
   readonly slices: Lister<EndpointSlice>;
   /** Where a ClusterIP is reached. Default: there. */
   readonly serviceAddress?: (clusterIP: string) => string;
-  /** The address of the DNS server itself. `kube-dns.kube-system` resolves to it unless that Service exists. */
+  /**
+   * The address of the DNS server itself. `kube-dns.kube-system` resolves to it unless that Service exists.
+   */
   readonly serverAddress?: string;
 }
 

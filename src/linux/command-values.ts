@@ -72,7 +72,9 @@ export function prefixContains(outer: IpPrefix, inner: IpPrefix): boolean {
   return outer === inner || isSmallerCidr(parseCidr(inner)!, parseCidr(outer)!);
 }
 
-/** Drops duplicates and prefixes inside another, because nftables rejects a set with overlapping intervals. */
+/**
+ * Drops duplicates and prefixes inside another, because nftables rejects a set with overlapping intervals.
+ */
 export function outermostPrefixes(prefixes: readonly IpPrefix[]): readonly IpPrefix[] {
   const parsed = [...new Set(prefixes)].map((prefix) => ({ prefix, cidr: parseCidr(prefix)! }));
   return parsed

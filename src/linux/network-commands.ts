@@ -7,7 +7,7 @@
  * Invariants
  *   N1  A script is one transaction (`nft -f -`): all of it or nothing.
  *   N2  What a command says when it fails reaches the caller, in its own words.
- *   N3  Scripts and variable arguments are CommandText: literals and parsed values, without line breaks in a value.
+ *   N3  Scripts and arguments are built from literals and parsed values. No value contains a line break.
  */
 
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../base/bytes.ts';
@@ -83,7 +83,10 @@ export class NetworkCommands {
     await this.run(['nft', cmd`-f`, cmd`-`], script);
   }
 
-  /** Sets kernel parameters of the namespace, by their paths below /proc/sys. Skips those that the kernel lacks. */
+  /**
+   * Sets kernel parameters of the namespace, by their paths below /proc/sys. Skips those that the kernel
+   * lacks.
+   */
   async sysctl(settings: readonly (readonly [path: CommandText, value: CommandText])[]): Promise<void> {
     const lines = settings.map(
       ([path, value]) => cmd`[ ! -e /proc/sys/${path} ] || echo ${value} > /proc/sys/${path}`,

@@ -70,8 +70,8 @@ export type BuiltRules = Map<
 >;
 
 /**
- * Builds the table of one node, independent of the order of the inputs. Values that cannot be applied are left
- * out and appended to `skipped`.
+ * Builds the table of one node, independent of the order of the inputs. Values that cannot be applied are
+ * left out and appended to `skipped`.
  */
 export function buildProxyTable(
   services: readonly Service[],

@@ -1,6 +1,6 @@
 /**
- * The packed tarball on five hosts, running nginx, PostgreSQL and Traefik (acceptance.yaml), before and after the
- * leader's host loses power. The tests of one runtime are consecutive steps on one cluster.
+ * The packed tarball on five hosts, running nginx, PostgreSQL and Traefik (acceptance.yaml), before and after
+ * the leader's host loses power. The tests of one runtime are consecutive steps on one cluster.
  */
 
 import { execFile } from 'node:child_process';

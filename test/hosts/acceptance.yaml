@@ -94,7 +94,8 @@ spec:
                 initdb --no-locale --no-sync --pwfile=/secret/PGPASSWORD --auth-local=peer --auth-host=scram-sha-256
                 echo 'host all all all scram-sha-256' >>"$PGDATA/pg_hba.conf"
               fi
-              # fsGroup makes the files group-writable whenever the volume is mounted, which PostgreSQL rejects.
+              # fsGroup makes the files group-writable whenever the volume is mounted, which PostgreSQL
+              # rejects.
               chmod 700 "$PGDATA"
               exec postgres -c listen_addresses='*' -c unix_socket_directories=/tmp
           env: [{ name: PGDATA, value: /data/postgres }]

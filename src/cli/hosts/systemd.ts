@@ -59,8 +59,8 @@ WantedBy=multi-user.target
 }
 
 /**
- * Quotes one word of `ExecStart=` so that systemd passes it on unchanged (systemd.service(5), "Command lines").
- * systemd expands `$` in arguments but not in the path of the program.
+ * Quotes one word of `ExecStart=` so that systemd passes it on unchanged (systemd.service(5), "Command
+ * lines"). systemd expands `$` in arguments but not in the path of the program.
  *
  * @throws CliError for a control character, because a line break would start another directive
  */

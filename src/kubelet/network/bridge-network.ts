@@ -202,8 +202,9 @@ export class BridgeNetwork implements PodNetwork {
 
   async #makeBridge(): Promise<void> {
     const bridge = this.#bridge;
-    // Without an explicit MAC address, a bridge takes the lowest one of its ports, and pods lose their gateway
-    // when that pod leaves. An existing bridge keeps its address, because running pods have it cached.
+    // Without an explicit MAC address, a bridge takes the lowest one of its ports, and pods lose their
+    // gateway when that pod leaves. An existing bridge keeps its address, because running pods have it
+    // cached.
     const current = parseMacAddress((await this.#findBridge())?.address);
     const mac = current === undefined || current === '00:00:00:00:00:00' ? macOf(this.#blocks[0]) : current;
     await ignoring(
@@ -278,8 +279,9 @@ export class BridgeNetwork implements PodNetwork {
   }
 
   /**
-   * Lets every user of a pod bind ports below 1024 and send pings, as containerd 2 does. This runs only before
-   * the pod has an interface, so it never overwrites the pod's own sysctls, which the runtime applies later.
+   * Lets every user of a pod bind ports below 1024 and send pings, as containerd 2 does. This runs only
+   * before the pod has an interface, so it never overwrites the pod's own sysctls, which the runtime applies
+   * later.
    */
   async #setDefaultSysctls(uid: Name, namespacePath: AbsolutePath): Promise<void> {
     try {

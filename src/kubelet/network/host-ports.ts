@@ -89,7 +89,10 @@ function elementOf(bridge: Name, podIP: IpAddress, port: ParsedHostPort): Comman
   return cmd`add element ${family.table} ${bridge} host-ip-ports { ${hostIP} . ${mapping} }`;
 }
 
-/** `listed` is the output of `nft --json list map`. A key consists of an optional address, a protocol and a port. */
+/**
+ * `listed` is the output of `nft --json list map`. A key consists of an optional address, a protocol and a
+ * port.
+ */
 function keysLeadingTo(podIP: IpAddress, listed: string): readonly (readonly CommandValue[])[] {
   const { nftables } = JSON.parse(listed) as { nftables: readonly { map?: ListedMap }[] };
   const parse = (part: string | number): CommandValue =>
