@@ -29,7 +29,13 @@ it.skipIf(!isBuilt || !hostsCanBeMade('the CNI plugin'))(
       readonly cniVersion: string;
     };
     const bridge = `${machines.prefix}-b1`;
-    const runtimeConfig = { portMappings: [{ hostPort: 8088, containerPort: 80, protocol: 'tcp' }] };
+    const runtimeConfig = {
+      portMappings: [
+        { hostPort: 8088, containerPort: 80, protocol: 'tcp' },
+        // containerd capitalizes the keys.
+        { HostPort: 8089, ContainerPort: 80, Protocol: 'tcp', HostIP: '127.0.0.1' },
+      ],
+    };
     const input = JSON.stringify({ ...plugins[0], name, cniVersion, bridge, runtimeConfig });
     /** As containerd does it, within the host. */
     const call = (program: string, command: string, id: string): Record<string, unknown> => {
@@ -55,6 +61,7 @@ it.skipIf(!isBuilt || !hostsCanBeMade('the CNI plugin'))(
     await machines.serve(`/run/netns/${machines.prefix}-one`, 80, 'one');
     expect(await ask(host, added.ips[0]!.address.split('/')[0]!, 80)).toBe('one 10.244.1.1');
     expect(await ask(host, machines.addressOf(0), 8088)).toMatch(/^one /);
+    expect(await ask(host, '127.0.0.1', 8089)).toBe('one 10.244.1.1');
     const sysctl = [
       `--net=/run/netns/${machines.prefix}-one`,
       'cat',

@@ -14,14 +14,7 @@ interface CniConfig {
   readonly cniVersion?: string;
   readonly podCidrs?: readonly string[];
   readonly bridge?: string;
-  readonly runtimeConfig?: { readonly portMappings?: readonly PortMapping[] };
-}
-
-interface PortMapping {
-  readonly hostPort: number;
-  readonly containerPort: number;
-  readonly protocol?: string;
-  readonly hostIP?: string;
+  readonly runtimeConfig?: { readonly portMappings?: readonly object[] };
 }
 
 /** What the plugin ends with. */
@@ -126,9 +119,20 @@ export async function runCniPlugin(
   }
 }
 
+/**
+ * Keys are matched without case, as in Go's JSON decoder: the CNI conventions specify `hostPort`, and
+ * containerd sends `HostPort`. BridgeNetwork validates the values.
+ */
 function hostPortsOf({ runtimeConfig }: CniConfig): readonly HostPort[] {
-  return (runtimeConfig?.portMappings ?? []).map(({ protocol = 'tcp', ...port }) => ({
-    ...port,
-    protocol: protocol.toUpperCase() as HostPort['protocol'],
-  }));
+  return (runtimeConfig?.portMappings ?? []).map((mapping) => {
+    const fields = new Map(
+      Object.entries(mapping).map(([key, value]) => [key.toLowerCase(), value as unknown]),
+    );
+    return {
+      protocol: String(fields.get('protocol') || 'tcp').toUpperCase(),
+      hostIP: fields.get('hostip'),
+      hostPort: fields.get('hostport'),
+      containerPort: fields.get('containerport'),
+    } as HostPort;
+  });
 }
