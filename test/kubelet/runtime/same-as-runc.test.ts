@@ -56,6 +56,7 @@ function differencesFor(user: string, reference: Record<string, string>) {
   );
   return {
     'session leader': '',
+    ...('cgroup memory.swap.max' in reference && { 'cgroup memory.swap.max': '0' }),
     'variable POD_IP': '192.0.2.2',
     'file /.drydock': 'directory 755 0:0 0,0',
     'mount /.drydock': expect.stringMatching(/^\S+ ro/),
