@@ -500,7 +500,7 @@ export class ApiServer {
       return this.#resources.handle(request, info, user, annotate);
     if (this.#virtual.serves(info.group, info.version)) throw unknownResource();
     // A resource of a group that is not served is not there, whatever the method.
-    return unknownPathResponse(info.path);
+    return unknownPathResponse(info.path, this.#options.switchedOff);
   }
 
   async #answerOther(request: HttpServerRequest, info: RequestInfo, user: User): Promise<HttpResponse> {
@@ -520,7 +520,7 @@ export class ApiServer {
     if (path === tunnelStatusPath) return valueResponse(200, await this.#tunnelStatus());
     const document =
       this.#issuer.handle(request, path) ?? (await this.#documents.handle(request, path, query));
-    return document ?? unknownPathResponse(info.path);
+    return document ?? unknownPathResponse(info.path, this.#options.switchedOff);
   }
 
   async #tunnelStatus(): Promise<readonly TunnelStatus[]> {

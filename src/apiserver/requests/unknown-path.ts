@@ -5,13 +5,17 @@ import { textResponse } from './responses.ts';
 
 /**
  * The 404 for a path that is not served. As in kube-apiserver, it is a Status below `/api`, `/version` and the
- * built-in groups, and plain text elsewhere.
+ * built-in groups that have an enabled version, and plain text elsewhere.
  *
  * @throws ApiError NotFound where the response is a Status
  */
-export function unknownPathResponse(path: string): HttpResponse {
+export function unknownPathResponse(path: string, switchedOff?: ReadonlySet<string>): HttpResponse {
   const [, root, group] = path.split('/');
-  const isBuiltInGroup = root === 'apis' && allResourceFacts().some((one) => one.group === group);
+  const isBuiltInGroup =
+    root === 'apis' &&
+    allResourceFacts().some(
+      (one) => one.group === group && switchedOff?.has(`${group}/${one.version}`) !== true,
+    );
   if (root === 'api' || root === 'version' || isBuiltInGroup) throw unknownResource();
   return textResponse(404, '404 page not found\n');
 }
