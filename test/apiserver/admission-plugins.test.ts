@@ -407,7 +407,7 @@ describe('what is sent to subresources', () => {
     const exec = async (command: string): Promise<string> =>
       (await h.call('POST', `${pods}/p/exec?stdout=true&command=${command}`)).json['message'] as string;
     expect(await exec('sh')).toContain('no shells');
-    expect(await exec('ls')).toBe('Upgrade request required');
+    expect(await exec('ls')).toBe('pod p does not have a host assigned');
   });
 
   it('tells a pod the zone of the node that it is bound to', async () => {

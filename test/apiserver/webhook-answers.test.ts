@@ -66,12 +66,18 @@ describe('the patch of a webhook', () => {
 });
 
 describe('the answer of a webhook', () => {
+  it('cannot put an integer beyond 2^53 into a built-in field', async () => {
+    const patch = btoa('[{"op": "add", "path": "/metadata/generation", "value": 9007199254740993}]');
+    const { h } = await start({ patchType: 'JSONPatch', patch });
+    const { status, json } = await h.call('POST', configMaps, configMap('a'));
+    expect([status, json['message']]).toEqual([500, expect.stringContaining('9007199254740993')]);
+  });
+
   it.each([
     { allowed: false, status: { code: 'x' } },
     { allowed: false, status: { code: 99_999 } },
     { allowed: false, status: { details: { retryAfterSeconds: '1\n' } } },
     { patchType: 'JSONPatch', patch: '!!' },
-    { patchType: 'JSONPatch', patch: btoa('[{"op": "add", "path": "/a", "value": 9007199254740993}]') },
     { patchType: 'JSONPatch', patch: Buffer.from('{}').toString('base64') },
   ])('is none when it is %j', async (response) => {
     const { h } = await start(response);

@@ -5,6 +5,7 @@ import { compile, environmentOf } from '../../../src/api/cel/cel.ts';
 import { declarationOf } from '../../../src/api/cel/declarations.ts';
 import { jsonOfValue, valueOfJson } from '../../../src/api/cel/json-values.ts';
 import { dyn } from '../../../src/api/cel/types.ts';
+import { parseExactJson } from '../../../src/api/schema/json-reader.ts';
 
 const environment = environmentOf({ x: { type: dyn } });
 
@@ -199,7 +200,7 @@ describe('properties', () => {
   it('shows JSON as it is', () => {
     fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 3 }), (json) => {
-        expect(run('x', json)).toEqual(JSON.parse(JSON.stringify(json)));
+        expect(run('x', json)).toEqual(parseExactJson(JSON.stringify(json)));
         expect(run('x == x', json)).toBe(true);
       }),
     );
