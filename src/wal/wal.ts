@@ -22,6 +22,7 @@
 
 import { assert, must } from '../base/assert.ts';
 import type { Disk, DiskFile } from '../platform/disk.ts';
+import { DiskError } from '../platform/errors.ts';
 import { noFaultPoints, type FaultPoints } from '../platform/fault-points.ts';
 import { makeDurableDirectory } from './durable-directory.ts';
 import { WalError } from './errors.ts';
@@ -136,7 +137,12 @@ export class Wal {
 
   /** Whether there is a log to open. An attempt to create one that a crash cut short is none. */
   static async exists(disk: Disk, directory: string): Promise<boolean> {
-    if (!(await disk.exists(directory))) return false;
+    const isPresent = await disk.exists(directory).catch((error: unknown) => {
+      // A parent is a file. Creating the log reports that, with the remedy.
+      if (error instanceof DiskError && error.code === 'ENOTDIR') return false;
+      throw error;
+    });
+    if (!isPresent) return false;
     return segmentNumbers(await disk.list(directory)).length > 0;
   }
 
