@@ -28,6 +28,7 @@ import { addPlanOptions } from './plan-options.ts';
 import { checkPortsFree, holdLoopbackBlocks } from './ports.ts';
 import { packageFolder } from './program.ts';
 import { Steps } from './steps.ts';
+import { stopPods } from './hosts/end-node.ts';
 import { nodesTable, podsTable } from './tables.ts';
 import { applyAll, isNodeUsable, isReady, readManifest, waitForPods, waitForServices } from './verify.ts';
 import { watchCluster } from './watch-cluster.ts';
@@ -218,7 +219,7 @@ async function endPods(agents: ClusterPlan['agents'], dataDirectory: string): Pr
           const { runtime } = await openNodeRuntime(platform, { directory, podCidr, choice: 'auto' });
           const containers = await runtime.listContainers();
           await Promise.all(containers.map(({ id }) => runtime.stopContainer(id, podGraceMillis)));
-          await runtime.shutdown();
+          await stopPods(runtime);
         });
       } catch (error) {
         if (!(error instanceof DirectoryInUseError)) throw error;

@@ -132,6 +132,7 @@ export class EmbeddedRuntime implements Runtime {
     if (this.#sandboxes.get(sandboxId)?.state !== 'Ready') return;
     sandbox.state = 'NotReady';
     await this.#options.network.detach(sandbox.config.uid);
+    await this.#options.isolation.removePod(sandbox.config);
     await this.#save(sandbox);
   }
 

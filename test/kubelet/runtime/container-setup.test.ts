@@ -225,6 +225,16 @@ describe.skipIf(!canRun)('the setup of a container', { timeout: 60_000 }, () => 
     expect(readFileSync('/proc/self/mounts', 'utf8')).not.toContain(uid);
   });
 
+  it("unmounts a pod's /dev/shm when it stops", async () => {
+    const uid = `stopped-${process.pid}`;
+    const isMounted = () => readFileSync('/proc/mounts', 'utf8').includes(uid);
+    const pod = await newPod({ uid });
+    await run(':', { pod });
+    expect(isMounted()).toBe(true);
+    await runtime.stopPodSandbox(pod);
+    expect(isMounted()).toBe(false);
+  });
+
   it('rejects a sysctl that is not namespaced for the pod, or that has an invalid value', async () => {
     // The names do not exist, so that a broken check cannot change this host.
     for (const config of [

@@ -4,7 +4,7 @@ import { RuntimeError } from '../runtime.ts';
 import type { PodSandboxConfig } from '../runtime.ts';
 import { runScript } from './host-access.ts';
 
-/** What the containers of a pod share besides its network. It lasts until the pod is removed. */
+/** What the containers of a pod share besides its network. It lasts until the pod is stopped. */
 export interface PodResources {
   /** The file by which nsenter enters the pod's IPC namespace. */
   readonly ipcPath: string;
