@@ -178,10 +178,10 @@ describe.skipIf(executablePath === undefined)('the console', () => {
   it('holds a thousand nodes and ten thousand pods', { timeout: 120_000 }, async () => {
     const page = await open();
     // The lists are the server's, with more in them.
-    await page.route(/\/api\/v1\/(nodes|pods)$/, async (route) => {
+    await page.route(/\/api\/v1\/(nodes|pods)\?limit=\d+$/, async (route) => {
       const response = await route.fetch();
       const list = (await response.json()) as object;
-      const items = route.request().url().endsWith('nodes') ? manyNodes() : manyPods();
+      const items = route.request().url().includes('/nodes?') ? manyNodes() : manyPods();
       await route.fulfill({ response, json: { ...list, items } });
     });
     await enter(page, token);

@@ -75,6 +75,11 @@ describe.skipIf(!hostsCanRun('trust between hosts'))(
       await cluster.startServer(h1);
       client = cluster.clientAt([{ host: '127.0.0.1', port: await h1.door(6443) }], 5000);
       await cluster.startAgent(h1);
+      // The agent creates its Node before the kubelet reports an address in it.
+      await eventually('the node has an address', millisMax, async () => {
+        const { status } = await client.resource(nodes).get(h1.name);
+        return (status?.addresses ?? []).length > 0;
+      });
     }, 3 * millisMax);
 
     afterAll(() => hosts?.close(), millisMax);
