@@ -68,7 +68,7 @@ describe.skipIf(executablePath === undefined)('the page of a run', () => {
   }
 
   it('shows each moment, and remembers it in its address', { timeout: 120_000 }, async () => {
-    const page = await open(view(scenario, 5), '#t=0&from=0&to=1000');
+    const page = await open(view(scenario, 2), '#t=0&from=0&to=1000');
     expect(await page.textContent('#verdict')).toBe('passed');
     const members = page.locator('table', { hasText: 'server-1' }).first();
     const before = await members.textContent();
@@ -79,7 +79,7 @@ describe.skipIf(executablePath === undefined)('the page of a run', () => {
     await page.waitForTimeout(100);
     expect(await members.textContent()).not.toBe(before);
     expect(await members.textContent()).toContain('leader');
-    expect(page.url()).toMatch(/#scenario=viewed&seed=5&t=\d/);
+    expect(page.url()).toMatch(/#scenario=viewed&seed=2&t=\d/);
     const again = await open(join(folder, 'viewed.html'), new URL(page.url()).hash);
     expect(await again.textContent('#clock')).toBe(await page.textContent('#clock'));
     await again.keyboard.press('Space');
