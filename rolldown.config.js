@@ -55,7 +55,7 @@ const dockBench = { ...program, input: 'bench/sim/main.ts', output: { file: 'dis
 
 /** Started anew for each pod, with nothing but what it needs. */
 const cniPlugin = {
-  input: 'src/cli/cni-plugin.ts',
+  input: 'src/host/runtime/cni-plugin.ts',
   platform: 'node',
   output: { file: 'dist/cni/plugin.js', format: 'esm' },
 };

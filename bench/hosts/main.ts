@@ -4,10 +4,10 @@ import Table from 'cli-table3';
 import { Command, Option } from 'commander';
 
 import { ApiError } from '../../src/api/status.ts';
-import type { FailoverProfile } from '../../src/cli/failover.ts';
-import { apiPort, HostedCluster } from '../../src/cli/test-hosts/hosted-cluster.ts';
-import type { TestHost } from '../../src/cli/test-hosts/test-host.ts';
-import { missingForHosts, TestHosts } from '../../src/cli/test-hosts/test-hosts.ts';
+import type { FailoverProfile } from '../../src/cluster/failover.ts';
+import { apiPort, HostedCluster } from '../../sim/live/test-hosts/hosted-cluster.ts';
+import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
+import { missingForHosts, TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { configMaps } from '../../src/client/resources.ts';
 import { cpuMillis, residentBytes } from '../etcd/processes.ts';

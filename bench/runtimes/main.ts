@@ -4,8 +4,8 @@ import { join } from 'node:path';
 
 import { Command } from 'commander';
 
-import type { RuntimeName } from '../../src/cli/runtime-name.ts';
-import { openNodeRuntime } from '../../src/cli/node-runtime.ts';
+import type { RuntimeName } from '../../src/host/runtime/runtime-name.ts';
+import { openNodeRuntime } from '../../src/host/runtime/node-runtime.ts';
 
 import { CriRuntime } from '../../src/kubelet/runtime/cri/cri-runtime.ts';
 import type { Runtime } from '../../src/kubelet/runtime/runtime.ts';

@@ -1,5 +1,5 @@
 import { assert } from '../../src/base/assert.ts';
-import { nodeEngine } from '../../src/cli/node-engine.ts';
+import { nodeEngine } from '../../sim/node/node-engine.ts';
 import { EventLoop } from '../../sim/event-loop.ts';
 import type { Checker } from '../../sim/observations.ts';
 import { parseScenario, type RawScenario } from '../../sim/scenario/parse-scenario.ts';

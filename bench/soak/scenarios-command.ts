@@ -3,12 +3,12 @@ import { join, relative } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { playForReal } from '../../src/cli/sim/real/play-for-real.ts';
-import type { RealReport } from '../../src/cli/sim/real/real-report.ts';
-import { renderFailures, renderReal } from '../../src/cli/sim/render.ts';
-import { parseSeeds } from '../../src/cli/sim/seeds.ts';
-import { scenarioOf } from '../../src/cli/sim/source.ts';
-import { sweep, type SweepReport } from '../../src/cli/sim/sweep.ts';
+import { playForReal } from '../../sim/live/play-for-real.ts';
+import type { RealReport } from '../../sim/live/real-report.ts';
+import { renderFailures, renderReal } from '../../src/cli/output/sim-report.ts';
+import { parseSeeds } from '../../sim/node/seeds.ts';
+import { scenarioOf } from '../../sim/node/source.ts';
+import { sweep, type SweepReport } from '../../sim/node/sweep.ts';
 import { drydock, positive } from './options.ts';
 
 interface Options {

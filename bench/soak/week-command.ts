@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 
 import { scenarioText } from '../../sim/swarm/draw-scenario.ts';
-import { playForReal } from '../../src/cli/sim/real/play-for-real.ts';
-import { renderReal } from '../../src/cli/sim/render.ts';
-import { readScenario } from '../../src/cli/sim/source.ts';
+import { playForReal } from '../../sim/live/play-for-real.ts';
+import { renderReal } from '../../src/cli/output/sim-report.ts';
+import { readScenario } from '../../sim/node/source.ts';
 import { drawWeek } from './draw-week.ts';
 import { drydock, positive } from './options.ts';
 

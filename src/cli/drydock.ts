@@ -12,37 +12,38 @@ import { basename } from 'node:path';
 import { Command, CommanderError } from 'commander';
 
 import { containUnhandledRejections } from '../platform/os/os-containment.ts';
-import { CliError } from './cli-error.ts';
-import { stderrColors } from './colors.ts';
-import { isEnvironmentError } from './environment-error.ts';
-import { packageVersion } from './program.ts';
+import { CliError } from '../base/cli-error.ts';
+import { stderrColors } from './output/colors.ts';
+import { isEnvironmentError } from '../host/environment-error.ts';
+import { packageVersion } from '../host/program.ts';
 
 /** Every command: one file and one line here. */
 const commands = {
-  up: async () => (await import('./up.ts')).addUpCommand,
-  status: async () => (await import('./status.ts')).addStatusCommand,
-  console: async () => (await import('./console.ts')).addConsoleCommand,
-  init: async () => (await import('./init.ts')).addInitCommand,
-  server: async () => (await import('./server.ts')).addServerCommand,
-  token: async () => (await import('./hosts/token.ts')).addTokenCommand,
-  agent: async () => (await import('./agent.ts')).addAgentCommand,
-  cni: async () => (await import('./cni.ts')).addCniCommand,
-  check: async () => (await import('./hosts/check.ts')).addCheckCommand,
-  snapshot: async () => (await import('./hosts/snapshot.ts')).addSnapshotCommand,
-  certs: async () => (await import('./hosts/certs.ts')).addCertsCommand,
-  uninstall: async () => (await import('./hosts/uninstall.ts')).addUninstallCommand,
-  image: async () => (await import('./image.ts')).addImageCommand,
-  etcd: async () => (await import('./etcd.ts')).addEtcdCommand,
-  apiserver: async () => (await import('./apiserver.ts')).addApiServerCommand,
-  scheduler: async () => (await import('./scheduler.ts')).addSchedulerCommand,
-  'controller-manager': async () => (await import('./controller-manager.ts')).addControllerManagerCommand,
-  proxy: async () => (await import('./proxy.ts')).addProxyCommand,
-  explain: async () => (await import('./explain.ts')).addExplainCommand,
-  maelstrom: async () => (await import('./maelstrom/maelstrom.ts')).addMaelstromCommand,
-  sim: async () => (await import('./sim/sim.ts')).addSimCommand,
-  policy: async () => (await import('./policy.ts')).addPolicyCommand,
-  bench: async () => (await import('./bench/bench.ts')).addBenchCommand,
-  completion: async () => (await import('./completion.ts')).addCompletionCommand,
+  up: async () => (await import('./commands/up.ts')).addUpCommand,
+  status: async () => (await import('./commands/status.ts')).addStatusCommand,
+  console: async () => (await import('./commands/console.ts')).addConsoleCommand,
+  init: async () => (await import('./commands/init.ts')).addInitCommand,
+  server: async () => (await import('./commands/server.ts')).addServerCommand,
+  token: async () => (await import('./commands/token.ts')).addTokenCommand,
+  agent: async () => (await import('./commands/agent.ts')).addAgentCommand,
+  cni: async () => (await import('./commands/cni.ts')).addCniCommand,
+  check: async () => (await import('./commands/check.ts')).addCheckCommand,
+  snapshot: async () => (await import('./commands/snapshot.ts')).addSnapshotCommand,
+  certs: async () => (await import('./commands/certs.ts')).addCertsCommand,
+  uninstall: async () => (await import('./commands/uninstall.ts')).addUninstallCommand,
+  image: async () => (await import('./commands/image.ts')).addImageCommand,
+  etcd: async () => (await import('./commands/etcd.ts')).addEtcdCommand,
+  apiserver: async () => (await import('./commands/apiserver.ts')).addApiServerCommand,
+  scheduler: async () => (await import('./commands/scheduler.ts')).addSchedulerCommand,
+  'controller-manager': async () =>
+    (await import('./commands/controller-manager.ts')).addControllerManagerCommand,
+  proxy: async () => (await import('./commands/proxy.ts')).addProxyCommand,
+  explain: async () => (await import('./commands/explain.ts')).addExplainCommand,
+  maelstrom: async () => (await import('./commands/maelstrom.ts')).addMaelstromCommand,
+  sim: async () => (await import('./commands/sim/sim.ts')).addSimCommand,
+  policy: async () => (await import('./commands/policy.ts')).addPolicyCommand,
+  bench: async () => (await import('./commands/bench/bench.ts')).addBenchCommand,
+  completion: async () => (await import('./commands/completion.ts')).addCompletionCommand,
 } satisfies Readonly<Record<string, () => Promise<(program: Command) => void>>>;
 
 /** Started by the name of another program it is that program: tools that look for one can have a link. */
@@ -103,7 +104,7 @@ for (const stream of [process.stdout, process.stderr]) {
 }
 
 const asked = process.argv[2] ?? '';
-if (asked === 'server') (await import('./spare-thread.ts')).prepareStoreThread();
+if (asked === 'server') (await import('../host/store/spare-thread.ts')).prepareStoreThread();
 // Five processes start together in `up`: each loads only what it runs. Help and completion name every command.
 const named =
   Object.hasOwn(commands, asked) && asked !== 'completion' ? [asked as keyof typeof commands] : undefined;

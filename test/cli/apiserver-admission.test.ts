@@ -4,8 +4,8 @@ import { join } from 'node:path';
 
 import { afterAll, expect, it } from 'vitest';
 
-import { readAdmission } from '../../src/cli/apiserver-admission.ts';
-import type { ApiServerFlags } from '../../src/cli/apiserver.ts';
+import { readAdmission } from '../../src/cli/flags/apiserver/admission.ts';
+import type { ApiServerFlags } from '../../src/cli/commands/apiserver.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-test-'));
 afterAll(() => rmSync(directory, { recursive: true }));

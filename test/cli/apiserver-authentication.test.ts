@@ -4,9 +4,9 @@ import { join } from 'node:path';
 
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { readOthersTokens } from '../../src/cli/apiserver-authentication.ts';
-import { flagGroups, type FlagName } from '../../src/cli/apiserver-flag-table.ts';
-import { FlagSet } from '../../src/cli/flag-set.ts';
+import { readOthersTokens } from '../../src/cli/flags/apiserver/authentication.ts';
+import { flagGroups, type FlagName } from '../../src/cli/flags/apiserver/flag-table.ts';
+import { FlagSet } from '../../src/cli/flags/flag-set.ts';
 
 function read(given: Partial<Record<FlagName, string>>): ReturnType<typeof readOthersTokens> {
   const flags = new FlagSet<FlagName>(flagGroups).values(

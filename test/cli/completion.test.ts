@@ -3,9 +3,9 @@ import { existsSync } from 'node:fs';
 import { Command } from 'commander';
 import { describe, expect, it, vi } from 'vitest';
 
-import { addBenchCommand } from '../../src/cli/bench/bench.ts';
-import { addCompletionCommand } from '../../src/cli/completion.ts';
-import { addUpCommand } from '../../src/cli/up.ts';
+import { addBenchCommand } from '../../src/cli/commands/bench/bench.ts';
+import { addCompletionCommand } from '../../src/cli/commands/completion.ts';
+import { addUpCommand } from '../../src/cli/commands/up.ts';
 
 /** The script, as the command prints it. */
 function scriptFor(shell: string): string {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { chosenControllers } from '../../src/cli/controller-manager.ts';
+import { chosenControllers } from '../../src/cli/commands/controller-manager.ts';
 
 const namesOf = (flag: string): readonly string[] =>
   chosenControllers(flag.split(',')).map(({ name }) => name);

@@ -13,8 +13,8 @@ import {
   readUrls,
   withDoubleDashes,
   type EtcdFlags,
-} from '../../src/cli/etcd-flags.ts';
-import { durationMillis } from '../../src/cli/flag-set.ts';
+} from '../../src/cli/flags/etcd/flags.ts';
+import { durationMillis } from '../../src/cli/flags/flag-set.ts';
 import { EtcdProcess, findTool, missingTool } from '../e2e/etcd-process.ts';
 import { call, runDrydock } from '../e2e/etcd-tools.ts';
 

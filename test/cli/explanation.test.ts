@@ -4,8 +4,8 @@ import { join } from 'node:path';
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
-import { findDecision, openDecisionLog } from '../../src/cli/decision-log.ts';
-import { explanation } from '../../src/cli/explanation.ts';
+import { findDecision, openDecisionLog } from '../../src/host/files/decision-log.ts';
+import { explanation } from '../../src/cli/output/explanation.ts';
 import type { DecisionRecord } from '../../src/scheduler/decision-record.ts';
 
 let folder: string;

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 
-import { FlagSet, type GivenFlags } from '../../src/cli/flag-set.ts';
-import { readSchedulerConfiguration } from '../../src/cli/scheduler-configuration-file.ts';
-import { flagGroups, type FlagName } from '../../src/cli/scheduler-flag-table.ts';
+import { FlagSet, type GivenFlags } from '../../src/cli/flags/flag-set.ts';
+import { readSchedulerConfiguration } from '../../src/cli/flags/scheduler-configuration-file.ts';
+import { flagGroups, type FlagName } from '../../src/cli/flags/scheduler-flag-table.ts';
 import type { SchedulerConfiguration } from '../../src/scheduler/configuration.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-scheduler-'));

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 
-import { runUntilSignal } from '../../src/cli/component.ts';
+import { runUntilSignal } from '../../src/host/component.ts';
 
 let exit;
 let listenersBefore;

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
 import { assert, must } from '../../src/base/assert.ts';
-import { bindingFailure, portMax, portMin } from '../../src/cli/ports.ts';
+import { bindingFailure, portMax, portMin } from '../../src/host/ports.ts';
 
 const root = resolve(import.meta.dirname, '../..');
 

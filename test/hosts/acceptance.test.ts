@@ -15,7 +15,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
 import { isPodReady } from '../../src/api/pods/state.ts';
-import { hostsCanRun, TestHosts } from '../../src/cli/test-hosts/test-hosts.ts';
+import { hostsCanRun, TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { nodes, pods } from '../../src/client/resources.ts';
 import { eventually, findKubectl } from '../e2e/live-cluster.ts';
 import { Containerd, containerdMissing } from '../kubelet/runtime/containerd.ts';

@@ -2,7 +2,7 @@ import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import type { Pod } from '../../src/api/types.ts';
-import { isNodeUsable } from '../../src/cli/verify.ts';
+import { isNodeUsable } from '../../src/host/supervisor/verify.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import {
   configMaps,
@@ -16,8 +16,8 @@ import { certificateSignerOf } from '../../src/platform/os/os-certificate-signer
 import { loadAuthority, requestCertificate } from '../../src/platform/os/pki.ts';
 import { eventually, findKubectl } from '../e2e/live-cluster.ts';
 import { TestCluster, Writer } from './test-cluster.ts';
-import type { Output, TestHost } from '../../src/cli/test-hosts/test-host.ts';
-import { hostsCanRun, TestHosts } from '../../src/cli/test-hosts/test-hosts.ts';
+import type { Output, TestHost } from '../../sim/live/test-hosts/test-host.ts';
+import { hostsCanRun, TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 
 const greeter = `require('node:http').createServer((_, answer) => answer.end('welcome')).listen(8080)`;
 /** Asks for a Service by its name, each time anew, and prints as JSON what it hears. */

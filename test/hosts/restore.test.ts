@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import type { TestHost } from '../../src/cli/test-hosts/test-host.ts';
-import { hostsCanRun, TestHosts } from '../../src/cli/test-hosts/test-hosts.ts';
+import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
+import { hostsCanRun, TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { pods } from '../../src/client/resources.ts';
 import { eventually } from '../e2e/live-cluster.ts';
 import { TestCluster, Writer } from './test-cluster.ts';

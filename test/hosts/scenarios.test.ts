@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import type { Scenario } from '../../sim/scenario/scenario.ts';
-import { playForReal } from '../../src/cli/sim/real/play-for-real.ts';
-import { hostsCanRun } from '../../src/cli/test-hosts/test-hosts.ts';
+import { playForReal } from '../../sim/live/play-for-real.ts';
+import { hostsCanRun } from '../../sim/live/test-hosts/test-hosts.ts';
 import { drydock } from '../e2e/live-cluster.ts';
 import { shareOf } from '../thorough.ts';
 

@@ -1,9 +1,9 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 
 import { isPodReady } from '../../src/api/pods/state.ts';
-import { apiPort, HostedCluster } from '../../src/cli/test-hosts/hosted-cluster.ts';
-import type { TestHost } from '../../src/cli/test-hosts/test-host.ts';
-import { hostsCanRun, TestHosts } from '../../src/cli/test-hosts/test-hosts.ts';
+import { apiPort, HostedCluster } from '../../sim/live/test-hosts/hosted-cluster.ts';
+import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
+import { hostsCanRun, TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { pods } from '../../src/client/resources.ts';
 import { drydock, eventually, findKubectl } from '../e2e/live-cluster.ts';
 

@@ -5,9 +5,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
 import { eventually } from '../e2e/live-cluster.ts';
-import type { HostProcess } from '../../src/cli/test-hosts/host-process.ts';
-import type { TestHost } from '../../src/cli/test-hosts/test-host.ts';
-import { hostsCanRun, TestHosts } from '../../src/cli/test-hosts/test-hosts.ts';
+import type { HostProcess } from '../../sim/live/test-hosts/host-process.ts';
+import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
+import { hostsCanRun, TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 
 /** Prints every datagram that reaches port 7000, and answers who connects to it. */
 const ear = `

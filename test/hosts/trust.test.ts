@@ -3,8 +3,8 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { isPodReady } from '../../src/api/pods/state.ts';
-import type { TestHost } from '../../src/cli/test-hosts/test-host.ts';
-import { hostsCanRun, TestHosts } from '../../src/cli/test-hosts/test-hosts.ts';
+import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
+import { hostsCanRun, TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { configMaps, nodes, pods, services } from '../../src/client/resources.ts';
 import { createSelfSigned } from '../../src/platform/os/pki.ts';

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
-import type { TestHost } from '../../src/cli/test-hosts/test-host.ts';
-import { hostsCanRun, TestHosts } from '../../src/cli/test-hosts/test-hosts.ts';
+import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
+import { hostsCanRun, TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { eventually, findKubectl } from '../e2e/live-cluster.ts';
 import { containerdMissing } from '../kubelet/runtime/containerd.ts';
 import { isThorough } from '../thorough.ts';

@@ -1,5 +1,5 @@
 import type { Engine } from '../../sim/event-loop.ts';
-import { nodeEngine } from '../../src/cli/node-engine.ts';
+import { nodeEngine } from '../../sim/node/node-engine.ts';
 
 /** The engine as Node offers it. */
 export const engine: Engine = nodeEngine;

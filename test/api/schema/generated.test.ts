@@ -5,8 +5,8 @@ import { expect, it } from 'vitest';
 import { allStructs, isKnownType, structNamed } from '../../../src/api/schema/library.ts';
 import { allResourceFacts, resourceFacts } from '../../../src/api/schema/resource-facts.ts';
 import { typeName } from '../../../src/api/schema/schema.ts';
-import { generate } from '../../../src/cli/api-generator/generate.ts';
-import type { Source } from '../../../src/cli/api-generator/source.ts';
+import { generate } from '../../../src/tools/api-generator/generate.ts';
+import type { Source } from '../../../src/tools/api-generator/source.ts';
 import { describeRecorded, recordedJson } from '../recorded.ts';
 
 const folder = resolve(import.meta.dirname, '../../../src/api/schema/generated');

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
-import { endPods } from '../../../src/cli/hosts/end-node.ts';
-import { openImages } from '../../../src/cli/node-runtime.ts';
+import { endPods } from '../../../src/host/runtime/end-node.ts';
+import { openImages } from '../../../src/host/runtime/node-runtime.ts';
 import { CriRuntime } from '../../../src/kubelet/runtime/cri/cri-runtime.ts';
 import { EmbeddedRuntime } from '../../../src/kubelet/runtime/embedded-runtime.ts';
 import { chooseIsolation } from '../../../src/kubelet/runtime/isolation/choose-isolation.ts';

@@ -1,0 +1,94 @@
+import { syntheticDefaults, syntheticTrace } from '../traces/synthetic.ts';
+import { traceNode, tracePod } from '../traces/objects.ts';
+import type { Node, Pod } from '../../src/api/types.ts';
+import { must } from '../../src/base/assert.ts';
+import { SchedulerCache } from '../../src/scheduler/cache.ts';
+import { SchedulingCycle, type Decision } from '../../src/scheduler/cycle.ts';
+import type { Plugin } from '../../src/scheduler/framework.ts';
+import { PodViews } from '../../src/scheduler/pod-view.ts';
+import { scoredBy } from '../../src/scheduler/policies/policy.ts';
+
+/** A pod of so many cores, and nodes that have so many and gave so many away. */
+export interface PolicyExample {
+  readonly pod: number;
+  readonly nodes: Readonly<Record<string, readonly [cores: number, given: number]>>;
+  readonly best: string;
+}
+
+const situations = 200;
+const nodesEach = 12;
+const podsEach = 40;
+
+/** What speaks against a policy, as sentences: it must be pure, in range, and not look at the order of nodes. */
+export function checkPolicy(plugin: Plugin, examples: readonly PolicyExample[] = []): readonly string[] {
+  const problems = new Set<string>();
+  const trace = syntheticTrace(
+    { ...syntheticDefaults, nodes: nodesEach * situations, jobs: podsEach * situations },
+    1,
+  );
+  for (let i = 0; i < situations && problems.size === 0; i++) {
+    const nodes = trace.nodes.slice(i * nodesEach, (i + 1) * nodesEach);
+    const pods = trace.jobs.slice(i * podsEach, (i + 1) * podsEach).map(({ pod }) => pod);
+    try {
+      const [once, again, backwards] = [nodes, nodes, nodes.toReversed()].map((each) =>
+        decide(plugin, each, pods),
+      );
+      if (once !== again)
+        problems.add('it decides otherwise when it is asked again: no clock, no chance, no memory');
+      if (once !== backwards) problems.add('it decides otherwise when nodes come in another order');
+    } catch (error) {
+      problems.add((error as Error).message);
+    }
+  }
+  for (const [i, example] of examples.entries()) {
+    const chosen = choiceOf(plugin, example);
+    if (chosen !== example.best)
+      problems.add(`example ${i + 1}: it chooses ${chosen ?? 'no node'}, not ${example.best}`);
+  }
+  return [...problems];
+}
+
+/** What becomes of the last pod when the others are there already. What plugins are given is frozen. */
+function decide(plugin: Plugin, nodes: readonly Node[], pods: readonly Pod[]): string {
+  const names = nodes.map(({ metadata }) => metadata.name).toSorted();
+  const decision = decisionOf(plugin, nodes, pods, (i) => must(names[i % names.length]));
+  return decision.type === 'scheduled'
+    ? JSON.stringify(must(decision.explanation).scores.toSorted((a, b) => (a.node < b.node ? -1 : 1)))
+    : decision.message;
+}
+
+function decisionOf(
+  plugin: Plugin,
+  nodes: readonly Node[],
+  pods: readonly Pod[],
+  nodeOf: (index: number) => string,
+): Decision {
+  const cache = new SchedulerCache();
+  const views = new PodViews();
+  for (const node of nodes) cache.setNode(node);
+  const [pod, ...others] = pods.toReversed().map((each) => views.of(each));
+  for (const [i, other] of others.entries()) cache.assume(other, nodeOf(i));
+  deepFreeze(must(pod).shape);
+  const profile = { ...scoredBy(plugin.name, plugin), sampling: 'all' as const };
+  return new SchedulingCycle(profile, () => 0).decide(must(pod), cache.snapshot(), { explains: true });
+}
+
+function choiceOf(plugin: Plugin, { pod, nodes }: PolicyExample): string | undefined {
+  const entries = Object.entries(nodes);
+  const made = entries.map(([name, [cores]]) =>
+    traceNode(name, { milliCpu: cores * 1000, memoryMib: 1_048_576 }),
+  );
+  const podOf = (name: string, cores: number): Pod =>
+    tracePod(name, { milliCpu: cores * 1000, memoryMib: 1 });
+  const given = entries.map(([name, [, cores]]) => podOf(`on-${name}`, cores));
+  // They are handed out from the last on.
+  const names = entries.map(([name]) => name).toReversed();
+  const decision = decisionOf(plugin, made, [...given, podOf('pod', pod)], (i) => must(names[i]));
+  return decision.type === 'scheduled' ? decision.node : undefined;
+}
+
+function deepFreeze(value: unknown): void {
+  if (typeof value !== 'object' || value === null || Object.isFrozen(value)) return;
+  Object.freeze(value);
+  for (const inner of Object.values(value)) deepFreeze(inner);
+}

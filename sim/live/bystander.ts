@@ -1,0 +1,25 @@
+import type { GroundHost } from '../actions/ground.ts';
+import { assert } from '../../src/base/assert.ts';
+
+/** Whoever takes part and has no role: nothing is done to those but to their ways. */
+export class Bystander implements GroundHost {
+  readonly name: string;
+  readonly isUp = true;
+
+  constructor(name: string) {
+    this.name = name;
+  }
+
+  crash = (): void => this.#refuse();
+  crashAfterEvents = (): void => this.#refuse();
+  kill = (): void => this.#refuse();
+  restart = (): void => this.#refuse();
+  pause = (): void => this.#refuse();
+  install = (): void => this.#refuse();
+  setDiskFull = (): void => this.#refuse();
+  renewCertificates = (): void => this.#refuse();
+
+  #refuse(): void {
+    assert(false, `no role means ${this.name}`);
+  }
+}

@@ -1,0 +1,173 @@
+import type { GroundHost } from '../actions/ground.ts';
+import type { FaultHits } from '../fault-hits.ts';
+import { assert } from '../../src/base/assert.ts';
+import type { HostProcess } from './test-hosts/host-process.ts';
+import type { Launched } from './test-hosts/hosted-cluster.ts';
+import type { TestHost } from './test-hosts/test-host.ts';
+
+/** How long a program may take to end in good order. */
+const stopMillisMax = 20_000;
+
+export interface ClusterHostOptions {
+  readonly machine: TestHost;
+  /** Starts what it is for: a server or an agent. */
+  readonly launch: () => Launched;
+  /** Rejects when it gets no new certificates. */
+  readonly renew: () => Promise<void>;
+  readonly hits: FaultHits;
+  /** Something went another way than was asked for. */
+  readonly onFailed: (what: string) => void;
+}
+
+/** A test host that runs a server or an agent. What is done to it is done in order, each when the one before is over. */
+export class ClusterHost implements GroundHost {
+  readonly name: string;
+  readonly machine: TestHost;
+  readonly #options: ClusterHostOptions;
+  /** Who was told to end, or had to. */
+  readonly #leaving = new WeakSet<HostProcess>();
+  #process: HostProcess | undefined;
+  #isUp = false;
+  #isFull = false;
+  #isClosed = false;
+  #work: Promise<void> = Promise.resolve();
+
+  constructor(options: ClusterHostOptions) {
+    this.#options = options;
+    this.machine = options.machine;
+    this.name = options.machine.name;
+  }
+
+  get isUp(): boolean {
+    return this.#isUp;
+  }
+
+  /** Resolves when all that was asked for so far is done. */
+  get settled(): Promise<void> {
+    return this.#work;
+  }
+
+  crash({ silently = false } = {}): void {
+    this.#isUp = false;
+    this.#options.hits.hit(silently ? 'crash-silent' : 'crash');
+    this.#do('lose power', async () => {
+      this.#dismiss();
+      if (this.machine.isUp) await this.machine.crash({ silently });
+    });
+  }
+
+  crashAfterEvents(): void {
+    assert(false, 'the scenario was refused: a real host has no events to count');
+  }
+
+  kill(): void {
+    if (!this.#isUp) return;
+    this.#isUp = false;
+    this.#options.hits.hit('kill');
+    this.#do('be killed', async () => {
+      await this.#dismiss()?.stop('SIGKILL');
+    });
+  }
+
+  restart(): void {
+    if (this.#isUp) this.crash();
+    this.#isUp = true;
+    this.#do('start', async () => {
+      if (!this.machine.isUp) await this.machine.boot();
+      await this.#start();
+    });
+  }
+
+  /** There is no other build: it ends in good order and starts again, which is what an upgrade is to the others. */
+  install(): void {
+    this.#isUp = true;
+    this.#do('be upgraded', async () => {
+      const leaving = this.#dismiss();
+      if (leaving !== undefined) await this.#stop(leaving);
+      if (!this.machine.isUp) await this.machine.boot();
+      await this.#start();
+    });
+  }
+
+  pause(forMillis: number): void {
+    this.#options.hits.hit('pause');
+    this.#do('pause', async () => {
+      if (!this.machine.isUp) return;
+      this.machine.signalAll('SIGSTOP');
+      await new Promise((resume) => setTimeout(resume, forMillis));
+      if (this.machine.isUp) this.machine.signalAll('SIGCONT');
+    });
+  }
+
+  setDiskFull(full: boolean): void {
+    // Who ends for want of room is excused until it is started again.
+    if (full) this.#isFull = true;
+    if (full) this.#options.hits.hit('disk-full');
+    this.#do(full ? 'have a full disk' : 'have room', () => this.machine.setDiskFull(full));
+  }
+
+  renewCertificates(): void {
+    this.#do('get new certificates', this.#options.renew);
+  }
+
+  /** What comes now is its end. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  async #start(): Promise<void> {
+    this.#isFull = false;
+    const { process, ready } = this.#options.launch();
+    this.#process = process;
+    void process.exited.then((code) => {
+      if (this.#leaving.has(process) || this.#isClosed) return;
+      this.#process = undefined;
+      this.#isUp = false;
+      if (!this.#isFull) this.#options.onFailed(`ended by itself with ${code}: ${lastOf(process)}`);
+    });
+    try {
+      await ready;
+    } catch (error) {
+      // Who has ended is told of above.
+      if (!process.hasEnded) throw error;
+    }
+  }
+
+  async #stop(process: HostProcess): Promise<void> {
+    const late = setTimeout(() => {
+      this.#options.onFailed(
+        `did not end within ${stopMillisMax} ms when it was asked to: ${lastOf(process)}`,
+      );
+      void process.stop('SIGKILL');
+    }, stopMillisMax);
+    const code = await process.stop();
+    clearTimeout(late);
+    if (code !== 0 && code !== null)
+      this.#options.onFailed(`ended with ${code} when it was asked to: ${lastOf(process)}`);
+  }
+
+  /** Whoever runs may end now. */
+  #dismiss(): HostProcess | undefined {
+    const leaving = this.#process;
+    this.#process = undefined;
+    if (leaving !== undefined) this.#leaving.add(leaving);
+    return leaving;
+  }
+
+  #do(what: string, act: () => Promise<void>): void {
+    this.#work = this.#work.then(async () => {
+      if (this.#isClosed) return;
+      try {
+        await act();
+      } catch (error) {
+        if (!this.#isClosed) this.#options.onFailed(`does not ${what}: ${(error as Error).message}`);
+      }
+    });
+  }
+}
+
+const lastLinesMax = 5;
+
+function lastOf({ output }: HostProcess): string {
+  return output.trimEnd().split('\n').slice(-lastLinesMax).join(' | ');
+}

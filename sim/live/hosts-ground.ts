@@ -1,0 +1,209 @@
+import { appendFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import type { GroundHost } from '../actions/ground.ts';
+import type { ScenarioCluster } from '../scenario/scenario.ts';
+import { assert, must } from '../../src/base/assert.ts';
+import type { ApiClient } from '../../src/client/api-client.ts';
+import type { Address } from '../../src/platform/network.ts';
+import { GrpcError } from '../../src/grpc/status.ts';
+import type { Platform } from '../../src/platform/platform.ts';
+import { noMember, type MemberId } from '../../src/raft/types.ts';
+import { apiPort, HostedCluster } from './test-hosts/hosted-cluster.ts';
+import type { TestHost } from './test-hosts/test-host.ts';
+import { TestHosts } from './test-hosts/test-hosts.ts';
+import { Bystander } from './bystander.ts';
+import { ClusterHost, type ClusterHostOptions } from './cluster-host.ts';
+import { HostPath } from './host-path.ts';
+import { MemberClient } from './member-client.ts';
+import type { SiteOptions } from './open-site.ts';
+import type { RealMember, RealSite } from './real-site.ts';
+import { StoreView } from './store-view.ts';
+import { TimedGround } from './timed-ground.ts';
+
+/** On the disk, where it is found from outside: it leads to the store past every fault of the network. */
+const storeSocket = '/var/lib/etcd.sock';
+const diskMegabytes = 1024;
+const requestTimeoutMillis = 3000;
+const statusMillisMax = 10_000;
+const retryMillis = 50;
+
+/** A server's host, and the member of the store on it. */
+class ServerHost extends ClusterHost implements RealMember {
+  readonly client: MemberClient;
+  /** As its cluster has named it, once it runs. */
+  id: MemberId = noMember;
+
+  constructor(platform: Platform, options: ClusterHostOptions) {
+    super(options);
+    this.client = new MemberClient(platform, storeOf(options.machine));
+  }
+
+  async introduce(): Promise<void> {
+    const until = performance.now() + statusMillisMax;
+    for (;;) {
+      try {
+        this.id = (await this.client.status(statusMillisMax)).id;
+        return;
+      } catch (error) {
+        // The store's socket opens a moment after the API.
+        if (!(error instanceof GrpcError) || performance.now() > until) throw error;
+        await new Promise((resume) => setTimeout(resume, retryMillis));
+      }
+    }
+  }
+}
+
+/**
+ * Servers and agents as `drydock server` and `drydock agent` on test hosts, `server-1`, `agent-1` and on. Who uses the API sits on one more
+ * host, `people`, so that he feels what is done to the network; who uses the store sits beside the member that he asks.
+ */
+export class HostsGround extends TimedGround<HostPath> implements RealSite {
+  readonly members: readonly ServerHost[];
+  readonly agents: readonly ClusterHost[];
+  readonly view: StoreView;
+  readonly store: RealSite['store'];
+  readonly #machines: TestHosts;
+  readonly #cluster: HostedCluster;
+  readonly #people = new Bystander('people');
+  readonly #doors: Address[] = [];
+  readonly #fail: SiteOptions['onEnded'];
+  #isClosed = false;
+
+  private constructor(
+    platform: Platform,
+    machines: TestHosts,
+    { servers, timing }: ScenarioCluster,
+    { seed, drydock, folder, onLog, onEnded }: SiteOptions,
+  ) {
+    super(seed);
+    this.#machines = machines;
+    this.#fail = onEnded;
+    const { hits } = this;
+    const cluster = new HostedCluster({
+      drydock,
+      first: must(machines.all[0]),
+      failover: timing,
+      serverFlags: ['--etcd-socket', storeSocket],
+      onOutput: ({ name }, text) => {
+        appendFileSync(join(folder, `${name}.log`), text);
+        for (const line of text.trimEnd().split('\n'))
+          onLog(`${(this.now / 1000).toFixed(3)} ${name} ${line}`);
+      },
+    });
+    this.#cluster = cluster;
+    const optionsOf = (machine: TestHost, launch: ClusterHostOptions['launch']): ClusterHostOptions => ({
+      machine,
+      launch,
+      hits,
+      renew: async () => {
+        const { code, stderr } = await cluster.run(machine, 'certs', 'rotate');
+        assert(code === 0, stderr);
+      },
+      onFailed: (what) => onEnded(machine.name, what),
+    });
+    this.members = machines.all.slice(0, servers).map(
+      (host) =>
+        new ServerHost(
+          platform,
+          optionsOf(host, () => cluster.launchServer(host)),
+        ),
+    );
+    this.agents = machines.all
+      .slice(servers, -1)
+      .map((host) => new ClusterHost(optionsOf(host, () => cluster.launchAgent(host))));
+    this.view = new StoreView(this.members);
+    this.store = {
+      hosts: this.members,
+      leader: () => this.view.leader(),
+      followers: () => this.view.followers(),
+    };
+  }
+
+  /** Switches the hosts on. `notes`: which settings have no effect on them. */
+  static async open(
+    platform: Platform,
+    cluster: ScenarioCluster,
+    options: SiteOptions,
+  ): Promise<{ readonly site: HostsGround; readonly notes: readonly string[] }> {
+    const names = [
+      ...Array.from({ length: cluster.servers }, (_, i) => `server-${i + 1}`),
+      ...Array.from({ length: cluster.agents ?? 0 }, (_, i) => `agent-${i + 1}`),
+      'people',
+    ];
+    const machines = await TestHosts.create(names, { diskMegabytes });
+    const settings = Object.keys(cluster.settings);
+    return {
+      site: new HostsGround(platform, machines, cluster, options),
+      notes:
+        settings.length === 0
+          ? []
+          : [`${settings.join(', ')}: servers choose for themselves, and are not asked`],
+    };
+  }
+
+  get servers(): readonly GroundHost[] {
+    return this.members;
+  }
+
+  get hosts(): readonly GroundHost[] {
+    return [...this.members, ...this.agents, this.#people];
+  }
+
+  /** One server after the other, for each joins those before; then all agents. */
+  async start(): Promise<void> {
+    for (const host of this.members) {
+      host.restart();
+      await host.settled;
+      await host.introduce();
+    }
+    for (const host of this.agents) host.restart();
+    await Promise.all(this.agents.map(({ settled }) => settled));
+    const people = must(this.#machines.all.at(-1));
+    for (const { machine } of this.members)
+      this.#doors.push({ host: '127.0.0.1', port: await people.door(apiPort, machine.address) });
+  }
+
+  directAddress(member: RealMember): Address {
+    return storeOf(this.#machineOf(member));
+  }
+
+  addActor(): Promise<readonly Address[]> {
+    return Promise.resolve(this.members.map(({ machine }) => storeOf(machine)));
+  }
+
+  apiClient(first: number): ApiClient {
+    const at = first % this.#doors.length;
+    return this.#cluster.clientAt(
+      [...this.#doors.slice(at), ...this.#doors.slice(0, at)],
+      requestTimeoutMillis,
+    );
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.endTimers();
+    for (const host of [...this.members, ...this.agents]) host.close();
+    for (const { client } of this.members) client.close();
+    await this.#machines.close();
+  }
+
+  protected override makePath(from: GroundHost, to: GroundHost): HostPath {
+    const way = [this.#machineOf(from), this.#machineOf(to)] as const;
+    return new HostPath((percent) => {
+      if (percent > 0) this.hits.hit(percent === 100 ? 'packet-cut' : 'packet-lost');
+      this.#machines.lose([way], percent).catch((error: unknown) => {
+        // What a timeline still does when all is over nobody minds.
+        if (!this.#isClosed) this.#fail(from.name, `has a way that cannot be changed: ${String(error)}`);
+      });
+    });
+  }
+
+  #machineOf({ name }: GroundHost): TestHost {
+    return must(this.#machines.all.find((machine) => machine.name === name));
+  }
+}
+
+function storeOf(machine: TestHost): Address {
+  return { host: machine.pathOf(storeSocket), port: 0 };
+}

@@ -1,0 +1,21 @@
+import { ScenarioError, isPartly, type GroundStage } from '../actions/action.ts';
+import type { GroundHost } from '../actions/ground.ts';
+import type { Step } from '../scenario/scenario.ts';
+import { must } from '../../src/base/assert.ts';
+import type { ApiClient } from '../../src/client/api-client.ts';
+
+/** Does a step as it is done to real processes. `api`: where the cluster has one; without, nobody asks for it. */
+export function performForReal(
+  { action, value }: Step,
+  stage: GroundStage,
+  api: ApiClient | undefined,
+): readonly GroundHost[] | Promise<readonly GroundHost[]> {
+  const operated = {
+    ...stage,
+    get api() {
+      return must(api, 'the cluster has API servers');
+    },
+  };
+  if (action.real === undefined) throw new ScenarioError('this is done in a simulated world only');
+  return isPartly(action) ? action.real.perform(value, operated) : action.perform(value, operated);
+}

@@ -1,0 +1,123 @@
+import type { Hindsight } from '../real/hindsight.ts';
+import { compactionAsked } from '../real/hindsight.ts';
+import { connectForWorkload } from '../workloads/boot-workloads.ts';
+import { workloads, type Workloads } from '../workloads/registry.ts';
+import type { Actor, StoreConnection, WorkloadStage } from '../workloads/workload.ts';
+import { withCalls } from '../../src/etcd/client.ts';
+import { NetworkError } from '../../src/platform/errors.ts';
+import { ConsoleLogger } from '../../src/platform/os/console-logger.ts';
+import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
+import type { Platform } from '../../src/platform/platform.ts';
+import type { RealSite } from './real-site.ts';
+
+export interface RealActorsOptions {
+  /** How long people begin anything new. */
+  readonly durationMillis: number;
+  /** Stands between the people and the store. */
+  readonly storeClient: (etcd: StoreConnection) => StoreConnection;
+}
+
+/** Somebody's life ended by a bug. */
+export class ActorError extends Error {
+  override readonly name = 'ActorError';
+  readonly actor: string;
+
+  constructor(actor: string, cause: unknown) {
+    super(`${actor} failed`, { cause });
+    this.actor = actor;
+  }
+}
+
+/** The people of the dock's workloads as they are, with clients of real members: all by gRPC, each through relays of their own. */
+export class RealActors {
+  readonly #ground: RealSite;
+  readonly #hindsight: Hindsight;
+  readonly #options: RealActorsOptions;
+  readonly #connections = new Set<StoreConnection>();
+  #closed = false;
+
+  constructor(ground: RealSite, hindsight: Hindsight, options: RealActorsOptions) {
+    this.#ground = ground;
+    this.#hindsight = hindsight;
+    this.#options = options;
+  }
+
+  /** Everyone wakes up. Rejects when somebody's life ends by a bug, and never resolves. */
+  boot(chosen: Workloads): Promise<never> {
+    return new Promise((_resolve, reject) => {
+      for (const { name, actors } of workloads) {
+        const value = chosen[name as keyof Workloads];
+        if (value === undefined) continue;
+        for (const [i, actor] of actors(value).entries()) {
+          this.#live(actor, i).catch((error: unknown) => {
+            // What they do while all is closed nobody minds.
+            if (!this.#closed) reject(new ActorError(actor.name, error));
+          });
+        }
+      }
+    });
+  }
+
+  close(): void {
+    this.#closed = true;
+    for (const connection of this.#connections) connection.close?.();
+  }
+
+  async #live({ name, run }: Actor, index: number): Promise<void> {
+    const ground = this.#ground;
+    const addresses = await ground.addActor(name);
+    const platform: Platform = {
+      ...createOsPlatform({ hostname: name, logger: new ConsoleLogger({ level: 'error', write: () => {} }) }),
+      random: ground.random.stream(`app/${name}`),
+    };
+    let next = index;
+    const apiClient = ground.apiClient(index);
+    const stage: WorkloadStage = {
+      bus: this.#hindsight,
+      connect: async (_kind, credentials) => {
+        const at = next++ % addresses.length;
+        const { name: node, isUp } = ground.members[at]!;
+        if (!isUp || this.#closed) throw new NetworkError('ECONNREFUSED', `${node} does not run`);
+        const etcd = connectForWorkload(platform, addresses[at]!, credentials);
+        this.#connections.add(etcd);
+        return this.#options.storeClient(this.#noting(etcd, node));
+      },
+      grpcAddresses: addresses,
+      stopped: () => this.#closed || ground.now >= this.#options.durationMillis,
+      membership: undefined,
+      ...(apiClient !== undefined && { apiClient }),
+    };
+    await run(platform, stage);
+  }
+
+  /** As the client, and every revision that an answer tells of is known from then on. */
+  #noting(etcd: StoreConnection, node: string): StoreConnection {
+    const hindsight = this.#hindsight;
+    const noted = async <T extends { readonly header: { readonly revision: number } }>(
+      answer: Promise<T>,
+    ): Promise<T> => {
+      const told = await answer;
+      hindsight.know(told.header.revision);
+      return told;
+    };
+    const client = withCalls(etcd, {
+      range: (request) => noted(etcd.range(request)),
+      put: (request) => noted(etcd.put(request)),
+      deleteRange: (request) => noted(etcd.deleteRange(request)),
+      txn: (request) => noted(etcd.txn(request)),
+      compact: (revision) => {
+        hindsight.emit(compactionAsked(revision));
+        return noted(etcd.compact(revision));
+      },
+    });
+    return {
+      ...client,
+      node,
+      closed: etcd.closed,
+      close: () => {
+        this.#connections.delete(etcd);
+        etcd.close?.();
+      },
+    };
+  }
+}

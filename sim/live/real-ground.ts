@@ -1,0 +1,172 @@
+import { join } from 'node:path';
+
+import type { GroundHost } from '../actions/ground.ts';
+import { must } from '../../src/base/assert.ts';
+import { memberIdOf } from '../../src/etcd/cluster.ts';
+import type { Address } from '../../src/platform/network.ts';
+import type { Platform } from '../../src/platform/platform.ts';
+import { freePorts } from '../../src/host/ports.ts';
+import { Bystander } from './bystander.ts';
+import { MemberProcess } from './member-process.ts';
+import { recognizePeer } from './peer-greeting.ts';
+import type { RealMember, RealSite } from './real-site.ts';
+import { Relay, type Ways } from './relay.ts';
+import { RelayPath } from './relay-path.ts';
+import { StoreView } from './store-view.ts';
+import { TimedGround } from './timed-ground.ts';
+
+const token = 'drydock-sim';
+const loopback = '127.0.0.1';
+
+export interface RealGroundOptions {
+  readonly seed: number;
+  readonly members: number;
+  readonly command: readonly string[];
+  /** For every member, beyond who and where it is. */
+  readonly flags: readonly string[];
+  readonly folder: string;
+  readonly onLog: (line: string) => void;
+  readonly onEnded: (member: string, how: string) => void;
+}
+
+/**
+ * Members as processes of this machine, `server-1` and on, and relays on every way to them: between each two, and from each actor.
+ * All that is said between them passes here, so that it can be cut, slowed and broken in each direction.
+ */
+export class RealGround extends TimedGround<RelayPath> implements RealSite {
+  readonly members: readonly MemberProcess[];
+  readonly agents: readonly GroundHost[] = [];
+  readonly store: RealSite['store'];
+  readonly view: StoreView;
+  readonly #addresses: readonly Address[];
+  readonly #relays: Relay[];
+  readonly #actors: Bystander[] = [];
+
+  private constructor(
+    platform: Platform,
+    options: RealGroundOptions,
+    addresses: readonly Address[],
+    flagsOf: readonly (readonly string[])[],
+    relays: Relay[],
+  ) {
+    const { seed, command, folder, onLog, onEnded } = options;
+    super(seed);
+    this.#addresses = addresses;
+    this.#relays = relays;
+    this.members = addresses.map((clientAddress, i) => {
+      const name = nameOf(i);
+      return new MemberProcess(platform, {
+        name,
+        id: memberIdOf(token, name, [urlOf(relays[i]!.address)]),
+        command,
+        flags: [...flagsOf[i]!, ...options.flags],
+        clientAddress,
+        folder,
+        hits: this.hits,
+        onLog: (line) => onLog(`${(this.now / 1000).toFixed(3)} ${name} ${line}`),
+        onEnded: (how) => onEnded(name, how),
+      });
+    });
+    this.view = new StoreView(this.members);
+    this.store = {
+      hosts: this.members,
+      leader: () => this.view.leader(),
+      followers: () => this.view.followers(),
+    };
+  }
+
+  /** Opens the relays between members. Nothing runs yet. */
+  static async prepare(platform: Platform, options: RealGroundOptions): Promise<RealGround> {
+    const ports = await freePorts(options.members * 2);
+    const clients = ports.slice(0, options.members).map(addressAt);
+    const peers = ports.slice(options.members).map(addressAt);
+    let ground: RealGround | undefined;
+    const relays: Relay[] = [];
+    for (const [i, peer] of peers.entries()) {
+      relays.push(await Relay.open(peer, () => recognizePeer(must(ground).#waysTo(i))));
+    }
+    const initialCluster = relays.map(({ address }, i) => `${nameOf(i)}=${urlOf(address)}`).join(',');
+    const flagsOf = peers.map((peer, i) =>
+      Object.entries({
+        name: nameOf(i),
+        'data-dir': join(options.folder, nameOf(i)),
+        'listen-client-urls': urlOf(clients[i]!),
+        'advertise-client-urls': urlOf(clients[i]!),
+        'listen-peer-urls': urlOf(peer),
+        'initial-advertise-peer-urls': urlOf(relays[i]!.address),
+        'initial-cluster': initialCluster,
+        'initial-cluster-token': token,
+      }).flatMap(([flag, value]) => [`--${flag}`, value]),
+    );
+    ground = new RealGround(platform, options, clients, flagsOf, relays);
+    return ground;
+  }
+
+  start(): Promise<void> {
+    for (const member of this.members) member.start();
+    return Promise.resolve();
+  }
+
+  apiClient(): undefined {
+    return undefined;
+  }
+
+  get servers(): readonly GroundHost[] {
+    return this.members;
+  }
+
+  get hosts(): readonly GroundHost[] {
+    return [...this.members, ...this.#actors];
+  }
+
+  /** Where a member serves clients, without a relay. */
+  directAddress(member: RealMember): Address {
+    return this.#addresses[this.members.findIndex((one) => one === member)]!;
+  }
+
+  /** Somebody who takes part: the addresses at which they reach the members, in their order. */
+  async addActor(name: string): Promise<readonly Address[]> {
+    const actor = new Bystander(name);
+    this.#actors.push(actor);
+    const addresses: Address[] = [];
+    for (const [i, member] of this.members.entries()) {
+      const ways: Ways = { there: this.path(actor, member), back: this.path(member, actor) };
+      const relay = await Relay.open(this.#addresses[i]!, () => () => ways);
+      this.#relays.push(relay);
+      addresses.push(relay.address);
+    }
+    return addresses;
+  }
+
+  /** Kills all at once; resolves when they are gone. */
+  async close(): Promise<void> {
+    this.endTimers();
+    for (const relay of this.#relays) relay.close();
+    await Promise.all(this.members.map((member) => member.close()));
+  }
+
+  protected override makePath(from: GroundHost, to: GroundHost): RelayPath {
+    return new RelayPath(this.random.stream(`network/${from.name}->${to.name}`), this.hits);
+  }
+
+  /** By the dialler's id: its ways to the member, and back. */
+  #waysTo(index: number): ReadonlyMap<string, Ways> {
+    const target = this.members[index]!;
+    const others = this.members.filter((member) => member !== target);
+    return new Map(
+      others.map((from) => [from.id, { there: this.path(from, target), back: this.path(target, from) }]),
+    );
+  }
+}
+
+function nameOf(index: number): string {
+  return `server-${index + 1}`;
+}
+
+function addressAt(port: number): Address {
+  return { host: loopback, port };
+}
+
+function urlOf({ host, port }: Address): string {
+  return `http://${host}:${port}`;
+}

@@ -1,0 +1,109 @@
+import { readFileSync } from 'node:fs';
+
+import { must } from '../../../src/base/assert.ts';
+import type { ApiClient } from '../../../src/client/api-client.ts';
+import { createApiClient } from '../../../src/client/http-api-client.ts';
+import type { Address } from '../../../src/platform/network.ts';
+import { ConsoleLogger } from '../../../src/platform/os/console-logger.ts';
+import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
+import type { FailoverProfile } from '../../../src/cluster/failover.ts';
+import { readKubeconfig } from '../../../src/host/files/kubeconfig-file.ts';
+import type { HostProcess } from './host-process.ts';
+import type { Output, TestHost } from './test-host.ts';
+
+const serverData = '/var/lib/drydock/server';
+export const apiPort = 6443;
+const startMillisMax = 60_000;
+
+export interface HostedClusterOptions {
+  /** Program and first arguments: what takes drydock's commands. */
+  readonly drydock: readonly string[];
+  /** Will found it. */
+  readonly first: TestHost;
+  /** Default `fast`. */
+  readonly failover?: FailoverProfile;
+  /** For each start of a server. */
+  readonly serverFlags?: readonly string[];
+  /** Told what servers and agents print. */
+  readonly onOutput?: (host: TestHost, text: string) => void;
+}
+
+/** A program that was started, and when it does its work. */
+export interface Launched {
+  readonly process: HostProcess;
+  /** Rejects with what it printed when it ends before, or takes too long. */
+  readonly ready: Promise<void>;
+}
+
+/** `drydock server` and `drydock agent` on test hosts, started as people start them. */
+export class HostedCluster {
+  readonly #options: HostedClusterOptions;
+  readonly #processes = new Map<TestHost, HostProcess>();
+
+  constructor(options: HostedClusterOptions) {
+    this.#options = options;
+  }
+
+  /** Of what was started on a host last. */
+  processOf(host: TestHost): HostProcess {
+    return must(this.#processes.get(host), `nothing was started on ${host.name}`);
+  }
+
+  /** Starts the first server, or one more; ready when it serves. Again on a host where it was: starts it as after a reboot. */
+  launchServer(host: TestHost): Launched {
+    const { first, failover = 'fast', serverFlags = [] } = this.#options;
+    const isNew = !this.#processes.has(host);
+    const flags = host === first ? ['--failover', failover] : this.#joinFlags('--join', 'server');
+    const process = this.#start(host, ['server', ...(isNew ? flags : []), ...serverFlags]);
+    const ready = async (): Promise<void> => {
+      await process.says('ready to serve client requests', startMillisMax);
+      if (host === first && isNew) await process.says('The cluster runs', startMillisMax);
+    };
+    return { process, ready: ready() };
+  }
+
+  /** Ready when its kubelet runs. */
+  launchAgent(host: TestHost, isNew = !this.#processes.has(host), flags: readonly string[] = []): Launched {
+    const process = this.#start(host, [
+      'agent',
+      ...(isNew ? this.#joinFlags('--server', 'agent') : []),
+      ...flags,
+    ]);
+    return { process, ready: process.says('kubelet runs', startMillisMax) };
+  }
+
+  /** Runs a drydock command to its end. */
+  run(host: TestHost, ...args: readonly string[]): Promise<Output> {
+    const [program, ...first] = this.#options.drydock;
+    return host.run(must(program), [...first, ...args]);
+  }
+
+  token(joiner: 'server' | 'agent'): string {
+    return readFileSync(this.#options.first.pathOf(`${serverData}/${joiner}-token`), 'utf8').trim();
+  }
+
+  /** The administrator's, of the API servers that are found at these addresses. */
+  clientAt(servers: readonly Address[], requestTimeoutMillis = 1000): ApiClient {
+    const file = this.#options.first.pathOf(`${serverData}/kubeconfig`);
+    const { ca, client } = readKubeconfig('kubeconfig', file);
+    const logger = new ConsoleLogger({ level: 'warn' });
+    return createApiClient(createOsPlatform({ hostname: 'people', tls: { ca, ...client }, logger }), {
+      servers,
+      tls: 'mutual',
+      userAgent: 'test-hosts',
+      requestTimeoutMillis,
+    });
+  }
+
+  #start(host: TestHost, args: readonly string[]): HostProcess {
+    const { drydock, onOutput } = this.#options;
+    const [program, ...first] = drydock;
+    const started = host.start(must(program), [...first, ...args], (text) => onOutput?.(host, text));
+    this.#processes.set(host, started);
+    return started;
+  }
+
+  #joinFlags(flag: string, joiner: 'server' | 'agent'): readonly string[] {
+    return [flag, `https://${this.#options.first.address}:${apiPort}`, '--token', this.token(joiner)];
+  }
+}

@@ -1,0 +1,215 @@
+/**
+ * test-hosts/: machines to break. Three to six hosts in namespaces of this one, on a network of their own, for scenarios and tests of what
+ * only several machines can show. They run the same programs as real ones; only kernel and clock are shared.
+ *
+ *   1. Nothing here has a name in this machine's own network or mounts: it all belongs to processes that end with whoever started them.
+ *   2. Faults sit in the network between hosts, not in the hosts: established connections feel them, and so does everything pods send.
+ *   3. Power cuts are real to all but the disk: what was written is there again, synced or not.
+ */
+import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+
+import { must } from '../../../src/base/assert.ts';
+import { removeCgroups } from './cgroups.ts';
+import { TestHost } from './test-host.ts';
+
+/** Why no hosts can be made here, and what would help; undefined where they can. */
+export function missingForHosts(): string | undefined {
+  if (process.platform !== 'linux') return 'test hosts need Linux';
+  if (process.getuid?.() !== 0) return 'test hosts need root: run this as root';
+  for (const [program, source] of [
+    ['ip', 'iproute2'],
+    ['nft', 'nftables'],
+    ['unshare', 'util-linux'],
+  ] as const) {
+    try {
+      execFileSync('sh', ['-c', `command -v ${program}`], { stdio: 'ignore' });
+    } catch {
+      return `test hosts need ${program}: install the package ${source}`;
+    }
+  }
+  try {
+    execFileSync('unshare', ['--net', '--mount', '--pid', '--cgroup', '--fork', 'nft', 'list', 'ruleset'], {
+      stdio: 'pipe',
+    });
+  } catch (error) {
+    return `test hosts need namespaces and nftables, and this machine refuses them: ${(error as Error).message}`;
+  }
+  return undefined;
+}
+
+/** Says on standard error, for everyone to see, that `lost` is not tested and why. Whether hosts can be made. */
+export function hostsCanRun(lost: string): boolean {
+  const missing = missingForHosts();
+  if (missing !== undefined) console.warn(`\n*** SKIPPED: ${lost}: ${missing} ***\n`);
+  return missing === undefined;
+}
+
+const folderPrefix = 'drydock-hosts-';
+
+/** Of runs that were killed: their hosts ended with them, and left disks and empty control groups. */
+async function removeLeftovers(): Promise<void> {
+  for (const name of readdirSync(tmpdir())) {
+    const pid = name.startsWith(folderPrefix) ? Number.parseInt(name.slice(folderPrefix.length), 10) : 0;
+    if (!(pid > 0) || existsSync(`/proc/${pid}`)) continue;
+    await removeCgroups(name);
+    rmSync(join(tmpdir(), name), { recursive: true, force: true });
+  }
+}
+
+export interface TestHostsOptions {
+  /** Gives each host a disk of this size, in memory, that can be full. Default: folders of this machine's disk. */
+  readonly diskMegabytes?: number;
+}
+
+/** Hosts at 10.77.0.11, 10.77.0.12, …, all on one switch. */
+export class TestHosts implements AsyncDisposable {
+  readonly all: readonly TestHost[];
+  /** Holds the switch's network and the mounts of the disks. */
+  readonly #rack: ChildProcess;
+  readonly #folder: string;
+  readonly #group: string;
+  /** Of what goes from one host to another, how many of a hundred packets are lost; by `FROM TO`. */
+  readonly #lost = new Map<string, number>();
+  /** Faults are applied one after the other. */
+  #applied: Promise<void> = Promise.resolve();
+
+  private constructor(
+    names: readonly string[],
+    folder: string,
+    rack: ChildProcess,
+    { diskMegabytes }: TestHostsOptions,
+  ) {
+    this.#rack = rack;
+    this.#folder = folder;
+    this.#group = basename(folder);
+    this.all = names.map((name, i) => {
+      const disk = join(folder, name);
+      mkdirSync(disk);
+      return new TestHost({
+        name,
+        address: `10.77.0.${11 + i}`,
+        disk,
+        ...(diskMegabytes !== undefined && { diskMegabytes }),
+        group: `${this.#group}/${name}`,
+        rack: must(rack.pid),
+        plugIn: (pid) =>
+          this.#atRack(
+            'ip',
+            ['-batch', '-'],
+            `link add ${name} type veth peer name eth0 address 02:00:0a:4d:00:${11 + i} netns ${pid}\nlink set ${name} master br0 up\n`,
+          ),
+        unplug: () => this.#atRack('sh', ['-c', `ip link delete ${name} 2>&- || :`], ''),
+      });
+    });
+  }
+
+  /** Makes them and switches them on: h1, h2, … or by these names. */
+  static async create(hosts: number | readonly string[], options: TestHostsOptions = {}): Promise<TestHosts> {
+    await removeLeftovers();
+    const names = typeof hosts === 'number' ? Array.from({ length: hosts }, (_, i) => `h${i + 1}`) : hosts;
+    const folder = mkdtempSync(join(tmpdir(), `${folderPrefix}${process.pid}-`));
+    const rack = spawn(
+      'unshare',
+      ['--net', '--mount', '--propagation', 'private', 'bash', '-c', 'echo ready; read -r _'],
+      { stdio: ['pipe', 'pipe', 'inherit'] },
+    );
+    await once(must(rack.stdout), 'data');
+    const made = new TestHosts(names, folder, rack, options);
+    try {
+      await made.#atRack('ip', ['-batch', '-'], 'link add br0 type bridge\nlink set br0 up\n');
+      if (options.diskMegabytes !== undefined) {
+        for (const name of names) {
+          const size = `size=${options.diskMegabytes}m`;
+          await made.#atRack('mount', ['-t', 'tmpfs', '-o', size, name, join(folder, name)], '');
+        }
+      }
+      await Promise.all(made.all.map((host) => host.boot()));
+    } catch (error) {
+      await made.close();
+      throw error;
+    }
+    return made;
+  }
+
+  /** What `from` sends no longer reaches `to`; the other way is as it was. */
+  async cutOneWay(from: TestHost, to: TestHost): Promise<void> {
+    await this.lose([[from, to]], 100);
+  }
+
+  /** Nobody in `side` hears anything of the others, nor they of them. */
+  async partition(...side: readonly TestHost[]): Promise<void> {
+    await this.lose(this.waysOf(side), 100);
+  }
+
+  /** Of the packets on each way, FROM and TO, so many of a hundred are lost. 0: the way is whole. */
+  async lose(ways: readonly (readonly [TestHost, TestHost])[], percent: number): Promise<void> {
+    for (const [from, to] of ways) {
+      const way = `${from.name} ${to.name}`;
+      if (percent > 0) this.#lost.set(way, percent);
+      else this.#lost.delete(way);
+    }
+    await this.#applyFaults();
+  }
+
+  /** The network is whole again. */
+  async heal(): Promise<void> {
+    this.#lost.clear();
+    await this.#applyFaults();
+  }
+
+  /** All ways between a host in `side` and another one, in both directions. */
+  waysOf(side: readonly TestHost[]): readonly (readonly [TestHost, TestHost])[] {
+    const others = this.all.filter((host) => !side.includes(host));
+    return side.flatMap((one) => others.flatMap((other) => [[one, other] as const, [other, one] as const]));
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.all.map((host) => host.close()));
+    const ended = once(this.#rack, 'exit');
+    must(this.#rack.stdin).end();
+    await ended;
+    await removeCgroups(this.#group);
+    rmSync(this.#folder, { recursive: true, force: true });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  /** All at once: there is no moment with half of them. */
+  #applyFaults(): Promise<void> {
+    this.#applied = this.#applied.then(async () => {
+      const rules = [...this.#lost].map(([way, percent]) => {
+        const [from, to] = way.split(' ');
+        return `iifname "${from}" oifname "${to}" ${percent < 100 ? `numgen random mod 100 < ${percent} ` : ''}drop`;
+      });
+      const table = `table bridge faults
+delete table bridge faults
+table bridge faults {
+  chain forward {
+    type filter hook forward priority 0
+    ${rules.join('\n    ')}
+  }
+}
+`;
+      await this.#atRack('nft', ['-f', '-'], table);
+    });
+    return this.#applied;
+  }
+
+  async #atRack(command: string, args: readonly string[], input: string): Promise<void> {
+    const child = spawn('nsenter', ['-t', String(this.#rack.pid), '-n', '-m', command, ...args], {
+      stdio: ['pipe', 'ignore', 'pipe'],
+    });
+    let said = '';
+    must(child.stderr).on('data', (chunk: Buffer) => (said += chunk.toString()));
+    must(child.stdin).on('error', () => {});
+    must(child.stdin).end(input);
+    const [code] = (await once(child, 'close')) as [number | null];
+    if (code !== 0) throw new Error(`${command} at the switch: ${said}`);
+  }
+}

@@ -1,0 +1,87 @@
+import type { Ground, GroundHost, GroundPath } from '../actions/ground.ts';
+import { FaultHits } from '../fault-hits.ts';
+import { RandomStreams } from '../random-streams.ts';
+import { must } from '../../src/base/assert.ts';
+import type { Timer } from '../../src/platform/clock.ts';
+
+/** A ground in real time, whatever its ways are made of. */
+export abstract class TimedGround<P extends GroundPath> implements Ground {
+  readonly random: RandomStreams;
+  readonly hits = new FaultHits();
+  abstract readonly hosts: readonly GroundHost[];
+  readonly #paths = new Map<string, P>();
+  readonly #timers = new Set<NodeJS.Timeout>();
+  #startedAtMillis = performance.now();
+
+  constructor(seed: number) {
+    this.random = new RandomStreams(seed);
+  }
+
+  protected abstract makePath(from: GroundHost, to: GroundHost): P;
+
+  /** Milliseconds since `begin`. */
+  get now(): number {
+    return performance.now() - this.#startedAtMillis;
+  }
+
+  /** The run begins now. */
+  begin(): void {
+    this.#startedAtMillis = performance.now();
+  }
+
+  host(name: string): GroundHost {
+    return must(
+      this.hosts.find((host) => host.name === name),
+      () => `no host ${name}`,
+    );
+  }
+
+  path(from: GroundHost, to: GroundHost): P {
+    const name = `${from.name}->${to.name}`;
+    let path = this.#paths.get(name);
+    if (path === undefined) {
+      path = this.makePath(from, to);
+      this.#paths.set(name, path);
+    }
+    return path;
+  }
+
+  cut(a: GroundHost, b: GroundHost): void {
+    this.path(a, b).cut(this.now);
+    this.path(b, a).cut(this.now);
+  }
+
+  heal(a: GroundHost, b: GroundHost): void {
+    this.path(a, b).mend(this.now);
+    this.path(b, a).mend(this.now);
+  }
+
+  partition(group: readonly GroundHost[]): void {
+    for (const a of group) {
+      for (const b of this.hosts) if (!group.includes(b)) this.cut(a, b);
+    }
+  }
+
+  healAll(): void {
+    for (const path of this.#paths.values()) path.mend(this.now);
+  }
+
+  schedule(delayMillis: number, _kind: string, fire: () => void): Timer {
+    const timer = setTimeout(() => {
+      this.#timers.delete(timer);
+      fire();
+    }, delayMillis);
+    this.#timers.add(timer);
+    return {
+      cancel: () => {
+        this.#timers.delete(timer);
+        clearTimeout(timer);
+      },
+    };
+  }
+
+  /** Nothing that was scheduled happens any more. */
+  protected endTimers(): void {
+    for (const timer of this.#timers) clearTimeout(timer);
+  }
+}

@@ -1,0 +1,207 @@
+import { Worker } from 'node:worker_threads';
+
+import { SingleBar } from 'cli-progress';
+
+import { faultKinds } from '../fault-hits.ts';
+import { probes } from '../probes/registry.ts';
+import type { Counts } from '../simulation.ts';
+import { crashPoints, rareBranches } from '../../src/platform/fault-points.ts';
+import { scriptPath } from '../../src/host/program.ts';
+import type { SimWork } from './sim-worker.ts';
+import type { TimedReport } from './scenario-run.ts';
+import { countOf, seedsIn, type Seeds } from './seeds.ts';
+import type { ScenarioSource } from './source.ts';
+
+export interface SweepOptions {
+  readonly source: ScenarioSource;
+  readonly seeds: Seeds;
+  /** Threads, one seed at a time on each. */
+  readonly jobs: number;
+  /** Each seed is played twice, and must give the same. */
+  readonly twice: boolean;
+  /** No seed is begun after so long. */
+  readonly millisMax: number | undefined;
+}
+
+/** How many runs came to something, and how often in all. */
+export type Tallied = Readonly<Record<string, { readonly runs: number; readonly times: number }>>;
+
+/** What many runs found, in the order of seeds, whatever the order in which they ended. */
+export interface SweepReport {
+  readonly seeds: number;
+  readonly passed: number;
+  /** The first of them in full; `passed` and `seeds` count all. */
+  readonly failed: readonly TimedReport[];
+  readonly simulatedMillis: number;
+  readonly cpuMillis: number;
+  readonly realMillis: number;
+  readonly events: number;
+  /** How many runs did a kind of step, and how many steps in all. */
+  readonly steps: Tallied;
+  /** As `steps`, and those that no run came to are there with 0: what faults really did. */
+  readonly faults: Tallied;
+  readonly points: Tallied;
+  readonly branches: Tallied;
+  readonly probes: Tallied;
+}
+
+/** Failures kept in full. */
+const failedKeptMax = 100;
+/** Simulated messages die young: with V8's own 48 MB too many are carried on, which costs a tenth of the time. */
+const youngGenerationMegabytes = 192;
+/** How often a sweep without a terminal says how far it is. */
+const sayEveryMillis = 10_000;
+
+/** Runs a scenario, or the swarm's, with many seeds. */
+export async function sweep(options: SweepOptions): Promise<SweepReport> {
+  const startedAt = performance.now();
+  const cpuBefore = process.cpuUsage();
+  const totals = new Totals();
+  const total = countOf(options.seeds);
+  const progress = new Progress(total, options.millisMax);
+  const remaining = seedsIn(options.seeds);
+  const overdue = (): boolean => performance.now() - startedAt >= (options.millisMax ?? Infinity);
+  const work = async (): Promise<void> => {
+    const workerData: SimWork = { source: options.source, twice: options.twice };
+    const resourceLimits = { maxYoungGenerationSizeMb: youngGenerationMegabytes };
+    const worker = new Worker(scriptPath('sim-worker'), { workerData, resourceLimits });
+    try {
+      while (!overdue()) {
+        const { value: seed, done } = remaining.next();
+        if (done === true) return;
+        const report = await runOn(worker, seed);
+        totals.add(report);
+        if (report.verdict === 'failed') progress.failed(report);
+        progress.show(totals);
+      }
+    } finally {
+      await worker.terminate();
+    }
+  };
+  try {
+    await Promise.all(Array.from({ length: Math.min(options.jobs, total) }, work));
+  } finally {
+    progress.stop();
+  }
+  const { user, system } = process.cpuUsage(cpuBefore);
+  return totals.report((user + system) / 1000, performance.now() - startedAt);
+}
+
+class Totals {
+  seeds = 0;
+  failed: TimedReport[] = [];
+  failures = 0;
+  simulatedMillis = 0;
+  #events = 0;
+  readonly #steps: Tally = new Map();
+  readonly #faults: Tally = tallyOf(faultKinds);
+  readonly #points: Tally = tallyOf(crashPoints);
+  readonly #branches: Tally = tallyOf(Object.keys(rareBranches));
+  readonly #probes: Tally = tallyOf(probes.map(({ name }) => name));
+
+  add(report: TimedReport): void {
+    this.seeds++;
+    this.simulatedMillis += report.simulatedMillis;
+    this.#events += report.events;
+    count(this.#steps, report.steps);
+    count(this.#faults, report.faults);
+    count(this.#points, report.points);
+    count(this.#branches, report.branches);
+    count(this.#probes, report.probes);
+    if (report.verdict === 'passed') return;
+    this.failures++;
+    this.failed.push(report);
+    this.failed = this.failed.toSorted((a, b) => a.seed - b.seed).slice(0, failedKeptMax);
+  }
+
+  report(cpuMillis: number, realMillis: number): SweepReport {
+    return {
+      seeds: this.seeds,
+      passed: this.seeds - this.failures,
+      failed: this.failed,
+      simulatedMillis: this.simulatedMillis,
+      cpuMillis,
+      realMillis,
+      events: this.#events,
+      steps: Object.fromEntries(this.#steps),
+      faults: Object.fromEntries(this.#faults),
+      points: Object.fromEntries(this.#points),
+      branches: Object.fromEntries(this.#branches),
+      probes: Object.fromEntries(this.#probes),
+    };
+  }
+}
+
+type Tally = Map<string, { runs: number; times: number }>;
+
+function tallyOf(names: readonly string[]): Tally {
+  return new Map(names.map((name) => [name, { runs: 0, times: 0 }]));
+}
+
+function count(totals: Tally, counts: Counts): void {
+  for (const [name, times] of Object.entries(counts)) {
+    const total = totals.get(name) ?? { runs: 0, times: 0 };
+    total.runs++;
+    total.times += times;
+    totals.set(name, total);
+  }
+}
+
+/** A bar on a terminal, a line now and then elsewhere. */
+class Progress {
+  readonly #bar: SingleBar | undefined;
+  readonly #total: number;
+  readonly #millisMax: number | undefined;
+  readonly #startedAt = performance.now();
+  #saidAt = performance.now();
+
+  constructor(total: number, millisMax: number | undefined) {
+    this.#total = total;
+    this.#millisMax = millisMax;
+    if (!process.stderr.isTTY) return;
+    const format = Number.isFinite(total)
+      ? '{bar} {value}/{total} seeds, {failed} failed, {rate} seeds/s, {eta} s left'
+      : '{value} seeds, {failed} failed, {rate} seeds/s, {left} left';
+    this.#bar = new SingleBar({ format, hideCursor: true });
+    this.#bar.start(Number.isFinite(total) ? total : 1, 0, { failed: 0, rate: 0, left: '' });
+  }
+
+  show({ seeds, failures }: Totals): void {
+    const elapsed = performance.now() - this.#startedAt;
+    const rate = (seeds / (elapsed / 1000)).toFixed(1);
+    const left =
+      this.#millisMax === undefined ? '' : `${Math.max(0, (this.#millisMax - elapsed) / 1000).toFixed(0)} s`;
+    if (this.#bar !== undefined) {
+      this.#bar.update(seeds, { failed: failures, rate, left });
+      return;
+    }
+    const now = performance.now();
+    if (seeds !== this.#total && now - this.#saidAt < sayEveryMillis) return;
+    this.#saidAt = now;
+    const of = Number.isFinite(this.#total) ? `/${this.#total}` : '';
+    process.stderr.write(
+      `${seeds}${of} seeds, ${failures} failed, ${rate} seeds/s${left && `, ${left} left`}\n`,
+    );
+  }
+
+  /** At once: a sweep may have hours to go. */
+  failed({ seed, violations }: TimedReport): void {
+    const line = `seed ${seed} breaks ${violations.map(({ checker }) => checker).join(', ')}\n`;
+    process.stderr.write(this.#bar === undefined ? line : `\r\x1b[K${line}`);
+  }
+
+  stop(): void {
+    this.#bar?.stop();
+  }
+}
+
+function runOn(worker: Worker, seed: number): Promise<TimedReport> {
+  return new Promise((resolve, reject) => {
+    worker.once('message', (report: TimedReport) => {
+      worker.off('error', reject);
+      resolve(report);
+    });
+    worker.once('error', reject);
+    worker.postMessage(seed);
+  });
+}

@@ -1,0 +1,89 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+
+import type { Command } from 'commander';
+
+import { mapOf, textOf } from '../../api/json.ts';
+import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import { createApiClient } from '../../client/http-api-client.ts';
+import { readAll } from '../../client/server-pool.ts';
+import type { HttpResponse } from '../../platform/http.ts';
+import type { Address } from '../../platform/network.ts';
+import { createOsPlatform } from '../../platform/os/os-platform.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { rejectNodeServers } from '../../host/pki/certificates.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { readKubeconfig } from '../../host/files/kubeconfig-file.ts';
+import { apiUrl } from '../../host/files/kubeconfig.ts';
+import { parseServerUrl } from '../../cluster/join/cluster-introduction.ts';
+import { defaultDataDirectory, machineName } from '../../host/machine-address.ts';
+import { kubeconfigFile } from '../../host/server/server-files.ts';
+
+/** Somebody who may do everything, and the server that he asks. */
+export interface Administrator {
+  readonly platform: Platform;
+  readonly client: ApiClient;
+  readonly server: Address;
+  /** The cluster's authority, as PEM. */
+  readonly ca: string;
+}
+
+export interface AdministratorOptions {
+  readonly kubeconfig?: string;
+}
+
+/** The flag by which commands for a cluster's administrator find it. */
+export function addAdministratorOption(command: Command): Command {
+  return command.option(
+    '--kubeconfig <file>',
+    "which cluster, and as whom (default: $KUBECONFIG, else that of this host's server)",
+  );
+}
+
+/** @throws CliError when there is no kubeconfig, or none that can be read */
+export function administrator(options: AdministratorOptions): Administrator {
+  const own = join(defaultDataDirectory('server'), kubeconfigFile);
+  const path = options.kubeconfig ?? (process.env['KUBECONFIG'] || own);
+  if (!existsSync(path)) {
+    throw new CliError(
+      `there is no ${path}: run this on a host with a \`drydock server\` as the user who started it, or name a --kubeconfig`,
+    );
+  }
+  const { server, ca, client: tls, token } = readKubeconfig('kubeconfig', path);
+  const address = parseServerUrl('--kubeconfig', server);
+  const platform = createOsPlatform({
+    hostname: machineName(),
+    tls: { ca, ...tls, policy: rejectNodeServers },
+  });
+  const client = createApiClient(platform, {
+    servers: [address],
+    tls: 'mutual',
+    userAgent: 'drydock',
+    ...(token !== '' && { token: () => token }),
+  });
+  return { platform, client, server: address, ca };
+}
+
+/** Asks one of drydock's own paths, and gives the answer as JSON says it. @throws CliError with the server's sentence, or NetworkError */
+export async function askServer(
+  who: Administrator,
+  method: 'GET' | 'DELETE',
+  path: string,
+): Promise<unknown> {
+  return JSON.parse(decodeUtf8(await readAll(await openAnswer(who, method, path))));
+}
+
+/** The same for an answer of any length, whose body must be read. */
+export async function openAnswer(
+  { platform, server }: Administrator,
+  method: 'GET' | 'DELETE',
+  path: string,
+): Promise<HttpResponse> {
+  const request = { method, path, headers: {}, body: emptyBytes };
+  const response = await platform.network.http.request(server, request, { tls: 'mutual' });
+  if (response.status === 200) return response;
+  const text = decodeUtf8(await readAll(response));
+  const message = text.startsWith('{') ? textOf(mapOf(JSON.parse(text))['message']) : text.trim();
+  throw new CliError(`${apiUrl(server)} refuses: ${message}`);
+}

@@ -1,0 +1,208 @@
+import { hostname, networkInterfaces } from 'node:os';
+import { join } from 'node:path';
+
+import { Option, type Command } from 'commander';
+
+import { AddressRange } from '../../apiserver/services/address-range.ts';
+import { ApiServer, defaultVersion } from '../../apiserver/api-server.ts';
+import { NetworkError } from '../../platform/errors.ts';
+import { checkCertificateRequest } from '../../platform/os/os-certificate-request.ts';
+import {
+  collectAloneOnFewCores,
+  limitHeapGrowth,
+  limitInlining,
+  optimizeSooner,
+} from '../../platform/os/engine-limits.ts';
+import { gzipIfLong } from '../../platform/os/gzip.ts';
+import { createOsPlatform } from '../../platform/os/os-platform.ts';
+import type { PortRange } from '../../apiserver/services/port-range.ts';
+import type { StorageMediaType } from '../../apiserver/storage/stored-value.ts';
+import { processFacts } from '../../platform/os/process-facts.ts';
+import { flagGroups, type FlagName } from '../flags/apiserver/flag-table.ts';
+import { readAdmission } from '../flags/apiserver/admission.ts';
+import { administratorFile } from '../../host/pki/apiserver-administrator.ts';
+import { readOthersTokens } from '../flags/apiserver/authentication.ts';
+import { readAuthorization } from '../flags/apiserver/authorization.ts';
+import { readAudit } from '../flags/apiserver/audit.ts';
+import { readServedApis } from '../flags/apiserver/served-apis.ts';
+import { readServiceAccounts, readTokenTable } from '../flags/apiserver/tokens.ts';
+import { openStore } from '../flags/apiserver/store.ts';
+import {
+  readKubeletTls,
+  readProxyClient,
+  readRequestHeader,
+  readServingTls,
+} from '../flags/apiserver/tls.ts';
+import { readTuning } from '../flags/apiserver/tuning.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { aborted, runUntilSignal } from '../../host/component.ts';
+import { consoleFiles } from '../../host/console-files.ts';
+import { withCors } from '../flags/cors.ts';
+import { http2StreamsMax, withHttp2 } from '../../host/http2.ts';
+import { durationMillis, FlagSet, listValue, usage, type FlagValues } from '../flags/flag-set.ts';
+import { addComponentFlags, componentLogger } from '../flags/kube-command.ts';
+import { integerOption } from '../flags/options.ts';
+
+export type ApiServerFlags = FlagValues<FlagName>;
+
+const flagSet = new FlagSet<FlagName>(flagGroups);
+
+/** `drydock apiserver`: one API server before a store, with kube-apiserver's own flags. */
+export function addApiServerCommand(program: Command): void {
+  const command = program
+    .command('apiserver')
+    .description("run one API server before an etcd; takes kube-apiserver's own flags")
+    .addOption(new Option('--version [version]', 'tell the version; with vX.Y.Z: say that it is this one'))
+    .addHelpText(
+      'after',
+      `
+Started by the name of kube-apiserver it is the same: tools that look for such a program (envtest's KUBEBUILDER_ASSETS) can have a link.
+
+Examples:
+  A server with a store of its own, for clients on this machine:
+    drydock apiserver --cert-dir /tmp/lab --data-dir /tmp/lab/store
+    kubectl --kubeconfig /tmp/lab/admin.kubeconfig get namespaces
+  Before an etcd:
+    drydock apiserver --etcd-servers http://127.0.0.1:2379 --client-ca-file ca.crt --tls-cert-file server.crt --tls-private-key-file server.key`,
+    )
+    .action(async () => {
+      const version = command.getOptionValue('version') as string | boolean | undefined;
+      if (version === true || version === 'true') {
+        process.stdout.write(`Kubernetes ${defaultVersion}\n`);
+        return;
+      }
+      await runUntilSignal((...shutdown) => runApiServer(command, version ?? defaultVersion, ...shutdown));
+      // A store that was being dialled would hold the process until its time is up.
+      process.exit(0);
+    });
+  addComponentFlags(command, flagSet);
+}
+
+/** One block of addresses, or one of each family. */
+function readServiceRanges(flags: ApiServerFlags): readonly string[] {
+  const cidrs = listValue(flags['service-cluster-ip-range']);
+  const families = cidrs.map((cidr) => AddressRange.of(cidr)?.family);
+  for (const [i, family] of families.entries()) {
+    if (family === undefined)
+      throw usage(`--service-cluster-ip-range: ${cidrs[i]} is no range with room for services`);
+  }
+  if (cidrs.length === 1 || (cidrs.length === 2 && families[0] !== families[1])) return cidrs;
+  throw usage('--service-cluster-ip-range: give one range, or two of different families: IPv4,IPv6');
+}
+
+/** As Go does. With half of it a small heap was collected every 1,400 writes, at a tenth of their cost. */
+const heapGrowthPercent = 100;
+const inlinedBytesMax = 150;
+
+async function runApiServer(
+  command: Command,
+  version: string | false,
+  signal: AbortSignal,
+  extendShutdown: (millis: number) => void,
+): Promise<void> {
+  limitHeapGrowth(heapGrowthPercent);
+  limitInlining(inlinedBytesMax);
+  collectAloneOnFewCores();
+  const warnings: string[] = [];
+  const flags = flagSet.values(flagSet.givenTo(command), (warning) => warnings.push(warning));
+  const logger = componentLogger(flags);
+  for (const warning of warnings) logger.warn(warning);
+  const port = integerOption('--secure-port', String(flags['secure-port']), 1, 65_535);
+  const bindAddress = String(flags['bind-address']);
+  const advertiseAddress = String(flags['advertise-address'] ?? reachable(bindAddress));
+  const advertise = { host: advertiseAddress, port };
+  const tls = await readServingTls(flags, [bindAddress, advertiseAddress], advertise);
+  const serviceCidrs = readServiceRanges(flags);
+
+  if (flags['client-ca-file'] === undefined) {
+    logger.info('no --client-ca-file: the administrator has a kubeconfig', {
+      path: join(String(flags['cert-dir']), administratorFile),
+    });
+  }
+  const authorization = readAuthorization(flags);
+  const modes = authorization.authorizationMode;
+  const os = createOsPlatform({ hostname: hostname(), logger, tls: readKubeletTls(flags) });
+  const platform = withCors(
+    flags['disable-http2-serving'] === true ? os : withHttp2(os, streamsMaxOf(flags)),
+    listValue(flags['cors-allowed-origins']),
+  );
+  const delayMillis = durationMillis('shutdown-delay-duration', String(flags['shutdown-delay-duration']));
+  extendShutdown(delayMillis);
+  const proxyClient = readProxyClient(flags);
+  const serviceAccounts = await readServiceAccounts(flags);
+  const { anonymousAuth, ...othersTokens } = readOthersTokens(flags, serviceAccounts.issuers);
+  const store = await openStore(platform, flags);
+  const server = new ApiServer(platform, {
+    etcd: store.client,
+    listen: { host: bindAddress, port },
+    advertise,
+    tls,
+    serviceCidrs,
+    nodePorts: nodePortsOf(String(flags['service-node-port-range'])),
+    admission: readAdmission(flags),
+    ...readTuning(flags),
+    version: version === false ? defaultVersion : version,
+    serviceAccounts,
+    checkCertificateRequest,
+    processFacts,
+    storageMediaType: flags['storage-media-type'] as StorageMediaType,
+    ...authorization,
+    // As the real server: nobody's word would be everybody's.
+    anonymousAuth: !modes.includes('AlwaysAllow') && anonymousAuth,
+    ...othersTokens,
+    maxRequestsInflight: inflightOf(flags),
+    allowPrivileged: flags['allow-privileged'] === true,
+    ...readServedApis(flags),
+    ...readAudit(flags),
+    ...readRequestHeader(flags),
+    ...readTokenTable(flags),
+    enableBootstrapTokenAuth: flags['enable-bootstrap-token-auth'] === true,
+    files: consoleFiles(),
+    compress: gzipIfLong,
+    onBootstrapped: optimizeSooner,
+    ...(proxyClient !== undefined && { proxyClient }),
+  });
+  let failure: string | undefined;
+  try {
+    await server.start();
+    failure = await Promise.race([aborted(signal).then(() => undefined), store.failed]);
+    if (failure === undefined && delayMillis > 0) {
+      server.retire();
+      failure = await Promise.race([platform.clock.sleep(delayMillis).then(() => undefined), store.failed]);
+    }
+  } catch (error) {
+    throw error instanceof NetworkError ? new CliError(error.message, { cause: error }) : error;
+  } finally {
+    await server.stop();
+    await store.stop();
+  }
+  if (failure !== undefined) throw new CliError(`the API server stopped: ${failure}`);
+}
+
+/** `30000-32767`, or `30000+2767`. */
+function nodePortsOf(text: string): PortRange {
+  const [, from = '', sign = '', to = ''] = /^(\d+)([-+])(\d+)$/.exec(text) ?? [];
+  const last = sign === '+' ? Number(from) + Number(to) : Number(to);
+  if (from === '' || Number(from) < 1 || last > 65_535 || last < Number(from))
+    throw usage(`--service-node-port-range: ${text} is no range of ports like 30000-32767`);
+  return { from: Number(from), to: last };
+}
+
+function inflightOf(flags: ApiServerFlags): number {
+  const parts = (['max-requests-inflight', 'max-mutating-requests-inflight'] as const).map((flag) =>
+    integerOption(`--${flag}`, String(flags[flag]), 0, 1_000_000),
+  );
+  return parts.reduce((sum, part) => sum + part, 0);
+}
+
+function streamsMaxOf({ 'http2-max-streams-per-connection': streams }: ApiServerFlags): number {
+  if (streams === undefined) return http2StreamsMax;
+  return integerOption('--http2-max-streams-per-connection', String(streams), 1, 2 ** 31);
+}
+
+/** Where others reach who listens on all addresses: at the first that is not this machine's alone. */
+function reachable(bindAddress: string): string {
+  if (bindAddress !== '0.0.0.0' && bindAddress !== '::' && bindAddress !== '') return bindAddress;
+  const addresses = Object.values(networkInterfaces()).flatMap((found) => found ?? []);
+  return addresses.find(({ internal, family }) => !internal && family === 'IPv4')?.address ?? '127.0.0.1';
+}

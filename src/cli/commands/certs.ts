@@ -1,0 +1,120 @@
+import { X509Certificate } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import type { Command } from 'commander';
+
+import { createApiClient } from '../../client/http-api-client.ts';
+import { loadAuthority } from '../../platform/os/pki.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { createComponentPlatform } from '../../host/component.ts';
+import { textTable } from '../output/tables.ts';
+import { defaultDataDirectory } from '../../host/machine-address.ts';
+import { nodeCertificates, obtainCertificate } from '../../cluster/node-certificates.ts';
+import { readAgentConfig } from '../../host/agent/open-agent.ts';
+import { readServerConfig } from '../../host/server/open-server.ts';
+import { issueServerCertificates } from '../../host/server/server-files.ts';
+
+const dayMillis = 24 * 60 * 60 * 1000;
+/** They are renewed long before: one that is so near its end will not be. */
+const worryingDays = 14;
+
+interface CertsOptions {
+  readonly serverDir?: string;
+  readonly agentDir?: string;
+}
+
+/** `drydock certs`: those of this host. */
+export function addCertsCommand(program: Command): void {
+  const certs = program.command('certs').description('show and renew the certificates of this host');
+  const withFolders = (command: Command): Command =>
+    command
+      .option('--server-dir <dir>', "the server's data, if not where it is by default")
+      .option('--agent-dir <dir>', "the agent's");
+
+  withFolders(
+    certs
+      .command('check')
+      .description(`list them; exit 1 when one ends within ${worryingDays} days`)
+      .option('--json', 'print JSON'),
+  ).action((options: CertsOptions & { readonly json?: boolean }) => {
+    const found = foldersOf(options).flatMap((folder) => certificatesBelow(join(folder, 'pki')));
+    if (found.length === 0)
+      throw new CliError('this host has no certificates: it runs neither a server nor an agent');
+    process.stdout.write(
+      options.json === true
+        ? `${JSON.stringify(found, null, 2)}\n`
+        : `${textTable(
+            ['CERTIFICATE', 'OF', 'ENDS', 'DAYS'],
+            found.map(({ file, of, ends, days }) => [file, of, ends, days]),
+          )}\n`,
+    );
+    const old = found.find(({ days }) => days < worryingDays);
+    if (old !== undefined) {
+      throw new CliError(`${old.file} ends in ${old.days} days: \`drydock certs rotate\` renews it`);
+    }
+  });
+
+  withFolders(
+    certs
+      .command('rotate')
+      .description('renew them now; what runs shows the new ones within seconds, and needs no restart'),
+  ).action(async (options: CertsOptions) => {
+    const [serverFolder, agentFolder] = foldersOf(options) as [string, string];
+    const server = readServerConfig(serverFolder);
+    const agent = readAgentConfig(agentFolder);
+    if (server === undefined && agent === undefined) {
+      throw new CliError('this host has no certificates: it runs neither a server nor an agent');
+    }
+    if (server !== undefined) {
+      await issueServerCertificates(await loadAuthority(server.pkiDirectory), serverFolder, server);
+      process.stdout.write(`${serverFolder}: renewed, and the administrator's in its kubeconfig too\n`);
+    }
+    if (agent !== undefined) {
+      const { nodeName, pkiDirectory, kubeletListen, apiServers } = agent;
+      const platform = await createComponentPlatform(nodeName, pkiDirectory);
+      const client = createApiClient(platform, {
+        servers: apiServers,
+        tls: 'mutual',
+        userAgent: 'drydock-certs',
+      });
+      for (const kind of nodeCertificates) {
+        await obtainCertificate(client, kind, {
+          nodeName,
+          hosts: [nodeName, kubeletListen.host],
+          pkiDirectory,
+        });
+      }
+      process.stdout.write(`${agentFolder}: renewed\n`);
+    }
+  });
+}
+
+function foldersOf({ serverDir, agentDir }: CertsOptions): readonly string[] {
+  return [serverDir ?? defaultDataDirectory('server'), agentDir ?? defaultDataDirectory('agent')];
+}
+
+interface FoundCertificate {
+  readonly file: string;
+  readonly of: string;
+  /** RFC 3339. */
+  readonly ends: string;
+  readonly days: number;
+}
+
+function certificatesBelow(folder: string): readonly FoundCertificate[] {
+  if (!existsSync(folder)) return [];
+  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.crt'))
+    .map((name) => {
+      const file = join(folder, name);
+      const { subject, validTo } = new X509Certificate(readFileSync(file));
+      const endsMillis = Date.parse(validTo);
+      return {
+        file,
+        of: /CN=(.*)/.exec(subject)?.[1] ?? subject,
+        ends: new Date(endsMillis).toISOString(),
+        days: Math.floor((endsMillis - Date.now()) / dayMillis),
+      };
+    });
+}

@@ -1,0 +1,145 @@
+import { hostname } from 'node:os';
+
+import type { Command } from 'commander';
+
+import { legacyCidrProblems } from '../../api/ip.ts';
+import { Metrics } from '../../base/metrics.ts';
+import { addProcessMetrics } from '../../base/process-metrics.ts';
+import { ControllerManager } from '../../controllers/controller-manager.ts';
+import type { ClusterFacts, Controller } from '../../controllers/controller.ts';
+import { controllers, ownControllers } from '../../controllers/registry.ts';
+import { defaultControllerTiming } from '../../controllers/timing.ts';
+import { addContainmentMetrics } from '../../platform/containment.ts';
+import type { SignCertificate } from '../../platform/credentials.ts';
+import { certificateSignerOf } from '../../platform/os/os-certificate-signer.ts';
+import { authorityOf } from '../../platform/os/pki.ts';
+import { processFacts } from '../../platform/os/process-facts.ts';
+import { connect } from '../flags/api-connection.ts';
+import { serveComponentPages } from '../flags/component-serving.ts';
+import { flagGroups, type FlagName } from '../flags/controller-manager-flag-table.ts';
+import {
+  durationMillis,
+  FlagSet,
+  listValue,
+  usage,
+  type FlagValues,
+  type GivenFlags,
+} from '../flags/flag-set.ts';
+import { actAsComponent, componentLogger, electionTiming } from '../flags/kube-command.ts';
+import { checkTlsParts, fileOf } from '../../host/pki/tls-files.ts';
+import { keyRingOf } from '../../host/pki/token-key.ts';
+
+type Flags = FlagValues<FlagName>;
+
+const flagSet = new FlagSet<FlagName>(flagGroups);
+
+/** `drydock controller-manager`: the controllers before any API server, in kube-controller-manager's place or beside it. */
+export function addControllerManagerCommand(program: Command): void {
+  const command = program
+    .command('controller-manager')
+    .description("run the controllers before an API server; takes kube-controller-manager's usual flags")
+    .addHelpText(
+      'after',
+      `
+Examples:
+  Before an API server that has none (drydock apiserver --cert-dir /tmp/lab …):
+    drydock controller-manager --kubeconfig /tmp/lab/admin.kubeconfig
+  Only Jobs, beside a manager that was told --controllers='*,-job':
+    drydock controller-manager --kubeconfig admin.conf --controllers job --leader-elect-resource-name jobs --secure-port 0`,
+    );
+  actAsComponent(command, flagSet, runControllerManager);
+}
+
+async function runControllerManager(given: GivenFlags<FlagName>, signal: AbortSignal): Promise<void> {
+  const warnings: string[] = [];
+  const flags = flagSet.values(given, (warning) => warnings.push(warning));
+  const logger = componentLogger(flags);
+  for (const warning of warnings) logger.warn(warning);
+  const millisOf = (flag: FlagName): number => durationMillis(flag, String(flags[flag]));
+  const leaderElection = electionTiming(millisOf);
+  const chosen = chosenControllers(listValue(flags.controllers));
+  const connection = connect({
+    flag: 'kubeconfig',
+    kubeconfig: String(flags.kubeconfig ?? ''),
+    master: String(flags.master ?? ''),
+    userAgent: 'drydock-controller-manager',
+    logger,
+  });
+  const lease = {
+    namespace: String(flags['leader-elect-resource-namespace']),
+    name: String(flags['leader-elect-resource-name']),
+  };
+  const manager = new ControllerManager(connection.platform, {
+    ...(await readClusterFacts(flags, connection.ca)),
+    client: connection.client,
+    identity: hostname(),
+    controllers: chosen,
+    usesServiceAccounts: flags['use-service-account-credentials'] === true,
+    leaderElection,
+    lease: flags['leader-elect'] === true ? lease : 'none',
+    timing: {
+      ...defaultControllerTiming,
+      nodeMonitorPeriodMillis: millisOf('node-monitor-period'),
+      nodeMonitorGraceMillis: millisOf('node-monitor-grace-period'),
+      nodeStartupGraceMillis: millisOf('node-startup-grace-period'),
+    },
+  });
+  const metrics = new Metrics();
+  addProcessMetrics(metrics, processFacts);
+  addContainmentMetrics(metrics, connection.platform.containment);
+  const pages = { '/metrics': () => metrics.text() };
+  const listener = await serveComponentPages('kube-controller-manager', connection, flags, pages);
+  logger.info('controlling', { controllers: chosen.length });
+  try {
+    await manager.run(signal);
+  } finally {
+    await listener?.close();
+  }
+}
+
+/** What `--controllers` says. `tokencleaner` is `token-cleaner-controller`, as it was called once. @throws CliError */
+export function chosenControllers(words: readonly string[]): readonly Controller[] {
+  const plain = (name: string): string => name.replace(/-controller$/, '').replaceAll('-', '');
+  const chosen = new Set(
+    words.includes('*') ? controllers.filter((each) => !ownControllers.includes(each)) : [],
+  );
+  for (const word of words.filter((each) => each !== '*')) {
+    const controller = controllers.find(({ name }) => plain(name) === plain(word));
+    if (controller === undefined) {
+      throw usage(
+        `--controllers: there is no ${word}; there are ${controllers.map(({ name }) => name).join(', ')}`,
+      );
+    }
+    if (word.startsWith('-')) chosen.delete(controller);
+    else chosen.add(controller);
+  }
+  return [...chosen];
+}
+
+/** `trusted`: whom this process itself believes about the API server. */
+async function readClusterFacts(flags: Flags, trusted: string): Promise<ClusterFacts> {
+  const tokenFlag = 'service-account-private-key-file';
+  const tokenKey = fileOf(flags, tokenFlag);
+  return {
+    rootCa: fileOf(flags, 'root-ca-file') ?? trusted,
+    tokenKeys: tokenKey === undefined ? undefined : await keyRingOf(String(flags[tokenFlag]), tokenKey),
+    signCertificate: await readSigner(flags),
+    clusterCidrs: flags['allocate-node-cidrs'] === true ? readClusterCidrs(flags) : undefined,
+  };
+}
+
+async function readSigner(flags: Flags): Promise<SignCertificate | undefined> {
+  const [cert, key] = [fileOf(flags, 'cluster-signing-cert-file'), fileOf(flags, 'cluster-signing-key-file')];
+  if (cert === undefined && key === undefined) return undefined;
+  if (cert === undefined || key === undefined)
+    throw usage('--cluster-signing-cert-file and --cluster-signing-key-file go together');
+  checkTlsParts([['cluster-signing-key-file', { cert, key }]]);
+  return certificateSignerOf(await authorityOf(cert, key));
+}
+
+function readClusterCidrs(flags: Flags): readonly string[] {
+  const cidrs = listValue(flags['cluster-cidr']);
+  if (cidrs.length === 0 || cidrs.some((cidr) => legacyCidrProblems(cidr).length > 0))
+    throw usage('--allocate-node-cidrs needs a --cluster-cidr like 10.244.0.0/16');
+  return cidrs;
+}

@@ -1,0 +1,100 @@
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+
+import type { Command } from 'commander';
+
+import { ApiError } from '../../api/status.ts';
+import { pods } from '../../client/resources.ts';
+import { NetworkError } from '../../platform/errors.ts';
+import { ConsoleLogger } from '../../platform/os/console-logger.ts';
+import type { DecisionRecord } from '../../scheduler/decision-record.ts';
+import { lookAgain } from '../../scheduler/second-look.ts';
+import { connect } from '../flags/api-connection.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { decisionLogName, findDecision, type LoggedDecision } from '../../host/files/decision-log.ts';
+import { explanation } from '../output/explanation.ts';
+import { usualKubeconfig } from '../../host/files/kubeconfig-file.ts';
+import { readConfigurationOrPolicy } from '../flags/scheduler-configuration-file.ts';
+
+interface ExplainOptions {
+  readonly namespace: string;
+  readonly dataDir: string;
+  readonly log?: string;
+  readonly now?: boolean;
+  readonly kubeconfig?: string;
+  readonly config?: string;
+  readonly policy?: string;
+  readonly json?: boolean;
+}
+
+/** `drydock explain pod NAME`: why a pod is on its node, and why it is not on the others. */
+export function addExplainCommand(program: Command): void {
+  program
+    .command('explain')
+    .description('tell why a pod is on its node, or on none, and why it is not on the others')
+    .argument('<kind>', '`pod`, or `pod/NAME`')
+    .argument('[name]', 'its name')
+    .option('-n, --namespace <name>', 'its namespace', 'default')
+    .option('--data-dir <dir>', 'of `drydock up`, whose schedulers write down what they decide', '.drydock')
+    .option('--log <file>', 'another decision log: of `drydock scheduler`, or of a replay')
+    .option('--now', 'not what was decided, but what would be now')
+    .option('--kubeconfig <file>', 'the same for any cluster of Kubernetes; nothing is changed there')
+    .option('--config <file>', 'with --now: by the profiles of this KubeSchedulerConfiguration')
+    .option('--policy <name>', 'with --now: by this policy')
+    .option('--json', 'print JSON')
+    .addHelpText(
+      'after',
+      `
+Examples:
+  drydock explain pod hello-8bt6t                       what its scheduler thought
+  drydock explain pod hello-8bt6t --now --policy fgd    what another one would think
+  drydock explain pod web-0 --kubeconfig ~/.kube/config --json`,
+    )
+    .action(async (kind: string, name: string | undefined, options: ExplainOptions) => {
+      const [type = '', podName = name ?? ''] = kind.split('/');
+      if (!['pod', 'pods', 'po'].includes(type) || podName === '') {
+        throw new CliError('only pods are explained: drydock explain pod NAME', { exitCode: 2 });
+      }
+      const record = await recordFor(podName, options);
+      const text = options.json === true ? JSON.stringify(record, null, 2) : explanation(record);
+      process.stdout.write(`${text}\n`);
+    });
+}
+
+async function recordFor(name: string, options: ExplainOptions): Promise<DecisionRecord | LoggedDecision> {
+  const { namespace, log, now, kubeconfig, config, policy } = options;
+  const asksNow = now === true || kubeconfig !== undefined || config !== undefined || policy !== undefined;
+  if (asksNow && log === undefined) return decideNow(name, options);
+  const found = findDecision(log === undefined ? logsOf(options.dataDir) : [log], `${namespace}/${name}`);
+  if (found !== undefined) return found;
+  if (log === undefined) return decideNow(name, options);
+  throw new CliError(`${log} says nothing about ${namespace}/${name}: try --now`);
+}
+
+function logsOf(dataDirectory: string): readonly string[] {
+  if (!existsSync(dataDirectory)) return [];
+  return readdirSync(dataDirectory)
+    .filter((name) => name.startsWith('server-'))
+    .map((name) => join(dataDirectory, name, decisionLogName));
+}
+
+async function decideNow(name: string, options: ExplainOptions): Promise<DecisionRecord> {
+  const { namespace, config, policy } = options;
+  const { platform, client } = connect({
+    flag: 'kubeconfig',
+    kubeconfig: options.kubeconfig ?? usualKubeconfig(options.dataDir),
+    userAgent: 'drydock-explain',
+    logger: new ConsoleLogger({ level: 'warn' }),
+  });
+  const { profiles } = readConfigurationOrPolicy(config, policy);
+  try {
+    const pod = await client.resource(pods).get(name, namespace);
+    const { schedulerName = 'default-scheduler' } = pod.spec;
+    // Without a configuration nobody knows what another scheduler would do: the usual one stands in.
+    const profile = profiles.get(schedulerName) ?? [...profiles.values()][0]!;
+    return await lookAgain(platform, client, pod, profile);
+  } catch (error) {
+    if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
+    throw new CliError(error.message, { cause: error });
+  }
+}

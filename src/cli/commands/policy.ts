@@ -1,0 +1,88 @@
+import { existsSync, writeFileSync } from 'node:fs';
+
+import type { Command } from 'commander';
+
+import { policies } from '../../scheduler/policies/registry.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { checkPolicy } from '../../../bench/scheduling/policy-check.ts';
+import { readPolicy } from '../flags/policy-option.ts';
+import { textTable } from '../output/tables.ts';
+
+/** `drydock policy`: scheduling policies of one's own. */
+export function addPolicyCommand(program: Command): void {
+  const policy = program.command('policy').description('write and check scheduling policies of your own');
+  policy
+    .command('new')
+    .description('write a policy to begin with, and examples that it has to get right')
+    .argument('<name>', 'of the policy and its file: lower-case letters, digits and dashes')
+    .action((name: string) => {
+      if (!/^[a-z][a-z0-9-]*$/.test(name)) {
+        throw new CliError(`${name} is no name: use lower-case letters, digits and dashes, a letter first`, {
+          exitCode: 2,
+        });
+      }
+      const path = `${name}.ts`;
+      if (existsSync(path)) throw new CliError(`${path} is there already: choose another name, or remove it`);
+      writeFileSync(path, templateOf(name), { flag: 'wx' });
+      process.stdout.write(
+        `${path} is written. Next:\n  drydock policy check ./${path}\n  drydock bench compare --policies kube-default,./${path} --seeds 1..10\n`,
+      );
+    });
+  policy
+    .command('check')
+    .description('see that a policy keeps what it promises, and gets its examples right')
+    .argument('<path>', 'such as ./mine.ts')
+    .action(async (path: string) => {
+      const own = await readPolicy(path);
+      const problems = checkPolicy(own.policy, own.examples);
+      for (const problem of problems) process.stdout.write(`✘ ${problem}\n`);
+      if (problems.length > 0) throw new CliError(`${path} does not keep what policies promise`);
+      process.stdout.write(`✔ ${path} keeps what policies promise\n`);
+    });
+  policy
+    .command('list')
+    .description('list the policies that there are')
+    .action(() => {
+      const rows = policies.map(({ name, plugins, tieBreak, sampling }) => {
+        const scorers = plugins
+          .filter(({ weight }) => weight > 0)
+          .map(({ plugin, weight }) => `${plugin.name} × ${weight}`);
+        return [name, tieBreak, sampling, scorers.join(', ')];
+      });
+      process.stdout.write(`${textTable(['POLICY', 'TIES', 'NODES', 'SCORES'], rows)}\n`);
+    });
+}
+
+function templateOf(name: string): string {
+  return `/**
+ * ${name}: a scheduling policy. Where a pod can run at all is what kube-scheduler says; which of those nodes is best, \`score\` says alone.
+ *
+ * It is asked for one node at a time and must be a pure function of what it is given: no clock, no chance, no files. Then the same policy
+ * decides the same in a replay, in the simulator and on a live cluster.
+ */
+export const policy = {
+  name: '${name}',
+
+  /** How well \`node\` suits: a whole number from 0 to 100. */
+  score(pod: { requests: Amounts }, node: { allocatable: Amounts; requested: Amounts }): number {
+    const { allocatable, requested } = node;
+    const wanted = requested.milliCpu + pod.requests.milliCpu;
+    // The fuller the better: whole nodes stay free for large pods.
+    return Math.round((100 * Math.min(wanted, allocatable.milliCpu)) / Math.max(1, allocatable.milliCpu));
+  },
+};
+
+interface Amounts {
+  readonly milliCpu: number;
+  readonly memoryBytes: number;
+  /** By the resource's name, such as \`nvidia.com/gpu\`. */
+  readonly others: Readonly<Record<string, number>>;
+}
+
+/** \`drydock policy check\` asks for these: which of the nodes a pod goes to. CPU in cores: of the pod, and of each node what it has and gives. */
+export const examples = [
+  { pod: 1, nodes: { empty: [16, 0], half: [16, 8] }, best: 'half' },
+  { pod: 10, nodes: { empty: [16, 0], half: [16, 8] }, best: 'empty' },
+];
+`;
+}

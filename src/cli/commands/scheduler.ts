@@ -1,0 +1,96 @@
+import { hostname } from 'node:os';
+
+import type { Command } from 'commander';
+
+import type { Logger } from '../../platform/logger.ts';
+import { processFacts } from '../../platform/os/process-facts.ts';
+import { Scheduler } from '../../scheduler/scheduler.ts';
+import { SchedulerMetrics } from '../../scheduler/scheduler-metrics.ts';
+import { connect } from '../flags/api-connection.ts';
+import { serveComponentPages } from '../flags/component-serving.ts';
+import { openDecisionLog } from '../../host/files/decision-log.ts';
+import { actAsComponent, componentLogger } from '../flags/kube-command.ts';
+import { openRecording } from '../../host/files/recording-file.ts';
+import { FlagSet, type FlagValues, type GivenFlags } from '../flags/flag-set.ts';
+import { integerOption } from '../flags/options.ts';
+import { readSchedulerConfiguration } from '../flags/scheduler-configuration-file.ts';
+import { flagGroups, type FlagName } from '../flags/scheduler-flag-table.ts';
+
+/** `drydock explain` reads a file at once. */
+const decisionLogMegabytesMax = 400;
+
+const flagSet = new FlagSet<FlagName>(flagGroups);
+
+/** `drydock scheduler`: one scheduler before an API server, with kube-scheduler's own flags and configuration. */
+export function addSchedulerCommand(program: Command): void {
+  const command = program
+    .command('scheduler')
+    .description("run one scheduler before an API server; takes kube-scheduler's own flags and configuration")
+    .addHelpText(
+      'after',
+      `
+Examples:
+  A second scheduler in a cluster, for pods with \`schedulerName: packing\`:
+    drydock scheduler --kubeconfig .drydock/kubeconfig --config packing.yaml
+  Instead of another one, by a policy of drydock's, writing down why:
+    drydock scheduler --kubeconfig .drydock/kubeconfig --policy best-fit --decision-log decisions.jsonl`,
+    );
+  actAsComponent(command, flagSet, runScheduler);
+}
+
+async function runScheduler(given: GivenFlags<FlagName>, signal: AbortSignal): Promise<void> {
+  const warnings: string[] = [];
+  const flags = flagSet.values(given, (warning) => warnings.push(warning));
+  const logger = componentLogger(flags);
+  const configuration = readSchedulerConfiguration(flags, given);
+  for (const warning of [...warnings, ...configuration.warnings]) logger.warn(warning);
+  const { profiles, backoff, extenders, kubeconfig, leaderElection } = configuration;
+  const { isWanted, timing, namespace, name } = leaderElection;
+  const { platform, client } = connect({
+    flag: 'kubeconfig',
+    kubeconfig,
+    master: String(flags.master ?? ''),
+    userAgent: 'drydock-scheduler',
+    logger,
+  });
+  const metrics = new SchedulerMetrics(processFacts, platform.containment);
+  const listener = await serveComponentPages('kube-scheduler', { platform, client }, flags, {
+    '/metrics': () => metrics.text(),
+  });
+  const onDecision = decisionLogOf(flags);
+  const record = recordingOf(flags, logger);
+  logger.info('scheduling', { profiles: [...profiles.keys()].join(',') });
+  try {
+    await new Scheduler(platform, {
+      client,
+      identity: hostname(),
+      profiles,
+      backoff,
+      leaderElection: timing,
+      lease: isWanted ? { namespace, name } : 'none',
+      metrics,
+      ...(extenders.length > 0 && { extenders }),
+      ...(onDecision !== undefined && { onDecision }),
+      ...(record !== undefined && { record }),
+    }).run(signal);
+  } finally {
+    await listener?.close();
+  }
+}
+
+function decisionLogOf(flags: FlagValues<FlagName>): ReturnType<typeof openDecisionLog> | undefined {
+  const size = 'decision-log-maxsize';
+  const megabytesMax = integerOption(`--${size}`, String(flags[size]), 1, decisionLogMegabytesMax);
+  const path = flags['decision-log'];
+  return path === undefined ? undefined : openDecisionLog(String(path), megabytesMax);
+}
+
+function recordingOf(
+  flags: FlagValues<FlagName>,
+  logger: Logger,
+): ReturnType<typeof openRecording> | undefined {
+  const size = 'recording-maxsize';
+  const megabytesMax = integerOption(`--${size}`, String(flags[size]), 1, Number.MAX_SAFE_INTEGER);
+  const path = flags.recording;
+  return path === undefined ? undefined : openRecording(String(path), megabytesMax, logger);
+}

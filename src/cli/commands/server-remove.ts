@@ -1,0 +1,33 @@
+import type { Command } from 'commander';
+
+import {
+  addAdministratorOption,
+  administrator,
+  askServer,
+  type AdministratorOptions,
+} from './administrator.ts';
+import { membersPath } from '../../cluster/join/join-service.ts';
+
+/** `drydock server remove`: one server less, for good. */
+export function addServerRemoveCommand(server: Command): void {
+  addAdministratorOption(
+    server
+      .command('remove')
+      .description('take a server out of the cluster for good, whether it runs or not; it stops if it does')
+      .argument('<name>', 'as `drydock status` names it'),
+  )
+    .addHelpText(
+      'after',
+      `
+A server that is down counts until it is removed: of three one may be down, of two none. So remove one that is lost before
+another takes its place:
+  drydock server remove h3
+  drydock token create --server`,
+    )
+    .action(async (name: string, options: AdministratorOptions) => {
+      await askServer(administrator(options), 'DELETE', `${membersPath}/${encodeURIComponent(name)}`);
+      process.stdout.write(
+        `${name} is no server of the cluster any more; \`drydock uninstall\` on it removes its data\n`,
+      );
+    });
+}

@@ -1,0 +1,84 @@
+import type { Command } from 'commander';
+
+import { CliError } from '../../base/cli-error.ts';
+import { apiUrl } from '../../host/files/kubeconfig.ts';
+import { integerOption } from '../flags/options.ts';
+import { textTable } from '../output/tables.ts';
+import { addAdministratorOption, administrator, type AdministratorOptions } from './administrator.ts';
+import { formatJoinToken } from '../../cluster/join/join-token.ts';
+import {
+  createJoinToken,
+  deleteJoinToken,
+  listJoinTokens,
+  tokenHoursDefault,
+} from '../../cluster/join/join-tokens.ts';
+
+/** `drydock token`: by which machines join. */
+export function addTokenCommand(program: Command): void {
+  const token = program
+    .command('token')
+    .description('make, list and delete the tokens by which machines join');
+
+  addAdministratorOption(
+    token
+      .command('create')
+      .description('make a token and print the command to run on the new machine')
+      .option('--server', 'for one more server; without it for an agent')
+      .option('--hours <n>', 'how long it counts; 0: until it is deleted', String(tokenHoursDefault))
+      .option('--quiet', 'print the token alone, for scripts'),
+  )
+    .addHelpText(
+      'after',
+      `
+Examples:
+  drydock token create                     for a host that is to run pods
+  drydock token create --server --hours 1  for one more server, which gets the cluster's keys: keep it secret`,
+    )
+    .action(async (options: AdministratorOptions & { server?: boolean; hours: string; quiet?: boolean }) => {
+      const hours = integerOption('--hours', options.hours, 0, 87_600);
+      const { client, ca, server } = administrator(options);
+      const joiner = options.server === true ? 'server' : 'agent';
+      const text = formatJoinToken(await createJoinToken(client, { ca, joiner, hours }));
+      const flag = joiner === 'server' ? '--join' : '--server';
+      const line =
+        options.quiet === true ? text : `drydock ${joiner} ${flag} ${apiUrl(server)} --token ${text}`;
+      process.stdout.write(`${line}\n`);
+    });
+
+  addAdministratorOption(
+    token
+      .command('list')
+      .description('list the tokens, without their secrets')
+      .option('--json', 'print JSON'),
+  ).action(async (options: AdministratorOptions & { json?: boolean }) => {
+    const tokens = (await listJoinTokens(administrator(options).client)).map(
+      ({ id, joiner, expiryMillis }) => ({
+        id,
+        joiner,
+        ends: expiryMillis === undefined ? 'never' : new Date(expiryMillis).toISOString(),
+      }),
+    );
+    process.stdout.write(
+      options.json === true
+        ? `${JSON.stringify(tokens, null, 2)}\n`
+        : `${textTable(
+            ['ID', 'LETS JOIN', 'ENDS'],
+            tokens.map(({ id, joiner, ends }) => [id, `${joiner}s`, ends]),
+          )}\n`,
+    );
+  });
+
+  addAdministratorOption(
+    token
+      .command('delete')
+      .description('let nobody join by a token any more; who has joined stays')
+      .argument('<id>', 'its first part'),
+  ).action(async (given: string, options: AdministratorOptions) => {
+    // Whoever has the whole token at hand need not cut it.
+    const [id = given] = given.split('.');
+    if (!(await deleteJoinToken(administrator(options).client, id))) {
+      throw new CliError(`there is no token ${id}: \`drydock token list\` shows those that there are`);
+    }
+    process.stdout.write(`nobody joins by ${id} any more\n`);
+  });
+}

@@ -1,0 +1,106 @@
+import { dirname, resolve } from 'node:path';
+
+import { parse } from 'yaml';
+
+import { isMap, listOf, mapOf, textOf } from '../../../api/json.ts';
+import type { JsonMap } from '../../../api/json.ts';
+import { defaultPolicyOf } from '../../../api/pod-security/policy.ts';
+import type { AdmissionOptions } from '../../../apiserver/admission/admission.ts';
+import { admissionPlugins } from '../../../apiserver/admission/plugins.ts';
+import type { PodSecurityOptions } from '../../../apiserver/admission/pod-security.ts';
+import type { ApiServerFlags } from '../../commands/apiserver.ts';
+import { listValue, usage } from '../flag-set.ts';
+import { integerOption } from '../options.ts';
+import { readTextFile } from '../../../host/pki/tls-files.ts';
+
+const fileFlag = 'admission-control-config-file';
+const secondsMax = 2 ** 31 - 1;
+
+/** Which plugins there are, and what they are told. @throws CliError */
+export function readAdmission(flags: ApiServerFlags): AdmissionOptions {
+  return {
+    ...pluginsOf(flags),
+    toleratedSeconds: {
+      notReady: toleratedSeconds(flags, 'default-not-ready-toleration-seconds'),
+      unreachable: toleratedSeconds(flags, 'default-unreachable-toleration-seconds'),
+    },
+    podSecurity: readPodSecurity(flags[fileFlag]?.toString()),
+  };
+}
+
+function pluginsOf(flags: ApiServerFlags): AdmissionOptions {
+  const all = pluginNames(flags, 'admission-control');
+  if (all.length > 0) {
+    const others = admissionPlugins.map(({ name }) => name).filter((name) => !all.includes(name));
+    return { enable: all, disable: others };
+  }
+  return {
+    enable: pluginNames(flags, 'enable-admission-plugins'),
+    disable: listValue(flags['disable-admission-plugins']),
+  };
+}
+
+function pluginNames(
+  flags: ApiServerFlags,
+  flag: 'admission-control' | 'enable-admission-plugins',
+): readonly string[] {
+  const names = listValue(flags[flag]);
+  const unknown = names.find((name) => !admissionPlugins.some((plugin) => plugin.name === name));
+  if (unknown !== undefined) throw usage(`--${flag}: there is no plugin ${unknown}`);
+  return names;
+}
+
+function toleratedSeconds(
+  flags: ApiServerFlags,
+  flag: 'default-not-ready-toleration-seconds' | 'default-unreachable-toleration-seconds',
+): number {
+  return integerOption(`--${flag}`, String(flags[flag]), 0, secondsMax);
+}
+
+/** Of an AdmissionConfiguration. Other plugins have nothing to be told: whoever tells them something counts on what is not there. */
+function readPodSecurity(path: string | undefined): PodSecurityOptions | undefined {
+  if (path === undefined) return undefined;
+  const file = readYaml(path);
+  if (file['kind'] !== 'AdmissionConfiguration')
+    throw usage(`--${fileFlag}: ${path} is no AdmissionConfiguration of apiserver.config.k8s.io/v1`);
+  let found: PodSecurityOptions | undefined;
+  for (const plugin of listOf(file['plugins']).map(mapOf)) {
+    const name = textOf(plugin['name']);
+    if (name !== 'PodSecurity')
+      throw usage(`--${fileFlag}: ${name} cannot be configured here, only PodSecurity`);
+    const place = textOf(plugin['path']);
+    // Beside the file that names it.
+    found = podSecurityOf(
+      place === '' ? mapOf(plugin['configuration']) : readYaml(resolve(dirname(path), place)),
+    );
+  }
+  return found;
+}
+
+function podSecurityOf(configuration: JsonMap): PodSecurityOptions {
+  if (configuration['kind'] !== 'PodSecurityConfiguration')
+    throw usage(`--${fileFlag}: what PodSecurity is told is no PodSecurityConfiguration`);
+  const defaults = defaultPolicyOf(mapOf(configuration['defaults']));
+  if (!defaults.ok) throw usage(`--${fileFlag}: PodSecurity's default ${defaults.error}`);
+  const exemptions = mapOf(configuration['exemptions']);
+  const names = (of: string): readonly string[] => listOf(exemptions[of]).map(textOf);
+  return {
+    defaults: defaults.value,
+    exemptions: {
+      usernames: names('usernames'),
+      runtimeClasses: names('runtimeClasses'),
+      namespaces: names('namespaces'),
+    },
+  };
+}
+
+function readYaml(path: string): JsonMap {
+  const text = readTextFile(fileFlag, path);
+  try {
+    const value: unknown = parse(text);
+    if (isMap(value)) return value;
+  } catch (error) {
+    throw usage(`--${fileFlag}: ${path} is no YAML: ${(error as Error).message}`);
+  }
+  throw usage(`--${fileFlag}: ${path} is no object in YAML`);
+}

@@ -1,0 +1,99 @@
+import { parse } from 'yaml';
+
+import { AuditPolicy } from '../../../apiserver/audit/audit-policy.ts';
+import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
+import type { AuditWebhookOptions } from '../../../apiserver/audit/audit-webhook.ts';
+import type { FlagName } from './flag-table.ts';
+import type { ApiServerFlags } from '../../commands/apiserver.ts';
+import { CliError } from '../../../base/cli-error.ts';
+import { durationMillis, usage } from '../flag-set.ts';
+import { integerOption } from '../options.ts';
+import { RotatingFile } from '../../../host/files/rotating-file.ts';
+import type { Rotation } from '../../../host/files/rotating-file.ts';
+import { readTextFile } from '../../../host/pki/tls-files.ts';
+import { readWebhook } from '../webhook-config.ts';
+
+type WebhookFlag =
+  Extract<FlagName, `audit-webhook-${string}`> extends `audit-webhook-${infer Name}` ? Name : never;
+
+/** As kube-apiserver, which leaves it to its logger. */
+const defaultMegabytes = 100;
+
+/** What is written down of requests, and where to. As in kube-apiserver that takes a policy, and somebody who hears of it. @throws CliError */
+export function readAudit(flags: ApiServerFlags): Pick<ApiServerOptions, 'audit'> {
+  const [policyFile, path, webhook] = (
+    ['audit-policy-file', 'audit-log-path', 'audit-webhook-config-file'] as const
+  ).map((flag) => flags[flag]?.toString());
+  if (policyFile === undefined || (path === undefined && webhook === undefined)) return {};
+  return {
+    audit: {
+      policy: readPolicy(policyFile),
+      ...(path !== undefined && { write: logWriter(path, flags) }),
+      ...(flags['audit-log-truncate-enabled'] === true && {
+        writeBytesMax: integerOption(
+          '--audit-log-truncate-max-event-size',
+          String(flags['audit-log-truncate-max-event-size']),
+          1,
+          2 ** 31,
+        ),
+      }),
+      ...(webhook !== undefined && { webhook: webhookOf(webhook, flags) }),
+    },
+  };
+}
+
+function readPolicy(path: string): AuditPolicy {
+  try {
+    return new AuditPolicy(parse(readTextFile('audit-policy-file', path)));
+  } catch (error) {
+    if (error instanceof CliError) throw error;
+    throw new CliError(`--audit-policy-file: ${path}: ${(error as Error).message}`, { cause: error });
+  }
+}
+
+function logWriter(path: string, flags: ApiServerFlags): (line: string) => void {
+  if (path === '-') return (line) => void process.stdout.write(`${line}\n`);
+  const fail = (error: Error): never => {
+    // Who cannot account for what is done must not go on doing it.
+    throw new CliError(`--audit-log-path: cannot write ${path}: ${error.message}`, { cause: error });
+  };
+  const log = new RotatingFile(path, rotationOf(flags), fail);
+  return (line) => log.write(`${line}\n`);
+}
+
+function webhookOf(path: string, flags: ApiServerFlags): AuditWebhookOptions {
+  const text = (flag: WebhookFlag): string => String(flags[`audit-webhook-${flag}`]);
+  const count = (flag: WebhookFlag): number =>
+    integerOption(`--audit-webhook-${flag}`, text(flag), 1, 2 ** 31);
+  const millis = (flag: WebhookFlag): number => durationMillis(`audit-webhook-${flag}`, text(flag));
+  const perSecond = Number(text('batch-throttle-qps'));
+  if (!(perSecond > 0)) throw usage('--audit-webhook-batch-throttle-qps: it is a number above 0');
+  return {
+    ...readWebhook('audit-webhook-config-file', path),
+    mode: text('mode') as AuditWebhookOptions['mode'],
+    initialBackoffMillis: millis('initial-backoff'),
+    waitingMax: count('batch-buffer-size'),
+    batchMax: count('batch-max-size'),
+    waitMillisMax: millis('batch-max-wait'),
+    ...(flags['audit-webhook-batch-throttle-enable'] === true && {
+      throttle: { burst: count('batch-throttle-burst'), perSecond },
+    }),
+    ...(flags['audit-webhook-truncate-enabled'] === true && {
+      sizes: {
+        eventBytesMax: count('truncate-max-event-size'),
+        batchBytesMax: count('truncate-max-batch-size'),
+      },
+    }),
+  };
+}
+
+function rotationOf(flags: ApiServerFlags): Rotation {
+  const number = (flag: 'audit-log-maxsize' | 'audit-log-maxbackup' | 'audit-log-maxage'): number =>
+    integerOption(`--${flag}`, String(flags[flag]), 0, 1_000_000);
+  return {
+    bytesMax: (number('audit-log-maxsize') || defaultMegabytes) * 1024 * 1024,
+    backupsMax: number('audit-log-maxbackup') || Infinity,
+    daysMax: number('audit-log-maxage') || Infinity,
+    compresses: flags['audit-log-compress'] === true,
+  };
+}

@@ -1,0 +1,98 @@
+import { parse } from 'yaml';
+
+import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
+import { readAuthenticationConfiguration } from '../../../apiserver/authentication/openid/configuration.ts';
+import type { AuthenticationConfiguration } from '../../../apiserver/authentication/openid/configuration.ts';
+import type { OpenIdIssuer } from '../../../apiserver/authentication/openid/openid-tokens.ts';
+import { verifyToken } from '../../../platform/os/os-token-verifier.ts';
+import type { ApiServerFlags } from '../../commands/apiserver.ts';
+import { CliError } from '../../../base/cli-error.ts';
+import { durationMillis, listValue, usage } from '../flag-set.ts';
+import { readTextFile } from '../../../host/pki/tls-files.ts';
+import { readWebhook } from '../webhook-config.ts';
+
+const algorithms = /^(RS|ES|PS)(256|384|512)$/;
+const oidcFlags = [
+  'oidc-issuer-url',
+  'oidc-client-id',
+  'oidc-ca-file',
+  'oidc-groups-claim',
+  'oidc-groups-prefix',
+  'oidc-required-claim',
+  'oidc-username-prefix',
+] as const;
+
+/**
+ * Others who say whom tokens belong to (OpenID issuers and a webhook), and who needs none. `ownIssuers`: whose tokens service accounts have.
+ *
+ * @throws CliError
+ */
+export function readOthersTokens(
+  flags: ApiServerFlags,
+  ownIssuers: readonly string[],
+): Pick<ApiServerOptions, 'openId' | 'tokenWebhook'> & Required<Pick<ApiServerOptions, 'anonymousAuth'>> {
+  const byFlag = flags['anonymous-auth'] !== false;
+  const { issuers, anonymousAuth = byFlag } = configurationOf(flags, ownIssuers);
+  if (!byFlag && anonymousAuth !== false)
+    throw usage('--anonymous-auth=false, but --authentication-config admits the anonymous');
+  const webhook = flags['authentication-token-webhook-config-file']?.toString();
+  return {
+    anonymousAuth,
+    ...(issuers.length > 0 && { openId: { issuers, verify: verifyToken } }),
+    ...(webhook !== undefined && {
+      tokenWebhook: {
+        ...readWebhook('authentication-token-webhook-config-file', webhook),
+        version: flags['authentication-token-webhook-version'] === 'v1' ? 'v1' : 'v1beta1',
+        ttlMillis: durationMillis(
+          'authentication-token-webhook-cache-ttl',
+          String(flags['authentication-token-webhook-cache-ttl']),
+        ),
+      },
+    }),
+  };
+}
+
+function configurationOf(flags: ApiServerFlags, ownIssuers: readonly string[]): AuthenticationConfiguration {
+  const path = flags['authentication-config']?.toString();
+  const given = oidcFlags.filter((flag) => flags[flag] !== undefined);
+  if (path === undefined) return { issuers: given.length === 0 ? [] : [issuerOf(flags)] };
+  if (given.length > 0) throw usage('--authentication-config and --oidc-… cannot be used together');
+  const text = readTextFile('authentication-config', path);
+  try {
+    return readAuthenticationConfiguration(parse(text), ownIssuers);
+  } catch (error) {
+    throw new CliError(`--authentication-config: ${path}: ${(error as Error).message}`, { cause: error });
+  }
+}
+
+function issuerOf(flags: ApiServerFlags): OpenIdIssuer {
+  const textOf = (flag: (typeof oidcFlags)[number] | 'oidc-username-claim'): string =>
+    flags[flag]?.toString() ?? '';
+  const [url, client, ca] = [textOf('oidc-issuer-url'), textOf('oidc-client-id'), textOf('oidc-ca-file')];
+  if (url === '' || client === '') throw usage('--oidc-issuer-url and --oidc-client-id go together');
+  if (!url.startsWith('https://')) throw usage(`--oidc-issuer-url ${url}: it takes an https URL`);
+  const unknown = listValue(flags['oidc-signing-algs']).find((name) => !algorithms.test(name));
+  if (unknown !== undefined) throw usage(`--oidc-signing-algs: ${unknown} is no algorithm of public keys`);
+  const claim = textOf('oidc-username-claim');
+  // Names of one issuer must not be those of another; addresses belong to their owners everywhere.
+  const prefix = textOf('oidc-username-prefix') || (claim === 'email' ? '-' : `${url}#`);
+  const groups = textOf('oidc-groups-claim');
+  return {
+    url,
+    ca: ca === '' ? '' : readTextFile('oidc-ca-file', ca),
+    audiences: [client],
+    algorithms: listValue(flags['oidc-signing-algs']),
+    username: { claim, prefix: prefix === '-' ? '' : prefix },
+    ...(groups !== '' && { groups: { claim: groups, prefix: textOf('oidc-groups-prefix') } }),
+    requiredClaims: Object.fromEntries(listValue(flags['oidc-required-claim']).map(claimPair)),
+    extra: [],
+    claimRules: [],
+    userRules: [],
+  };
+}
+
+function claimPair(text: string): readonly [string, string] {
+  const [, claim, value] = /^([^=]+)=(.*)$/.exec(text) ?? [];
+  if (claim === undefined) throw usage(`--oidc-required-claim ${text}: it takes KEY=VALUE`);
+  return [claim, value!];
+}

@@ -1,0 +1,43 @@
+import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
+import { isAuthorizationMode } from '../../../apiserver/authorization/modes.ts';
+import type { AuthorizationMode } from '../../../apiserver/authorization/modes.ts';
+import type { AuthorizationWebhook } from '../../../apiserver/authorization/webhook-authorizer.ts';
+import type { ApiServerFlags } from '../../commands/apiserver.ts';
+import { durationMillis, listValue, usage } from '../flag-set.ts';
+import { readWebhook } from '../webhook-config.ts';
+
+const configFlag = 'authorization-webhook-config-file';
+
+/** Who judges requests, as the flags `--authorization-…` say it. @throws CliError */
+export function readAuthorization(flags: ApiServerFlags): Pick<ApiServerOptions, 'authorizationWebhook'> & {
+  readonly authorizationMode: readonly AuthorizationMode[];
+} {
+  const given = listValue(flags['authorization-mode']);
+  const unknown = given.find((mode) => !isAuthorizationMode(mode));
+  if (unknown !== undefined) throw usage(`--authorization-mode: there is no mode ${unknown}`);
+  const twice = given.find((mode, i) => given.indexOf(mode) < i);
+  if (twice !== undefined) throw usage(`--authorization-mode: ${twice} is there more than once`);
+  const authorizationMode =
+    given.length === 0 ? (['AlwaysAllow'] as const) : given.filter(isAuthorizationMode);
+  const config = flags[configFlag]?.toString();
+  if ((config !== undefined) !== given.includes('Webhook')) {
+    throw usage(`--authorization-mode Webhook and --${configFlag} go together`);
+  }
+  return {
+    authorizationMode,
+    ...(config !== undefined && { authorizationWebhook: webhookOf(flags, config) }),
+  };
+}
+
+function webhookOf(flags: ApiServerFlags, path: string): AuthorizationWebhook {
+  const ttlOf = (flag: 'authorized' | 'unauthorized'): number => {
+    const name = `authorization-webhook-cache-${flag}-ttl` as const;
+    return durationMillis(name, String(flags[name]));
+  };
+  return {
+    ...readWebhook(configFlag, path),
+    version: flags['authorization-webhook-version'] === 'v1' ? 'v1' : 'v1beta1',
+    authorizedTtlMillis: ttlOf('authorized'),
+    unauthorizedTtlMillis: ttlOf('unauthorized'),
+  };
+}

@@ -1,0 +1,28 @@
+import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
+import { optionalGroups } from '../../../apiserver/registry/served-resources.ts';
+import { apiVersionOf } from '../../../api/resource.ts';
+import { builtinResources } from '../../../api/resources.ts';
+import type { ApiServerFlags } from '../../commands/apiserver.ts';
+import { listValue, switchValue, usage } from '../flag-set.ts';
+
+/** All that is served is stable. */
+const everything: ReadonlySet<string> = new Set(['api/all', 'api/ga']);
+const nothing: ReadonlySet<string> = new Set(['api/alpha', 'api/beta', 'api/legacy']);
+
+/** Which versions of groups `--runtime-config` leaves out. @throws CliError for those that there are not, or that cannot be left out */
+export function readServedApis(flags: ApiServerFlags): Pick<ApiServerOptions, 'switchedOff'> {
+  const known = new Set([...builtinResources.map(apiVersionOf), 'metrics.k8s.io/v1beta1']);
+  const switchedOff = new Set<string>();
+  for (const entry of listValue(flags['runtime-config'])) {
+    const [key = '', value = 'true'] = entry.split('=', 2);
+    const isOn = switchValue('runtime-config', value);
+    const place = key === 'api/v1' ? 'v1' : key;
+    if (nothing.has(place) || (everything.has(place) && isOn)) continue;
+    if (!everything.has(place) && !known.has(place))
+      throw usage(`--runtime-config: ${key} is not served: there are ${[...known].toSorted().join(', ')}`);
+    if (isOn) switchedOff.delete(place);
+    else if (optionalGroups.has(place.split('/', 1)[0]!)) switchedOff.add(place);
+    else throw usage(`--runtime-config: the server itself needs ${key}`);
+  }
+  return { switchedOff };
+}

@@ -1,0 +1,78 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+
+import type { EtcdClient } from '../../../etcd/client.ts';
+import { GrpcEtcdClient } from '../../../etcd/grpc-client.ts';
+import { withMovedKeys } from '../../../etcd/moved-keys.ts';
+import type { Platform } from '../../../platform/platform.ts';
+import { readStoreTls } from './tls.ts';
+import type { ApiServerFlags } from '../../commands/apiserver.ts';
+import { readUrls } from '../etcd/flags.ts';
+import { usage } from '../flag-set.ts';
+import { startStoreWorker } from '../../../host/store/store-worker.ts';
+
+const keysPrefix = '/registry';
+
+/** The store behind an API server: somebody else's, or its own. */
+export interface ServedStore {
+  readonly client: EtcdClient;
+  /** Resolves with the reason when it cannot go on; a store of others is waited for instead. */
+  readonly failed: Promise<string>;
+  stop(): Promise<void>;
+}
+
+export async function openStore(platform: Platform, flags: ApiServerFlags): Promise<ServedStore> {
+  const store = await openWholeStore(platform, flags);
+  // As kube-apiserver reads it: with a slash in front, and none behind.
+  const prefix = `/${String(flags['etcd-prefix']).replace(/^\/+|\/+$/g, '')}`;
+  if (prefix === keysPrefix) return store;
+  if (prefix === '/') throw usage('--etcd-prefix: it needs a name');
+  return { ...store, client: withMovedKeys(store.client, keysPrefix, prefix) };
+}
+
+async function openWholeStore(platform: Platform, flags: ApiServerFlags): Promise<ServedStore> {
+  const urls = readUrls('etcd-servers', String(flags['etcd-servers'] ?? ''));
+  if (urls.length === 0) return startOwnStore(platform, flags['data-dir']);
+  if (flags['data-dir'] !== undefined) throw usage('--data-dir and --etcd-servers exclude each other');
+  if (urls.some(({ secure }) => secure !== urls[0]!.secure)) {
+    throw usage('--etcd-servers mixes http and https: choose one');
+  }
+  const client = new GrpcEtcdClient(platform, {
+    endpoints: urls.map(({ address }) => address),
+    tls: urls[0]!.secure ? readStoreTls(flags) : 'none',
+  });
+  return { client, failed: new Promise(() => {}), stop: async () => client.close() };
+}
+
+/** One member on a thread of its own, in `dataDirectory` or in a folder that is removed at the end. */
+async function startOwnStore(
+  platform: Platform,
+  dataDirectory: string | boolean | undefined,
+): Promise<ServedStore> {
+  const { logger } = platform;
+  const temporary =
+    dataDirectory === undefined ? mkdtempSync(join(tmpdir(), 'drydock-apiserver-')) : undefined;
+  const directory = temporary ?? resolve(String(dataDirectory));
+  if (temporary === undefined)
+    logger.info('no --etcd-servers: the store is in the data directory', { directory });
+  else logger.warn('no --etcd-servers and no --data-dir: all is forgotten at the end', { directory });
+  const name = 'apiserver';
+  const peerAddress = { host: '127.0.0.1', port: 0 };
+  const store = await startStoreWorker({
+    hostname: name,
+    member: {
+      name,
+      cluster: { token: 'apiserver', members: [{ name, peerAddress }] },
+      dataDirectory: directory,
+    },
+  });
+  return {
+    client: store.client,
+    failed: store.failed,
+    async stop() {
+      await store.stop();
+      if (temporary !== undefined) rmSync(temporary, { recursive: true, force: true });
+    },
+  };
+}

@@ -1,0 +1,121 @@
+import { join } from 'node:path';
+
+import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
+import type { ServerTls } from '../../../platform/http.ts';
+import type { Address, TlsMaterial, TlsPolicy } from '../../../platform/network.ts';
+import { keepAdministrator } from '../../../host/pki/apiserver-administrator.ts';
+import type { ApiServerFlags } from '../../commands/apiserver.ts';
+import { listValue, usage } from '../flag-set.ts';
+import {
+  certificateHosts,
+  checkTlsParts,
+  ciphersOf,
+  keepSelfSigned,
+  readTextFile,
+} from '../../../host/pki/tls-files.ts';
+
+/** A year, as kube-apiserver's own certificates. */
+const selfSignedDays = 365;
+
+/** What the server shows to its clients, and asks of them. */
+export async function readServingTls(
+  flags: ApiServerFlags,
+  addresses: readonly string[],
+  advertised: Address,
+): Promise<ServerTls> {
+  const given = flags['tls-cert-file'] !== undefined || flags['tls-private-key-file'] !== undefined;
+  const directory = String(flags['cert-dir']);
+  const { cert, key } = given
+    ? { cert: readRequired(flags, 'tls-cert-file'), key: readRequired(flags, 'tls-private-key-file') }
+    : await keepSelfSigned(
+        { cert: join(directory, 'apiserver.crt'), key: join(directory, 'apiserver.key') },
+        { commonName: 'kube-apiserver', hosts: serviceNames(addresses), days: selfSignedDays },
+      );
+  const ca = readOptional(flags, 'client-ca-file') || (await keepAdministrator(directory, advertised, cert));
+  checkTlsParts([
+    ['tls-cert-file', { cert }],
+    ['tls-private-key-file', { cert, key }],
+    ['client-ca-file', { ca }],
+  ]);
+  return { cert, key, ca, clientCertificates: 'asked', policy: servingPolicy(flags) };
+}
+
+/** What the server shows to kubelets, and asks of them. Without an authority it takes any certificate. */
+export function readKubeletTls(flags: ApiServerFlags): TlsMaterial {
+  const ca = readOptional(flags, 'kubelet-certificate-authority');
+  return {
+    ca,
+    cert: readOptional(flags, 'kubelet-client-certificate'),
+    key: readOptional(flags, 'kubelet-client-key'),
+    ...(ca === '' && { policy: { unchecked: true } }),
+  };
+}
+
+/** What the server shows to its store, and asks of it. */
+export function readStoreTls(flags: ApiServerFlags): TlsMaterial {
+  const material = {
+    ca: readOptional(flags, 'etcd-cafile'),
+    cert: readOptional(flags, 'etcd-certfile'),
+    key: readOptional(flags, 'etcd-keyfile'),
+  };
+  checkTlsParts([
+    ['etcd-cafile', material.ca === '' ? {} : { ca: material.ca }],
+    ['etcd-keyfile', material.cert === '' ? {} : { cert: material.cert, key: material.key }],
+  ]);
+  return material;
+}
+
+/** What the server shows to those that it passes requests on to; undefined = nothing. */
+export function readProxyClient(flags: ApiServerFlags): { cert: string; key: string } | undefined {
+  const client = {
+    cert: readOptional(flags, 'proxy-client-cert-file'),
+    key: readOptional(flags, 'proxy-client-key-file'),
+  };
+  if (client.cert === '' && client.key === '') return undefined;
+  checkTlsParts([['proxy-client-key-file', client]]);
+  return client;
+}
+
+/** The proxies that may name users in headers. */
+export function readRequestHeader(flags: ApiServerFlags): Pick<ApiServerOptions, 'requestHeader'> {
+  const ca = readOptional(flags, 'requestheader-client-ca-file');
+  if (ca === '') return {};
+  checkTlsParts([['requestheader-client-ca-file', { ca }]]);
+  return {
+    requestHeader: {
+      ca,
+      allowedNames: listValue(flags['requestheader-allowed-names']),
+      usernameHeaders: listValue(flags['requestheader-username-headers']),
+      uidHeaders: listValue(flags['requestheader-uid-headers']),
+      groupHeaders: listValue(flags['requestheader-group-headers']),
+      extraHeadersPrefix: listValue(flags['requestheader-extra-headers-prefix']),
+    },
+  };
+}
+
+/** Pods reach the server by these names. */
+function serviceNames(addresses: readonly string[]): readonly string[] {
+  const service = ['kubernetes', 'kubernetes.default', 'kubernetes.default.svc'];
+  return [...certificateHosts(addresses), ...service];
+}
+
+function servingPolicy(flags: ApiServerFlags): TlsPolicy {
+  const suites = listValue(flags['tls-cipher-suites']);
+  return {
+    // Node's OpenSSL has nothing older than 1.2.
+    minVersion: flags['tls-min-version'] === 'VersionTLS13' ? 'TLSv1.3' : 'TLSv1.2',
+    ...(suites.length > 0 && { ciphers: ciphersOf('tls-cipher-suites', suites) }),
+  };
+}
+
+function readRequired(flags: ApiServerFlags, flag: 'tls-cert-file' | 'tls-private-key-file'): string {
+  const text = readOptional(flags, flag);
+  if (text === '')
+    throw usage(`--tls-cert-file and --tls-private-key-file go together: --${flag} is missing`);
+  return text;
+}
+
+function readOptional(flags: ApiServerFlags, flag: keyof ApiServerFlags): string {
+  const path = flags[flag];
+  return typeof path === 'string' && path !== '' ? readTextFile(flag, path) : '';
+}

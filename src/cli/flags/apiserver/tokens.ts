@@ -1,0 +1,49 @@
+import { join } from 'node:path';
+
+import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
+import { parseTokenTable } from '../../../apiserver/authentication/tokens/token-table.ts';
+import type { ServiceAccountOptions } from '../../../apiserver/authentication/tokens/service-account-tokens.ts';
+import type { ApiServerFlags } from '../../commands/apiserver.ts';
+import { CliError } from '../../../base/cli-error.ts';
+import { durationMillis, listValue } from '../flag-set.ts';
+import { readTextFile } from '../../../host/pki/tls-files.ts';
+import { keepTokenKey, keyRingOf } from '../../../host/pki/token-key.ts';
+
+const defaultIssuer = 'https://kubernetes.default.svc.cluster.local';
+
+/** Who service accounts are, as the flags `--service-account-…` and `--api-audiences` say it. @throws CliError */
+export async function readServiceAccounts(flags: ApiServerFlags): Promise<ServiceAccountOptions> {
+  const signingFile = flags['service-account-signing-key-file'];
+  const path = signingFile === undefined ? join(String(flags['cert-dir']), 'sa.key') : String(signingFile);
+  const privatePem =
+    signingFile === undefined ? keepTokenKey(path) : readTextFile('service-account-signing-key-file', path);
+  const publicPems = listValue(flags['service-account-key-file']).map((file) =>
+    readTextFile('service-account-key-file', file),
+  );
+  const issuers = listValue(flags['service-account-issuer']);
+  const audiences = listValue(flags['api-audiences']);
+  const keysUri = flags['service-account-jwks-uri'];
+  const longest = flags['service-account-max-token-expiration'];
+  return {
+    keys: await keyRingOf(path, privatePem, publicPems),
+    issuers: issuers.length === 0 ? [defaultIssuer] : issuers,
+    ...(audiences.length > 0 && { audiences }),
+    ...(longest !== undefined && {
+      maxExpirationSeconds: durationMillis('service-account-max-token-expiration', String(longest)) / 1000,
+    }),
+    ...(keysUri !== undefined && { keysUri: String(keysUri) }),
+    extendsExpiration: flags['service-account-extend-token-expiration'] !== false,
+  };
+}
+
+/** The users of `--token-auth-file`. @throws CliError */
+export function readTokenTable(flags: ApiServerFlags): Pick<ApiServerOptions, 'tokenAuthFile'> {
+  const path = flags['token-auth-file']?.toString();
+  if (path === undefined) return {};
+  const text = readTextFile('token-auth-file', path);
+  try {
+    return { tokenAuthFile: parseTokenTable(text) };
+  } catch (error) {
+    throw new CliError(`--token-auth-file: ${path}: ${(error as Error).message}`, { cause: error });
+  }
+}

@@ -1,0 +1,126 @@
+import { join } from 'node:path';
+
+import { encodeUtf8 } from '../../base/bytes.ts';
+import { ApiError } from '../../api/status.ts';
+import type { ApiObject } from '../../api/types.ts';
+import type { ApiClient, ResourceRef } from '../../client/api-client.ts';
+import { NetworkError } from '../../platform/errors.ts';
+import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
+import type { Identity, Listener } from '../../platform/network.ts';
+import type { ApiConnection } from './api-connection.ts';
+import { CliError } from '../../base/cli-error.ts';
+import type { ServingFlag } from './component-flag-table.ts';
+import { listValue, usage, type FlagValues } from './flag-set.ts';
+import { integerOption } from './options.ts';
+import { certificateHosts, checkTlsParts, keepSelfSigned, fileOf } from '../../host/pki/tls-files.ts';
+
+const selfSignedDays = 365;
+
+interface Review extends ApiObject {
+  readonly spec: unknown;
+  readonly status?: {
+    readonly authenticated?: boolean;
+    readonly user?: { readonly username?: string; readonly groups?: readonly string[] };
+    readonly allowed?: boolean;
+  };
+}
+
+const reviews = (group: string, kind: string): ResourceRef<Review> => ({
+  group: `${group}.k8s.io`,
+  version: 'v1',
+  resource: `${kind.toLowerCase()}s`,
+  kind,
+  namespaced: false,
+});
+const tokenReviews = reviews('authentication', 'TokenReview');
+const accessReviews = reviews('authorization', 'SubjectAccessReview');
+
+/** Health for everybody, and `pages` for whom the API server lets read them; undefined for port 0. @throws CliError */
+export async function serveComponentPages(
+  component: string,
+  { platform, client }: Pick<ApiConnection, 'platform' | 'client'>,
+  flags: FlagValues<ServingFlag>,
+  pages: Readonly<Record<string, () => string>>,
+): Promise<Listener | undefined> {
+  const port = integerOption('--secure-port', String(flags['secure-port']), 0, 65_535);
+  if (port === 0) return undefined;
+  const open = listValue(flags['authorization-always-allow-paths']);
+  const page = async ({ path, headers, identity }: HttpServerRequest): Promise<HttpResponse> => {
+    const [name = ''] = path.split('?');
+    if (!open.includes(name)) {
+      const refusal = await refusalOf(client, name, headers['authorization'] ?? '', identity);
+      if (refusal !== undefined) return answer(refusal, refusal === 401 ? 'Unauthorized' : 'Forbidden');
+    }
+    if (['/healthz', '/livez', '/readyz'].includes(name)) return answer(200, 'ok');
+    return Object.hasOwn(pages, name) ? answer(200, pages[name]!()) : answer(404, 'not found');
+  };
+  const host = String(flags['bind-address']);
+  const tls = await readTls(component, flags, host);
+  try {
+    return await platform.network.http.serve({ host, port }, page, { tls });
+  } catch (error) {
+    if (!(error instanceof NetworkError)) throw error;
+    throw new CliError(`${error.message}: choose another --secure-port, or 0 for none`, { cause: error });
+  }
+}
+
+async function readTls(component: string, flags: FlagValues<ServingFlag>, host: string) {
+  const read = (flag: ServingFlag): string => fileOf(flags, flag) ?? '';
+  const ca = read('client-ca-file');
+  const given = { cert: read('tls-cert-file'), key: read('tls-private-key-file') };
+  if ((given.cert === '') !== (given.key === ''))
+    throw usage('--tls-cert-file and --tls-private-key-file go together');
+  const { cert, key } = given.cert === '' ? await selfSigned(component, flags, host) : given;
+  checkTlsParts([
+    ['tls-private-key-file', { cert, key }],
+    ['client-ca-file', ca === '' ? {} : { ca }],
+  ]);
+  return { cert, key, ca, clientCertificates: ca === '' ? 'none' : 'asked' } as const;
+}
+
+async function selfSigned(
+  component: string,
+  flags: FlagValues<ServingFlag>,
+  host: string,
+): Promise<{ cert: string; key: string }> {
+  const request = { commonName: component, hosts: certificateHosts([host]), days: selfSignedDays };
+  const directory = flags['cert-dir'];
+  if (directory === undefined) {
+    const { createSelfSigned } = await import('../../platform/os/pki.ts');
+    return createSelfSigned(request);
+  }
+  const path = join(String(directory), component);
+  return keepSelfSigned({ cert: `${path}.crt`, key: `${path}.key` }, request);
+}
+
+/** Who may read what is not open to all, the API server knows. undefined: this one may. */
+async function refusalOf(
+  client: ApiClient,
+  path: string,
+  authorization: string,
+  identity: Identity | undefined,
+): Promise<401 | 403 | undefined> {
+  const ask = (ref: ResourceRef<Review>, spec: unknown): Promise<Review> =>
+    client.resource(ref).create({ apiVersion: `${ref.group}/v1`, kind: ref.kind, metadata: {}, spec });
+  try {
+    let user = identity;
+    const [, token] = /^Bearer +(.+)$/i.exec(authorization) ?? [];
+    if (user === undefined && token !== undefined) {
+      const { status } = await ask(tokenReviews, { token });
+      if (status?.authenticated === true) {
+        user = { user: status.user?.username ?? '', groups: status.user?.groups ?? [] };
+      }
+    }
+    if (user === undefined) return 401;
+    const nonResourceAttributes = { path, verb: 'get' };
+    const { status } = await ask(accessReviews, { ...user, nonResourceAttributes });
+    return status?.allowed === true ? undefined : 403;
+  } catch (error) {
+    if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
+    return 403;
+  }
+}
+
+function answer(status: number, text: string): HttpResponse {
+  return { status, headers: { 'content-type': 'text/plain; charset=utf-8' }, body: encodeUtf8(`${text}\n`) };
+}

@@ -1,0 +1,48 @@
+import { RE2JS, RE2JSSyntaxException } from 're2js';
+
+import type { Http, HttpHandler, HttpResponse } from '../../platform/http.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { usage } from './flag-set.ts';
+
+/** What pages of other origins may do: kube-apiserver's own. */
+const permissions = {
+  'access-control-allow-methods': 'POST, GET, OPTIONS, PUT, DELETE, PATCH',
+  'access-control-allow-headers':
+    'Content-Type, Content-Length, Accept-Encoding, X-CSRF-Token, Authorization, X-Requested-With, If-Modified-Since',
+  'access-control-expose-headers': 'Date',
+  'access-control-allow-credentials': 'true',
+} as const;
+
+/** Lets browsers hand on what is served to pages whose origin one of the expressions finds something in (CORS). @throws CliError */
+export function withCors(platform: Platform, origins: readonly string[]): Platform {
+  if (origins.length === 0) return platform;
+  const allowed = origins.map(expressionOf);
+  const answer =
+    (handle: HttpHandler): HttpHandler =>
+    async (request) => {
+      const { origin } = request.headers;
+      if (origin === undefined || !allowed.some((one) => one.matcher(origin).find())) return handle(request);
+      const headers = { ...permissions, 'access-control-allow-origin': origin };
+      // A browser asks beforehand, and shows nothing of who is asking.
+      const response: HttpResponse =
+        request.method === 'OPTIONS'
+          ? { status: 204, headers: {}, body: new Uint8Array(0) }
+          : await handle(request);
+      return { ...response, headers: { ...response.headers, ...headers } };
+    };
+  const { network } = platform;
+  const http: Http = {
+    request: (...given) => network.http.request(...given),
+    serve: (address, handle, options) => network.http.serve(address, answer(handle), options),
+  };
+  return { ...platform, network: { ...network, http } };
+}
+
+function expressionOf(text: string): RE2JS {
+  try {
+    return RE2JS.compile(text);
+  } catch (error) {
+    if (!(error instanceof RE2JSSyntaxException)) throw error;
+    throw usage(`--cors-allowed-origins: ${text} is no regular expression: ${error.message}`);
+  }
+}

@@ -1,0 +1,149 @@
+import { join } from 'node:path';
+
+import type { ServerTls } from '../../../platform/http.ts';
+import type { TlsPolicy } from '../../../platform/network.ts';
+import type { TlsMaterial } from '../../../platform/os/tls.ts';
+import type { EtcdFlags, EtcdUrl } from './flags.ts';
+import { listValue, usage } from '../flag-set.ts';
+import { integerOption } from '../options.ts';
+import {
+  certificateHosts,
+  checkTlsParts,
+  ciphersOf,
+  keepSelfSigned,
+  readTextFile,
+} from '../../../host/pki/tls-files.ts';
+
+const daysPerYear = 365;
+
+/** What a member shows to clients, and asks of them. */
+export async function readClientTls(
+  flags: EtcdFlags,
+  dataDirectory: string,
+  hosts: readonly string[],
+): Promise<ServerTls> {
+  const allowedHosts = names(flags['client-cert-allowed-hostname']);
+  const checked = flags['client-cert-auth'] === true;
+  if (allowedHosts !== undefined && !checked) {
+    throw usage(
+      '--client-cert-allowed-hostname needs --client-cert-auth: nobody shows a certificate without',
+    );
+  }
+  if (checked && flags['trusted-ca-file'] === undefined)
+    throw usage('--client-cert-auth needs --trusted-ca-file');
+  const policy = readPolicy(flags, 'client-crl-file', {
+    ...(allowedHosts !== undefined && { allowedHosts }),
+  });
+  const own =
+    flags['auto-tls'] === true && flags['cert-file'] === undefined && flags['key-file'] === undefined
+      ? await selfSigned(flags, join(dataDirectory, 'fixtures', 'client'), hosts)
+      : { cert: readFlag(flags, 'cert-file'), key: readFlag(flags, 'key-file') };
+  const clientCertificates = checked ? 'required' : flags['trusted-ca-file'] === undefined ? 'none' : 'asked';
+  const ca = flags['trusted-ca-file'] === undefined ? '' : readFlag(flags, 'trusted-ca-file');
+  const material = { ...own, ca, clientCertificates, policy } as const;
+  checkMaterial(material, '');
+  return material;
+}
+
+/** What members show each other, and ask of each other. */
+export async function readPeerTls(
+  flags: EtcdFlags,
+  dataDirectory: string,
+  hosts: readonly string[],
+): Promise<TlsMaterial> {
+  const allowedHosts = names(flags['peer-cert-allowed-hostname']);
+  const allowedNames = names(flags['peer-cert-allowed-cn']);
+  if (allowedHosts !== undefined && allowedNames !== undefined) {
+    throw usage('--peer-cert-allowed-cn and --peer-cert-allowed-hostname exclude each other');
+  }
+  const auto =
+    flags['peer-auto-tls'] === true &&
+    flags['peer-cert-file'] === undefined &&
+    flags['peer-key-file'] === undefined;
+  const policy = readPolicy(flags, 'peer-crl-file', {
+    ...(allowedHosts !== undefined && { allowedHosts }),
+    ...(allowedNames !== undefined && { allowedNames }),
+    ...(auto && { unchecked: true }),
+  });
+  if (auto) {
+    if ((allowedHosts ?? allowedNames) !== undefined || flags['peer-client-cert-auth'] === true) {
+      throw usage(
+        '--peer-auto-tls checks nobody: give certificates and --peer-trusted-ca-file to check members',
+      );
+    }
+    return { ...(await selfSigned(flags, join(dataDirectory, 'fixtures', 'peer'), hosts)), ca: '', policy };
+  }
+  // Members always check each other: without an authority every one of them would be refused.
+  if (flags['peer-trusted-ca-file'] === undefined) {
+    throw usage('https between members needs --peer-trusted-ca-file');
+  }
+  const material: TlsMaterial = {
+    cert: readFlag(flags, 'peer-cert-file'),
+    key: readFlag(flags, 'peer-key-file'),
+    ca: readFlag(flags, 'peer-trusted-ca-file'),
+    policy,
+  };
+  checkMaterial(material, 'peer-');
+  return material;
+}
+
+/** @throws CliError naming the flag whose file is no good */
+function checkMaterial({ ca, cert, key, policy }: TlsMaterial, side: '' | 'peer-'): void {
+  const crl = policy?.crl;
+  checkTlsParts([
+    [`${side}cert-file`, { cert }],
+    [`${side}key-file`, { cert, key }],
+    [`${side}trusted-ca-file`, ca === '' ? {} : { ca }],
+    [side === '' ? 'client-crl-file' : 'peer-crl-file', crl === undefined ? {} : { crl }],
+  ]);
+}
+
+/** The hosts that a certificate of one's own is for. */
+export function hostsOf(urls: readonly EtcdUrl[]): readonly string[] {
+  return certificateHosts(urls.map(({ address }) => address.host));
+}
+
+function readFlag(flags: EtcdFlags, flag: keyof EtcdFlags): string {
+  const path = flags[flag];
+  if (typeof path !== 'string') throw usage(`https needs --${flag}`);
+  return readTextFile(flag, path);
+}
+
+function readPolicy(
+  flags: EtcdFlags,
+  crlFlag: 'client-crl-file' | 'peer-crl-file',
+  others: TlsPolicy,
+): TlsPolicy {
+  const version = (text: string): 'TLSv1.2' | 'TLSv1.3' => (text === 'TLS1.3' ? 'TLSv1.3' : 'TLSv1.2');
+  const least = version(String(flags['tls-min-version']));
+  const most = flags['tls-max-version'] === undefined ? undefined : version(String(flags['tls-max-version']));
+  if (most !== undefined && most < least) throw usage('--tls-min-version is above --tls-max-version');
+  const suites = listValue(flags['cipher-suites']);
+  if (suites.length > 0 && least === 'TLSv1.3') {
+    throw usage('--cipher-suites are of TLS 1.2: they say nothing with --tls-min-version TLS1.3');
+  }
+  return {
+    ...others,
+    minVersion: least,
+    ...(most !== undefined && { maxVersion: most }),
+    ...(suites.length > 0 && { ciphers: ciphersOf('cipher-suites', suites) }),
+    ...(flags[crlFlag] !== undefined && { crl: readFlag(flags, crlFlag) }),
+  };
+}
+
+function selfSigned(
+  flags: EtcdFlags,
+  directory: string,
+  hosts: readonly string[],
+): Promise<{ readonly cert: string; readonly key: string }> {
+  const validity = String(flags['self-signed-cert-validity']);
+  const years = integerOption('--self-signed-cert-validity', validity, 1, 100);
+  const paths = { cert: join(directory, 'cert.pem'), key: join(directory, 'key.pem') };
+  return keepSelfSigned(paths, { organizations: ['etcd'], hosts, days: years * daysPerYear });
+}
+
+/** undefined: everybody. */
+function names(value: string | boolean | undefined): readonly string[] | undefined {
+  const found = listValue(value);
+  return found.length === 0 ? undefined : found;
+}

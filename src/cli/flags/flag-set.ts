@@ -1,0 +1,155 @@
+import { Option, type Command } from 'commander';
+
+import { CliError } from '../../base/cli-error.ts';
+import type { Flag } from './flag.ts';
+
+export interface FlagGroup<Name extends string> {
+  /** Its title in the help. */
+  readonly title: string;
+  readonly flags: readonly Flag<Name>[];
+}
+
+export type FlagValues<Name extends string> = Readonly<Record<Name, string | boolean | undefined>>;
+export type GivenFlags<Name extends string> = Map<Name, string | boolean>;
+
+/** The flags that a command has from another program, with that program's names, values and habits. */
+export class FlagSet<Name extends string> {
+  readonly #groups: readonly FlagGroup<Name>[];
+  readonly #flags: readonly Flag<Name>[];
+  readonly #byName: ReadonlyMap<string, Flag<Name>>;
+  readonly #variableOf: ((name: string) => string) | undefined;
+
+  /** `variableOf`: the environment variable that stands for a flag. */
+  constructor(groups: readonly FlagGroup<Name>[], variableOf?: (name: string) => string) {
+    this.#groups = groups;
+    this.#flags = groups.flatMap(({ flags }) => flags);
+    this.#byName = new Map(
+      this.#flags.flatMap((flag) => [
+        [flag.name, flag] as const,
+        ...(flag.also === undefined ? [] : [[flag.also, flag] as const]),
+      ]),
+    );
+    this.#variableOf = variableOf;
+  }
+
+  /** All names, former ones too. */
+  get names(): readonly string[] {
+    return [...this.#byName.keys()];
+  }
+
+  find(name: string): Flag<Name> | undefined {
+    return this.#byName.get(name);
+  }
+
+  addTo(command: Command): void {
+    for (const { title, flags } of this.#groups) {
+      for (const flag of flags) {
+        for (const name of flag.also === undefined ? [flag.name] : [flag.name, flag.also]) {
+          command.addOption(this.#option(flag, name).helpGroup(title));
+        }
+      }
+    }
+  }
+
+  #option(flag: Flag<Name>, name: string): Option {
+    const placeholder = flag.kind === 'switch' ? ' [bool]' : ` <${flag.kind}>`;
+    const option = new Option(`--${name}${placeholder}`, helpOf(flag));
+    if (this.#variableOf !== undefined) option.env(this.#variableOf(name));
+    if (flag.choices !== undefined) option.choices([...flag.choices]);
+    if (flag.kind === 'list') {
+      const parts: string[] = [];
+      option.argParser((value: string) => {
+        parts.push(value);
+        return parts.join(',');
+      });
+    }
+    if (name === flag.name && flag.default !== undefined) option.default(flag.default);
+    // What changes nothing here is understood, and not offered.
+    if (name !== flag.name || flag.moot !== undefined || flag.refused !== undefined) option.hideHelp();
+    return option;
+  }
+
+  /** What was given on the command line or in the environment, under the flags' present names. */
+  givenTo(command: Command): GivenFlags<Name> {
+    const given: GivenFlags<Name> = new Map();
+    for (const { name, also } of this.#flags) {
+      for (const each of also === undefined ? [name] : [also, name]) {
+        const source = command.getOptionValueSource(camelCase(each));
+        if (source === undefined || source === 'default') continue;
+        given.set(name, command.getOptionValue(camelCase(each)) as string | boolean);
+      }
+    }
+    return given;
+  }
+
+  /**
+   * All values, given or by default. `warn` hears of each flag that was given and changes nothing.
+   *
+   * @throws CliError for what makes no sense, or cannot be had here
+   */
+  values(given: GivenFlags<Name>, warn: (warning: string) => void): FlagValues<Name> {
+    const values: Record<string, string | boolean | undefined> = {};
+    for (const flag of this.#flags) {
+      const value = given.get(flag.name) ?? flag.default;
+      values[flag.name] =
+        flag.kind === 'switch' ? switchValue(flag.name, value) : (value as string | undefined);
+      if (!given.has(flag.name) || String(values[flag.name]) === flag.unless) continue;
+      if (flag.refused !== undefined) throw usage(`--${flag.name} ${String(value)}: ${flag.refused}`);
+      if (flag.moot !== undefined) warn(`--${flag.name} has no effect: ${flag.moot}`);
+    }
+    return values as FlagValues<Name>;
+  }
+}
+
+function helpOf({ help, moot, refused }: Flag): string {
+  const why = refused ?? moot;
+  return why === undefined ? help : `${help} (${refused === undefined ? 'no effect' : 'not taken'}: ${why})`;
+}
+
+function camelCase(name: string): string {
+  return name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
+}
+
+export function switchValue(name: string, value: unknown): boolean {
+  if (value === undefined || typeof value === 'boolean') return value === true;
+  if (value === 'true' || value === '1') return true;
+  if (value === 'false' || value === '0') return false;
+  throw usage(`--${name} ${String(value)} is neither true nor false`);
+}
+
+export function usage(message: string): CliError {
+  return new CliError(message, { exitCode: 2 });
+}
+
+/** The parts of a value that is a list by commas. */
+export function listValue(value: string | boolean | undefined): readonly string[] {
+  return String(value ?? '')
+    .split(',')
+    .map((part) => part.trim())
+    .filter((part) => part !== '');
+}
+
+/** Go's notation: 10m, 1h30m, 500ms. */
+export function durationMillis(flag: string, text: string): number {
+  const units: Readonly<Record<string, number>> = {
+    ns: 1e-6,
+    us: 1e-3,
+    µs: 1e-3,
+    ms: 1,
+    s: 1000,
+    m: 60_000,
+    h: 3_600_000,
+  };
+  let millis = 0;
+  let rest = text;
+  while (rest !== '') {
+    const part = /^(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h)/.exec(rest);
+    if (part === null) {
+      if (/^0+$/.test(text)) return 0;
+      throw usage(`--${flag} ${text} is no duration: write it like 500ms, 20s, 10m or 1h30m`);
+    }
+    millis += Number(part[1]) * units[part[2]!]!;
+    rest = rest.slice(part[0].length);
+  }
+  return millis;
+}

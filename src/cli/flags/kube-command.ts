@@ -1,0 +1,60 @@
+import { Option, type Command } from 'commander';
+
+import { defaultVersion } from '../../apiserver/api-server.ts';
+import type { LeaderElectionTiming } from '../../client/leader-elector.ts';
+import type { Logger } from '../../platform/logger.ts';
+import { ConsoleLogger } from '../../platform/os/console-logger.ts';
+import type { ElectionFlag } from './component-flag-table.ts';
+import { runUntilSignal } from '../../host/component.ts';
+import { usage, type FlagSet, type FlagValues, type GivenFlags } from './flag-set.ts';
+import { integerOption } from './options.ts';
+
+/** Gives a command the habits of the component of Kubernetes that it stands for: its flags, their spellings, and `--version`. */
+export function actAsComponent<Name extends string>(
+  command: Command,
+  flagSet: FlagSet<Name>,
+  run: (given: GivenFlags<Name>, signal: AbortSignal) => Promise<void>,
+): void {
+  command.addOption(new Option('--version', 'tell the version')).action(async () => {
+    if (command.getOptionValue('version') === true) process.stdout.write(`Kubernetes ${defaultVersion}\n`);
+    else await runUntilSignal((signal) => run(flagSet.givenTo(command), signal));
+  });
+  addComponentFlags(command, flagSet);
+}
+
+/** The flags alone. */
+export function addComponentFlags<Name extends string>(command: Command, flagSet: FlagSet<Name>): void {
+  flagSet.addTo(command);
+  const parseOptions = command.parseOptions.bind(command);
+  command.parseOptions = (args) => parseOptions(args.map(flagWithDashes));
+}
+
+/** Kubernetes' components take `--secure_port` for `--secure-port`, and `-v=4` for `--v=4`. */
+function flagWithDashes(arg: string): string {
+  const verbosity = /^-v(?:=?(\d+))?$/.exec(arg);
+  if (verbosity !== null) return verbosity[1] === undefined ? '--v' : `--v=${verbosity[1]}`;
+  return arg.replace(/^--[a-z][a-z0-9_-]*/, (name) => name.replaceAll('_', '-'));
+}
+
+/** @throws CliError */
+export function componentLogger(flags: FlagValues<'v' | 'logging-format'>): Logger {
+  return new ConsoleLogger({
+    level: integerOption('--v', String(flags.v), 0, 100) >= 4 ? 'debug' : 'info',
+    format: flags['logging-format'] === 'json' ? 'json' : 'text',
+  });
+}
+
+/** `millisOf` reads a flag, which stands for that field. @throws CliError */
+export function electionTiming(
+  millisOf: (flag: ElectionFlag, field: keyof LeaderElectionTiming) => number,
+): LeaderElectionTiming {
+  const timing = {
+    leaseDurationMillis: millisOf('leader-elect-lease-duration', 'leaseDurationMillis'),
+    renewDeadlineMillis: millisOf('leader-elect-renew-deadline', 'renewDeadlineMillis'),
+    retryPeriodMillis: millisOf('leader-elect-retry-period', 'retryPeriodMillis'),
+  };
+  if (timing.leaseDurationMillis <= timing.renewDeadlineMillis) {
+    throw usage('--leader-elect-lease-duration must be longer than --leader-elect-renew-deadline');
+  }
+  return timing;
+}

@@ -1,0 +1,73 @@
+import { readFileSync } from 'node:fs';
+
+import type { Plugin, Profile } from '../../scheduler/framework.ts';
+import { scoredBy } from '../../scheduler/policies/policy.ts';
+import { policies } from '../../scheduler/policies/registry.ts';
+import { CliError } from '../../base/cli-error.ts';
+import type { PolicyExample } from '../../../bench/scheduling/policy-check.ts';
+
+export const policyNames = policies.map(({ name }) => name).join(', ');
+
+/** The policies of a comma-separated list. @throws CliError, exit code 2, for one that nobody knows */
+export function policiesNamed(names: string): readonly Profile[] {
+  return names.split(',').map((each) => policyNamed(each.trim()));
+}
+
+function policyNamed(name: string): Profile {
+  const profile = policies.find((policy) => policy.name === name);
+  if (profile !== undefined) return profile;
+  throw new CliError(
+    `there is no scheduling policy ${JSON.stringify(name)}: choose from ${policyNames}, or write the path of your own, ./mine.ts`,
+    { exitCode: 2 },
+  );
+}
+
+/** One that has a name here, or that somebody wrote: `./mine.ts`. @throws CliError, exit code 2 */
+export async function loadPolicy(name: string): Promise<Profile> {
+  return isPath(name) ? scoredBy(nameOf(name), (await readPolicy(name)).policy) : policyNamed(name);
+}
+
+function isPath(name: string): boolean {
+  return name.includes('/') || /\.m?[jt]s$/.test(name);
+}
+
+function nameOf(path: string): string {
+  return path.replace(/^.*\//, '').replace(/\.m?[jt]s$/, '');
+}
+
+/** What a file of one's own exports. */
+export interface OwnPolicy {
+  readonly policy: Plugin;
+  readonly examples: readonly PolicyExample[];
+}
+
+/** Reads a policy. Types are taken out; it is one file, without imports. @throws CliError, exit code 2 */
+export async function readPolicy(path: string): Promise<OwnPolicy> {
+  const refuse = (why: string): never => {
+    throw new CliError(`cannot use the policy ${path}: ${why}`, { exitCode: 2 });
+  };
+  let code: string;
+  try {
+    code = readFileSync(path, 'utf8');
+    if (path.endsWith('ts')) {
+      const { transformSync } = await import('amaro');
+      code = transformSync(code, { mode: 'strip-only' }).code;
+    }
+  } catch (error) {
+    return refuse((error as Error).message);
+  }
+  let exported: { readonly policy?: Partial<Plugin>; readonly examples?: readonly PolicyExample[] };
+  try {
+    exported = (await import(
+      `data:text/javascript;base64,${Buffer.from(code).toString('base64')}`
+    )) as typeof exported;
+  } catch (error) {
+    return refuse((error as Error).message);
+  }
+  const { policy, examples = [] } = exported;
+  if (policy?.score === undefined && policy?.preScore === undefined)
+    return refuse(
+      'it exports no `policy` that has `score`; `drydock policy new NAME` writes one to begin with',
+    );
+  return { policy: { ...policy, name: policy.name ?? nameOf(path) }, examples };
+}

@@ -1,0 +1,56 @@
+import { parse, YAMLParseError } from 'yaml';
+
+import { isMap, type JsonMap } from '../../api/json.ts';
+import { usage, type GivenFlags } from './flag-set.ts';
+import type { FlagName } from './proxy-flag-table.ts';
+import { readTextFile } from '../../host/pki/tls-files.ts';
+
+const apiVersion = 'kubeproxy.config.k8s.io/v1alpha1';
+const kind = 'KubeProxyConfiguration';
+
+/** The fields that say the same as a flag. */
+const flagOfField: Readonly<Record<string, FlagName>> = {
+  'clientConnection.kubeconfig': 'kubeconfig',
+  hostnameOverride: 'hostname-override',
+  mode: 'proxy-mode',
+  clusterCIDR: 'cluster-cidr',
+  bindAddress: 'bind-address',
+  healthzBindAddress: 'healthz-bind-address',
+  metricsBindAddress: 'metrics-bind-address',
+  detectLocalMode: 'detect-local-mode',
+};
+
+/** What a KubeProxyConfiguration says, as flags, and the fields that change nothing here. @throws CliError, exit code 2 */
+export function readProxyConfiguration(path: string): {
+  readonly flags: GivenFlags<FlagName>;
+  readonly moot: readonly string[];
+} {
+  let value: unknown;
+  try {
+    value = parse(readTextFile('config', path));
+  } catch (error) {
+    if (!(error instanceof YAMLParseError)) throw error;
+    throw usage(`${path} is no YAML: ${error.message.split('\n')[0]}`);
+  }
+  if (!isMap(value) || value['kind'] !== kind || value['apiVersion'] !== apiVersion)
+    throw usage(`${path} is no ${kind} of ${apiVersion}`);
+  const { kind: _kind, apiVersion: _version, ...fields } = value;
+  const flags: GivenFlags<FlagName> = new Map();
+  const moot: string[] = [];
+  for (const [field, said] of saidIn(fields)) {
+    const flag = flagOfField[field];
+    if (flag === undefined) moot.push(field);
+    else if (typeof said === 'string') flags.set(flag, said);
+    else throw usage(`${path}: ${field} must be a string`);
+  }
+  return { flags, moot };
+}
+
+/** By path, without what only names the default: files that kubeadm writes name every field. */
+function saidIn(fields: JsonMap, prefix = ''): readonly (readonly [string, unknown])[] {
+  return Object.entries(fields).flatMap(([name, value]) => {
+    if (isMap(value)) return saidIn(value, `${prefix}${name}.`);
+    const isDefault = [undefined, null, '', 0, false, '0s'].some((each) => each === value);
+    return isDefault ? [] : [[`${prefix}${name}`, value] as const];
+  });
+}

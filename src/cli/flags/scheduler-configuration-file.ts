@@ -1,0 +1,96 @@
+import { dirname, resolve } from 'node:path';
+
+import { parse, YAMLParseError } from 'yaml';
+
+import {
+  schedulerConfiguration,
+  type ExtenderConfiguration,
+  type SchedulerConfiguration,
+} from '../../scheduler/configuration.ts';
+import { ConfigurationError } from '../../scheduler/framework.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { durationMillis, usage, type FlagValues, type GivenFlags } from './flag-set.ts';
+import { electionTiming } from './kube-command.ts';
+import type { FlagName } from './scheduler-flag-table.ts';
+import { readTextFile } from '../../host/pki/tls-files.ts';
+
+/** What a command's flags ask for, the file that they name included. @throws CliError */
+export function readSchedulerConfiguration(
+  flags: FlagValues<FlagName>,
+  given: GivenFlags<FlagName>,
+): SchedulerConfiguration {
+  const [config, policy] = [flags.config, flags.policy].map((value) => value?.toString());
+  return withFlags(readConfigurationOrPolicy(config, policy), flags, given);
+}
+
+/** A file, or the one profile `policy`, or kube-scheduler as it is by default. @throws CliError: `FILE: FIELD: what is wrong` */
+export function readConfigurationOrPolicy(
+  config: string | undefined,
+  policy: string | undefined,
+): SchedulerConfiguration {
+  const type = { apiVersion: 'kubescheduler.config.k8s.io/v1', kind: 'KubeSchedulerConfiguration' };
+  if (config === undefined) {
+    const profile = policy === undefined ? {} : { policy };
+    return configured(`--policy ${policy}`, { ...type, profiles: [profile] });
+  }
+  if (policy !== undefined) throw usage('--policy and --config: say `policy` in a profile of the file');
+  let value: unknown;
+  try {
+    value = parse(readTextFile('config', config));
+  } catch (error) {
+    if (!(error instanceof YAMLParseError)) throw error;
+    throw usage(`${config} is no YAML: ${error.message.split('\n')[0]}`);
+  }
+  const configuration = configured(config, value);
+  const extenders = configuration.extenders.map((each) => withTlsFiles(each, dirname(resolve(config))));
+  return { ...configuration, extenders };
+}
+
+function configured(source: string, value: unknown): SchedulerConfiguration {
+  try {
+    return schedulerConfiguration(value);
+  } catch (error) {
+    if (!(error instanceof ConfigurationError)) throw error;
+    const where = error.field === '' ? source : `${source}: ${error.field}`;
+    throw new CliError(`${where}: ${error.message}`, { exitCode: 2, cause: error });
+  }
+}
+
+/** Files are read here: the scheduler itself knows texts only. */
+function withTlsFiles(extender: ExtenderConfiguration, folder: string): ExtenderConfiguration {
+  const { tlsConfig } = extender;
+  if (tlsConfig === undefined) return extender;
+  const read = (path: string | undefined): string | undefined =>
+    path === undefined || path === '' ? undefined : readTextFile('config', resolve(folder, path));
+  const texts = {
+    caData: tlsConfig.caData ?? read(tlsConfig.caFile),
+    certData: tlsConfig.certData ?? read(tlsConfig.certFile),
+    keyData: tlsConfig.keyData ?? read(tlsConfig.keyFile),
+  };
+  const known = Object.fromEntries(Object.entries(texts).filter(([, text]) => text !== undefined));
+  return { ...extender, tlsConfig: { ...tlsConfig, ...known } };
+}
+
+/** Flags that were given win over the file (options.go: ApplyLeaderElectionTo). */
+function withFlags(
+  configuration: SchedulerConfiguration,
+  flags: FlagValues<FlagName>,
+  given: GivenFlags<FlagName>,
+): SchedulerConfiguration {
+  const { leaderElection: election } = configuration;
+  const text = (flag: FlagName, otherwise: string): string =>
+    given.has(flag) ? String(flags[flag]) : otherwise;
+  const timing = electionTiming((flag, field) =>
+    given.has(flag) ? durationMillis(flag, String(flags[flag])) : election.timing[field],
+  );
+  return {
+    ...configuration,
+    kubeconfig: text('kubeconfig', configuration.kubeconfig),
+    leaderElection: {
+      isWanted: given.has('leader-elect') ? flags['leader-elect'] === true : election.isWanted,
+      timing,
+      namespace: text('leader-elect-resource-namespace', election.namespace),
+      name: text('leader-elect-resource-name', election.name),
+    },
+  };
+}

@@ -1,0 +1,61 @@
+import type { DecisionRecord, RejectedNodes, ScoredNode } from '../../scheduler/decision-record.ts';
+import type { LoggedDecision } from '../../host/files/decision-log.ts';
+import { textTable } from './tables.ts';
+
+/** Names that are told of many. */
+const namesMax = 4;
+
+/** A decision in words and tables. */
+export function explanation(record: DecisionRecord | LoggedDecision): string {
+  const { pod, node, scheduler, nodeCount, feasibleCount, tieCount, scored, rejected } = record;
+  const when = 'time' in record ? `decided at ${record.time}` : 'decided now';
+  const rejectedCount = rejected.reduce((sum, each) => sum + each.nodeCount, 0);
+  const unseen = nodeCount - rejectedCount - feasibleCount;
+  const sentences =
+    node === null
+      ? [`${pod}: no node of ${nodeCount} suits it, ${when} by ${scheduler}.`]
+      : [
+          `${pod}: ${node}, ${when} by ${scheduler}.`,
+          `${feasibleCount} of ${nodeCount} ${feasibleCount === 1 ? 'node suits' : 'nodes suit'} it${choiceOf(tieCount, feasibleCount)}.`,
+        ];
+  if (unseen > 0) sentences.push(`${unseen} were not looked at, for enough had been found.`);
+  return [
+    sentences.join(' '),
+    ...(scored.length > 0 ? ['', scoreTable(scored, feasibleCount)] : []),
+    ...(rejected.length > 0 ? ['', rejectionTable(rejected)] : []),
+  ].join('\n');
+}
+
+function choiceOf(tieCount: number, feasibleCount: number): string {
+  if (feasibleCount === 1) return '';
+  return tieCount === 1 ? ', and it has the best score' : `, ${tieCount} of them with the best score`;
+}
+
+/** One column for each plugin that tells these nodes apart; what is the same for all is in one. */
+function scoreTable(scored: readonly ScoredNode[], feasibleCount: number): string {
+  const names = Object.keys(scored[0]!.plugins);
+  const differs = (name: string): boolean =>
+    scored.some(({ plugins }) => plugins[name] !== scored[0]!.plugins[name]);
+  const telling = names.some(differs) ? names.filter(differs) : names;
+  const same = names.filter((name) => !telling.includes(name));
+  const rows = scored.map(({ node, score, plugins }) => [
+    node,
+    score,
+    ...telling.map((name) => plugins[name]),
+    ...(same.length > 0 ? [same.reduce((sum, name) => sum + plugins[name]!, 0)] : []),
+  ]);
+  const table = textTable(['NODE', 'SCORE', ...telling, ...(same.length > 0 ? ['ALL OTHERS'] : [])], rows);
+  const more = feasibleCount - scored.length;
+  return more > 0 ? `${table}\n… and ${more} more that suit it` : table;
+}
+
+function rejectionTable(rejected: readonly RejectedNodes[]): string {
+  return textTable(
+    ['NODES', 'WHY NOT', 'PLUGIN', 'WHICH'],
+    rejected.map(({ plugin, reasons, nodeCount, nodes }) => {
+      const named = nodes.slice(0, namesMax).join(', ');
+      const more = nodeCount > namesMax ? `, … (${nodeCount - namesMax} more)` : '';
+      return [nodeCount, reasons.join(', '), plugin, `${named}${more}`];
+    }),
+  );
+}

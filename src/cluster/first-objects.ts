@@ -1,0 +1,226 @@
+import { stringify } from 'yaml';
+
+import { localPathProvisioner } from '../api/storage/binding.ts';
+import type { FirstObject } from '../apiserver/bootstrap/first-objects.ts';
+import type { ServerConfig } from '../host/supervisor/cluster-plan.ts';
+import { joinPath } from './join/join-service.ts';
+import { serverJoinersGroup } from './join/join-tokens.ts';
+import { kubeletCaConfigMap } from './kubelet-ca-rollout.ts';
+import { apiUrl } from '../host/files/kubeconfig.ts';
+
+const rbac = { group: 'rbac.authorization.k8s.io', version: 'v1', resource: 'clusterrolebindings' };
+
+type ClusterFacts = Pick<ServerConfig, 'apiListen' | 'serviceCidr' | 'failover' | 'volumesDirectory'>;
+
+/** `drydock:NAME`: the group has the role. Who removes one on purpose finds it again at the next start: bind the group to nothing instead. */
+function binding(name: string, group: string, role: string): FirstObject {
+  const apiGroup = rbac.group;
+  return {
+    place: rbac,
+    metadata: { name: `drydock:${name}` },
+    fields: {
+      roleRef: { apiGroup, kind: 'ClusterRole', name: role },
+      subjects: [{ apiGroup, kind: 'Group', name: group }],
+    },
+  };
+}
+
+/** How a machine becomes a server: with a token for that it may ask for the cluster's keys. */
+const serving: readonly FirstObject[] = [
+  {
+    place: { ...rbac, resource: 'clusterroles' },
+    metadata: { name: 'drydock:server-joiner' },
+    fields: { rules: [{ nonResourceURLs: [joinPath], verbs: ['post'] }] },
+  },
+  binding('server-joiner', serverJoinersGroup, 'drydock:server-joiner'),
+];
+
+/** kube-controller-manager approves none of these, so Kubernetes has no role for it. */
+const servingApproval: readonly FirstObject[] = [
+  {
+    place: { ...rbac, resource: 'clusterroles' },
+    metadata: { name: 'drydock:kubelet-serving-approver' },
+    fields: {
+      rules: [
+        { apiGroups: [''], resources: ['nodes'], verbs: ['list', 'watch'] },
+        {
+          apiGroups: ['certificates.k8s.io'],
+          resources: ['certificatesigningrequests'],
+          verbs: ['get', 'list', 'watch'],
+        },
+        {
+          apiGroups: ['certificates.k8s.io'],
+          resources: ['certificatesigningrequests/approval'],
+          verbs: ['update'],
+        },
+        {
+          apiGroups: ['certificates.k8s.io'],
+          resources: ['signers'],
+          resourceNames: ['kubernetes.io/kubelet-serving'],
+          verbs: ['approve'],
+        },
+      ],
+    },
+  },
+  {
+    place: rbac,
+    metadata: { name: 'drydock:kubelet-serving-approver' },
+    fields: {
+      roleRef: { apiGroup: rbac.group, kind: 'ClusterRole', name: 'drydock:kubelet-serving-approver' },
+      subjects: [{ kind: 'ServiceAccount', name: 'kubelet-serving-approver', namespace: 'kube-system' }],
+    },
+  },
+];
+
+/**
+ * How a node gets a certificate of kube-proxy. The controller that approves it signs certificates of the same signer anyway: it can do
+ * nothing that it could not before.
+ */
+const proxying: readonly FirstObject[] = [
+  {
+    place: { ...rbac, resource: 'clusterroles' },
+    metadata: { name: 'drydock:node-proxy-client' },
+    fields: {
+      rules: [
+        {
+          apiGroups: ['certificates.k8s.io'],
+          resources: ['certificatesigningrequests/nodeproxyclient'],
+          verbs: ['create'],
+        },
+      ],
+    },
+  },
+  binding('node-proxy-client', 'system:nodes', 'drydock:node-proxy-client'),
+  {
+    place: rbac,
+    metadata: { name: 'drydock:node-proxy-client-approver' },
+    fields: {
+      roleRef: {
+        apiGroup: rbac.group,
+        kind: 'ClusterRole',
+        name: 'system:certificates.k8s.io:kube-apiserver-client-approver',
+      },
+      subjects: [{ kind: 'ServiceAccount', name: 'certificate-controller', namespace: 'kube-system' }],
+    },
+  },
+];
+
+const requests = 'system:certificates.k8s.io:certificatesigningrequests';
+const joiners = 'system:bootstrappers';
+
+/** How a machine becomes a node, as kubeadm sets it up: with a token it may ask for a node's certificate and gets it, and with that for its next one. */
+const joining: readonly FirstObject[] = [
+  binding('node-bootstrapper', joiners, 'system:node-bootstrapper'),
+  binding('node-approval', joiners, `${requests}:nodeclient`),
+  binding('node-renewal', 'system:nodes', `${requests}:selfnodeclient`),
+];
+
+/** What machines that have only a token may know before they trust anybody: where the API is, and who vouches for it. Signed by the controllers. */
+function clusterInfo({ apiListen, serviceCidr, failover }: ClusterFacts, ca: string): readonly FirstObject[] {
+  const metadata = { name: 'cluster-info', namespace: 'kube-public' };
+  const of = (resource: string): FirstObject['place'] => ({ ...rbac, resource });
+  const cluster = {
+    server: apiUrl(apiListen),
+    'certificate-authority-data': Buffer.from(ca).toString('base64'),
+  };
+  const kubeconfig = stringify({ apiVersion: 'v1', kind: 'Config', clusters: [{ name: '', cluster }] });
+  return [
+    {
+      place: { group: '', version: 'v1', resource: 'configmaps' },
+      metadata,
+      // The second is for drydock's own agents.
+      fields: { data: { kubeconfig, drydock: JSON.stringify({ serviceCidr, failover }) } },
+    },
+    {
+      place: of('roles'),
+      metadata,
+      fields: {
+        rules: [
+          { apiGroups: [''], resources: ['configmaps'], resourceNames: [metadata.name], verbs: ['get'] },
+        ],
+      },
+    },
+    {
+      place: of('rolebindings'),
+      metadata,
+      fields: {
+        roleRef: { apiGroup: rbac.group, kind: 'Role', name: metadata.name },
+        subjects: [{ apiGroup: rbac.group, kind: 'User', name: 'system:anonymous' }],
+      },
+    },
+  ];
+}
+
+/** Agents read the kubelet serving CA, and so may any client that connects to kubelets. */
+const kubeletCaReaders: readonly FirstObject[] = [
+  {
+    place: { ...rbac, resource: 'roles' },
+    metadata: { name: 'drydock:kubelet-serving-ca-reader', namespace: kubeletCaConfigMap.namespace },
+    fields: {
+      rules: [
+        {
+          apiGroups: [''],
+          resources: ['configmaps'],
+          resourceNames: [kubeletCaConfigMap.name],
+          verbs: ['get'],
+        },
+      ],
+    },
+  },
+  {
+    place: { ...rbac, resource: 'rolebindings' },
+    metadata: { name: 'drydock:kubelet-serving-ca-reader', namespace: kubeletCaConfigMap.namespace },
+    fields: {
+      roleRef: { apiGroup: rbac.group, kind: 'Role', name: 'drydock:kubelet-serving-ca-reader' },
+      subjects: [{ apiGroup: rbac.group, kind: 'Group', name: 'system:authenticated' }],
+    },
+  },
+];
+
+/** The certificate approver reads Nodes, so that it can deny a second host the name of an existing node. */
+const nodeNameCheck: readonly FirstObject[] = [
+  {
+    place: { ...rbac, resource: 'clusterroles' },
+    metadata: { name: 'drydock:node-name-checker' },
+    fields: { rules: [{ apiGroups: [''], resources: ['nodes'], verbs: ['get'] }] },
+  },
+  {
+    place: rbac,
+    metadata: { name: 'drydock:node-name-checker' },
+    fields: {
+      roleRef: { apiGroup: rbac.group, kind: 'ClusterRole', name: 'drydock:node-name-checker' },
+      subjects: [{ kind: 'ServiceAccount', name: 'certificate-controller', namespace: 'kube-system' }],
+    },
+  },
+];
+
+/** Claims that name no class get a folder on the node of their pod. */
+function localPathClass(path: string | undefined): FirstObject {
+  return {
+    place: { group: 'storage.k8s.io', version: 'v1', resource: 'storageclasses' },
+    metadata: {
+      name: 'local-path',
+      annotations: { 'storageclass.kubernetes.io/is-default-class': 'true' },
+    },
+    fields: {
+      provisioner: localPathProvisioner,
+      volumeBindingMode: 'WaitForFirstConsumer',
+      reclaimPolicy: 'Delete',
+      ...(path !== undefined && { parameters: { path } }),
+    },
+  };
+}
+
+/** What a cluster of `drydock server`s has from its first start on, beside what every API server makes. `ca`: its authority, in PEM. */
+export function clusterFirstObjects(server: ClusterFacts, ca: string): readonly FirstObject[] {
+  return [
+    ...joining,
+    ...proxying,
+    ...serving,
+    ...servingApproval,
+    ...kubeletCaReaders,
+    ...nodeNameCheck,
+    ...clusterInfo(server, ca),
+    localPathClass(server.volumesDirectory),
+  ];
+}

@@ -1,0 +1,135 @@
+import { hostname } from 'node:os';
+
+import { parse } from 'yaml';
+
+import { listOf, mapOf, textOf, type JsonMap } from '../../api/json.ts';
+import { decodeUtf8 } from '../../base/bytes.ts';
+import { readAll } from '../../client/server-pool.ts';
+import { NetworkError } from '../../platform/errors.ts';
+import type { HttpRequestOptions } from '../../platform/http.ts';
+import type { Address } from '../../platform/network.ts';
+import { createOsPlatform } from '../../platform/os/os-platform.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { rejectNodeServers } from '../../host/pki/certificates.ts';
+import { CliError } from '../../base/cli-error.ts';
+import type { FailoverProfile } from '../failover.ts';
+import { apiUrl } from '../../host/files/kubeconfig.ts';
+import { bearerOf, pinOf, type JoinToken } from './join-token.ts';
+
+const path = '/api/v1/namespaces/kube-public/configmaps/cluster-info';
+/** A server that has just been started knows nothing to tell yet. */
+const patienceMillis = 20_000;
+const retryMillis = 250;
+
+/** A cluster as a machine knows it that has only a token: one of its servers, and who vouches for it. */
+export interface Introduction {
+  readonly server: Address;
+  /** The cluster's authority, as PEM. */
+  readonly ca: string;
+  /** Trusts that authority, and has no certificate yet. */
+  readonly platform: Platform;
+  readonly serviceCidr: string;
+  readonly failover: FailoverProfile;
+}
+
+/** `https://HOST:PORT`, where the port may be left out. @throws CliError naming the flag */
+export function parseServerUrl(flag: string, url: string): Address {
+  const [, bracketed, plain, port = '6443'] =
+    /^(?:https:\/\/)?(?:\[([0-9a-fA-F:.]+)\]|([^/:[\]]+))(?::(\d{1,5}))?\/?$/.exec(url) ?? [];
+  const host = bracketed ?? plain;
+  if (host === undefined || Number(port) > 65_535) {
+    throw new CliError(`${flag} ${url} is no address of a server: it looks like https://10.0.0.1:6443`, {
+      exitCode: 2,
+    });
+  }
+  return { host, port: Number(port) };
+}
+
+/**
+ * Asks a server who vouches for its cluster, and believes it only when that is whom the token names.
+ *
+ * @throws CliError when nobody answers, or somebody else
+ */
+export async function meetCluster(server: Address, token: JoinToken): Promise<Introduction> {
+  const stranger = createOsPlatform({ hostname: hostname(), tls: { ca: '', cert: '', key: '' } });
+  // Who answers is not known yet: what he says is held to the token.
+  const ca = authorityIn(
+    await askForInfo(stranger, server, { ca: '', serverName: '', isUnchecked: true }),
+    server,
+  );
+  if (pinOf(ca) !== token.pin) {
+    throw new CliError(
+      `${apiUrl(server)} is not of the cluster that the token is for (its authority is ${pinOf(ca).slice(0, 12)}…, the token names ${token.pin.slice(0, 12)}…): correct the address, or make a token there with \`drydock token create\``,
+    );
+  }
+  const platform = createOsPlatform({
+    hostname: hostname(),
+    tls: { ca, cert: '', key: '', policy: rejectNodeServers },
+  });
+  // Again, now that it is known who answers.
+  const { serviceCidr, failover } = mapOf(
+    JSON.parse(textOf((await askForInfo(platform, server, 'unnamed'))['drydock']) || '{}'),
+  );
+  return {
+    server,
+    ca,
+    platform,
+    serviceCidr: textOf(serviceCidr),
+    failover: failover === 'fast' ? 'fast' : 'default',
+  };
+}
+
+/** What `cluster-info` says. */
+async function askForInfo(
+  platform: Platform,
+  server: Address,
+  tls: HttpRequestOptions['tls'],
+): Promise<JsonMap> {
+  const request = { method: 'GET', path, headers: { accept: 'application/json' }, body: new Uint8Array(0) };
+  const until = performance.now() + patienceMillis;
+  for (;;) {
+    let problem: string;
+    try {
+      const response = await platform.network.http.request(server, request, { tls, timeoutMillis: 3000 });
+      const text = decodeUtf8(await readAll(response));
+      if (response.status === 200) return mapOf(mapOf(JSON.parse(text))['data']);
+      problem = `it answers with status ${response.status}`;
+      if (response.status === 401 || response.status === 403) throw notOurs(server, problem);
+    } catch (error) {
+      if (!(error instanceof NetworkError)) throw error;
+      problem = error.message;
+    }
+    if (performance.now() > until) {
+      throw new CliError(
+        `no server at ${apiUrl(server)} tells of its cluster (${problem}): is \`drydock server\` running there, and does a firewall let port ${server.port} through?`,
+      );
+    }
+    await new Promise((resume) => {
+      setTimeout(resume, retryMillis);
+    });
+  }
+}
+
+function authorityIn(info: JsonMap, server: Address): string {
+  const config: unknown = parse(textOf(info['kubeconfig']));
+  const [cluster] = listOf(mapOf(config)['clusters']);
+  const encoded = textOf(mapOf(mapOf(cluster)['cluster'])['certificate-authority-data']);
+  const ca = Buffer.from(encoded, 'base64').toString();
+  if (!ca.includes('BEGIN CERTIFICATE')) throw notOurs(server, 'it names no authority');
+  return ca;
+}
+
+function notOurs(server: Address, why: string): CliError {
+  return new CliError(`${apiUrl(server)} does not let machines join (${why}): is it a \`drydock server\`?`);
+}
+
+/** What the token's API user gets for a refusal. */
+export function tokenRefused(server: Address, { id }: JoinToken): CliError {
+  return new CliError(
+    `${apiUrl(server)} does not know the token ${id} (any more): tokens end after a day; make a new one with \`drydock token create\` on a server`,
+  );
+}
+
+export function bearerHeader(token: JoinToken): string {
+  return `Bearer ${bearerOf(token)}`;
+}

@@ -1,0 +1,56 @@
+import { createHash, randomInt, X509Certificate } from 'node:crypto';
+
+import { CliError } from '../../base/cli-error.ts';
+
+/**
+ * What a machine joins with: `ID.SECRET.PIN`. The first two parts are a bootstrap token of Kubernetes; the third is the SHA-256 of the
+ * public key of the cluster's authority (kubeadm's --discovery-token-ca-cert-hash), so that nobody in between can pass himself off as the cluster.
+ */
+export interface JoinToken {
+  readonly id: string;
+  readonly secret: string;
+  /** 64 hex digits. */
+  readonly pin: string;
+}
+
+const alphabet = 'abcdefghijklmnopqrstuvwxyz0123456789';
+
+/** @throws CliError that says which part is missing */
+export function parseJoinToken(text: string): JoinToken {
+  const [, id, secret, pin] = /^([a-z0-9]{6})\.([a-z0-9]{16})(?:\.([0-9a-f]{64}))?$/.exec(text.trim()) ?? [];
+  const remedy = '`drydock token create` on a server prints a whole one';
+  if (id === undefined || secret === undefined) {
+    throw new CliError(`the token is none (it looks like abcdef.0123456789abcdef.5f3a…): ${remedy}`, {
+      exitCode: 2,
+    });
+  }
+  if (pin === undefined) {
+    throw new CliError(
+      `the token lacks its third part, by which the cluster is recognised; without it anybody could answer: ${remedy}`,
+      { exitCode: 2 },
+    );
+  }
+  return { id, secret, pin };
+}
+
+export function formatJoinToken({ id, secret, pin }: JoinToken): string {
+  return `${id}.${secret}.${pin}`;
+}
+
+/** The part that the API server knows. */
+export function bearerOf({ id, secret }: JoinToken): string {
+  return `${id}.${secret}`;
+}
+
+/** A new one for the cluster of the authority `ca` (PEM). */
+export function newJoinToken(ca: string): JoinToken {
+  const letters = (count: number): string =>
+    Array.from({ length: count }, () => alphabet[randomInt(alphabet.length)]).join('');
+  return { id: letters(6), secret: letters(16), pin: pinOf(ca) };
+}
+
+/** @throws when `ca` is no certificate */
+export function pinOf(ca: string): string {
+  const key = new X509Certificate(ca).publicKey.export({ type: 'spki', format: 'der' });
+  return createHash('sha256').update(key).digest('hex');
+}

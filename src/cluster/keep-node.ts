@@ -1,0 +1,121 @@
+/** Runs a node's kubelet and network for as long as the agent owns its Node, with the pod CIDR that the API assigns. */
+
+import { agentIdAnnotation } from '../controllers/nodes/node-ownership.ts';
+import { ApiError } from '../api/status.ts';
+import type { ApiClient } from '../client/api-client.ts';
+import { nodes } from '../client/resources.ts';
+import { runTogether } from '../client/run-together.ts';
+import { createInformer } from '../client/shared-informer.ts';
+import { NetworkError } from '../platform/errors.ts';
+import type { Platform } from '../platform/platform.ts';
+import { Wakeup } from '../platform/wakeup.ts';
+import { CliError } from '../base/cli-error.ts';
+import { claimNode, isLoopbackCidr, NodeNameTakenError, type NodeClaim } from './node-claim.ts';
+
+/** How long an unreachable API server may delay the start. Pods, including static pods, run without one. */
+const requestTimeoutMillis = 3000;
+const retryMillis = 2000;
+
+type RunningClaim = NodeClaim & { readonly podCidr: string };
+
+export interface KeptNode {
+  /** Runs the kubelet and the network until `signal` aborts. */
+  run(podCidr: string, signal: AbortSignal): Promise<void>;
+  /** Stops all pods and removes the pod network. Called while `run` is not running. */
+  stopPods(podCidr: string): Promise<void>;
+  /** Persists a new pod CIDR. Called after `stopPods`, so that a crash in between repeats both. */
+  changePodCidr(previous: string, next: string): void;
+}
+
+/**
+ * Runs `node` until `signal` aborts. Registers the Node again if it is deleted, and restarts `node` if it then has
+ * another pod CIDR.
+ *
+ * @throws NodeNameTakenError, after stopping the pods, or CliError if a starting node is assigned no pod CIDR
+ */
+export async function keepNode(
+  platform: Platform,
+  client: ApiClient,
+  first: RunningClaim,
+  node: KeptNode,
+  signal: AbortSignal,
+): Promise<void> {
+  let claim = first;
+  try {
+    let assigned = await tryClaim(platform, client, claim, signal);
+    while (!signal.aborted) {
+      if (assigned !== undefined && assigned !== claim.podCidr) {
+        platform.logger.warn('pod CIDR changed, restarting all pods', {
+          previous: claim.podCidr,
+          podCidr: assigned,
+        });
+        await node.stopPods(claim.podCidr);
+        node.changePodCidr(claim.podCidr, assigned);
+        claim = { ...claim, podCidr: assigned };
+      }
+      assigned = await runUntilReassigned(platform, client, claim, node, signal);
+    }
+  } catch (error) {
+    // Its pods are unknown to the cluster, and their addresses may belong to another node.
+    if (error instanceof NodeNameTakenError) await node.stopPods(claim.podCidr);
+    throw error;
+  }
+}
+
+/** Returns the new pod CIDR, or undefined if `signal` aborted. */
+async function runUntilReassigned(
+  platform: Platform,
+  client: ApiClient,
+  claim: RunningClaim,
+  node: KeptNode,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const { nodeName, agentId, podCidr } = claim;
+  const informer = createInformer(client, platform, nodes, { fieldSelector: `metadata.name=${nodeName}` });
+  const wakeup = new Wakeup(platform.clock);
+  const notify = (): void => wakeup.notify();
+  informer.addHandler({ added: notify, updated: notify, deleted: notify });
+  const isAsClaimed = (): boolean => {
+    const cached = informer.lister.get(nodeName);
+    if (cached?.metadata.annotations?.[agentIdAnnotation] !== agentId) return false;
+    return isLoopbackCidr(podCidr) || cached.spec.podCIDR === podCidr;
+  };
+  const reassigned = new AbortController();
+  let assigned: string | undefined;
+  const watch = async (ended: AbortSignal): Promise<void> => {
+    await informer.waitForSync(ended);
+    while (!ended.aborted) {
+      try {
+        assigned = isAsClaimed() ? podCidr : await tryClaim(platform, client, claim, ended);
+      } catch (error) {
+        if (error instanceof NodeNameTakenError) throw error;
+        if (error instanceof CliError)
+          platform.logger.warn('node has no pod CIDR, retrying', { problem: error.message });
+        else platform.containment.contain('background-task', error, { task: 'keep-node' });
+      }
+      if (assigned !== undefined && assigned !== podCidr) return reassigned.abort();
+      await wakeup.wait(retryMillis, ended);
+    }
+  };
+  await runTogether(
+    [(ended) => node.run(podCidr, ended), (ended) => informer.run(ended), watch],
+    AbortSignal.any([signal, reassigned.signal]),
+  );
+  return assigned;
+}
+
+/** Returns undefined if the API is unavailable. */
+async function tryClaim(
+  { logger }: Platform,
+  client: ApiClient,
+  claim: NodeClaim,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  try {
+    return await claimNode(client.withTimeout?.(requestTimeoutMillis) ?? client, claim, signal);
+  } catch (error) {
+    if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
+    logger.warn('failed to register the node, retrying', { node: claim.nodeName, problem: error.message });
+    return undefined;
+  }
+}

@@ -1,0 +1,120 @@
+import { tunnelPath, tunnelProtocol } from '../apiserver/kubelets/tunnels.ts';
+import { deferred } from '../base/deferred.ts';
+import { emptyBytes } from '../base/bytes.ts';
+import { Backoff } from '../client/backoff.ts';
+import { runContained } from '../platform/containment.ts';
+import { NetworkError } from '../platform/errors.ts';
+import type { Address } from '../platform/network.ts';
+import type { Platform } from '../platform/platform.ts';
+import { Relay } from '../proxy/relay.ts';
+import { Yamux } from '../streaming/yamux.ts';
+import { formatAddress } from '../host/address.ts';
+
+/** So often it is looked whether there are other API servers. */
+const lookAgainMillis = 5_000;
+const backoff = { baseMillis: 1_000, maxMillis: 30_000 };
+/** For the kubelet, which is in this process. */
+const connectMillis = 5_000;
+
+export interface TunnelOptions {
+  /** The API servers that are known at the moment. */
+  readonly servers: () => readonly Address[];
+  /** Where the tunnels lead: this node's kubelet, and nothing else. */
+  readonly kubelet: Address;
+}
+
+/**
+ * Holds a tunnel open to each API server, by which it reaches the kubelet where a firewall or an address translation closes the direct way.
+ * What comes through is TLS between the two: the kubelet judges it like any other connection.
+ */
+export async function keepTunnels(
+  platform: Platform,
+  { servers, kubelet }: TunnelOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const kept = new Map<string, AbortController>();
+  while (!signal.aborted) {
+    const known = new Map(servers().map((server) => [formatAddress(server), server]));
+    for (const [name, tunnel] of kept) {
+      if (known.has(name)) continue;
+      tunnel.abort();
+      kept.delete(name);
+    }
+    for (const [name, server] of known) {
+      if (kept.has(name)) continue;
+      const ended = new AbortController();
+      kept.set(name, ended);
+      void runContained(
+        platform,
+        'tunnel',
+        (each) => keepTunnel(platform, server, kubelet, each),
+        ended.signal,
+      );
+    }
+    await platform.clock.sleep(lookAgainMillis, signal);
+  }
+  for (const tunnel of kept.values()) tunnel.abort();
+}
+
+/** One server's, again and again. */
+async function keepTunnel(
+  platform: Platform,
+  server: Address,
+  kubelet: Address,
+  signal: AbortSignal,
+): Promise<void> {
+  const { clock, logger, random } = platform;
+  const waiting = new Backoff(random, backoff);
+  const name = formatAddress(server);
+  let lastProblem = '';
+  while (!signal.aborted) {
+    const problem = await serveTunnel(platform, server, kubelet, signal, () => {
+      waiting.reset();
+      lastProblem = '';
+      logger.info('an API server can reach this kubelet by a tunnel', { server: name });
+    });
+    if (signal.aborted) return;
+    // Said once: a server may be gone for days.
+    if (problem !== lastProblem) logger.warn('no tunnel to an API server', { server: name, problem });
+    lastProblem = problem;
+    await clock.sleep(waiting.nextMillis(), signal);
+  }
+}
+
+/** Resolves with why there is no tunnel any more, or never was one. */
+async function serveTunnel(
+  platform: Platform,
+  server: Address,
+  kubelet: Address,
+  signal: AbortSignal,
+  opened: () => void,
+): Promise<string> {
+  const { clock, network } = platform;
+  const headers = { connection: 'Upgrade', upgrade: tunnelProtocol };
+  const request = { method: 'GET', path: tunnelPath, headers, body: emptyBytes };
+  const closed = deferred<string>();
+  let close = (): void => {};
+  try {
+    const { status } = await network.http.request(server, request, { tls: 'mutual', signal }, (stream) => {
+      const tunnel = new Yamux(stream, 'client', clock, {
+        opened: (asked) => {
+          const relay = new Relay(platform, asked);
+          void relay.connect([{ ip: kubelet.host, port: kubelet.port }], connectMillis);
+          return relay.clientEvents;
+        },
+        closed: (reason) => closed.resolve(reason),
+      });
+      close = () => tunnel.close();
+      signal.addEventListener('abort', close);
+      return tunnel;
+    });
+    if (status !== 101) return `it answers ${status}: is it older than this agent?`;
+    opened();
+    return await closed.promise;
+  } catch (error) {
+    if (!(error instanceof NetworkError)) throw error;
+    return error.message;
+  } finally {
+    signal.removeEventListener('abort', close);
+  }
+}

@@ -1,0 +1,130 @@
+/** Binds a node name to one agent, through an annotation on the Node, and reads the node's pod CIDR. */
+
+import { randomUUID } from 'node:crypto';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import {
+  agentIdAnnotation,
+  nodeNameTakenMessage,
+  previousPodCidrAnnotation,
+} from '../controllers/nodes/node-ownership.ts';
+import { isApiError } from '../api/status.ts';
+import type { Node } from '../api/types.ts';
+import type { ApiClient } from '../client/api-client.ts';
+import { nodes } from '../client/resources.ts';
+import { writeFileAtomically } from '../host/files/atomic-file.ts';
+import { CliError } from '../base/cli-error.ts';
+import { readTextIfThere } from '../host/files/config-file.ts';
+
+const agentIdFile = 'agent-id';
+const podCidrTimeoutMillis = 30_000;
+const pollMillis = 50;
+/** A claim is repeated when another client has changed the Node in between. */
+const claimAttemptsMax = 10;
+
+export class NodeNameTakenError extends CliError {}
+
+export interface NodeClaim {
+  readonly nodeName: string;
+  readonly agentId: string;
+  /** The node's InternalIP. */
+  readonly address: string;
+  /** The agent's current pod CIDR. Undefined for an agent that joins and takes it from the cluster. */
+  readonly podCidr: string | undefined;
+}
+
+/** Returns the ID of the agent in `directory`, and creates it on first use. */
+export function ensureAgentId(directory: string): string {
+  const path = join(directory, agentIdFile);
+  const stored = readTextIfThere(path)?.trim();
+  if (stored !== undefined && stored !== '') return stored;
+  const id = randomUUID();
+  writeFileAtomically(path, `${id}\n`);
+  return id;
+}
+
+/** Whether `cidr` is on the loopback. The cluster does not assign such a CIDR: the agent chooses it. */
+export function isLoopbackCidr(cidr: string | undefined): boolean {
+  return cidr?.startsWith('127.') === true;
+}
+
+/**
+ * Claims the Node and returns the pod CIDR that the agent must use, once the cluster has assigned one. Returns
+ * undefined if `signal` aborts first.
+ *
+ * @throws NodeNameTakenError, or CliError if no pod CIDR is assigned. Rejects with ApiError or NetworkError
+ */
+export async function claimNode(
+  client: ApiClient,
+  claim: NodeClaim,
+  signal?: AbortSignal,
+): Promise<string | undefined> {
+  const { nodeName, podCidr } = claim;
+  const deadline = performance.now() + podCidrTimeoutMillis;
+  for (;;) {
+    const { spec } = await acquireNode(client, claim);
+    if (isLoopbackCidr(podCidr)) return podCidr;
+    if (spec.podCIDR !== undefined || signal?.aborted === true) return spec.podCIDR;
+    if (performance.now() > deadline) {
+      throw new CliError(
+        `node ${nodeName} was not assigned a pod CIDR within ${podCidrTimeoutMillis / 1000} s: check with \`kubectl describe node ${nodeName}\` whether the cluster's --cluster-cidr is exhausted`,
+      );
+    }
+    await sleep(pollMillis);
+  }
+}
+
+/** Both writes are conditional, so exactly one of several hosts succeeds. */
+async function acquireNode(client: ApiClient, claim: NodeClaim): Promise<Node> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      const node = await findNode(client, claim.nodeName);
+      return await (node === undefined ? createNode(client, claim) : adoptNode(client, node, claim));
+    } catch (error) {
+      const isRace = isApiError(error, 'AlreadyExists') || isApiError(error, 'Conflict');
+      if (!isRace || attempt === claimAttemptsMax) throw error;
+    }
+  }
+}
+
+async function findNode(client: ApiClient, name: string): Promise<Node | undefined> {
+  try {
+    return await client.resource(nodes).get(name);
+  } catch (error) {
+    if (isApiError(error, 'NotFound')) return undefined;
+    throw error;
+  }
+}
+
+function createNode(client: ApiClient, { nodeName, agentId, podCidr }: NodeClaim): Promise<Node> {
+  const isOwnChoice = isLoopbackCidr(podCidr);
+  const annotations = {
+    [agentIdAnnotation]: agentId,
+    ...(podCidr !== undefined && !isOwnChoice && { [previousPodCidrAnnotation]: podCidr }),
+  };
+  return client.resource(nodes).create({
+    apiVersion: 'v1',
+    kind: 'Node',
+    metadata: { name: nodeName, annotations },
+    spec: podCidr !== undefined && isOwnChoice ? { podCIDR: podCidr } : {},
+  });
+}
+
+async function adoptNode(client: ApiClient, node: Node, claim: NodeClaim): Promise<Node> {
+  const { name, annotations, resourceVersion } = node.metadata;
+  const owner = annotations?.[agentIdAnnotation];
+  if (owner === claim.agentId) return node;
+  if (owner !== undefined || isReadyElsewhere(node, claim.address)) {
+    throw new NodeNameTakenError(nodeNameTakenMessage(name));
+  }
+  const patch = { metadata: { resourceVersion, annotations: { [agentIdAnnotation]: claim.agentId } } };
+  return client.resource(nodes).patch(name, patch, { type: 'merge' });
+}
+
+/** Agents of earlier releases set no annotation. Their Node belongs to another host if that host reports it Ready. */
+function isReadyElsewhere({ status }: Node, address: string): boolean {
+  const isReady = status?.conditions?.some(({ type, status: value }) => type === 'Ready' && value === 'True');
+  const reported = status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
+  return isReady === true && reported !== undefined && reported !== address;
+}

@@ -1,0 +1,153 @@
+import { X509Certificate } from 'node:crypto';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { isApiError } from '../../api/status.ts';
+import { must } from '../../base/assert.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import { createApiClient } from '../../client/http-api-client.ts';
+import { tlsFiles } from '../../platform/os/tls.ts';
+import { writeFileAtomically } from '../files/atomic-file.ts';
+import { finishRenewals, loadCertificate } from '../pki/certificates.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { proxyComponent } from '../supervisor/cluster-plan.ts';
+import type { AgentConfig } from '../supervisor/cluster-plan.ts';
+import { createComponentPlatform } from '../component.ts';
+import { agentConfigSchema } from '../files/config-schemas.ts';
+import { readConfig, writeConfig } from '../files/config-file.ts';
+import { integerOption } from '../../cli/flags/options.ts';
+import { findApiServers } from '../../cluster/api-servers.ts';
+import { meetCluster, parseServerUrl, tokenRefused } from '../../cluster/join/cluster-introduction.ts';
+import { bearerOf, parseJoinToken } from '../../cluster/join/join-token.ts';
+import { machineAddress, machineName } from '../machine-address.ts';
+import { isDue, obtainCertificate } from '../../cluster/node-certificates.ts';
+import { claimNode, ensureAgentId, NodeNameTakenError, type NodeClaim } from '../../cluster/node-claim.ts';
+
+/** In an agent's data directory. */
+export const agentConfigFile = 'agent.json';
+
+/** Who the agent in `directory` is; undefined: there is none yet. @throws CliError when its file is damaged */
+export function readAgentConfig(directory: string): AgentConfig | undefined {
+  return readConfig(
+    join(directory, agentConfigFile),
+    agentConfigSchema,
+    'remove it to let this machine join anew; for an agent of `drydock up`, run that or `drydock init` again, which writes it anew',
+  );
+}
+
+/** Changes fields of agent.json and keeps the others as they are on disk. `running` is used if the file is gone. */
+export function updateAgentConfig(
+  directory: string,
+  running: AgentConfig,
+  changes: Partial<AgentConfig>,
+): void {
+  writeConfig(join(directory, agentConfigFile), { ...(readAgentConfig(directory) ?? running), ...changes });
+}
+
+/** The flags of `drydock agent`, as they were typed. */
+export interface AgentOptions {
+  readonly server?: string;
+  readonly token?: string;
+  readonly name?: string;
+  readonly advertiseAddress?: string;
+  readonly port: string;
+}
+
+/** Where a machine reaches Services and its pods whose agent may not give them addresses of the cluster: it is not root. */
+const serviceBlock = '127.96.0.0/16';
+const podBlock = '127.112.0.0/24';
+
+/**
+ * Who the agent in `directory` is: as it was written down, else a new node of the cluster that `server` and `token` name (H2): it asks for
+ * its certificates, the others with the first.
+ *
+ * @throws CliError
+ */
+export async function openAgent(directory: string, options: AgentOptions): Promise<AgentConfig> {
+  const known = readAgentConfig(directory);
+  if (known !== undefined) return known;
+  if (options.server === undefined || options.token === undefined) {
+    throw new CliError(
+      `${directory} is not an agent's yet (it has no ${agentConfigFile}): \`drydock token create\` on a server prints the command with which it joins; one of \`drydock up\` is started with its --data-dir, such as .drydock/agent-1`,
+      { exitCode: 2 },
+    );
+  }
+  const nodeName = options.name ?? machineName();
+  const host = options.advertiseAddress ?? (await machineAddress());
+  const kubeletListen = { host, port: integerOption('--port', options.port, 1, 65_535) };
+  const token = parseJoinToken(options.token);
+  const { server, ca, platform, serviceCidr, failover } = await meetCluster(
+    parseServerUrl('--server', options.server),
+    token,
+  );
+  platform.logger.info('joins a cluster', { server: `${server.host}:${server.port}`, node: nodeName });
+  const pkiDirectory = join(directory, 'pki');
+  const wish = { nodeName, hosts: [nodeName, host], pkiDirectory };
+  const userAgent = `drydock-agent/${nodeName}`;
+  const stranger = createApiClient(platform, {
+    servers: [server],
+    tls: 'mutual',
+    userAgent,
+    token: () => bearerOf(token),
+  });
+  writeFileAtomically(join(pkiDirectory, tlsFiles.ca), ca);
+  try {
+    // Once the Node exists, a token no longer gets a certificate for its name.
+    if (!(await hasClientCertificate(pkiDirectory, nodeName)))
+      await obtainCertificate(stranger, 'client', wish);
+  } catch (error) {
+    if (isApiError(error, 'Unauthorized')) throw tokenRefused(server, token);
+    throw error;
+  }
+  const clientWith = async (folder: string): Promise<ApiClient> =>
+    createApiClient(await createComponentPlatform(nodeName, folder), {
+      servers: [server],
+      tls: 'mutual',
+      userAgent,
+    });
+  const node = await clientWith(pkiDirectory);
+  const podCidr = await registerNode(node, pkiDirectory, {
+    nodeName,
+    agentId: ensureAgentId(directory),
+    address: host,
+    podCidr: process.getuid?.() === 0 ? undefined : podBlock,
+  });
+  await Promise.all([obtainCertificate(node, 'serving', wish), obtainCertificate(node, 'proxy', wish)]);
+  const proxy = await clientWith(join(pkiDirectory, proxyComponent));
+  const config: AgentConfig = {
+    nodeName,
+    apiServers: (await findApiServers(proxy)) ?? [server],
+    kubeletListen,
+    podCidr,
+    serviceCidr,
+    serviceBlock,
+    failover,
+    pkiDirectory,
+  };
+  writeConfig(join(directory, agentConfigFile), config);
+  return config;
+}
+
+/** Whether an interrupted join has left a client certificate that can still be used. */
+async function hasClientCertificate(pkiDirectory: string, nodeName: string): Promise<boolean> {
+  finishRenewals(pkiDirectory);
+  try {
+    const { subject } = new X509Certificate((await loadCertificate(nodeName, pkiDirectory)).cert);
+    return (
+      subject.split('\n').includes(`CN=system:node:${nodeName}`) && !isDue(pkiDirectory, 'client', Date.now())
+    );
+  } catch (error) {
+    if (error instanceof CliError) return false;
+    throw error;
+  }
+}
+
+/** Claims the node name and returns the pod CIDR. A host that loses the name to another keeps no credentials. */
+async function registerNode(client: ApiClient, pkiDirectory: string, claim: NodeClaim): Promise<string> {
+  try {
+    return must(await claimNode(client, claim));
+  } catch (error) {
+    if (error instanceof NodeNameTakenError) rmSync(pkiDirectory, { recursive: true, force: true });
+    throw error;
+  }
+}

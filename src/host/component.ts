@@ -1,0 +1,90 @@
+import { ConsoleLogger } from '../platform/os/console-logger.ts';
+import { createOsPlatform } from '../platform/os/os-platform.ts';
+import { DiskError } from '../platform/errors.ts';
+import type { DiskLock } from '../platform/disk.ts';
+import type { Platform } from '../platform/platform.ts';
+import { loadCertificate, watchCertificate } from './pki/certificates.ts';
+import { CliError } from '../base/cli-error.ts';
+
+/** The Platform of one drydock process: its name, its certificate, its log on standard error. */
+export async function createComponentPlatform(hostname: string, pkiDirectory: string): Promise<Platform> {
+  const tls = await loadCertificate(hostname, pkiDirectory);
+  const platform = createOsPlatform({ hostname, tls, logger: new ConsoleLogger() });
+  watchCertificate(platform, pkiDirectory, (renewed) => platform.renewTls(renewed));
+  return platform;
+}
+
+/** The data directory belongs to another process that lives. */
+export class DirectoryInUseError extends CliError {}
+
+/** Keeps a second process off a data directory while `run` uses it. @throws DirectoryInUseError when one is there already */
+export async function withDirectoryLocked<T>(
+  platform: Platform,
+  directory: string,
+  run: () => Promise<T>,
+): Promise<T> {
+  let lock: DiskLock;
+  try {
+    lock = await platform.disk.lock(directory);
+  } catch (error) {
+    if (!(error instanceof DiskError) || error.code !== 'ELOCKED') throw error;
+    throw new DirectoryInUseError(error.message, { cause: error });
+  }
+  try {
+    return await run();
+  } finally {
+    await lock.release();
+  }
+}
+
+/** One Ctrl-C may arrive twice: from the terminal, and passed on by npm. */
+const sameSignalMillis = 1000;
+
+/** How long a shutdown may take. An agent needs up to 40 s to stop its pods, and systemd waits for 90 s. */
+const shutdownMillisMax = 60_000;
+/** How long a listener, request or thread that was left open may keep the process alive after its component ended. */
+const lingerMillisMax = 1000;
+
+/**
+ * Runs a component until SIGINT, SIGTERM or SIGHUP. `run` must end when its signal aborts, and may ask for more
+ * time to do so with `extendShutdown`. The process then exits even if the shutdown fails or hangs. A second signal
+ * ends it at once.
+ */
+export async function runUntilSignal(
+  run: (signal: AbortSignal, extendShutdown: (millis: number) => void) => Promise<void>,
+): Promise<void> {
+  const stop = new AbortController();
+  let askedAt = 0;
+  let deadlineMillis = shutdownMillisMax;
+  let deadline: NodeJS.Timeout | undefined;
+  const onSignal = (): void => {
+    if (stop.signal.aborted) {
+      if (performance.now() - askedAt > sameSignalMillis) process.exit(130);
+      return;
+    }
+    askedAt = performance.now();
+    deadline = setTimeout(() => {
+      process.stderr.write(`drydock: shutdown did not finish within ${deadlineMillis / 1000} s, exiting\n`);
+      process.exit(1);
+    }, deadlineMillis);
+    stop.abort();
+  };
+  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+  for (const name of signals) process.on(name, onSignal);
+  try {
+    await run(stop.signal, (millis) => (deadlineMillis += millis));
+  } finally {
+    for (const name of signals) process.off(name, onSignal);
+    clearTimeout(deadline);
+    // By then the caller has reported a failure and set the exit code.
+    setTimeout(() => process.exit(), lingerMillisMax).unref();
+  }
+}
+
+/** Resolves when `signal` aborts. */
+export function aborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve();
+    else signal.addEventListener('abort', () => resolve(), { once: true });
+  });
+}

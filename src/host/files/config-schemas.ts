@@ -1,0 +1,133 @@
+import type { JSONSchemaType } from 'ajv';
+
+import type { Reserved } from '../../kubelet/allocatable.ts';
+import type { EvictionPolicy, EvictionThresholds } from '../../kubelet/eviction/eviction.ts';
+import type { Address } from '../../platform/network.ts';
+import type { AgentConfig, KeptPlan, ServerConfig, ServerMember } from '../supervisor/cluster-plan.ts';
+import { runtimeChoices } from '../runtime/runtime-name.ts';
+
+/** What a configuration file must look like: a damaged one is refused before it can mislead a process. */
+
+const text = { type: 'string', minLength: 1 } as const;
+const failover = { type: 'string', enum: ['default', 'fast'] } as const;
+
+const address: JSONSchemaType<Address> = {
+  type: 'object',
+  properties: { host: text, port: { type: 'integer', minimum: 1, maximum: 65_535 } },
+  required: ['host', 'port'],
+};
+
+const addresses = { type: 'array', items: address, minItems: 1 } as const;
+
+const member: JSONSchemaType<ServerMember> = {
+  type: 'object',
+  properties: { name: text, peerAddress: address, user: text },
+  required: ['name', 'peerAddress', 'user'],
+};
+
+export const keptPlanSchema: JSONSchemaType<KeptPlan> = {
+  type: 'object',
+  properties: {
+    token: text,
+    servers: { type: 'integer', enum: [1, 3, 5] },
+    basePort: { type: 'integer', minimum: 1024, maximum: 65_000 },
+    loopbackBlock: { type: 'integer', minimum: 1, maximum: 223 },
+  },
+  required: ['token', 'servers', 'basePort', 'loopbackBlock'],
+};
+
+export const serverConfigSchema: JSONSchemaType<ServerConfig> = {
+  type: 'object',
+  properties: {
+    name: text,
+    clusterToken: text,
+    members: { type: 'array', items: member, minItems: 1 },
+    apiListen: address,
+    apiServers: addresses,
+    serviceCidr: text,
+    clusterCidr: { ...text, nullable: true },
+    bindHost: { ...text, nullable: true },
+    hasJoined: { type: 'boolean', nullable: true },
+    failover,
+    pkiDirectory: text,
+    volumesDirectory: { ...text, nullable: true },
+  },
+  required: [
+    'name',
+    'clusterToken',
+    'members',
+    'apiListen',
+    'apiServers',
+    'serviceCidr',
+    'failover',
+    'pkiDirectory',
+  ],
+};
+
+const threshold = {
+  type: 'string',
+  pattern: '^[0-9]+([.][0-9]+)?(%|[kMGT]|[KMGT]i)?$',
+  nullable: true,
+} as const;
+
+const thresholds: JSONSchemaType<EvictionThresholds> = {
+  type: 'object',
+  properties: {
+    'memory.available': threshold,
+    'nodefs.available': threshold,
+    'nodefs.inodesFree': threshold,
+    'pid.available': threshold,
+  },
+  required: [],
+  additionalProperties: false,
+};
+
+const seconds = { type: 'integer', minimum: 0, nullable: true } as const;
+
+const eviction: JSONSchemaType<Partial<EvictionPolicy>> = {
+  type: 'object',
+  properties: {
+    hard: { ...thresholds, nullable: true },
+    soft: { ...thresholds, nullable: true },
+    softGracePeriodSeconds: seconds,
+    maxPodGracePeriodSeconds: seconds,
+  },
+  required: [],
+  additionalProperties: false,
+};
+
+const amount = { type: 'string', pattern: '^[0-9]+([.][0-9]+)?([mkMGT]|[KMGT]i)?$', nullable: true } as const;
+
+const reserved: JSONSchemaType<Reserved> = {
+  type: 'object',
+  properties: { cpu: amount, memory: amount, 'ephemeral-storage': amount },
+  required: [],
+  additionalProperties: false,
+};
+
+export const agentConfigSchema: JSONSchemaType<AgentConfig> = {
+  type: 'object',
+  properties: {
+    nodeName: text,
+    apiServers: addresses,
+    kubeletListen: address,
+    podCidr: text,
+    serviceCidr: text,
+    serviceBlock: text,
+    failover,
+    pkiDirectory: text,
+    runtime: { type: 'string', enum: runtimeChoices, nullable: true },
+    eviction: { ...eviction, nullable: true },
+    reserved: { ...reserved, nullable: true },
+  },
+  required: [
+    'nodeName',
+    'apiServers',
+    'kubeletListen',
+    'podCidr',
+    'serviceCidr',
+    'serviceBlock',
+    'failover',
+    'pkiDirectory',
+  ],
+};

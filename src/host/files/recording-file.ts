@@ -1,0 +1,67 @@
+import { createReadStream, createWriteStream, openSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+
+import type { Logger } from '../../platform/logger.ts';
+import type { RecordedLine } from '../../scheduler/recording.ts';
+import { CliError } from '../../base/cli-error.ts';
+
+/** Writes what a scheduler hears, a JSON line for each, until the file is full. @throws CliError */
+export function openRecording(
+  path: string,
+  megabytesMax: number,
+  logger: Logger,
+): (line: RecordedLine) => void {
+  const fail = (error: Error): never => {
+    throw new CliError(`the recording ${path} cannot be written: ${error.message}`, { cause: error });
+  };
+  const open = (): number => {
+    try {
+      return openSync(path, 'w', 0o600);
+    } catch (error) {
+      return fail(error as Error);
+    }
+  };
+  const stream = createWriteStream(path, { fd: open() }).on('error', fail);
+  let bytesLeft = megabytesMax * 1024 * 1024;
+  return (line) => {
+    if (bytesLeft <= 0) return;
+    const text = `${JSON.stringify(line)}\n`;
+    bytesLeft -= Buffer.byteLength(text);
+    stream.write(text);
+    if (bytesLeft <= 0)
+      logger.warn('the recording is full, and ends here', { path, megabytes: megabytesMax });
+  };
+}
+
+/** @throws CliError for what is no recording; a last line that was cut off is left out */
+export async function* readRecording(path: string): AsyncGenerator<RecordedLine> {
+  const lines = createInterface({ input: createReadStream(path), crlfDelay: Infinity });
+  let number = 0;
+  let broken: number | undefined;
+  try {
+    for await (const text of lines) {
+      number++;
+      if (broken !== undefined) break;
+      const line = parsed(text);
+      if (line === undefined || (number === 1 && line.type !== 'begun')) broken = number;
+      else yield line;
+    }
+  } catch (error) {
+    throw new CliError(`cannot read ${path}: ${(error as Error).message}`, { exitCode: 2, cause: error });
+  }
+  if (number === 0 || broken === 1 || (broken !== undefined && broken < number)) {
+    const where = number === 0 ? 'is empty' : `has something else in line ${broken}`;
+    throw new CliError(`${path} ${where}: name a file that \`drydock scheduler --recording\` wrote`, {
+      exitCode: 2,
+    });
+  }
+}
+
+function parsed(text: string): RecordedLine | undefined {
+  try {
+    const line = JSON.parse(text) as RecordedLine | null;
+    return typeof line?.type === 'string' ? line : undefined;
+  } catch {
+    return undefined;
+  }
+}

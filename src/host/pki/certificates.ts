@@ -1,0 +1,98 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, renameSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { DiskError } from '../../platform/errors.ts';
+import type { TlsPolicy } from '../../platform/network.ts';
+import { loadTlsMaterial, nextSuffix, tlsFiles, type TlsMaterial } from '../../platform/os/tls.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { CliError } from '../../base/cli-error.ts';
+
+/**
+ * For connections to API servers and store members. Earlier releases signed kubelet serving certificates with
+ * the cluster CA, for addresses that the node chose, so the CA's signature alone does not identify a server.
+ */
+export const rejectNodeServers: TlsPolicy = { rejectedServerGroup: 'system:nodes' };
+
+/**
+ * Reads a process's certificate and checks that its parts belong together: a handshake that fails later could
+ * only say that it failed.
+ *
+ * @throws CliError naming the file, what is wrong and what to do
+ */
+export async function loadCertificate(owner: string, directory: string): Promise<TlsMaterial> {
+  const remedy = `remove ${directory} and run \`drydock up\` or \`drydock init\`, which makes a new one`;
+  let material: TlsMaterial;
+  try {
+    material = await loadTlsMaterial(directory);
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    throw new CliError(`${owner} has no certificate (${error.message}): ${remedy}`, { cause: error });
+  }
+  const read = <T>(name: string, parse: () => T): T => {
+    try {
+      return parse();
+    } catch (error) {
+      throw new CliError(`${directory}/${name} is damaged (it is no PEM text): ${remedy}`, { cause: error });
+    }
+  };
+  const ca = read(tlsFiles.ca, () => new X509Certificate(material.ca));
+  const certificate = read(tlsFiles.cert, () => new X509Certificate(material.cert));
+  const key = read(tlsFiles.key, () => createPrivateKey(material.key));
+  if (!certificate.checkPrivateKey(key)) {
+    throw new CliError(
+      `${directory}/${tlsFiles.key} is not the key of ${tlsFiles.cert} beside it: ${remedy}`,
+    );
+  }
+  if (!certificate.verify(ca.publicKey)) {
+    throw new CliError(
+      `${directory}/${tlsFiles.cert} was not signed by the authority in ${tlsFiles.ca} beside it: ${remedy}`,
+    );
+  }
+  return { ...material, policy: rejectNodeServers };
+}
+
+/** How soon a process uses a certificate that was renewed on disk. */
+const pollMillis = 10_000;
+
+/** Calls `use` whenever the certificate in `directory` has been renewed, so that no restart is needed. */
+export function watchCertificate(
+  { hostname, logger, containment }: Platform,
+  directory: string,
+  use: (renewed: TlsMaterial) => void,
+): void {
+  const modificationTimes = (): string =>
+    [tlsFiles.cert, tlsFiles.servingCert]
+      .map((name) => statSync(join(directory, name), { throwIfNoEntry: false })?.mtimeMs)
+      .join(' ');
+  let loaded = modificationTimes();
+  const poll = async (): Promise<void> => {
+    try {
+      const current = modificationTimes();
+      if (current === loaded) return;
+      use(await loadCertificate(hostname, directory));
+      loaded = current;
+      logger.info('loaded a renewed certificate', { pkiDirectory: directory });
+    } catch (error) {
+      // The renewal may be half written. The previous certificate is still valid.
+      if (error instanceof CliError)
+        logger.warn('failed to load a renewed certificate', { problem: error.message });
+      else containment.contain('background-task', error, { task: 'watch-certificate' });
+    }
+  };
+  setInterval(() => void poll(), pollMillis).unref();
+}
+
+/** Completes what a crash has left between a new key and its certificate, in this folder and below. */
+export function finishRenewals(directory: string): void {
+  if (!existsSync(directory)) return;
+  for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {
+    if (!name.endsWith(`.crt${nextSuffix}`)) continue;
+    const next = join(directory, name);
+    const cert = next.slice(0, -nextSuffix.length);
+    const key = cert.replace(/crt$/, 'key');
+    if (!existsSync(key)) continue;
+    if (new X509Certificate(readFileSync(next)).checkPrivateKey(createPrivateKey(readFileSync(key))))
+      renameSync(next, cert);
+  }
+}

@@ -1,0 +1,58 @@
+/** The identity with which the API server forwards requests to aggregated API servers. */
+
+import { join } from 'node:path';
+
+import type { RequestHeaderOptions } from '../../apiserver/authentication/request-header.ts';
+import type { TlsMaterial } from '../../platform/network.ts';
+import { loadCertificate } from './certificates.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { deriveCa, derivedCas, ensureCaCertificate, type ClusterCa } from './derived-cas.ts';
+
+/** The name that kubeadm uses. */
+const clientName = 'front-proxy-client';
+
+export function frontProxyDirectoryOf(pkiDirectory: string): string {
+  return join(pkiDirectory, 'front-proxy');
+}
+
+/** How aggregated API servers authenticate forwarded requests. `ca` is the front-proxy CA, as PEM. */
+export function requestHeaderOf(ca: string): RequestHeaderOptions {
+  return {
+    ca,
+    allowedNames: [clientName],
+    usernameHeaders: ['X-Remote-User'],
+    uidHeaders: ['X-Remote-Uid'],
+    groupHeaders: ['X-Remote-Group'],
+    extraHeadersPrefix: ['X-Remote-Extra-'],
+  };
+}
+
+/** Issues and stores a new client certificate. */
+export async function issueFrontProxyCertificate(
+  pkiDirectory: string,
+  cluster: ClusterCa,
+): Promise<TlsMaterial> {
+  const { issueCertificate, saveTlsMaterial } = await import('../../platform/os/pki.ts');
+  const ca = await ensureCaCertificate(pkiDirectory, cluster, derivedCas.frontProxy);
+  const request = { commonName: clientName, organizations: [], hosts: [] };
+  const material = {
+    ...(await issueCertificate(await deriveCa(cluster, derivedCas.frontProxy), request)),
+    ca,
+  };
+  await saveTlsMaterial(frontProxyDirectoryOf(pkiDirectory), material);
+  return material;
+}
+
+/** Returns the stored client certificate. Issues one if it is missing or damaged, as after an upgrade. */
+export async function ensureFrontProxyCertificate(
+  pkiDirectory: string,
+  cluster: ClusterCa,
+): Promise<TlsMaterial> {
+  await ensureCaCertificate(pkiDirectory, cluster, derivedCas.frontProxy);
+  try {
+    return await loadCertificate(clientName, frontProxyDirectoryOf(pkiDirectory));
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    return issueFrontProxyCertificate(pkiDirectory, cluster);
+  }
+}

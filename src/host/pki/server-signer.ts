@@ -1,0 +1,32 @@
+import { kubeletServingSigner } from '../../controllers/certificates/signers.ts';
+import type { SignCertificate } from '../../platform/credentials.ts';
+import { deriveCa, derivedCas, type ClusterCa } from './derived-cas.ts';
+
+/** The lifetime of a kubelet serving certificate that the cluster CA signs during a rolling upgrade. */
+const transitionalLifeMillis = 60 * 60 * 1000;
+
+/**
+ * Signs CertificateSigningRequests: kubelet serving certificates with the kubelet serving CA, all others with the
+ * cluster CA. Until `isKubeletCaTrusted` returns true, the cluster CA also signs the former, but for one hour only.
+ */
+export function createSigner(
+  cluster: ClusterCa,
+  isKubeletCaTrusted: () => Promise<boolean>,
+): SignCertificate {
+  return async (request, terms) => {
+    // The X.509 library is slow to load, and a server may never have to sign.
+    const { authorityOf } = await import('../../platform/os/pki.ts');
+    const { certificateSignerOf } = await import('../../platform/os/os-certificate-signer.ts');
+    const isServing = terms.signerName === kubeletServingSigner;
+    if (isServing && (await isKubeletCaTrusted())) {
+      return certificateSignerOf(await deriveCa(cluster, derivedCas.kubeletServing))(request, terms);
+    }
+    const notAfterMillis = isServing
+      ? Math.min(terms.notAfterMillis, terms.notBeforeMillis + transitionalLifeMillis)
+      : terms.notAfterMillis;
+    return certificateSignerOf(await authorityOf(cluster.cert, cluster.key))(request, {
+      ...terms,
+      notAfterMillis,
+    });
+  };
+}

@@ -1,0 +1,97 @@
+import { join } from 'node:path';
+
+import type { ApiServerOptions } from '../../apiserver/api-server.ts';
+import { clientTrust } from '../../apiserver/bootstrap/client-trust.ts';
+import type { FirstObject } from '../../apiserver/bootstrap/first-objects.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import type { SignCertificate } from '../../platform/credentials.ts';
+import type { Http } from '../../platform/http.ts';
+import type { TlsMaterial } from '../../platform/network.ts';
+import { OsHttp } from '../../platform/os/os-http.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { loadCertificate, watchCertificate } from './certificates.ts';
+import type { ServerConfig } from '../supervisor/cluster-plan.ts';
+import { readTextIfThere } from '../files/config-file.ts';
+import { derivedCas, ensureCaCertificate, type ClusterCa } from './derived-cas.ts';
+import { ensureFrontProxyCertificate, frontProxyDirectoryOf, requestHeaderOf } from './front-proxy.ts';
+import { KubeletCaRollout } from '../../cluster/kubelet-ca-rollout.ts';
+import { createSigner } from './server-signer.ts';
+
+/** How a server authenticates kubelets, authenticates itself to aggregated API servers, and signs certificates. */
+export interface ServerTrust {
+  readonly apiServer: Pick<ApiServerOptions, 'kubelets' | 'proxyClient'>;
+  readonly firstObjects: readonly FirstObject[];
+  /** Undefined on a server without the key of the cluster CA. */
+  readonly signCertificate: SignCertificate | undefined;
+  readonly run: (signal: AbortSignal) => Promise<void>;
+}
+
+export interface ServerTrustOptions {
+  readonly config: ServerConfig;
+  /** Undefined on a server without the key. It then uses the certificates that it has stored, if any. */
+  readonly clusterCa: ClusterCa | undefined;
+  readonly client: ApiClient;
+  readonly listServers: () => Promise<readonly string[]>;
+}
+
+/** Creates the certificates that a data directory of an earlier release lacks. */
+export async function openServerTrust(platform: Platform, options: ServerTrustOptions): Promise<ServerTrust> {
+  const { config, clusterCa, client, listServers } = options;
+  const { name, pkiDirectory } = config;
+  if (clusterCa !== undefined) {
+    await ensureCaCertificate(pkiDirectory, clusterCa, derivedCas.kubeletServing);
+    await ensureFrontProxyCertificate(pkiDirectory, clusterCa);
+  }
+  const own = await loadCertificate(name, pkiDirectory);
+  const kubeletCa = readTextIfThere(join(pkiDirectory, derivedCas.kubeletServing.file));
+  const frontProxyCa = readTextIfThere(join(pkiDirectory, derivedCas.frontProxy.file));
+  const rollout =
+    kubeletCa === undefined
+      ? undefined
+      : new KubeletCaRollout(platform, { client, serverName: name, listServers, ca: kubeletCa });
+  const authentication = clientTrust(
+    own.ca,
+    frontProxyCa === undefined ? undefined : requestHeaderOf(frontProxyCa),
+  );
+  return {
+    apiServer: {
+      kubelets: { http: openKubeletHttp(platform, pkiDirectory, own, kubeletCa ?? '') },
+      ...(frontProxyCa !== undefined && { proxyClient: await openProxyClient(platform, pkiDirectory) }),
+    },
+    firstObjects: authentication === undefined ? [] : [authentication],
+    signCertificate: clusterCa && rollout && createSigner(clusterCa, () => rollout.advance()),
+    run: async (signal) => rollout?.run(signal),
+  };
+}
+
+/** The only client that trusts the kubelet serving CA. It also trusts the cluster CA, for agents of earlier releases. */
+function openKubeletHttp(
+  platform: Platform,
+  pkiDirectory: string,
+  own: TlsMaterial,
+  kubeletCa: string,
+): Http {
+  const forKubelets = ({ ca, cert, key }: TlsMaterial): TlsMaterial => ({
+    ca: `${ca}\n${kubeletCa}`,
+    cert,
+    key,
+  });
+  const http = new OsHttp(forKubelets(own), platform.containment);
+  watchCertificate(platform, pkiDirectory, (renewed) => http.renewTls(forKubelets(renewed)));
+  return http;
+}
+
+/** The aggregator reads the returned object for each request, so a renewal updates it in place. */
+async function openProxyClient(
+  platform: Platform,
+  pkiDirectory: string,
+): Promise<{ cert: string; key: string }> {
+  const directory = frontProxyDirectoryOf(pkiDirectory);
+  const { cert, key } = await loadCertificate(platform.hostname, directory);
+  const client = { cert, key };
+  watchCertificate(platform, directory, (renewed) => {
+    client.cert = renewed.cert;
+    client.key = renewed.key;
+  });
+  return client;
+}

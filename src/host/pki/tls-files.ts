@@ -1,0 +1,94 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { createSecureContext, type SecureContextOptions } from 'node:tls';
+
+import type { SelfSignedRequest } from '../../platform/os/pki.ts';
+import { writeFileAtomically } from '../files/atomic-file.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { usage } from '../../cli/flags/flag-set.ts';
+import type { FlagValues } from '../../cli/flags/flag-set.ts';
+
+/** Go's names of the suites of TLS 1.2, and OpenSSL's. Those of TLS 1.3 cannot be chosen, as in Go. */
+const cipherSuites: Readonly<Record<string, string>> = {
+  TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256: 'ECDHE-ECDSA-AES128-GCM-SHA256',
+  TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256: 'ECDHE-RSA-AES128-GCM-SHA256',
+  TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384: 'ECDHE-ECDSA-AES256-GCM-SHA384',
+  TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384: 'ECDHE-RSA-AES256-GCM-SHA384',
+  TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256: 'ECDHE-ECDSA-CHACHA20-POLY1305',
+  TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256: 'ECDHE-RSA-CHACHA20-POLY1305',
+  TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305: 'ECDHE-ECDSA-CHACHA20-POLY1305',
+  TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305: 'ECDHE-RSA-CHACHA20-POLY1305',
+  TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA: 'ECDHE-ECDSA-AES128-SHA',
+  TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA: 'ECDHE-RSA-AES128-SHA',
+  TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA: 'ECDHE-ECDSA-AES256-SHA',
+  TLS_ECDHE_RSA_WITH_AES_256_CBC_SHA: 'ECDHE-RSA-AES256-SHA',
+  TLS_RSA_WITH_AES_128_GCM_SHA256: 'AES128-GCM-SHA256',
+  TLS_RSA_WITH_AES_256_GCM_SHA384: 'AES256-GCM-SHA384',
+  TLS_RSA_WITH_AES_128_CBC_SHA: 'AES128-SHA',
+  TLS_RSA_WITH_AES_256_CBC_SHA: 'AES256-SHA',
+};
+const suitesOfTls13 = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'];
+
+/** OpenSSL's list of the suites that `--flag` names as Go does. @throws CliError for an unknown one */
+export function ciphersOf(flag: string, suites: readonly string[]): string {
+  const names = suites
+    .filter((suite) => !suitesOfTls13.includes(suite))
+    .map((suite) => {
+      const name = cipherSuites[suite];
+      if (name === undefined) throw usage(`--${flag}: unexpected TLS cipher suite "${suite}"`);
+      return name;
+    });
+  return [...suitesOfTls13, ...names].join(':');
+}
+
+/** The text of the file that a flag names. @throws CliError */
+export function readTextFile(flag: string, path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    throw new CliError(`--${flag}: cannot read ${path}: ${(error as Error).message}`, { cause: error });
+  }
+}
+
+/**
+ * Tries what will be used: a handshake that fails later could only say that it failed.
+ *
+ * @throws CliError naming the first flag whose file is no good
+ */
+export function checkTlsParts(parts: readonly (readonly [string, SecureContextOptions])[]): void {
+  for (const [flag, part] of parts) {
+    try {
+      createSecureContext(part);
+    } catch (error) {
+      throw new CliError(`--${flag}: its file is no good for TLS: ${(error as Error).message}`, {
+        cause: error,
+      });
+    }
+  }
+}
+
+/** A certificate that vouches for itself. What was made once is used again: clients may have come to know it. */
+export async function keepSelfSigned(
+  paths: { readonly cert: string; readonly key: string },
+  request: SelfSignedRequest,
+): Promise<{ readonly cert: string; readonly key: string }> {
+  if (!existsSync(paths.cert) || !existsSync(paths.key)) {
+    // What makes certificates takes longer to load than a server to start.
+    const { createSelfSigned } = await import('../../platform/os/pki.ts');
+    const made = await createSelfSigned(request);
+    writeFileAtomically(paths.key, made.key);
+    writeFileAtomically(paths.cert, made.cert);
+  }
+  return { cert: readFileSync(paths.cert, 'utf8'), key: readFileSync(paths.key, 'utf8') };
+}
+
+/** Those that a certificate of one's own is for: where it listens, and this machine. */
+export function certificateHosts(listened: readonly string[]): readonly string[] {
+  const hosts = listened.filter((host) => host !== '0.0.0.0' && host !== '::');
+  return [...new Set([...hosts, 'localhost', '127.0.0.1', '::1', hostname()])];
+}
+
+/** What is in the file that a flag names; undefined when the flag is not given. @throws CliError */
+export function fileOf<Name extends string>(flags: FlagValues<Name>, flag: Name): string | undefined {
+  return flags[flag] === undefined ? undefined : readTextFile(flag, String(flags[flag]));
+}

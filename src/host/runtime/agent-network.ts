@@ -1,0 +1,205 @@
+import { existsSync, readFileSync } from 'node:fs';
+
+import type { ApiClient } from '../../client/api-client.ts';
+import { endpointSlices, nodes, services } from '../../client/resources.ts';
+import { Informers } from '../../client/shared-informer.ts';
+import { ClusterZone } from '../../dns/cluster-zone.ts';
+import { DnsServer } from '../../dns/dns-server.ts';
+import { AddressBlock } from '../../kubelet/network/address-block.ts';
+import { BridgeNetwork } from '../../kubelet/network/bridge-network.ts';
+import { NodeRoutes } from '../../kubelet/network/node-routes.ts';
+import { parseResolverFile } from '../../kubelet/pod-sandbox-config.ts';
+import type { ClusterDns } from '../../kubelet/pod-sandbox-config.ts';
+import type { PodNetwork } from '../../kubelet/runtime/pod-network.ts';
+import { cmd, joinScripts } from '../../linux/command-text.ts';
+import { NetworkCommandError, NetworkCommands } from '../../linux/network-commands.ts';
+import { deleteTableScript } from '../../linux/nft-family.ts';
+import { tableName as policyTable } from '../../network-policy/policy-rules.ts';
+import { PolicyEnforcer } from '../../network-policy/policy-enforcer.ts';
+import { NetworkError, ProcessError } from '../../platform/errors.ts';
+import { OsDatagrams } from '../../platform/os/os-datagrams.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { NftablesBackend } from '../../proxy/nftables-backend.ts';
+import { tableName as proxyTable } from '../../proxy/nftables-rules.ts';
+import type { ProxyBackend } from '../../proxy/proxy-backend.ts';
+import { UserspaceBackend } from '../../proxy/userspace-backend.ts';
+import { CliError } from '../../base/cli-error.ts';
+
+export const proxyModes = ['auto', 'nftables', 'userspace'] as const;
+export type ProxyMode = (typeof proxyModes)[number];
+
+const clusterDomain = 'cluster.local';
+const dnsPort = 53;
+const resolvedStub = '127.0.0.53';
+/** By custom the cluster's name service is the tenth address of the services' block. */
+const dnsHost = 10;
+
+export interface AgentNetworkOptions {
+  readonly nodeName: string;
+  /** Of the node itself. */
+  readonly nodeAddress: string;
+  readonly podCidr: string;
+  readonly serviceCidr: string;
+  readonly proxy: ProxyMode;
+  /** Where this node reaches a ClusterIP without nftables. */
+  readonly serviceAddress: (clusterIP: string) => string;
+  /** May read Services, Nodes, Pods, Namespaces and NetworkPolicies. */
+  readonly client: ApiClient;
+}
+
+/** What an agent does for the network of its node besides running pods. */
+export interface AgentNetwork {
+  readonly backend: ProxyBackend;
+  /** Absent: pods live on the loopback. */
+  readonly pods?: PodNetwork;
+  readonly dns?: ClusterDns;
+  readonly tasks: readonly ((signal: AbortSignal) => Promise<void>)[];
+}
+
+/**
+ * With addresses of their own pods get a bridge, and Services and NetworkPolicies are nftables'. On one machine's loopback, or without
+ * root, the proxy relays by itself, and there are no policies.
+ */
+export async function openAgentNetwork(
+  platform: Platform,
+  options: AgentNetworkOptions,
+): Promise<AgentNetwork> {
+  const { podCidr, serviceCidr, client, nodeName, nodeAddress, serviceAddress } = options;
+  const commands = new NetworkCommands(platform);
+  if (!(await usesNftables(platform, commands, options))) {
+    const listen = serviceAddress(dnsAddressOf(serviceCidr));
+    const { tasks, dns } = await openDns(platform, client, listen, serviceAddress);
+    const backend = new UserspaceBackend(platform, { serviceAddress, nodePortHost: nodeAddress });
+    return { backend, tasks, ...(dns !== undefined && { dns }) };
+  }
+  const pods = await BridgeNetwork.open({ podCidrs: [podCidr], commands, logger: platform.logger });
+  const informers = new Informers(client, platform);
+  const routes = new NodeRoutes(platform, nodeName, pods, informers.get(nodes));
+  const policies = new PolicyEnforcer(platform, { client, nodeName, commands });
+  const { tasks, dns } = await openDns(platform, client, pods.gateways[0]!, (clusterIP) => clusterIP);
+  return {
+    backend: new NftablesBackend(platform, {
+      commands,
+      podCidrs: pods.podCidrs,
+      serviceCidrs: [new AddressBlock(serviceCidr).cidr],
+    }),
+    pods,
+    ...(dns !== undefined && { dns }),
+    tasks: [
+      ...tasks,
+      (signal) => informers.run(signal),
+      (signal) => routes.run(signal),
+      (signal) => policies.run(signal),
+    ],
+  };
+}
+
+/**
+ * What an agent of before has made, for whoever ends its pods, and how to take it away: bridge, routes, and rules for Services and
+ * policies. undefined: its pods live on the loopback.
+ */
+export async function openLeftNetwork(
+  platform: Platform,
+  podCidr: string,
+): Promise<{ readonly pods: PodNetwork; readonly remove: () => Promise<void> } | undefined> {
+  const commands = new NetworkCommands(platform);
+  if (!(await usesNftables(platform, commands, { proxy: 'auto', podCidr }))) return undefined;
+  const pods = await BridgeNetwork.open({ podCidrs: [podCidr], commands });
+  const remove = async (): Promise<void> => {
+    await pods.remove();
+    await commands.nft(joinScripts([proxyTable, policyTable].map(deleteTableScript)));
+  };
+  return { pods, remove };
+}
+
+async function usesNftables(
+  platform: Platform,
+  commands: NetworkCommands,
+  { proxy, podCidr }: Pick<AgentNetworkOptions, 'proxy' | 'podCidr'>,
+): Promise<boolean> {
+  const isLoopback = podCidr.startsWith('127.');
+  if (proxy === 'userspace' || (proxy === 'auto' && isLoopback)) return false;
+  if (isLoopback) {
+    throw new CliError(
+      `--proxy nftables needs pods with addresses of their own, and this node's are on the loopback (${podCidr}): use --proxy userspace`,
+    );
+  }
+  const problem = await nftablesProblem(commands);
+  if (problem === undefined) return true;
+  if (proxy === 'nftables') throw new CliError(`--proxy nftables: ${problem.message}`, { cause: problem });
+  platform.logger.warn('no nftables: Services are relayed by the agent, and NetworkPolicies are not kept', {
+    problem: problem.message,
+    remedy: 'run the agent as root, with nftables installed',
+  });
+  return false;
+}
+
+/** Why this process may not use nftables, if so. */
+export async function nftablesProblem(commands: NetworkCommands): Promise<Error | undefined> {
+  try {
+    await commands.run(['nft', cmd`list`, cmd`tables`]);
+    return undefined;
+  } catch (error) {
+    if (error instanceof ProcessError || error instanceof NetworkCommandError) return error;
+    throw error;
+  }
+}
+
+/** The node's own name service. Where its port may not be had pods ask whom the node asks. */
+async function openDns(
+  platform: Platform,
+  client: ApiClient,
+  host: string,
+  serviceAddress: (clusterIP: string) => string,
+): Promise<Pick<AgentNetwork, 'dns' | 'tasks'>> {
+  const informers = new Informers(client, platform);
+  const [serviceInformer, sliceInformer] = [informers.get(services), informers.get(endpointSlices)];
+  try {
+    const server = await DnsServer.open(platform, {
+      listen: { host, port: dnsPort },
+      datagrams: new OsDatagrams(),
+      zone: new ClusterZone({
+        domain: clusterDomain,
+        services: serviceInformer.lister,
+        slices: sliceInformer.lister,
+        serviceAddress,
+        serverAddress: host,
+      }),
+      isReady: () => serviceInformer.synced && sliceInformer.synced,
+      upstream: upstreamServers(host).map((server) => ({ host: server, port: dnsPort })),
+    });
+    const run = async (signal: AbortSignal): Promise<void> => {
+      try {
+        await informers.run(signal);
+      } finally {
+        await server.close();
+      }
+    };
+    return { dns: { servers: [host], domain: clusterDomain }, tasks: [run] };
+  } catch (error) {
+    if (!(error instanceof NetworkError)) throw error;
+    platform.logger.info('no name service on this node: pods find Services by their environment', {
+      problem: error.message,
+    });
+    return { tasks: [] };
+  }
+}
+
+/**
+ * The servers that receive queries for names outside the cluster. The agent runs in the host's network, so it
+ * reaches systemd-resolved's stub, which follows DHCP and per-link domains. The stub's own upstream servers
+ * come last, for when it does not respond.
+ */
+export function upstreamServers(ownAddress: string, serversIn = nameServersIn): readonly string[] {
+  const configured = serversIn('/etc/resolv.conf');
+  const fallback = configured.includes(resolvedStub) ? serversIn('/run/systemd/resolve/resolv.conf') : [];
+  return [...new Set([...configured, ...fallback])].filter((server) => server !== ownAddress);
+}
+
+function nameServersIn(path: string): readonly string[] {
+  return existsSync(path) ? parseResolverFile(readFileSync(path, 'utf8')).servers : [];
+}
+
+function dnsAddressOf(serviceCidr: string): string {
+  return new AddressBlock(serviceCidr).at(dnsHost);
+}

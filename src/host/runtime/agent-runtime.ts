@@ -1,0 +1,64 @@
+import { join } from 'node:path';
+
+import { CriRuntime } from '../../kubelet/runtime/cri/cri-runtime.ts';
+import { RuntimeError } from '../../kubelet/runtime/runtime.ts';
+import type { Runtime } from '../../kubelet/runtime/runtime.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { CliError } from '../../base/cli-error.ts';
+import type { RuntimeName } from './runtime-name.ts';
+
+export interface RuntimeChoice {
+  readonly runtime?: RuntimeName;
+  /** Where a runtime that speaks CRI listens: `unix:///PATH` or a path. Default: the first of the usual places that is there. */
+  readonly containerRuntimeEndpoint?: string;
+}
+
+/** Where containerd listens, and where k3s has its own. */
+const usualSockets = ['/run/containerd/containerd.sock', '/run/k3s/containerd/containerd.sock'];
+
+/** undefined: the agent runs them itself. */
+export async function openContainerd(
+  platform: Platform,
+  choice: RuntimeChoice,
+  node: { readonly nodeName: string; readonly dataDirectory: string; readonly hostIP: string },
+): Promise<Runtime | undefined> {
+  if (choice.runtime !== 'auto' && choice.runtime !== 'containerd') return undefined;
+  const isOptional = choice.runtime === 'auto';
+  const socket = await findSocket(platform, choice.containerRuntimeEndpoint);
+  if (socket === undefined) {
+    if (isOptional) return undefined;
+    throw new CliError(
+      `no containerd listens at ${usualSockets.join(' or ')}: start it, or say with --container-runtime-endpoint where it is`,
+    );
+  }
+  try {
+    const { nodeName, hostIP, dataDirectory } = node;
+    return await CriRuntime.open(platform, {
+      socket,
+      nodeName,
+      hostIP,
+      logDirectory: join(dataDirectory, 'container-logs'),
+    });
+  } catch (error) {
+    if (!(error instanceof RuntimeError)) throw error;
+    const hint =
+      error.code === 'Unsupported'
+        ? '; Docker’s containerd has CRI turned off: see disabled_plugins in its config.toml'
+        : '';
+    const problem = `${socket} cannot run pods: ${error.message}${hint}`;
+    if (!isOptional) throw new CliError(problem, { cause: error });
+    platform.logger.warn('containerd is not used: the agent runs pods itself', { problem });
+    return undefined;
+  }
+}
+
+async function findSocket(platform: Platform, endpoint: string | undefined): Promise<string | undefined> {
+  const named = endpoint ?? process.env['CONTAINER_RUNTIME_ENDPOINT'];
+  if (named !== undefined && named !== '') {
+    const path = named.replace(/^unix:\/\//, '');
+    if (path.startsWith('/')) return path;
+    throw new CliError(`"${named}" names no Unix socket: write unix:///run/containerd/containerd.sock`);
+  }
+  for (const path of usualSockets) if (await platform.disk.exists(path)) return path;
+  return undefined;
+}

@@ -1,0 +1,120 @@
+import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import {
+  createReadStream,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+
+import type { Descriptor, ImageConfig } from '../../kubelet/runtime/images/manifest.ts';
+import { parseReference } from '../../kubelet/runtime/images/reference.ts';
+import { CliError } from '../../base/cli-error.ts';
+
+export interface ImageBuild {
+  /** What will be the image's root. */
+  readonly directory: string;
+  readonly name: string;
+  /** As Go calls it: amd64, arm64. */
+  readonly architecture: string;
+  readonly config: NonNullable<ImageConfig['config']>;
+}
+
+/**
+ * Makes an OCI layout of one image of one layer from a folder, and removes it after `work`. The same files give the same image: it says
+ * neither when nor by whom it was made.
+ */
+export async function withBuiltLayout(
+  build: ImageBuild,
+  work: (layout: string) => Promise<void>,
+): Promise<void> {
+  const directory = resolve(build.directory);
+  if (!existsSync(directory) || !statSync(directory).isDirectory())
+    throw new CliError(`${directory} is no folder: name the one that will be the image's root`);
+  const reference = parseReference(build.name);
+  if (reference === undefined || reference.version.startsWith('sha256:'))
+    throw new CliError(`"${build.name}" is not the name of an image: write it as app:1`);
+  const layout = mkdtempSync(join(tmpdir(), 'drydock-image-'));
+  try {
+    await writeLayout(layout, { ...build, directory, name: reference.name });
+    await work(layout);
+  } finally {
+    rmSync(layout, { recursive: true, force: true });
+  }
+}
+
+async function writeLayout(layout: string, { directory, name, architecture, config }: ImageBuild) {
+  const blobs = join(layout, 'blobs/sha256');
+  mkdirSync(blobs, { recursive: true });
+  const draft = join(blobs, 'layer');
+  packFolder(directory, draft);
+  const hash = createHash('sha256');
+  await pipeline(createReadStream(draft), hash);
+  const digest = hash.digest('hex');
+  const size = statSync(draft).size;
+  renameSync(draft, join(blobs, digest));
+  const layer = { mediaType: 'application/vnd.oci.image.layer.v1.tar', digest: `sha256:${digest}`, size };
+  const add = (mediaType: string, value: object): Descriptor => {
+    const text = JSON.stringify(value);
+    const own = createHash('sha256').update(text).digest('hex');
+    writeFileSync(join(blobs, own), text);
+    return { mediaType, digest: `sha256:${own}`, size: Buffer.byteLength(text) };
+  };
+  const manifest = {
+    schemaVersion: 2,
+    mediaType: 'application/vnd.oci.image.manifest.v1+json',
+    config: add('application/vnd.oci.image.config.v1+json', {
+      architecture,
+      os: 'linux',
+      config,
+      rootfs: { type: 'layers', diff_ids: [layer.digest] },
+    }),
+    layers: [layer],
+  };
+  const described = {
+    ...add(manifest.mediaType, manifest),
+    platform: { os: 'linux', architecture },
+    // The first is what containerd calls it, the second what others do.
+    annotations: {
+      'io.containerd.image.name': name,
+      'org.opencontainers.image.ref.name': name.slice(name.lastIndexOf(':') + 1),
+    },
+  };
+  writeFileSync(join(layout, 'index.json'), JSON.stringify({ schemaVersion: 2, manifests: [described] }));
+  writeFileSync(join(layout, 'oci-layout'), JSON.stringify({ imageLayoutVersion: '1.0.0' }));
+}
+
+/** Everything in it belongs to root, as in most images. */
+function packFolder(directory: string, archive: string): void {
+  const options = ['--sort=name', '--owner=0', '--group=0', '--numeric-owner', '--format=posix'];
+  // Times of access and the packer's own process id would make each archive another.
+  const headers = '--pax-option=exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime';
+  // File capabilities and user attributes belong to the image. SELinux labels and ACLs describe this host.
+  const xattrs = ['--xattrs', '--xattrs-include=security.capability', '--xattrs-include=user.*'];
+  try {
+    execFileSync('tar', [...options, headers, ...xattrs, '-cf', archive, '-C', directory, '.'], {
+      stdio: ['ignore', 'ignore', 'pipe'],
+    });
+  } catch (error) {
+    throw new CliError(`cannot pack ${directory}: ${(error as Error).message}`, { cause: error });
+  }
+}
+
+/** `app --port 80`, or `["app", "--greeting", "two words"]`, as in a Dockerfile. */
+export function parseWords(text: string): readonly string[] {
+  if (!text.startsWith('[')) return text.split(/\s+/).filter((word) => word !== '');
+  try {
+    const words: unknown = JSON.parse(text);
+    if (Array.isArray(words) && words.every((word) => typeof word === 'string')) return words;
+  } catch {
+    // Said below.
+  }
+  throw new CliError(`${text} is no list of words: write it as ["app", "--port", "80"]`);
+}

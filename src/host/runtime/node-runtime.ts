@@ -1,0 +1,91 @@
+import { delimiter, dirname, join } from 'node:path';
+
+import { EmbeddedRuntime } from '../../kubelet/runtime/embedded-runtime.ts';
+import { ImageStore } from '../../kubelet/runtime/images/image-store.ts';
+import { chooseIsolation } from '../../kubelet/runtime/isolation/choose-isolation.ts';
+import { isolationLevels } from '../../kubelet/runtime/isolation/isolation.ts';
+import { LoopbackNetwork } from '../../kubelet/runtime/loopback-network.ts';
+import type { Runtime } from '../../kubelet/runtime/runtime.ts';
+import type { PodNetwork } from '../../kubelet/runtime/pod-network.ts';
+import { ProcessError } from '../../platform/errors.ts';
+import type { Platform } from '../../platform/platform.ts';
+import type { RuntimeName } from './runtime-name.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { architecture } from '../machine.ts';
+
+export interface NodeRuntime {
+  readonly runtime: Runtime;
+  /** What the node says of it. */
+  readonly labels: Readonly<Record<string, string>>;
+  readonly annotations: Readonly<Record<string, string>>;
+}
+
+/** containerd keeps containers apart itself; that its kernel has no seccomp it says when it creates one. */
+export function containerdNode(runtime: Runtime): NodeRuntime {
+  const description = 'containerd keeps containers apart';
+  return {
+    runtime,
+    labels: { 'drydock.dev/isolation': 'containerd', 'drydock.dev/seccomp': 'true' },
+    annotations: { 'drydock.dev/isolation': description },
+  };
+}
+
+/** The embedded runtime on an agent's data. */
+export async function openNodeRuntime(
+  platform: Platform,
+  options: {
+    readonly directory: string;
+    readonly podCidr: string;
+    readonly choice: RuntimeName;
+    /** Default: the loopback. */
+    readonly network?: PodNetwork | undefined;
+  },
+): Promise<NodeRuntime> {
+  const { directory, podCidr, choice } = options;
+  const level = isolationLevels.find((each) => each === choice);
+  // The node that runs drydock is there for pods too, wherever it is installed.
+  const programPath = [dirname(process.execPath), process.env['PATH'] ?? ''].join(delimiter);
+  const network =
+    options.network ?? (await LoopbackNetwork.open(platform.disk, join(directory, 'addresses'), podCidr));
+  try {
+    const { isolation, refusals, problems } = await chooseIsolation(platform, {
+      directory: join(directory, 'isolation'),
+      toolPath: programPath,
+      ...(level !== undefined && { level }),
+    });
+    if (refusals.length > 0)
+      platform.logger.info('stronger isolation is not to be had here', {
+        refusals: refusals.join('; '),
+      });
+    for (const [feature, problem] of Object.entries(problems)) {
+      // An agent without root is expected to have no limits, and its node reports that.
+      const severity = feature === 'limits' && isolation.level !== 'namespaces' ? 'info' : 'warn';
+      platform.logger[severity]('container runtime feature is unavailable', { feature, problem });
+    }
+    const images = await openImages(platform, directory, programPath);
+    return {
+      runtime: await EmbeddedRuntime.open(platform, { directory, network, isolation, images, programPath }),
+      labels: {
+        'drydock.dev/isolation': isolation.level,
+        'drydock.dev/seccomp': String(isolation.filtersCalls),
+      },
+      annotations: { 'drydock.dev/isolation': isolation.description },
+    };
+  } catch (error) {
+    throw error instanceof ProcessError ? new CliError(error.message, { cause: error }) : error;
+  }
+}
+
+/** The images of an agent. */
+export async function openImages(
+  platform: Platform,
+  directory: string,
+  toolPath = process.env['PATH'] ?? '',
+): Promise<ImageStore> {
+  return await ImageStore.open(platform, {
+    directory: join(directory, 'images'),
+    architecture,
+    toolPath,
+    isRoot: process.getuid?.() === 0,
+  });
+}

@@ -1,0 +1,60 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { ApiError } from '../../api/status.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import { NetworkError } from '../../platform/errors.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { tlsFiles } from '../../platform/os/tls.ts';
+import { writeFileAtomically } from '../files/atomic-file.ts';
+import type { ServerConfig } from '../supervisor/cluster-plan.ts';
+import { apiUrl } from '../files/kubeconfig.ts';
+import { formatJoinToken } from '../../cluster/join/join-token.ts';
+import { createJoinToken, tokenHoursDefault, type Joiner } from '../../cluster/join/join-tokens.ts';
+import { kubeconfigFile } from './server-files.ts';
+
+const retryMillis = 100;
+
+/** The first tokens of a cluster, in its first server's data directory: for scripts, which need not read what is printed. */
+export const tokenFiles: Readonly<Record<Joiner, string>> = { server: 'server-token', agent: 'agent-token' };
+
+/** Says once, when the first server of a new cluster serves, how to use it and how others join. */
+export async function tellFirstSteps(
+  { clock }: Platform,
+  client: ApiClient,
+  directory: string,
+  config: ServerConfig,
+  signal: AbortSignal,
+): Promise<void> {
+  const ca = readFileSync(join(config.pkiDirectory, tlsFiles.ca), 'utf8');
+  const make = async (joiner: Joiner): Promise<string> => {
+    const token = formatJoinToken(await createJoinToken(client, { ca, joiner, hours: tokenHoursDefault }));
+    writeFileAtomically(join(directory, tokenFiles[joiner]), `${token}\n`);
+    return token;
+  };
+  while (!signal.aborted) {
+    try {
+      const [server, agent] = [await make('server'), await make('agent')];
+      const url = apiUrl(config.apiListen);
+      const isSeen = process.stdout.isTTY;
+      // What is no terminal may be a log, which more people read than may join.
+      const shown = (joiner: Joiner, token: string): string =>
+        isSeen ? token : `$(cat ${join(directory, tokenFiles[joiner])})`;
+      process.stdout.write(`
+The cluster runs. From here:
+  export KUBECONFIG=${join(directory, kubeconfigFile)}
+  kubectl get nodes
+On each host that is to run pods:
+  drydock agent --server ${url} --token ${shown('agent', agent)}
+On two more hosts, so that the loss of any one is borne:
+  drydock server --join ${url} --token ${shown('server', server)}
+The tokens end after ${tokenHoursDefault} hours; \`drydock token create\` makes new ones.
+
+`);
+      return;
+    } catch (error) {
+      if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
+      await clock.sleep(retryMillis, signal);
+    }
+  }
+}

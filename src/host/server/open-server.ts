@@ -1,0 +1,147 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { AddressRange } from '../../apiserver/services/address-range.ts';
+import { randomBytes } from 'node:crypto';
+import { CliError } from '../../base/cli-error.ts';
+import { serverUser, type ServerConfig, type ServerMember } from '../supervisor/cluster-plan.ts';
+import { serverConfigSchema } from '../files/config-schemas.ts';
+import { readConfig } from '../files/config-file.ts';
+import type { FailoverProfile } from '../../cluster/failover.ts';
+import { apiUrl } from '../files/kubeconfig.ts';
+import { integerOption } from '../../cli/flags/options.ts';
+import { meetCluster, parseServerUrl } from '../../cluster/join/cluster-introduction.ts';
+import { askToJoin } from '../../cluster/join/join-cluster.ts';
+import { parseJoinToken } from '../../cluster/join/join-token.ts';
+import { machineAddress, machineName } from '../machine-address.ts';
+import { foundCluster, keepJoinedServer, serverConfigFile } from './server-files.ts';
+
+/** Who the server in `directory` is; undefined: there is none yet. @throws CliError when its file is damaged */
+export function readServerConfig(directory: string): ServerConfig | undefined {
+  return readConfig(
+    join(directory, serverConfigFile),
+    serverConfigSchema,
+    'restore it from a backup; for a server of `drydock up`, run that or `drydock init` again, which writes it anew',
+  );
+}
+
+/** The flags of `drydock server`, as they were typed. */
+export interface ServerOptions {
+  readonly name?: string;
+  readonly advertiseAddress?: string;
+  readonly bindAddress?: string;
+  readonly port: string;
+  readonly peerPort: string;
+  readonly join?: string;
+  readonly token?: string;
+  readonly serviceCidr?: string;
+  readonly clusterCidr?: string;
+  readonly failover?: FailoverProfile;
+}
+
+const serviceCidrDefault = '10.96.0.0/16';
+const clusterCidrDefault = '10.244.0.0/16';
+
+/**
+ * Who the server in `directory` is: as it was written down; else the first of a new cluster, or, with `join`, one more of that which
+ * is there (H2).
+ *
+ * @throws CliError
+ */
+export async function openServer(
+  directory: string,
+  options: ServerOptions,
+): Promise<{ readonly config: ServerConfig; readonly isNew: boolean }> {
+  const known = readServerConfig(directory);
+  if (known !== undefined) {
+    refuseChanges(directory, known, options);
+    return { config: known, isNew: false };
+  }
+  if (existsSync(join(directory, 'etcd'))) {
+    throw new CliError(
+      `${directory} has no ${serverConfigFile}, though it holds a server's store: restore that file from a backup, or name another --data-dir; for a server of \`drydock up\`, run that or \`drydock init\` again, which writes it anew`,
+    );
+  }
+  const name = options.name ?? machineName();
+  const host = options.advertiseAddress ?? (await machineAddress());
+  const port = integerOption('--port', options.port, 1, 65_535);
+  const peerPort = integerOption('--peer-port', options.peerPort, 1, 65_535);
+  const own: ServerMember = { name, peerAddress: { host, port: peerPort }, user: serverUser(name) };
+  const place = {
+    name,
+    apiListen: { host, port },
+    apiServers: [{ host, port }],
+    bindHost: options.bindAddress ?? (host.includes(':') ? '::' : '0.0.0.0'),
+    pkiDirectory: join(directory, 'pki'),
+  };
+  if (options.join !== undefined)
+    return { config: await joinCluster(directory, options, own, place), isNew: true };
+  if (options.token !== undefined) {
+    throw new CliError(
+      '--token is for a server that joins: name one that is there with --join https://HOST:6443',
+      { exitCode: 2 },
+    );
+  }
+  const config: ServerConfig = {
+    ...place,
+    clusterToken: randomBytes(16).toString('hex'),
+    members: [own],
+    serviceCidr: checkedCidr('--service-cidr', options.serviceCidr ?? serviceCidrDefault),
+    clusterCidr: checkedCidr('--cluster-cidr', options.clusterCidr ?? clusterCidrDefault),
+    failover: options.failover ?? 'default',
+  };
+  await foundCluster(directory, config);
+  return { config, isNew: true };
+}
+
+async function joinCluster(
+  directory: string,
+  options: ServerOptions,
+  own: ServerMember,
+  place: Pick<ServerConfig, 'name' | 'apiListen' | 'apiServers' | 'pkiDirectory'>,
+): Promise<ServerConfig> {
+  for (const flag of ['serviceCidr', 'clusterCidr', 'failover'] as const) {
+    if (options[flag] === undefined) continue;
+    const name = flag.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+    throw new CliError(`--${name} is the cluster's, and was chosen by its first server: leave it out`, {
+      exitCode: 2,
+    });
+  }
+  if (options.token === undefined) {
+    throw new CliError(
+      '--join needs a --token: `drydock token create --server` on a server that is there prints one',
+      { exitCode: 2 },
+    );
+  }
+  const token = parseJoinToken(options.token);
+  const introduction = await meetCluster(parseServerUrl('--join', options.join!), token);
+  const { logger } = introduction.platform;
+  logger.info('joins a cluster', { server: apiUrl(introduction.server), name: own.name });
+  const { cluster, authorityKey, tokenKey } = await askToJoin(introduction, token, own);
+  logger.info('is announced to the cluster', { servers: cluster.members.map(({ name }) => name).join(' ') });
+  const config: ServerConfig = { ...cluster, ...place, hasJoined: true };
+  await keepJoinedServer(directory, config, { ca: introduction.ca, authorityKey, tokenKey });
+  return config;
+}
+
+/** What a server is known by cannot be changed by starting it with other flags; nor is it ignored that somebody wants to. */
+function refuseChanges(directory: string, known: ServerConfig, options: ServerOptions): void {
+  const wishes = [
+    ['--name', options.name, known.name],
+    ['--advertise-address', options.advertiseAddress, known.apiListen.host],
+    ['--service-cidr', options.serviceCidr, known.serviceCidr],
+    ['--cluster-cidr', options.clusterCidr, known.clusterCidr],
+    ['--failover', options.failover, known.failover],
+  ] as const;
+  for (const [flag, wanted, is] of wishes) {
+    if (wanted === undefined || wanted === is) continue;
+    throw new CliError(
+      `${directory} is of a server whose ${flag} is ${is}, not ${wanted}: leave the flag out, or name another --data-dir`,
+    );
+  }
+}
+
+function checkedCidr(flag: string, cidr: string): string {
+  if (AddressRange.of(cidr) !== undefined) return cidr;
+  throw new CliError(`${flag} ${cidr} is no block of addresses such as 10.96.0.0/16`, { exitCode: 2 });
+}

@@ -1,0 +1,11 @@
+/** What a server loads while its store is opened: two thirds of the program. */
+
+export { ApiServer } from '../../apiserver/api-server.ts';
+export { ControllerManager } from '../../controllers/controller-manager.ts';
+export { gzipIfLong } from '../../platform/os/gzip.ts';
+export { checkCertificateRequest } from '../../platform/os/os-certificate-request.ts';
+export { Scheduler } from '../../scheduler/scheduler.ts';
+export { clusterFirstObjects } from '../../cluster/first-objects.ts';
+export { becomeVoter } from '../../cluster/join/become-voter.ts';
+export { withHttp2 } from '../http2.ts';
+export { openServerTrust } from '../pki/server-trust.ts';

@@ -1,0 +1,52 @@
+import { ApiError } from '../../api/status.ts';
+import type { MemberAnswer } from '../../api/store-members.ts';
+import { compareStrings } from '../../base/order.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import type { MemberStatus } from '../../etcd/client.ts';
+import { NetworkError } from '../../platform/errors.ts';
+import type { Address } from '../../platform/network.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { formatAddress } from '../address.ts';
+import type { ServerConfig } from '../supervisor/cluster-plan.ts';
+import { findApiServers } from '../../cluster/api-servers.ts';
+import { tryHttpGet } from '../http-get.ts';
+
+/** Whoever needs longer is shown as silent. */
+const timeoutMillis = 2000;
+
+/** How the store member behind an API server stands; undefined when it does not say. */
+export async function askStore(platform: Platform, server: Address): Promise<MemberStatus | undefined> {
+  const answer = await tryHttpGet(platform, server, '/debug/store', { tls: 'mutual', timeoutMillis });
+  return answer?.status === 200 ? (JSON.parse(answer.text) as MemberStatus) : undefined;
+}
+
+/** The same of all servers: those that this one was told of, and those that came later. */
+export async function askMembers(
+  platform: Platform,
+  { name, members, apiServers }: ServerConfig,
+  client: ApiClient,
+): Promise<readonly MemberAnswer[]> {
+  const own = members.findIndex((member) => member.name === name);
+  const servers = new Map(apiServers.map((server) => [formatAddress(server), server]));
+  for (const server of await laterServers(client)) servers.set(formatAddress(server), server);
+  const answers = await Promise.all(
+    [...servers].map(async ([address, server], i) => {
+      const status = await askStore(platform, server);
+      // Who founded the cluster together knows the others by name, though they are silent.
+      const told =
+        apiServers.length === members.length ? members[(own + i) % members.length]?.name : undefined;
+      return { name: status?.name ?? told ?? address, address, status };
+    }),
+  );
+  return answers.toSorted((a, b) => compareStrings(a.name, b.name));
+}
+
+async function laterServers(client: ApiClient): Promise<readonly Address[]> {
+  try {
+    return (await findApiServers(client)) ?? [];
+  } catch (error) {
+    // Without a majority nobody can tell; how the members are is then most wanted.
+    if (error instanceof ApiError || error instanceof NetworkError) return [];
+    throw error;
+  }
+}

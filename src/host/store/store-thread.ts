@@ -1,0 +1,89 @@
+import { once } from 'node:events';
+import { parentPort } from 'node:worker_threads';
+
+import { must } from '../../base/assert.ts';
+import { EtcdError } from '../../etcd/errors.ts';
+import { LocalEtcdClient } from '../../etcd/local-client.ts';
+import { serveEtcdLink } from '../../etcd/link-server.ts';
+import { Member } from '../../etcd/member.ts';
+import { serverCommitMillis, type MemberOptions } from '../../etcd/member-options.ts';
+import type { LinkEvents } from '../../platform/links.ts';
+import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
+import { createOsPlatform } from '../../platform/os/os-platform.ts';
+import { linkOverPort } from '../../platform/os/port-links.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { isEnvironmentError } from '../environment-error.ts';
+import { createComponentPlatform } from '../component.ts';
+import { administrationOf, type StoreAdministration } from './store-administration.ts';
+import type { StoreQuestion, StoreThreadData, StoreThreadOrder, StoreThreadReport } from './store-worker.ts';
+
+/**
+ * The store member's own thread: no list the API server makes, however large, may delay a heartbeat. It
+ * serves etcd calls on the port it was given and reports on its parent port.
+ */
+const report = (message: StoreThreadReport): void => must(parentPort).postMessage(message);
+
+async function main(): Promise<void> {
+  report({ type: 'loaded' });
+  const [data] = (await once(must(parentPort), 'message')) as [StoreThreadData];
+  const { hostname, pkiDirectory } = data;
+  const platform =
+    pkiDirectory === undefined
+      ? createOsPlatform({ hostname, plainLinks: true })
+      : await createComponentPlatform(hostname, pkiDirectory);
+  const options: MemberOptions = {
+    ...data.member,
+    backends: new LmdbBackends({ commitMillis: serverCommitMillis }),
+  };
+  const member = await Member.start(platform, options);
+  const client = new LocalEtcdClient(member);
+  let events: LinkEvents | undefined;
+  const link = linkOverPort(data.port, {
+    message: (message) => events?.message(message),
+    closed: (reason) => events?.closed(reason),
+  });
+  events = serveEtcdLink(client, link, platform.containment);
+  void member.failed.then((error) => report({ type: 'failed', message: error.message }));
+  const administration = administrationOf(member);
+  const stop = async (): Promise<never> => {
+    await member.resign();
+    await member.stop();
+    link.close();
+    // A member that was being dialled would hold the thread until its time is up.
+    process.exit(0);
+  };
+  must(parentPort).on('message', (order: StoreThreadOrder) => {
+    void (order.type === 'ask' ? answer(administration, order) : stop());
+  });
+  report({ type: 'started' });
+  if (data.clientSocket === undefined) return;
+  // Few want it, and it is much to load.
+  const { serveOnSocket } = await import('./store-socket.ts');
+  try {
+    await serveOnSocket(platform, member, data.clientSocket);
+  } catch (error) {
+    if (!isEnvironmentError(error)) throw error;
+    report({ type: 'failed', message: error.message });
+  }
+}
+
+async function answer(
+  administration: StoreAdministration,
+  { id, method, args }: StoreQuestion,
+): Promise<void> {
+  const ask = administration[method] as (...rest: readonly unknown[]) => Promise<unknown>;
+  try {
+    report({ type: 'answer', id, value: await ask(...args) });
+  } catch (error) {
+    if (!(error instanceof EtcdError) && !isEnvironmentError(error)) throw error;
+    const code = error instanceof EtcdError ? error.code : 'internal';
+    report({ type: 'answer', id, error: { code, message: error.message } });
+  }
+}
+
+main().catch((error: unknown) => {
+  // A bug is not refused: it ends the thread, and the parent shows its stack.
+  if (!(error instanceof CliError) && !isEnvironmentError(error)) throw error;
+  report({ type: 'refused', message: error.message });
+  process.exit(1);
+});

@@ -1,0 +1,110 @@
+import { MessageChannel, type MessagePort } from 'node:worker_threads';
+
+import { deferred, type Deferred } from '../../base/deferred.ts';
+import { EtcdError, type GrpcCode } from '../../etcd/errors.ts';
+import { LinkEtcdClient } from '../../etcd/link-client.ts';
+import type { MemberOptions } from '../../etcd/member-options.ts';
+import { linkOverPort } from '../../platform/os/port-links.ts';
+import { CliError } from '../../base/cli-error.ts';
+import { takeStoreThread } from './spare-thread.ts';
+import { administrationMethods, type StoreAdministration } from './store-administration.ts';
+
+/** What the store thread is started with. */
+export interface StoreThreadData {
+  readonly hostname: string;
+  /** Its certificate for the links between members; absent: a member that is alone, and needs none. */
+  readonly pkiDirectory?: string;
+  readonly member: Omit<MemberOptions, 'observer' | 'backends'>;
+  /** A Unix socket on which etcd's clients are served, too. */
+  readonly clientSocket?: string;
+  readonly port: MessagePort;
+}
+
+/** A call of StoreAdministration. */
+export interface StoreQuestion {
+  readonly type: 'ask';
+  readonly id: number;
+  readonly method: keyof StoreAdministration;
+  readonly args: readonly unknown[];
+}
+
+/** What its parent tells it. */
+export type StoreThreadOrder = { readonly type: 'stop' } | StoreQuestion;
+
+/** What it tells its parent. */
+export type StoreThreadReport =
+  | { readonly type: 'loaded' }
+  | { readonly type: 'started' }
+  | { readonly type: 'refused'; readonly message: string }
+  | { readonly type: 'failed'; readonly message: string }
+  | {
+      readonly type: 'answer';
+      readonly id: number;
+      readonly value?: unknown;
+      readonly error?: { readonly code: GrpcCode; readonly message: string };
+    };
+
+export interface StoreWorker {
+  readonly client: LinkEtcdClient;
+  readonly administration: StoreAdministration;
+  /** Resolves with the reason when the member cannot go on. */
+  readonly failed: Promise<string>;
+  stop(): Promise<void>;
+  /** Ends the thread of a member that has failed and can end nothing itself. */
+  abandon(): Promise<void>;
+}
+
+/** Starts the store member on its own thread. @throws CliError with the member's sentence when it refuses */
+export async function startStoreWorker(data: Omit<StoreThreadData, 'port'>): Promise<StoreWorker> {
+  const { port1, port2 } = new MessageChannel();
+  const worker = takeStoreThread();
+  worker.postMessage({ ...data, port: port2 } satisfies StoreThreadData, [port2]);
+  const exited = new Promise<number>((resolve) => {
+    worker.once('exit', resolve);
+  });
+  let fail: (reason: string) => void = () => {};
+  const failed = new Promise<string>((resolve) => {
+    fail = resolve;
+  });
+  const asked = new Map<number, Deferred<unknown>>();
+  await new Promise<void>((resolve, reject) => {
+    worker.on('message', (report: StoreThreadReport) => {
+      if (report.type === 'started') resolve();
+      else if (report.type === 'refused') reject(new CliError(report.message));
+      else if (report.type === 'answer') {
+        const { id, value, error } = report;
+        if (error === undefined) asked.get(id)?.resolve(value);
+        else asked.get(id)?.reject(new EtcdError(error.code, error.message));
+        asked.delete(id);
+      } else if (report.type === 'failed') fail(report.message);
+    });
+    worker.once('error', (error) => {
+      reject(error);
+      fail(`the store thread crashed: ${error.stack ?? error.message}`);
+    });
+  });
+  let questions = 0;
+  const ask =
+    (method: keyof StoreAdministration) =>
+    (...args: readonly unknown[]): Promise<unknown> => {
+      const answer = deferred<unknown>();
+      const id = questions++;
+      asked.set(id, answer);
+      worker.postMessage({ type: 'ask', id, method, args } satisfies StoreThreadOrder);
+      return answer.promise;
+    };
+  return {
+    administration: Object.fromEntries(
+      administrationMethods.map((method) => [method, ask(method)]),
+    ) as unknown as StoreAdministration,
+    client: new LinkEtcdClient((events) => linkOverPort(port1, events)),
+    failed,
+    async abandon() {
+      await worker.terminate();
+    },
+    async stop() {
+      worker.postMessage({ type: 'stop' } satisfies StoreThreadOrder);
+      await exited;
+    },
+  };
+}

@@ -1,0 +1,199 @@
+import { randomBytes } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+
+import {
+  createAuthority,
+  issueCertificate,
+  type Authority,
+  loadAuthority,
+  saveTlsMaterial,
+} from '../../platform/os/pki.ts';
+import { DiskError } from '../../platform/errors.ts';
+import { diskError } from '../../platform/os/system-errors.ts';
+import { authorityKeyFile, tlsFiles, type TlsMaterial } from '../../platform/os/tls.ts';
+import { loadCertificate } from '../pki/certificates.ts';
+import { CliError } from '../../base/cli-error.ts';
+import {
+  proxyComponent,
+  planCluster,
+  serverComponents,
+  serverUser,
+  type ClusterPlan,
+  type KeptPlan,
+  tokenKeyFile,
+} from './cluster-plan.ts';
+import { keptPlanSchema } from '../files/config-schemas.ts';
+import { readConfig, writeConfig } from '../files/config-file.ts';
+import { writeFileAtomically } from '../files/atomic-file.ts';
+import { deriveCa, derivedCas, ensureCaCertificate } from '../pki/derived-cas.ts';
+import { ensureFrontProxyCertificate } from '../pki/front-proxy.ts';
+import { saveNodeCertificate } from '../../cluster/node-certificates.ts';
+import { keepTokenKey } from '../pki/token-key.ts';
+import { integerOption } from '../../cli/flags/options.ts';
+
+/** The flags of `drydock up` that shape the cluster, as they were typed. */
+export interface PlanOptions {
+  readonly servers: string;
+  readonly agents: string;
+  readonly basePort: string;
+  readonly loopbackBlock: string;
+}
+
+/**
+ * The plan of the cluster in `dataDirectory`: the one that is kept, or a new one. Writes nothing, so that a
+ * start that is refused leaves no trace.
+ *
+ * @throws CliError when the options contradict what is kept
+ */
+export function loadOrPlan(dataDirectory: string, options: PlanOptions): ClusterPlan {
+  const servers = integerOption('--servers', options.servers, 1, 5);
+  const agents = integerOption('--agents', options.agents, 1, 16);
+  const basePort = integerOption('--base-port', options.basePort, 1024, 65_000);
+  if (servers % 2 === 0) {
+    throw new CliError(
+      `--servers ${servers} tolerates no more failures than ${servers - 1}: choose 1, 3 or 5`,
+      { exitCode: 2 },
+    );
+  }
+  const loopbackBlock = integerOption('--loopback-block', options.loopbackBlock, 1, 223);
+  const known = readKeptPlan(dataDirectory);
+  if (known === undefined) refuseOrphans(dataDirectory);
+  const same =
+    known === undefined ||
+    (known.servers === servers && known.basePort === basePort && known.loopbackBlock === loopbackBlock);
+  if (!same) {
+    throw new CliError(
+      `${dataDirectory} holds a cluster of another shape: start it with --servers ${known.servers} --base-port ${known.basePort} --loopback-block ${known.loopbackBlock}, or choose another --data-dir`,
+    );
+  }
+  const token = known?.token ?? randomBytes(16).toString('hex');
+  return planCluster({ dataDirectory, token, basePort, loopbackBlock, servers, agents });
+}
+
+/** Keeps a plan, for a second start to resume it, and writes each process its configuration. @throws CliError, DiskError */
+export function keepPlan(dataDirectory: string, plan: ClusterPlan): void {
+  if (readKeptPlan(dataDirectory) === undefined) {
+    const { token, servers, basePort, loopbackBlock } = plan;
+    const kept: KeptPlan = { token, servers: servers.length, basePort, loopbackBlock };
+    writeConfig(join(dataDirectory, 'cluster.json'), kept);
+  }
+  for (const server of plan.servers) writeConfig(join(dataDirectory, server.name, 'server.json'), server);
+  for (const agent of plan.agents) writeConfig(join(dataDirectory, agent.nodeName, 'agent.json'), agent);
+}
+
+/** What `drydock up` keeps of the cluster in `dataDirectory`, or undefined when it holds none. @throws CliError */
+export function readKeptPlan(dataDirectory: string): KeptPlan | undefined {
+  return readConfig(
+    join(dataDirectory, 'cluster.json'),
+    keptPlanSchema,
+    'restore it from a backup, or choose another --data-dir',
+  );
+}
+
+/** A new token would turn the data of servers that are there already into that of another cluster. */
+function refuseOrphans(dataDirectory: string): void {
+  if (statSync(dataDirectory, { throwIfNoEntry: false })?.isDirectory() !== true) return;
+  let names: readonly string[];
+  try {
+    names = readdirSync(dataDirectory);
+  } catch (error) {
+    throw new CliError(`${diskError(error, 'list', dataDirectory).message}; choose another --data-dir`, {
+      cause: error,
+    });
+  }
+  const orphan = names.find((name) => existsSync(join(dataDirectory, name, 'server.json')));
+  if (orphan === undefined) return;
+  throw new CliError(
+    `${dataDirectory} has ${orphan} but no cluster.json: restore that file from a backup, or choose another --data-dir`,
+  );
+}
+
+/**
+ * The cluster's authority and one certificate per process, made once. Returns the administrator's.
+ *
+ * @throws CliError when what is there is incomplete or does not belong together
+ */
+export async function prepareCertificates(dataDirectory: string, plan: ClusterPlan): Promise<TlsMaterial> {
+  const authority = await prepareAuthority(join(dataDirectory, 'pki'));
+  const ensure = async (
+    folder: string,
+    commonName: string,
+    organization?: string,
+    hosts: readonly string[] = [],
+  ): Promise<TlsMaterial> => {
+    if (!existsSync(join(folder, tlsFiles.cert))) {
+      const material = await issueCertificate(authority, {
+        commonName,
+        organizations: organization === undefined ? [] : [organization],
+        hosts,
+      });
+      await saveTlsMaterial(folder, material);
+    }
+    const material = await loadCertificate(commonName, folder);
+    if (material.ca !== authority.certificatePem) {
+      throw new CliError(
+        `${folder} holds a certificate of another authority than ${dataDirectory}/pki: remove it, and \`drydock up\` makes a new one`,
+      );
+    }
+    return material;
+  };
+  const clusterCa = {
+    cert: authority.certificatePem,
+    key: readFileSync(join(dataDirectory, 'pki', authorityKeyFile), 'utf8'),
+  };
+  const tokenKey = keepTokenKey(join(dataDirectory, 'pki', tokenKeyFile));
+  for (const { name, pkiDirectory } of plan.servers) {
+    writeFileAtomically(join(pkiDirectory, tokenKeyFile), tokenKey);
+    // Whichever leads the controllers signs certificates for who asks.
+    writeFileAtomically(join(pkiDirectory, authorityKeyFile), clusterCa.key);
+    await ensure(pkiDirectory, serverUser(name), 'system:masters', localHostsOf(name));
+    await ensureCaCertificate(pkiDirectory, clusterCa, derivedCas.kubeletServing);
+    await ensureFrontProxyCertificate(pkiDirectory, clusterCa);
+    for (const component of serverComponents)
+      await ensure(join(pkiDirectory, component), `system:${component}`);
+  }
+  const kubeletCa = await deriveCa(clusterCa, derivedCas.kubeletServing);
+  for (const { nodeName, pkiDirectory } of plan.agents) {
+    const commonName = `system:node:${nodeName}`;
+    // The agent replaces the certificates of an earlier release itself, once all servers trust the new CA.
+    if (!existsSync(join(pkiDirectory, tlsFiles.cert))) {
+      const request = {
+        commonName,
+        organizations: ['system:nodes'],
+        hosts: localHostsOf(nodeName),
+        isServerOnly: true,
+      };
+      saveNodeCertificate(pkiDirectory, 'serving', await issueCertificate(kubeletCa, request));
+    }
+    await ensure(pkiDirectory, commonName, 'system:nodes');
+    await ensure(join(pkiDirectory, proxyComponent), `system:${proxyComponent}`);
+  }
+  return ensure(join(dataDirectory, 'pki/admin'), 'kubernetes-admin', 'system:masters');
+}
+
+function localHostsOf(name: string): readonly string[] {
+  return ['127.0.0.1', 'localhost', name];
+}
+
+async function prepareAuthority(directory: string): Promise<Authority> {
+  const remedy = `restore ${directory} from a backup, or remove every pki folder below ${join(directory, '..')} to let new ones be made`;
+  const [hasCertificate, hasKey] = [tlsFiles.ca, authorityKeyFile].map((name) =>
+    existsSync(join(directory, name)),
+  );
+  if (hasKey === false && hasCertificate === false) return createAuthority(directory);
+  if (hasKey === false || hasCertificate === false) {
+    throw new CliError(`${directory} lacks ${hasKey === true ? tlsFiles.ca : 'ca.key'}: ${remedy}`);
+  }
+  try {
+    return await loadAuthority(directory);
+  } catch (error) {
+    if (error instanceof DiskError) throw error;
+    throw new CliError(
+      `${directory} holds a damaged authority (ca.crt or ca.key cannot be parsed): ${remedy}`,
+      {
+        cause: error,
+      },
+    );
+  }
+}

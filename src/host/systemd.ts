@@ -1,0 +1,80 @@
+import { existsSync } from 'node:fs';
+
+import { CliError } from '../base/cli-error.ts';
+import { writeFileAtomically } from './files/atomic-file.ts';
+import { scriptPath } from './program.ts';
+
+export const unitFolder = '/etc/systemd/system';
+
+export function unitName(command: 'server' | 'agent'): string {
+  return `drydock-${command}.service`;
+}
+
+/**
+ * Writes the unit that runs a server or an agent that has its configuration already, so that no token is in it. `flags` are those that no
+ * configuration keeps.
+ *
+ * @throws CliError where there is no systemd
+ */
+export function writeUnit(
+  command: 'server' | 'agent',
+  directory: string,
+  flags: readonly string[] = [],
+): void {
+  if (!existsSync(unitFolder)) {
+    throw new CliError(
+      `this host has no ${unitFolder}: leave out --systemd, and let what starts programs here run \`drydock ${command}\``,
+    );
+  }
+  const path = `${unitFolder}/${unitName(command)}`;
+  writeFileAtomically(path, unitOf(command, directory, flags));
+  process.stdout.write(
+    `${path} is written. Start it, now and with the host:\n  systemctl daemon-reload && systemctl enable --now ${unitName(command)}\nIts log:\n  journalctl -u ${unitName(command)} -f\n`,
+  );
+}
+
+/** Pods are processes of the agent's group: a stop of the agent alone leaves them to it. */
+export function unitOf(command: 'server' | 'agent', directory: string, flags: readonly string[]): string {
+  const quoted = [process.execPath, scriptPath('drydock'), command, '--data-dir', directory, ...flags].map(
+    (word, i) => quoteUnitWord(word, i === 0),
+  );
+  return `[Unit]
+Description=drydock ${command}
+Wants=network-online.target
+After=network-online.target
+
+[Service]
+ExecStart=${quoted.join(' ')}
+Restart=always
+RestartSec=1
+KillMode=${command === 'agent' ? 'process' : 'mixed'}
+Delegate=${command === 'agent' ? 'yes' : 'no'}
+LimitNOFILE=1048576
+TasksMax=infinity
+OOMScoreAdjust=-999
+
+[Install]
+WantedBy=multi-user.target
+`;
+}
+
+/**
+ * Quotes one word of `ExecStart=` so that systemd passes it on unchanged (systemd.service(5), "Command
+ * lines"). systemd expands `$` in arguments but not in the path of the program.
+ *
+ * @throws CliError for a control character, because a line break would start another directive
+ */
+function quoteUnitWord(word: string, isProgram: boolean): string {
+  if (/\p{Cc}/u.test(word)) {
+    throw new CliError(
+      `cannot write ${JSON.stringify(word)} to a systemd unit: it contains a control character`,
+    );
+  }
+  if (isProgram && /["'\\]/.test(word)) {
+    throw new CliError(
+      `systemd does not run ${JSON.stringify(word)}: install Node.js at a path without quotes or backslashes`,
+    );
+  }
+  const escaped = word.replaceAll(/["\\]/g, '\\$&').replaceAll(isProgram ? /%/g : /[%$]/g, '$&$&');
+  return `"${escaped}"`;
+}

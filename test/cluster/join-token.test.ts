@@ -1,0 +1,44 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+
+import { parseServerUrl } from '../../src/cluster/join/cluster-introduction.ts';
+import { formatJoinToken, newJoinToken, parseJoinToken, pinOf } from '../../src/cluster/join/join-token.ts';
+import { KnownServers } from '../../src/cluster/keep-agent.ts';
+import type { Address } from '../../src/platform/network.ts';
+import { createAuthority } from '../../src/platform/os/pki.ts';
+
+it('names the authority in a token, and takes no token that does not', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'drydock-token-'));
+  const { certificatePem } = await createAuthority(directory);
+  rmSync(directory, { recursive: true });
+  const token = newJoinToken(certificatePem);
+  expect(token.pin).toBe(pinOf(certificatePem));
+  expect(parseJoinToken(`${formatJoinToken(token)}\n`)).toEqual(token);
+  expect(() => parseJoinToken(`${token.id}.${token.secret}`)).toThrow(/lacks its third part/);
+  expect(() => parseJoinToken('K10abc::server:def')).toThrow(/the token is none/);
+});
+
+it.each([
+  ['https://10.0.0.1:6443', { host: '10.0.0.1', port: 6443 }],
+  ['h1', { host: 'h1', port: 6443 }],
+  ['https://[fd00::1]:7000/', { host: 'fd00::1', port: 7000 }],
+])('finds the server at %s', (url, address) => {
+  expect(parseServerUrl('--server', url)).toEqual(address);
+});
+
+it.each(['http://h1:6443', 'h1:99999', 'https://h1/path', ''])('finds no server at "%s"', (url) => {
+  expect(() => parseServerUrl('--server', url)).toThrow(/looks like https/);
+});
+
+it('keeps to the servers that it knows while others come and go', () => {
+  const at = (host: string): Address => ({ host, port: 6443 });
+  const [a, b] = [at('a'), at('b')];
+  const servers = new KnownServers([a, b]);
+  expect(servers.learn([at('b'), at('a')])).toBe(false);
+  expect(servers.learn([at('c'), at('b')])).toBe(true);
+  expect(servers.all).toEqual([b, at('c')]);
+  // A client knows the one that it uses by identity.
+  expect(servers.all[0]).toBe(b);
+});
