@@ -51,7 +51,7 @@ const program = {
 };
 
 /** The dock is measured as `drydock sim` runs it. */
-const dockBench = { ...program, input: 'bench/sim/main.ts', output: { file: 'dist/program/bench/sim.js', minify: false } };
+const dockBench = { ...program, input: 'bench/performance/sim/main.ts', output: { file: 'dist/program/bench/sim.js', minify: false } };
 
 /** Started anew for each pod, with nothing but what it needs. */
 const cniPlugin = {

@@ -1,8 +1,8 @@
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { parentPort } from 'node:worker_threads';
 
-import { perform, type RunPlan } from '../replay/run.ts';
-import type { ReplayReport } from '../replay/replay.ts';
+import { perform, type RunPlan } from './replay/run.ts';
+import type { ReplayReport } from './replay/replay.ts';
 import { must } from '../../src/base/assert.ts';
 import { CliError } from '../../src/base/cli-error.ts';
 import { loadPolicy } from '../../src/cli/flags/policy-option.ts';

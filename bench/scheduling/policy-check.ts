@@ -1,5 +1,5 @@
-import { syntheticDefaults, syntheticTrace } from '../traces/synthetic.ts';
-import { traceNode, tracePod } from '../traces/objects.ts';
+import { syntheticDefaults, syntheticTrace } from './traces/synthetic.ts';
+import { traceNode, tracePod } from './traces/objects.ts';
 import type { Node, Pod } from '../../src/api/types.ts';
 import { must } from '../../src/base/assert.ts';
 import { SchedulerCache } from '../../src/scheduler/cache.ts';

@@ -6,9 +6,18 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { must } from '../../src/base/assert.ts';
 import type { Node } from '../../src/api/types.ts';
 import { policies } from '../../src/scheduler/policies/registry.ts';
-import { prepareTrace, runFgd } from '../../bench/fgd/experiment.ts';
-import { distance, readPublishedRuns, type PublishedRun } from '../../bench/fgd/published.ts';
-import { nodeListPath, podListPath, readOpenbNodes, readOpenbPods } from '../../bench/traces/openb.ts';
+import { prepareTrace, runFgd } from '../../bench/scheduling/experiments/fgd/experiment.ts';
+import {
+  distance,
+  readPublishedRuns,
+  type PublishedRun,
+} from '../../bench/scheduling/experiments/fgd/published.ts';
+import {
+  nodeListPath,
+  podListPath,
+  readOpenbNodes,
+  readOpenbPods,
+} from '../../bench/scheduling/traces/openb.ts';
 
 /** The trace and the authors' own results, kept beside the repository. */
 const data = resolve(import.meta.dirname, '../../../shared/data');

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 
-import { usualFaults } from '../../bench/replay/faults.ts';
-import { replay, type ReplayOptions, type ReplayReport } from '../../bench/replay/replay.ts';
-import { writeResults } from '../../bench/report/folder.ts';
-import { holm, pairedDifference } from '../../bench/statistics.ts';
-import { readTraceSource } from '../../bench/traces/registry.ts';
-import { syntheticDefaults, syntheticTrace } from '../../bench/traces/synthetic.ts';
+import { usualFaults } from '../../bench/scheduling/replay/faults.ts';
+import { replay, type ReplayOptions, type ReplayReport } from '../../bench/scheduling/replay/replay.ts';
+import { writeResults } from '../../bench/scheduling/report/folder.ts';
+import { holm, pairedDifference } from '../../bench/scheduling/statistics/paired-difference.ts';
+import { readTraceSource } from '../../bench/scheduling/traces/registry.ts';
+import { syntheticDefaults, syntheticTrace } from '../../bench/scheduling/traces/synthetic.ts';
 import { checkPolicy } from '../../bench/scheduling/policy-check.ts';
 import { loadPolicy } from '../../src/cli/flags/policy-option.ts';
 import { leastAllocated } from '../../src/scheduler/policies/least-allocated.ts';

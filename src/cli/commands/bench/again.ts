@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 
-import { DecisionLog } from '../../../../bench/replay/decision-log.ts';
+import { DecisionLog } from '../../../../bench/scheduling/replay/decision-log.ts';
 import { haveASay } from '../../../scheduler/extenders.ts';
 import { Rehearing, type Choice } from '../../../scheduler/recording.ts';
 import { CliError } from '../../../base/cli-error.ts';

@@ -3,17 +3,25 @@ import { writeFileSync } from 'node:fs';
 import { SingleBar } from 'cli-progress';
 import type { Command } from 'commander';
 
-import { prepareTrace, runFgd, type FgdRun } from '../../../../bench/fgd/experiment.ts';
-import { distance, readPublishedRuns, type PublishedRun } from '../../../../bench/fgd/published.ts';
-import { deviationOf, meanOf } from '../../../../bench/statistics.ts';
+import {
+  prepareTrace,
+  runFgd,
+  type FgdRun,
+} from '../../../../bench/scheduling/experiments/fgd/experiment.ts';
+import {
+  distance,
+  readPublishedRuns,
+  type PublishedRun,
+} from '../../../../bench/scheduling/experiments/fgd/published.ts';
+import { deviationOf, meanOf } from '../../../../bench/scheduling/statistics/paired-difference.ts';
 import {
   nodeListPath,
   openbPodLists,
   podListPath,
   readOpenbNodes,
   readOpenbPods,
-} from '../../../../bench/traces/openb.ts';
-import type { Rows } from '../../../../bench/traces/rows.ts';
+} from '../../../../bench/scheduling/traces/openb.ts';
+import type { Rows } from '../../../../bench/scheduling/traces/rows.ts';
 import type { Profile } from '../../../scheduler/framework.ts';
 import { CliError } from '../../../base/cli-error.ts';
 import { policiesNamed, policyNames } from '../../flags/policy-option.ts';

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 
-import { measureCluster } from '../../../../bench/perf/cluster.ts';
-import { measureCore } from '../../../../bench/perf/core.ts';
-import type { Throughput } from '../../../../bench/perf/throughput.ts';
-import { perfWorkloads, type PerfWorkload } from '../../../../bench/perf/workloads.ts';
+import { measureCluster } from '../../../../bench/scheduling/experiments/perf/cluster.ts';
+import { measureCore } from '../../../../bench/scheduling/experiments/perf/core.ts';
+import type { Throughput } from '../../../../bench/scheduling/experiments/perf/throughput.ts';
+import { perfWorkloads, type PerfWorkload } from '../../../../bench/scheduling/experiments/perf/workloads.ts';
 import { CliError } from '../../../base/cli-error.ts';
 import { textTable } from '../../output/tables.ts';
 import { withControlPlane } from './control-plane.ts';

@@ -1,8 +1,13 @@
 import type { Command } from 'commander';
 
-import { metrics, type Metric } from '../../../../bench/replay/metrics.ts';
-import type { ReplayReport } from '../../../../bench/replay/replay.ts';
-import { holm, deviationOf, meanOf, pairedDifference } from '../../../../bench/statistics.ts';
+import { metrics, type Metric } from '../../../../bench/scheduling/replay/metrics.ts';
+import type { ReplayReport } from '../../../../bench/scheduling/replay/replay.ts';
+import {
+  holm,
+  deviationOf,
+  meanOf,
+  pairedDifference,
+} from '../../../../bench/scheduling/statistics/paired-difference.ts';
 import { must } from '../../../base/assert.ts';
 import { packageVersion } from '../../../host/program.ts';
 import { textTable } from '../../output/tables.ts';
@@ -64,7 +69,7 @@ Examples:
 async function writeOut(options: RunOptions, { reports, trace }: Runs, withFaults: boolean): Promise<void> {
   if (options.out === undefined) return;
   // Drawing takes a while to load, and most runs need none.
-  const { writeResults } = await import('../../../../bench/report/folder.ts');
+  const { writeResults } = await import('../../../../bench/scheduling/report/folder.ts');
   await writeResults(
     options.out,
     {

@@ -6,9 +6,9 @@ import { Worker } from 'node:worker_threads';
 import { SingleBar } from 'cli-progress';
 import type { Command } from 'commander';
 
-import type { ReplayReport } from '../../../../bench/replay/replay.ts';
-import type { RunPlan } from '../../../../bench/replay/run.ts';
-import { traceFormats } from '../../../../bench/traces/registry.ts';
+import type { ReplayReport } from '../../../../bench/scheduling/replay/replay.ts';
+import type { RunPlan } from '../../../../bench/scheduling/replay/run.ts';
+import { traceFormats } from '../../../../bench/scheduling/traces/registry.ts';
 import type { BenchAnswer, BenchWork } from '../../../../bench/scheduling/bench-worker.ts';
 import { CliError } from '../../../base/cli-error.ts';
 import { integerOption } from '../../flags/options.ts';

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 
-import { metrics } from '../../../../bench/replay/metrics.ts';
-import { perform, type RunHooks } from '../../../../bench/replay/run.ts';
-import { clusterOf } from '../../../../bench/traces/cluster.ts';
+import { metrics } from '../../../../bench/scheduling/replay/metrics.ts';
+import { perform, type RunHooks } from '../../../../bench/scheduling/replay/run.ts';
+import { clusterOf } from '../../../../bench/scheduling/traces/cluster.ts';
 import type { News } from '../../../scheduler/core.ts';
 import { CliError } from '../../../base/cli-error.ts';
 import { integerOption } from '../../flags/options.ts';

@@ -1,0 +1,205 @@
+import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
+import type { Slots } from '../../../src/base/slots.ts';
+import type { LoadClient } from './client.ts';
+import { callAll, microsEach, type Case, type Context, type Figure } from './case.ts';
+import { flood } from './flood.ts';
+import { heartbeats } from './heartbeats.ts';
+import type { Server } from './server.ts';
+
+/** By the names that `--only` knows, in the order in which they run. `create` makes what the others need, and always runs. */
+export const cases: Readonly<Record<string, Case>> = {
+  create,
+  get,
+  patch,
+  list,
+  pages,
+  watch,
+  heartbeats,
+  flood,
+  memory,
+  'go-lists': goLists,
+  'create-later': createLater,
+};
+
+/** Those that keep a pace of their own, and need the machine to themselves from their first request to their last. */
+export const pacedCases: ReadonlySet<Case> = new Set([watch, heartbeats, flood]);
+
+const podCount = 5300;
+const watcherCount = 200;
+/** Events between two looks at whether all have been read. */
+const burst = 50;
+const burstMillisMax = 30_000;
+const pods = '/api/v1/namespaces/default/pods';
+
+/** What the cases work with on one server. `scale`: a share of the work. */
+export function contextOf(server: Server, client: LoadClient, scale: number, turn: Slots): Context {
+  return { server, client, scale, turn, pods: Math.ceil(podCount * scale) };
+}
+
+/** A pod as a Deployment's controller makes it: 2.3 kB once it is stored, as those were of which the real figures are. */
+function podNamed(name: string): Uint8Array {
+  return encodeUtf8(
+    JSON.stringify({
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: {
+        name,
+        labels: { app: 'web', 'pod-template-hash': '5d8f7b9c6', tier: 'frontend' },
+        annotations: { 'example.com/revision': '12' },
+      },
+      spec: {
+        containers: [
+          {
+            name: 'web',
+            image: 'registry.example.com/team/web:1.27.3',
+            ports: [{ name: 'http', containerPort: 8080 }],
+            env: [
+              { name: 'MODE', value: 'production' },
+              { name: 'LOG_LEVEL', value: 'info' },
+            ],
+            resources: { requests: { cpu: '100m', memory: '128Mi' }, limits: { memory: '256Mi' } },
+          },
+        ],
+        nodeSelector: { 'kubernetes.io/os': 'linux' },
+        tolerations: [{ key: 'dedicated', operator: 'Equal', value: 'web', effect: 'NoSchedule' }],
+      },
+    }),
+  );
+}
+
+const nameOf = (index: number): string => `web-${String(index).padStart(5, '0')}`;
+
+async function* create(context: Context): AsyncGenerator<Figure, void> {
+  const { server, client, pods: count } = context;
+  yield { title: 'ready', unit: 'ms', value: server.readyMillis, real: 7000, target: 1000 };
+  const ask = (index: number): ReturnType<LoadClient['ask']> =>
+    client.ask('POST', pods, podNamed(nameOf(index)));
+  // The first ones are slower still; a quarter of what the others cost is the compiler's.
+  const warm = Math.ceil(count / 5);
+  await microsEach(context, warm, ask, 201);
+  const value = await microsEach(context, count - warm, (index) => ask(warm + index), 201);
+  yield { title: 'create a pod', unit: 'µs CPU', value, real: 2550, target: 640 };
+}
+
+async function* get(context: Context): AsyncGenerator<Figure, void> {
+  const { client, pods: count } = context;
+  const ask = (index: number): ReturnType<LoadClient['ask']> =>
+    client.ask('GET', `${pods}/${nameOf(index % count)}`);
+  await microsEach(context, Math.ceil(count / 5), ask, 200);
+  const value = await microsEach(context, 2 * count, ask, 200);
+  yield { title: 'get a pod', unit: 'µs CPU', value, real: 875, target: 130 };
+}
+
+/** Never the same twice: a patch that changes nothing is not written. */
+let patches = 0;
+
+function patchOne({ client, pods: count }: Context, index: number): ReturnType<LoadClient['ask']> {
+  const body = encodeUtf8(JSON.stringify({ metadata: { labels: { round: `r${patches++}` } } }));
+  return client.ask('PATCH', `${pods}/${nameOf(index % count)}`, body, 'application/merge-patch+json');
+}
+
+async function* patch(context: Context): AsyncGenerator<Figure, void> {
+  const { pods: count } = context;
+  const warm = Math.ceil(count / 5);
+  await microsEach(context, warm, (index) => patchOne(context, index), 200);
+  const value = await microsEach(context, count - warm, (index) => patchOne(context, index), 200);
+  yield { title: 'merge patch a pod', unit: 'µs CPU', value, real: 3300, target: 825 };
+}
+
+async function* list(context: Context): AsyncGenerator<Figure, void> {
+  const { client, scale, pods: count } = context;
+  // CPU time is told in ticks of 10 ms: of pages it takes more to see one.
+  for (const [title, query, lists, real, target] of [
+    [`list ${count} pods`, '', 100, 303_000, 15_000],
+    ['list a page of 500', '?limit=500', 1000, 32_000, 1600],
+  ] as const) {
+    const ask = (): ReturnType<LoadClient['ask']> => client.ask('GET', pods + query);
+    await microsEach(context, Math.ceil((lists * scale) / 5), ask, 200);
+    const micros = await microsEach(context, Math.ceil(lists * scale), ask, 200);
+    yield { title, unit: 'ms CPU', value: micros / 1000, real: real / 1000, target: target / 1000 };
+  }
+}
+
+/** As kubectl lists. The real figure is that of a first page, 10.6 times. */
+async function* pages(context: Context): AsyncGenerator<Figure, void> {
+  const { client, scale, pods: count } = context;
+  const ask = async (token = ''): ReturnType<LoadClient['ask']> => {
+    const answer = await client.ask('GET', `${pods}?limit=500&continue=${token}`);
+    const next = /"continue":"([^"]+)"/.exec(decodeUtf8(answer.body.subarray(0, 1024)))?.[1];
+    return next === undefined ? answer : ask(next);
+  };
+  await microsEach(context, Math.ceil(20 * scale), () => ask(), 200);
+  const micros = await microsEach(context, Math.ceil(100 * scale), () => ask(), 200);
+  yield {
+    title: `list ${count} pods in pages of 500`,
+    unit: 'ms CPU',
+    value: micros / 1000,
+    real: 339,
+    target: 17,
+  };
+}
+
+/** What an event costs for each of many watchers, beyond what the write itself does. */
+async function* watch(context: Context): AsyncGenerator<Figure, void> {
+  const { server, client, scale } = context;
+  const events = Math.ceil(20 * scale) * burst;
+  const seen = { lines: 0 };
+  const countLines = (chunk: Uint8Array): void => {
+    for (let at = chunk.indexOf(10); at >= 0; at = chunk.indexOf(10, at + 1)) seen.lines++;
+  };
+  const alone = await microsEach(context, events, (index) => patchOne(context, index), 200);
+  // From now on: nobody is told what is there already.
+  const path = `${pods}?watch=true&sendInitialEvents=false&resourceVersionMatch=NotOlderThan`;
+  await Promise.all(Array.from({ length: watcherCount }, () => client.watch(path, countLines)));
+  const before = server.cpuMillis();
+  // In bursts that every watcher has read before the next: who falls behind is sent away.
+  for (let sent = 0; sent < events; sent += burst) {
+    await callAll(burst, (index) => patchOne(context, sent + index), 200);
+    const expected = (sent + burst) * watcherCount;
+    const until = performance.now() + burstMillisMax;
+    while (seen.lines < expected) {
+      if (performance.now() > until) throw new Error(`${seen.lines} events came instead of ${expected}`);
+      await new Promise((resolve) => setTimeout(resolve, 5));
+    }
+  }
+  const micros = (server.cpuMillis() - before) * 1000 - alone * events;
+  yield {
+    title: `an event for each of ${watcherCount} watchers`,
+    unit: 'µs CPU',
+    value: micros / (events * watcherCount),
+    real: 29,
+    target: 4.4,
+  };
+}
+
+async function* memory({ server }: Context): AsyncGenerator<Figure, void> {
+  const value = server.residentBytes() / 1e6;
+  yield { title: 'memory after all that', unit: 'MB', value, real: 527, target: 264 };
+}
+
+/** Go's clients all ask for gzip: `kubectl get -o json`, the components, and `kubectl get`. Of these there are no figures of 1.36.2. */
+async function* goLists(context: Context): AsyncGenerator<Figure, void> {
+  const { client, scale, pods: count } = context;
+  for (const [form, accept] of [
+    ['JSON', 'application/json'],
+    ['protobuf', 'application/vnd.kubernetes.protobuf'],
+    ['a Table', 'application/json;as=Table;v=v1;g=meta.k8s.io'],
+  ] as const) {
+    const ask = (): ReturnType<LoadClient['ask']> => client.read(pods, { accept, 'accept-encoding': 'gzip' });
+    await microsEach(context, Math.ceil(10 * scale), ask, 200);
+    const micros = await microsEach(context, Math.ceil(50 * scale), ask, 200);
+    yield { title: `list ${count} pods as ${form}, gzipped`, unit: 'ms CPU', value: micros / 1000 };
+  }
+}
+
+/** What a create costs a server whose compiler is done with it. Last, for it makes three times as many pods. */
+async function* createLater(context: Context): AsyncGenerator<Figure, void> {
+  const { client, pods: count } = context;
+  let made = 0;
+  // Where nobody watches.
+  const path = '/api/v1/namespaces/kube-public/pods';
+  const ask = (): ReturnType<LoadClient['ask']> => client.ask('POST', path, podNamed(nameOf(made++)));
+  await microsEach(context, count, ask, 201);
+  const value = await microsEach(context, count, ask, 201);
+  yield { title: `create a pod, after ${2 * count}`, unit: 'µs CPU', value, real: 2550, target: 640 };
+}

@@ -1,0 +1,70 @@
+import { once } from 'node:events';
+import { constants, setPriority } from 'node:os';
+import { Worker } from 'node:worker_threads';
+
+import { encodeUtf8 } from '../../../src/base/bytes.ts';
+import { quantile } from '../../scheduling/replay/metrics.ts';
+import type { Context, Figure } from './case.ts';
+import { Http2Client, type Answer, type LoadClient } from './client.ts';
+
+const phaseMillis = 4000;
+const lease = '/apis/coordination.k8s.io/v1/namespaces/default/leases/calm';
+
+let renewals = 0;
+
+/** What the cache answers alone, what has to ask the store, and what changes it. */
+const requests: Readonly<Record<string, (client: LoadClient) => Promise<Answer>>> = {
+  'a read of the cache': (client) => client.ask('GET', '/api/v1/namespaces?resourceVersion=0'),
+  'a get': (client) => client.ask('GET', lease),
+  'a write': (client) => {
+    const spec = { holderIdentity: `calm-${renewals++}` };
+    const body = { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata: { name: 'calm' }, spec };
+    const type = 'application/apply-patch+yaml';
+    return client.ask('PATCH', `${lease}?fieldManager=calm`, encodeUtf8(JSON.stringify(body)), type);
+  },
+};
+
+/** What others wait for while one user asks as much as he can (`flood-load.ts`), beside what they wait for otherwise. */
+export async function* flood({ server, scale }: Context): AsyncGenerator<Figure, void> {
+  const calm = new Http2Client(server.port, await server.user('calm'));
+  const latencies = async (): Promise<readonly (readonly number[])[]> => {
+    const all: number[][] = [];
+    for (const ask of Object.values(requests)) {
+      const millis: number[] = [];
+      for (const until = performance.now() + phaseMillis * scale; performance.now() < until;) {
+        const before = performance.now();
+        const { status } = await ask(calm);
+        if (status >= 300) throw new Error(`who does not flood the server was answered with ${status}`);
+        millis.push(performance.now() - before);
+      }
+      all.push(millis);
+    }
+    return all;
+  };
+  hearAtOnce();
+  await requests['a write']!(calm);
+  await latencies();
+  const usual = await latencies();
+  const workerData = { url: `https://127.0.0.1:${server.port}`, credentials: await server.user('flood') };
+  const load = new Worker(new URL('./flood-load.js', import.meta.url), { workerData });
+  // It says when it is turned away for the first time.
+  await once(load, 'message');
+  const flooded = await latencies();
+  await load.terminate();
+  calm.close();
+  for (const [index, name] of Object.keys(requests).entries()) {
+    for (const percent of [50, 90, 99]) {
+      const value = quantile(flooded[index]!, percent / 100) / quantile(usual[index]!, percent / 100);
+      yield { title: `${name} in another's flood: p${percent}`, unit: '× as usual', value, target: 2 };
+    }
+  }
+}
+
+/**
+ * This thread before the flood's own, which begins anew: where it waits for a core, the server works on, and that would count as its delay.
+ * Only root may.
+ */
+function hearAtOnce(): void {
+  if (process.getuid?.() === 0) setPriority(constants.priority.PRIORITY_HIGHEST);
+  else process.stderr.write('Not root: the flood’s own threads make the server look slower than it is.\n');
+}

@@ -1,0 +1,115 @@
+import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
+import { quantile } from '../../scheduling/replay/metrics.ts';
+import { callAll, type Context, type Figure } from './case.ts';
+
+/**
+ * What nodes do while nothing happens: each renews its Lease every 10 s and reports its status every 5 min. Requests leave when
+ * they are due, whether the earlier ones are answered or not, so that a server that falls behind is seen to.
+ */
+const nodeCount = 5000;
+const leaseSeconds = 10;
+const statusSeconds = 300;
+const seconds = 25;
+/** Of which the first do not count. */
+const warmSeconds = 5;
+const tickMillis = 10;
+
+const leases = '/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases';
+const nodes = '/api/v1/nodes';
+
+const nameOf = (index: number): string => `node-${String(index).padStart(4, '0')}`;
+const timeText = (): string => new Date().toISOString();
+const json = (value: unknown): Uint8Array => encodeUtf8(JSON.stringify(value));
+
+/** Leases are never written over unseen: whoever renews one says which he knows. */
+function leaseOf(index: number, resourceVersion?: string): Uint8Array {
+  const name = nameOf(index);
+  return json({
+    apiVersion: 'coordination.k8s.io/v1',
+    kind: 'Lease',
+    metadata: { name, namespace: 'kube-node-lease', resourceVersion },
+    spec: { holderIdentity: name, leaseDurationSeconds: 40, renewTime: timeText().replace('Z', '000Z') },
+  });
+}
+
+function nodeOf(index: number): Uint8Array {
+  const name = nameOf(index);
+  const resources = { cpu: '8', memory: '32Gi', pods: '110', 'ephemeral-storage': '100Gi' };
+  return json({
+    apiVersion: 'v1',
+    kind: 'Node',
+    metadata: { name, labels: { 'kubernetes.io/hostname': name, 'kubernetes.io/os': 'linux' } },
+    status: { capacity: resources, allocatable: resources, conditions: conditions() },
+  });
+}
+
+function conditions(): readonly object[] {
+  const now = `${timeText().slice(0, 19)}Z`;
+  return [
+    ['MemoryPressure', 'False', 'KubeletHasSufficientMemory'],
+    ['DiskPressure', 'False', 'KubeletHasNoDiskPressure'],
+    ['PIDPressure', 'False', 'KubeletHasSufficientPID'],
+    ['Ready', 'True', 'KubeletReady'],
+  ].map(([type, status, reason]) => ({ type, status, reason, lastHeartbeatTime: now }));
+}
+
+export async function* heartbeats({ server, client, scale }: Context): AsyncGenerator<Figure, void> {
+  const count = Math.ceil(nodeCount * scale);
+  await callAll(count, (index) => client.ask('POST', nodes, nodeOf(index)), 201);
+  const versions: string[] = [];
+  const known = async (
+    index: number,
+    asked: ReturnType<typeof client.ask>,
+  ): ReturnType<typeof client.ask> => {
+    const answer = await asked;
+    versions[index] = /"resourceVersion":"(\d+)"/.exec(decodeUtf8(answer.body))?.[1] ?? '';
+    return answer;
+  };
+  await callAll(count, (index) => known(index, client.ask('POST', leases, leaseOf(index))), 201);
+
+  const renew = (index: number): ReturnType<typeof client.ask> =>
+    known(index, client.ask('PUT', `${leases}/${nameOf(index)}`, leaseOf(index, versions[index])));
+  const report = (index: number): ReturnType<typeof client.ask> =>
+    client.ask(
+      'PATCH',
+      `${nodes}/${nameOf(index)}/status`,
+      json({ status: { conditions: conditions() } }),
+      'application/strategic-merge-patch+json',
+    );
+  const latencies: number[] = [];
+  const answers: Promise<void>[] = [];
+  const startedAt = performance.now();
+  let cpuAt = 0;
+  let wallAt = 0;
+  const send = async (dueAt: number, ask: () => ReturnType<typeof client.ask>): Promise<void> => {
+    const { status } = await ask();
+    if (status !== 200) throw new Error(`a heartbeat was answered with ${status}`);
+    if (dueAt >= warmSeconds * 1000) latencies.push(performance.now() - startedAt - dueAt);
+  };
+  const sent = { leases: 0, reports: 0 };
+  for (;;) {
+    const elapsed = performance.now() - startedAt;
+    if (elapsed >= seconds * 1000) break;
+    if (wallAt === 0 && elapsed >= warmSeconds * 1000) {
+      cpuAt = server.cpuMillis();
+      wallAt = performance.now();
+    }
+    for (const [kind, every, ask] of [
+      ['leases', leaseSeconds, renew],
+      ['reports', statusSeconds, report],
+    ] as const) {
+      const millisBetween = (every * 1000) / count;
+      for (; sent[kind] * millisBetween <= elapsed; sent[kind]++) {
+        const index = sent[kind] % count;
+        answers.push(send(sent[kind] * millisBetween, () => ask(index)));
+      }
+    }
+    await new Promise((resolve) => setTimeout(resolve, tickMillis));
+  }
+  await Promise.all(answers);
+  const cpuShare = (server.cpuMillis() - cpuAt) / (performance.now() - wallAt);
+  const title = `heartbeats of ${count} nodes`;
+  yield { title: `${title}: p50`, unit: 'ms', value: quantile(latencies, 0.5), target: 20 };
+  yield { title: `${title}: p99`, unit: 'ms', value: quantile(latencies, 0.99), target: 100 };
+  yield { title: `${title}: share of a core`, unit: '% CPU', value: cpuShare * 100, target: 50 };
+}

@@ -1,0 +1,139 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import Table from 'cli-table3';
+import { Command, Option } from 'commander';
+
+import { Slots } from '../../../src/base/slots.ts';
+import { stdoutColors as colors } from '../../../src/cli/output/colors.ts';
+import { Workplace } from '../etcd/processes.ts';
+import { machine } from '../machine.ts';
+import type { Case, Context, Figure } from './case.ts';
+import { cases, contextOf, pacedCases } from './cases.ts';
+import { Http1Client, Http2Client } from './client.ts';
+import { Server } from './server.ts';
+
+/**
+ * Measures `drydock apiserver` beside the figures of a real kube-apiserver: what the server's process spends on an operation, which is
+ * the same whether the machine is busy or not, or nearly. Benchmarks are never tests: a missed target does not fail the run.
+ */
+interface Options {
+  readonly real?: string;
+  readonly http1?: boolean;
+  readonly quick?: boolean;
+  readonly only?: readonly string[];
+  readonly cpuProf?: string;
+  readonly json?: boolean;
+}
+
+const results = join(process.cwd(), 'bench/results');
+const drydock = join(import.meta.dirname, '../../program/cli/drydock.js');
+const turn = new Slots(1);
+const realFlags = [
+  '--advertise-address=127.0.0.1',
+  '--endpoint-reconciler-type=none',
+  '--http2-max-streams-per-connection=1000',
+];
+
+const options = new Command('bench:apiserver')
+  .description('measure the API server: CPU time per operation, memory, time to start')
+  .option('--real <path>', 'measure this kube-apiserver too, instead of telling figures of another machine')
+  .option('--http1', 'speak HTTP/1.1; default HTTP/2, as Kubernetes’ own clients do')
+  .option('--quick', 'a tenth of the work: to see that it runs')
+  .addOption(
+    new Option(
+      '--only <cases...>',
+      'only these; `create` always runs, for it makes what the others need',
+    ).choices(Object.keys(cases)),
+  )
+  .option('--cpu-prof <folder>', 'keep a profile of the server there')
+  .option('--json', 'print JSON instead of the table')
+  .parse()
+  .opts<Options>();
+
+function renderTable(figures: readonly Figure[]): string {
+  const table = new Table({
+    head: ['', 'unit', 'kube-apiserver', 'drydock', 'ratio', 'target', ''],
+    colAligns: ['left', 'left', 'right', 'right', 'right', 'right', 'left'],
+    style: { head: [], border: [], compact: true },
+  });
+  const rounded = (value: number): string => value.toFixed(value < 100 ? 1 : 0);
+  for (const { title, unit, value, real, target } of figures) {
+    const judged =
+      target === undefined
+        ? ['', '']
+        : [`≤ ${rounded(target)}`, value <= target ? colors.green('✔') : colors.red('✘')];
+    const beside = real === undefined ? ['', ''] : [rounded(real), (value / real).toFixed(2)];
+    table.push([title, unit, beside[0], rounded(value), beside[1], ...judged]);
+  }
+  return table.toString();
+}
+
+async function start(workplace: Workplace, command: readonly [string, ...string[]]): Promise<Context> {
+  const server = await Server.start(workplace, drydock, command);
+  const client = new (options.http1 === true ? Http1Client : Http2Client)(server.port, server.credentials);
+  return contextOf(server, client, options.quick === true ? 0.1 : 1, turn);
+}
+
+async function figuresOf(run: Case, context: Context): Promise<readonly Figure[]> {
+  const figures: Figure[] = [];
+  for await (const figure of run(context)) figures.push(figure);
+  return figures;
+}
+
+/** Beside what a real server has spent here. Targets keep their ratio, where they are one. */
+function beside(figure: Figure, theirs: readonly Figure[]): Figure {
+  const real = theirs.find(({ title }) => title === figure.title)?.value;
+  if (real === undefined) return figure;
+  if (figure.title === 'ready' || figure.real === undefined || figure.target === undefined)
+    return { ...figure, real };
+  return { ...figure, real, target: (figure.target * real) / figure.real };
+}
+
+function progress(text: string): void {
+  if (process.stderr.isTTY) process.stderr.write(`\r\x1b[K${text}`);
+}
+
+async function main(): Promise<void> {
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
+  const workplace = new Workplace(results);
+  const { cpuProf, only = Object.keys(cases) } = options;
+  const nodeFlags = cpuProf === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${cpuProf}`];
+  const ours = await start(workplace, [process.execPath, ...nodeFlags, drydock, 'apiserver']);
+  const real = options.real === undefined ? undefined : await start(workplace, [options.real, ...realFlags]);
+  const figures: Figure[] = [];
+  for (const [name, run] of Object.entries(cases)) {
+    if (name !== 'create' && !only.includes(name)) continue;
+    progress(name);
+    const measuring = figuresOf(run, ours);
+    if (pacedCases.has(run)) await measuring;
+    const isAlone = real === undefined || name === 'heartbeats';
+    const [own, theirs] = await Promise.all([measuring, isAlone ? [] : figuresOf(run, real)]);
+    figures.push(...own.map((figure) => beside(figure, theirs)));
+  }
+  progress('');
+  for (const { client, server } of real === undefined ? [ours] : [ours, real]) {
+    client.close();
+    // A profile is written at the end.
+    await server.stop(workplace);
+  }
+  const document = {
+    machine: machine(),
+    at: new Date().toISOString(),
+    http2: options.http1 !== true,
+    figures,
+  };
+  const file = join(results, 'apiserver.json');
+  mkdirSync(results, { recursive: true });
+  writeFileSync(file, `${JSON.stringify(document, null, 2)}\n`);
+  if (options.json === true) process.stdout.write(`${JSON.stringify(document, null, 2)}\n`);
+  else process.stdout.write(`${renderTable(figures)}\nstored in ${file}\n`);
+}
+
+main().then(
+  () => process.exit(0),
+  (error: unknown) => {
+    process.stderr.write(`bench:apiserver: ${error instanceof Error ? error.message : String(error)}\n`);
+    process.exit(1);
+  },
+);

@@ -1,0 +1,123 @@
+import { writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { createAuthority, issueCertificate, type Authority } from '../../../src/platform/os/pki.ts';
+import {
+  cpuMillis,
+  freePort,
+  residentBytes,
+  type RunningProcess,
+  type Workplace,
+} from '../etcd/processes.ts';
+import { Http1Client, type Credentials } from './client.ts';
+
+const startMillisMax = 30_000;
+
+/** An API server before a store of its own, each a process, so that the server's time can be told from the store's. */
+export class Server {
+  readonly credentials: Credentials;
+  readonly port: number;
+  /** From its start until it was ready. */
+  readonly readyMillis: number;
+  readonly #authority: Authority;
+  readonly #running: RunningProcess;
+
+  private constructor(
+    authority: Authority,
+    credentials: Credentials,
+    port: number,
+    running: RunningProcess,
+    readyMillis: number,
+  ) {
+    this.#authority = authority;
+    this.credentials = credentials;
+    this.port = port;
+    this.#running = running;
+    this.readyMillis = readyMillis;
+  }
+
+  /** `command` starts what takes kube-apiserver's flags; the store is that of `drydock`. @throws what it said when it ends instead */
+  static async start(
+    workplace: Workplace,
+    drydock: string,
+    [program, ...args]: readonly [string, ...string[]],
+  ): Promise<Server> {
+    const folder = workplace.folder('apiserver');
+    const authority = await createAuthority(folder);
+    const server = await issueCertificate(authority, {
+      commonName: 'kube-apiserver',
+      organizations: [],
+      hosts: ['127.0.0.1'],
+    });
+    const admin = await issueCertificate(authority, {
+      commonName: 'admin',
+      organizations: ['system:masters'],
+      hosts: [],
+    });
+    writeFileSync(`${folder}/server.crt`, server.cert);
+    writeFileSync(`${folder}/server.key`, server.key);
+    const [client, peer, port] = [await freePort(), await freePort(), await freePort()];
+    workplace.start(process.execPath, [
+      drydock,
+      'etcd',
+      `--data-dir=${folder}/etcd`,
+      `--listen-client-urls=http://127.0.0.1:${client}`,
+      `--advertise-client-urls=http://127.0.0.1:${client}`,
+      `--listen-peer-urls=http://127.0.0.1:${peer}`,
+      `--initial-advertise-peer-urls=http://127.0.0.1:${peer}`,
+      `--initial-cluster=default=http://127.0.0.1:${peer}`,
+      // The server's time is what counts: nobody waits for a disk.
+      '--unsafe-no-fsync',
+    ]);
+    // Its own start is what is timed, not the store's.
+    await sleep(2000);
+    const startedAt = performance.now();
+    const running = workplace.start(program, [
+      ...args,
+      `--etcd-servers=http://127.0.0.1:${client}`,
+      '--bind-address=127.0.0.1',
+      `--secure-port=${port}`,
+      `--tls-cert-file=${folder}/server.crt`,
+      `--tls-private-key-file=${folder}/server.key`,
+      `--client-ca-file=${folder}/ca.crt`,
+      '--service-account-issuer=https://kubernetes.default.svc',
+      `--service-account-key-file=${folder}/server.crt`,
+      `--service-account-signing-key-file=${folder}/server.key`,
+      '--disable-admission-plugins=ServiceAccount',
+    ]);
+    const http = new Http1Client(port, admin);
+    let ended: string | undefined;
+    void running.ended.then((how) => (ended = how));
+    const isReady = async (): Promise<boolean> =>
+      (await http.ask('GET', '/readyz').catch(() => undefined))?.status === 200;
+    while (!(await isReady())) {
+      if (ended !== undefined) throw new Error(`the API server ended (${ended}): ${running.log()}`);
+      if (performance.now() - startedAt > startMillisMax) throw new Error(`not ready: ${running.log()}`);
+      await sleep(10);
+    }
+    http.close();
+    return new Server(authority, admin, port, running, performance.now() - startedAt);
+  }
+
+  get pid(): number {
+    return this.#running.pid;
+  }
+
+  /** Somebody in no group. */
+  user(commonName: string): Promise<Credentials> {
+    return issueCertificate(this.#authority, { commonName, organizations: [], hosts: [] });
+  }
+
+  /** CPU time of the process so far. */
+  cpuMillis(): number {
+    return cpuMillis(this.#running.pid);
+  }
+
+  residentBytes(): number {
+    return residentBytes(this.#running.pid).total;
+  }
+
+  stop(workplace: Workplace): Promise<void> {
+    return workplace.stop(this.#running);
+  }
+}

@@ -1,0 +1,140 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import Table from 'cli-table3';
+import { Command, Option } from 'commander';
+
+import { ApiError } from '../../../src/api/status.ts';
+import type { FailoverProfile } from '../../../src/cluster/failover.ts';
+import { apiPort, HostedCluster } from '../../../sim/live/test-hosts/hosted-cluster.ts';
+import type { TestHost } from '../../../sim/live/test-hosts/test-host.ts';
+import { missingForHosts, TestHosts } from '../../../sim/live/test-hosts/test-hosts.ts';
+import type { ApiClient } from '../../../src/client/api-client.ts';
+import { configMaps } from '../../../src/client/resources.ts';
+import { cpuMillis, residentBytes } from '../etcd/processes.ts';
+import { drydock, positive } from '../../../sim/live/soak/options.ts';
+
+/** Measures what it costs to keep three servers and two agents, each on a test host of its own. A missed target does not fail the run. */
+
+interface Options {
+  readonly failover: FailoverProfile;
+  readonly seconds: number;
+  readonly json?: boolean;
+}
+
+interface Figure {
+  readonly title: string;
+  /** One for each host, or each time. */
+  readonly values: readonly number[];
+  readonly atMost?: number;
+}
+
+/** By then caches are filled, and the garbage of the start is collected. */
+const settleMillis = 60_000;
+const betweenRestartsMillis = 3_000;
+
+async function measure({ all }: TestHosts, { failover, seconds }: Options): Promise<readonly Figure[]> {
+  const [servers, agents] = [all.slice(0, 3), all.slice(3)];
+  const cluster = new HostedCluster({ drydock, first: servers[0]!, failover });
+  await cluster.launchServer(servers[0]!).ready;
+  const joins: number[] = [];
+  for (const host of all.slice(1)) {
+    const startedAt = performance.now();
+    await (servers.includes(host) ? cluster.launchServer(host) : cluster.launchAgent(host)).ready;
+    joins.push(performance.now() - startedAt);
+  }
+
+  console.error(`five hosts run; they are left alone for ${settleMillis / 1000 + seconds} s`);
+  await sleep(settleMillis);
+  const pids = all.map((host) => cluster.processOf(host).pid);
+  const before = pids.map(cpuMillis);
+  await sleep(seconds * 1000);
+  const idle = pids.map((pid, i) => (100 * (cpuMillis(pid) - before[i]!)) / (seconds * 1000));
+  const memory = pids.map((pid) => residentBytes(pid).total / 1e6);
+
+  const restarts = [];
+  for (const host of [...servers, ...servers]) restarts.push(await restart(cluster, host));
+  const outages = [];
+  for (const host of servers)
+    outages.push(
+      await outage(
+        cluster,
+        host,
+        servers.find((other) => other !== host)!,
+      ),
+    );
+  return [
+    { title: 'a server joins, ms', values: joins.slice(0, -agents.length), atMost: 3000 },
+    { title: 'an agent joins, ms', values: joins.slice(-agents.length), atMost: 3000 },
+    { title: 'an idle server, % of a core', values: idle.slice(0, servers.length), atMost: 2 },
+    { title: 'an idle agent, % of a core', values: idle.slice(servers.length), atMost: 2 },
+    { title: 'a server, MB', values: memory.slice(0, servers.length), atMost: 200 },
+    { title: 'an agent, MB', values: memory.slice(servers.length), atMost: 80 },
+    { title: 'a restarted server serves, ms', values: restarts.map(({ serves }) => serves), atMost: 1000 },
+    { title: '… and has taken a write, ms', values: restarts.map(({ writes }) => writes) },
+    { title: 'a write after a host is lost, ms', values: outages, atMost: 3000 },
+  ];
+}
+
+/** Milliseconds from the start of the new process. */
+async function restart(cluster: HostedCluster, host: TestHost): Promise<{ serves: number; writes: number }> {
+  const client = cluster.clientAt([{ host: '127.0.0.1', port: await host.door(apiPort) }], 10_000);
+  await sleep(betweenRestartsMillis);
+  await cluster.processOf(host).stop();
+  const startedAt = performance.now();
+  await cluster.launchServer(host).ready;
+  const serves = performance.now() - startedAt;
+  await write(client);
+  return { serves, writes: performance.now() - startedAt };
+}
+
+/** Milliseconds from a host's loss of power until another one has taken a write. Of all servers in turn, at least one led. */
+async function outage(cluster: HostedCluster, lost: TestHost, other: TestHost): Promise<number> {
+  const client = cluster.clientAt([{ host: '127.0.0.1', port: await other.door(apiPort) }], 10_000);
+  await sleep(betweenRestartsMillis);
+  const lostAt = performance.now();
+  await lost.crash({ silently: true });
+  await write(client).catch((error: unknown) => {
+    if (!(error instanceof ApiError)) throw error;
+    // It went to the lost leader, and was given up when there was another.
+    return write(client);
+  });
+  const millis = performance.now() - lostAt;
+  await lost.boot();
+  await cluster.launchServer(lost).ready;
+  return millis;
+}
+
+async function write(client: ApiClient): Promise<void> {
+  const metadata = { generateName: 'bench-', namespace: 'default' };
+  await client.resource(configMaps).create({ apiVersion: 'v1', kind: 'ConfigMap', metadata });
+}
+
+function renderTable(figures: readonly Figure[]): string {
+  const table = new Table({ head: ['', 'each', 'target'], style: { head: [], border: [], compact: true } });
+  for (const { title, values, atMost } of figures) {
+    const verdict = atMost === undefined ? '' : `≤ ${atMost} ${Math.max(...values) <= atMost ? '✔' : '✘'}`;
+    table.push([title, values.map((value) => value.toFixed(value < 10 ? 1 : 0)).join('  '), verdict]);
+  }
+  return table.toString();
+}
+
+const command = new Command('bench:hosts')
+  .description(
+    'measure servers and agents on test hosts: join, idle CPU, memory, restart, loss (needs root and nft)',
+  )
+  .addOption(
+    new Option('--failover <profile>', 'as for `drydock server`')
+      .choices(['default', 'fast'])
+      .default('default'),
+  )
+  .option('--seconds <n>', 'for how long idle CPU is measured', positive, 60)
+  .option('--json', 'print JSON instead of the table')
+  .parse();
+const options = command.opts<Options>();
+const missing = missingForHosts();
+if (missing !== undefined) command.error(missing, { exitCode: 2 });
+const hosts = await TestHosts.create(5);
+const figures = await measure(hosts, options).finally(() => hosts.close());
+console.log(options.json === true ? JSON.stringify(figures, null, 2) : renderTable(figures));
+// The doors to the hosts would keep this process.
+process.exit(0);

@@ -1,0 +1,31 @@
+import { SchedulingCycle } from '../../../src/scheduler/cycle.ts';
+import { SchedulerCache } from '../../../src/scheduler/cache.ts';
+import { PodViews } from '../../../src/scheduler/pod-view.ts';
+import { defaultPolicy } from '../../../src/scheduler/policies/registry.ts';
+import { syntheticDefaults, syntheticTrace } from '../../scheduling/traces/synthetic.ts';
+
+export const name = 'scheduler';
+
+const podsPerNode = 4;
+const podsTried = 256;
+
+/** One scheduling cycle on a half-full cluster: what every policy pays for each pod. */
+export function cases(): { name: string; run: () => void }[] {
+  return [100, 1000, 5000].map((nodeCount) => {
+    const podCount = nodeCount * podsPerNode + podsTried;
+    const { nodes, jobs } = syntheticTrace({ ...syntheticDefaults, nodes: nodeCount, jobs: podCount }, 1);
+    const cache = new SchedulerCache();
+    for (const node of nodes) cache.setNode(node);
+    const views = new PodViews();
+    const pods = jobs.map(({ pod }) => views.of(pod));
+    const running = pods.slice(podsTried);
+    for (const [i, pod] of running.entries()) cache.assume(pod, nodes[i % nodeCount]!.metadata.name);
+    const snapshot = cache.snapshot();
+    const cycle = new SchedulingCycle(defaultPolicy, () => 0);
+    let next = 0;
+    return {
+      name: `schedule a pod on ${nodeCount} nodes`,
+      run: () => void cycle.decide(pods[next++ % podsTried]!, snapshot),
+    };
+  });
+}

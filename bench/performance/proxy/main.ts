@@ -1,0 +1,156 @@
+import { spawnSync } from 'node:child_process';
+import { createConnection, createServer } from 'node:net';
+
+import Table from 'cli-table3';
+import { Command } from 'commander';
+
+import type { EndpointSlice, Service } from '../../../src/api/types.ts';
+import { must } from '../../../src/base/assert.ts';
+import { cmd } from '../../../src/linux/command-text.ts';
+import { parseIpAddress } from '../../../src/linux/command-values.ts';
+import { NetworkCommands } from '../../../src/linux/network-commands.ts';
+import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
+import { NftablesBackend } from '../../../src/proxy/nftables-backend.ts';
+import { buildProxyTable, diffProxyTables } from '../../../src/proxy/proxy-table.ts';
+import type { BuiltRules, ProxyTable } from '../../../src/proxy/proxy-table.ts';
+import { UserspaceBackend } from '../../../src/proxy/userspace-backend.ts';
+
+/**
+ * Measures Services on this machine: how long a change of one among thousands takes through nftables, and what a connection costs by
+ * each backend beside one without any. Works in a network namespace of its own, which ends with it: needs root.
+ */
+interface Options {
+  readonly services: string;
+  readonly connections: string;
+  readonly inside?: boolean;
+}
+
+const command = new Command('bench:proxy')
+  .description('measure Services: the time of a change through nftables, and of a connection by each backend')
+  .option('--services <count>', 'how many there are', '5000')
+  .option('--connections <count>', 'how many are made by each way', '2000')
+  .option('--inside', 'this process has its network namespace already')
+  .parse();
+const options = command.opts<Options>();
+
+const metadata = {
+  namespace: 'default',
+  uid: 'u',
+  resourceVersion: '1',
+  creationTimestamp: '2026-01-01T00:00:00Z',
+};
+const target = { ip: '10.244.0.2', port: 8080 };
+const place = { nodeName: 'bench' };
+
+function serviceAt(index: number): Service {
+  const clusterIP = `10.96.${Math.floor(index / 200)}.${(index % 200) + 2}`;
+  const name = `service-${index}`;
+  return {
+    apiVersion: 'v1',
+    kind: 'Service',
+    metadata: { ...metadata, name },
+    spec: { clusterIP, ports: [{ port: 80 }] },
+  };
+}
+
+function sliceAt(index: number, addresses: readonly string[]): EndpointSlice {
+  const name = `service-${index}`;
+  return {
+    apiVersion: 'discovery.k8s.io/v1',
+    kind: 'EndpointSlice',
+    metadata: { ...metadata, name, labels: { 'kubernetes.io/service-name': name } },
+    addressType: 'IPv4',
+    ports: [{ port: target.port }],
+    endpoints: addresses.map((address) => ({ addresses: [address] })),
+  };
+}
+
+/** Milliseconds by the share of values that are not above. */
+function quantiles(values: readonly number[]): readonly string[] {
+  const sorted = values.toSorted((a, b) => a - b);
+  return [0.5, 0.99].map((share) => sorted[Math.floor(share * (sorted.length - 1))]!.toFixed(2));
+}
+
+/** From the first packet to the answer. Each way has a client of its own: two connections of one would meet at the endpoint. */
+function connectOnce(host: string, port: number, localAddress: string): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const startedAt = performance.now();
+    const socket = createConnection({ host, port, localAddress });
+    socket.once('data', () => {
+      resolve(performance.now() - startedAt);
+      socket.destroy();
+    });
+    socket.once('error', reject);
+  });
+}
+
+async function main(): Promise<void> {
+  const count = Number(options.services);
+  const platform = createOsPlatform({ hostname: 'bench' });
+  const commands = new NetworkCommands(platform);
+  await commands.ip([
+    cmd`link set lo up`,
+    ...[target.ip, '10.9.0.1', '10.9.0.2'].map(
+      (ip) => cmd`address add ${must(parseIpAddress(ip))}/32 dev lo`,
+    ),
+    cmd`route add default dev lo`,
+  ]);
+  const nftables = new NftablesBackend(platform, { commands, podCidrs: [], serviceCidrs: [] });
+  const services = Array.from({ length: count }, (_, i) => serviceAt(i));
+  const slices = services.map((_, i) => sliceAt(i, i === 0 ? [target.ip] : ['10.244.1.2', '10.244.2.2']));
+  const built: BuiltRules = new Map();
+  let table: ProxyTable = [];
+  const sync = async (): Promise<number> => {
+    const startedAt = performance.now();
+    const next = buildProxyTable(services, slices, place, built);
+    await nftables.apply(diffProxyTables(table, next));
+    table = next;
+    return performance.now() - startedAt;
+  };
+  const firstMillis = await sync();
+  const changes: number[] = [];
+  for (let i = 1; i <= 30; i++) {
+    slices[i] = sliceAt(i, ['10.244.1.3', '10.244.2.3', '10.244.3.3']);
+    changes.push(await sync());
+  }
+
+  const server = createServer((socket) => void socket.on('error', () => {}).end('x'));
+  await new Promise<void>((resolve) => void server.listen(target.port, target.ip, resolve));
+  const userspace = new UserspaceBackend(platform, { serviceAddress: () => '127.0.0.1' });
+  await userspace.apply({ set: table.filter(({ service }) => service === 'default/service-0'), removed: [] });
+  const ways = {
+    'no Service': { ...target, from: '10.9.0.1' },
+    nftables: { ip: services[0]!.spec.clusterIP!, port: 80, from: '10.9.0.2' },
+    userspace: { ip: '127.0.0.1', port: 80, from: '127.0.0.1' },
+  };
+  const latencies = new Map<string, number[]>(Object.keys(ways).map((way) => [way, []]));
+  // In turn, so that a moment in which the machine is busy is everybody's.
+  for (let i = 0; i < Number(options.connections); i++) {
+    for (const [way, { ip, port, from }] of Object.entries(ways)) {
+      latencies.get(way)!.push(await connectOnce(ip, port, from));
+    }
+  }
+  await userspace.close();
+  await nftables.close();
+  server.close();
+
+  const out = new Table({
+    head: ['milliseconds', 'p50', 'p99'],
+    style: { head: [], border: [], compact: true },
+  });
+  out.push(
+    [`write ${count} services`, firstMillis.toFixed(0), ''],
+    [`change one of ${count}`, ...quantiles(changes)],
+  );
+  for (const [way, values] of latencies) out.push([`connection and answer: ${way}`, ...quantiles(values)]);
+  process.stdout.write(`${out.toString()}\n`);
+}
+
+if (options.inside === true) {
+  await main();
+} else {
+  const own = [process.execPath, ...process.argv.slice(1), '--inside'];
+  const { status } = spawnSync('unshare', ['--net', ...own], { stdio: 'inherit' });
+  if (status !== 0) process.stderr.write('bench:proxy needs root, nftables and util-linux\n');
+  process.exitCode = status ?? 1;
+}

@@ -1,0 +1,126 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { Command } from 'commander';
+
+import type { RuntimeName } from '../../../src/host/runtime/runtime-name.ts';
+import { openNodeRuntime } from '../../../src/host/runtime/node-runtime.ts';
+
+import { CriRuntime } from '../../../src/kubelet/runtime/cri/cri-runtime.ts';
+import type { Runtime } from '../../../src/kubelet/runtime/runtime.ts';
+import { ConsoleLogger } from '../../../src/platform/os/console-logger.ts';
+import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
+
+/**
+ * Measures how long a container runtime takes for a pod: its sandbox, creating its container and starting it, one pod after another and
+ * many at once. Without `--socket` it is the agent's own runtime.
+ */
+
+interface Options {
+  readonly socket?: string;
+  readonly isolation: RuntimeName;
+  readonly image: string;
+  readonly pods: string;
+  readonly atOnce: string;
+}
+
+type Step = 'sandbox' | 'create' | 'start' | 'pod' | 'stop';
+
+await new Command('bench:runtimes')
+  .option('--socket <path>', 'of a runtime that speaks CRI, such as /run/containerd/containerd.sock')
+  .option(
+    '--isolation <level>',
+    'of the agent’s own runtime: namespaces, user-namespaces or process',
+    'embedded',
+  )
+  .option('--image <name>', 'has a shell; on the node already, or its registry can be reached', 'host')
+  .option('--pods <count>', 'one after another', '20')
+  .option('--at-once <count>', 'then as many at the same time', '10')
+  .action(async (options: Options) => {
+    const directory = await mkdtemp(join(tmpdir(), 'drydock-bench-'));
+    const runtime = await open(directory, options);
+    const samples = new Map<Step, number[]>();
+    try {
+      await runtime.pullImage(options.image);
+      // The first one finds everything cold.
+      await runPod(runtime, options.image, 'warm', new Map());
+      for (let i = 0; i < Number(options.pods); i++)
+        await runPod(runtime, options.image, `one-${i}`, samples);
+      const { runtimeName, runtimeVersion } = await runtime.version();
+      console.log(`${runtimeName} ${runtimeVersion}, ms: median (fastest–slowest) of ${options.pods}`);
+      for (const [step, millis] of samples) {
+        const sorted = millis.toSorted((a, b) => a - b).map(Math.round);
+        const [low, middle, high] = [sorted[0], sorted[sorted.length >> 1], sorted.at(-1)];
+        console.log(`  ${step.padEnd(8)} ${middle} (${low}–${high})`);
+      }
+      const startedAtMillis = performance.now();
+      const many = Array.from({ length: Number(options.atOnce) }, (_, i) =>
+        startPod(runtime, options.image, `many-${i}`),
+      );
+      await Promise.all(many);
+      console.log(`  ${options.atOnce} at once run after ${Math.round(performance.now() - startedAtMillis)}`);
+    } finally {
+      for (const { id } of await runtime.listPodSandbox()) await runtime.removePodSandbox(id);
+      await runtime.shutdown();
+      await rm(directory, { recursive: true });
+    }
+  })
+  .parseAsync();
+
+async function open(directory: string, { socket, isolation }: Options): Promise<Runtime> {
+  const platform = createOsPlatform({ hostname: 'bench', logger: new ConsoleLogger({ level: 'warn' }) });
+  if (socket !== undefined) {
+    return await CriRuntime.open(platform, {
+      socket,
+      nodeName: 'bench',
+      logDirectory: directory,
+      hostIP: '127.0.0.1',
+    });
+  }
+  const options = { directory, podCidr: '127.140.0.0/16', choice: isolation };
+  return (await openNodeRuntime(platform, options)).runtime;
+}
+
+async function runPod(
+  runtime: Runtime,
+  image: string,
+  uid: string,
+  samples: Map<Step, number[]>,
+): Promise<void> {
+  const note = (step: Step, millis: number): void => {
+    const known = samples.get(step);
+    if (known === undefined) samples.set(step, [millis]);
+    else known.push(millis);
+  };
+  const { sandboxId, times } = await startPod(runtime, image, uid);
+  for (const [step, millis] of Object.entries(times)) note(step as Step, millis);
+  const beforeMillis = performance.now();
+  await runtime.removePodSandbox(sandboxId);
+  note('stop', performance.now() - beforeMillis);
+}
+
+/** On the host's network: what the pod network takes is not the runtime's. */
+async function startPod(runtime: Runtime, image: string, uid: string) {
+  const beganMillis = performance.now();
+  const sandboxId = await runtime.runPodSandbox({
+    namespace: 'bench',
+    name: uid,
+    uid,
+    host: { network: true },
+  });
+  const sandboxMillis = performance.now();
+  const command = ['sh', '-c', 'sleep 1000'];
+  const config = { name: 'main', attempt: 0, image, command, environment: {} };
+  const containerId = await runtime.createContainer(sandboxId, config);
+  const createdMillis = performance.now();
+  await runtime.startContainer(containerId);
+  const startedMillis = performance.now();
+  const times = {
+    sandbox: sandboxMillis - beganMillis,
+    create: createdMillis - sandboxMillis,
+    start: startedMillis - createdMillis,
+    pod: startedMillis - beganMillis,
+  };
+  return { sandboxId, times };
+}

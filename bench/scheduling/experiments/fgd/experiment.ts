@@ -1,0 +1,128 @@
+import { assert } from '../../../../src/base/assert.ts';
+import { compareStrings } from '../../../../src/base/order.ts';
+import type { Node, Pod } from '../../../../src/api/types.ts';
+import { SchedulerCache } from '../../../../src/scheduler/cache.ts';
+import { SchedulingCycle } from '../../../../src/scheduler/cycle.ts';
+import { nodeFragmentation } from '../../../../src/scheduler/fragmentation.ts';
+import type { Profile } from '../../../../src/scheduler/framework.ts';
+import { totalMilliLeft } from '../../../../src/scheduler/gpus.ts';
+import type { NodeView } from '../../../../src/scheduler/node-view.ts';
+import { PodViews, type PodView } from '../../../../src/scheduler/pod-view.ts';
+import { expecting } from '../../../../src/scheduler/policies/policy.ts';
+import { typicalPodsOf, type TypicalPod } from '../../../../src/scheduler/typical-pods.ts';
+import { Draw } from '../../statistics/draw.ts';
+import { DecisionLog } from '../../replay/decision-log.ts';
+import { drawArrivals } from './arrivals.ts';
+import { Curve, type Column } from './curves.ts';
+
+/** Pods ask for so much of the cluster's GPUs. */
+const demandRatio = 1.3;
+
+/** A cluster and the pods of its trace, prepared once for many runs. */
+export interface FgdTrace {
+  /** In name order, as are the pods. */
+  readonly nodes: readonly Node[];
+  readonly pods: readonly PodView[];
+  readonly typicalPods: readonly TypicalPod[];
+  readonly gpuMilli: number;
+}
+
+export interface FgdRun {
+  readonly columns: readonly Column[];
+  readonly podsArrived: number;
+  readonly podsPlaced: number;
+  /** At the end, of all GPUs. */
+  readonly allocatedPercent: number;
+  /** SHA-256 of the decision log. */
+  readonly decisionHash: string;
+}
+
+export function prepareTrace(nodes: readonly Node[], pods: readonly Pod[]): FgdTrace {
+  const views = new PodViews();
+  const podViews = byName(pods).map((pod) => views.of(pod));
+  const cache = new SchedulerCache();
+  for (const node of nodes) cache.setNode(node);
+  return {
+    nodes: byName(nodes),
+    pods: podViews,
+    typicalPods: typicalPodsOf(podViews.map(({ shape }) => shape)),
+    gpuMilli: sumOf(cache.snapshot().nodes, ({ gpus }) => totalMilliLeft(gpus)),
+  };
+}
+
+/**
+ * The experiment of "Beware of Fragmentation" (ATC'23, section 6): pods come one by one and stay; one that does not
+ * fit is dropped. `policy` decides by the scheduler's own cycle.
+ */
+export function runFgd(trace: FgdTrace, policy: Profile, seed: number): FgdRun {
+  const { nodes, pods, typicalPods, gpuMilli } = trace;
+  const demands = pods.map(({ shape: { gpu } }) => ({
+    eachMilli: gpu?.milli ?? 0,
+    totalMilli: (gpu?.milli ?? 0) * (gpu?.count ?? 0),
+  }));
+  const { order, nodeRanks } = drawArrivals(seed, demands, nodes.length, demandRatio * gpuMilli);
+  const cache = new SchedulerCache();
+  for (const [i, node] of nodes.entries()) cache.setNode(withRank(node, nodeRanks[i]!));
+  const snapshot = cache.snapshot();
+  const draw = new Draw(`fgd ties ${seed}`);
+  const cycle = new SchedulingCycle(expecting(policy, typicalPods), (bound) => draw.integer(bound));
+
+  const log = new DecisionLog();
+  const curve = new Curve();
+  let arrived = 0;
+  let allocated = 0;
+  let placed = 0;
+  let fragmented = sumOf(snapshot.nodes, (node) => nodeFragmentation(node, typicalPods));
+  const percent = (milli: number): number => (100 * milli) / gpuMilli;
+  for (const [arrival, index] of order.entries()) {
+    const pod: PodView = { ...pods[index]!, uid: `${arrival}` };
+    const { totalMilli } = demands[index]!;
+    const decision = cycle.decide(pod, snapshot);
+    const isScheduled = decision.type === 'scheduled';
+    log.add({
+      at: arrival,
+      pod: pod.name,
+      node: isScheduled ? decision.node : null,
+      devices: isScheduled ? decision.devices : [],
+    });
+    arrived += totalMilli;
+    if (decision.type === 'scheduled') {
+      const node = snapshot.node(decision.node);
+      assert(node !== undefined, 'pods are placed on nodes that exist');
+      const before = nodeFragmentation(node, typicalPods);
+      cache.assume(pod, decision.node, decision.devices);
+      fragmented += nodeFragmentation(node, typicalPods) - before;
+      allocated += totalMilli;
+      placed++;
+    }
+    curve.add({
+      arrivedPercent: percent(arrived),
+      allocatedPercent: percent(allocated),
+      fragmentedPercent: percent(fragmented),
+      fragmentedOfFreePercent: allocated < gpuMilli ? (100 * fragmented) / (gpuMilli - allocated) : 0,
+    });
+  }
+  return {
+    columns: curve.columns(),
+    podsArrived: order.length,
+    podsPlaced: placed,
+    allocatedPercent: percent(allocated),
+    decisionHash: log.end(),
+  };
+}
+
+/** Names begin with the rank, so that the first by name is the one of the lowest rank. */
+function withRank(node: Node, rank: number): Node {
+  const name = `${String(rank).padStart(6, '0')}-${node.metadata.name}`;
+  return { ...node, metadata: { ...node.metadata, name } };
+}
+
+function byName<T extends Node | Pod>(objects: readonly T[]): readonly T[] {
+  return objects.toSorted((a, b) => compareStrings(a.metadata.name, b.metadata.name));
+}
+
+function sumOf(nodes: readonly NodeView[], amountOf: (node: NodeView) => number): number {
+  let sum = 0;
+  for (const node of nodes) sum += amountOf(node);
+  return sum;
+}

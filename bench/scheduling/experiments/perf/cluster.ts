@@ -1,0 +1,101 @@
+import type { ApiObject, NewObject, Pod } from '../../../../src/api/types.ts';
+import type { ApiClient } from '../../../../src/client/api-client.ts';
+import { namespaces, nodes, pods } from '../../../../src/client/resources.ts';
+import { createInformer } from '../../../../src/client/shared-informer.ts';
+import { isApiError } from '../../../../src/api/status.ts';
+import type { Platform } from '../../../../src/platform/platform.ts';
+import { throughputOf, type Throughput } from './throughput.ts';
+import type { PerfWorkload } from './workloads.ts';
+
+/** Requests that are on their way at a time: enough to keep an API server busy. */
+const inFlightMax = 64;
+const sampleMillis = 1000;
+/** Nobody got a node for so long: those who have none will get none. */
+const quietMillis = 10_000;
+
+/** The same through an API server, before which a scheduler runs: pods are created as fast as it takes them. */
+export async function measureCluster(
+  platform: Platform,
+  client: ApiClient,
+  workload: PerfWorkload,
+  scale: number,
+): Promise<Throughput> {
+  const { clock } = platform;
+  const count = (full: number): number => Math.ceil(full * scale);
+  const bound = new Set<string>();
+  const informer = createInformer(client, platform, pods);
+  const note = ({ metadata: { uid }, spec }: Pod): void => {
+    if (spec.nodeName !== undefined) bound.add(uid);
+  };
+  informer.addHandler({ added: note, updated: (_before, pod) => note(pod) });
+  const stop = new AbortController();
+  const watching = informer.run(stop.signal);
+
+  const nodeClient = client.resource(nodes);
+  const nodeCount = count(workload.nodeCount);
+  const churn = async (i: number): Promise<void> => {
+    const node = await nodeClient.create(asSent(workload.node(nodeCount + i)));
+    await nodeClient.delete(node.metadata.name);
+  };
+  const make = (total: number, pod: (index: number) => Pod): Promise<void> =>
+    inParallel(total, async (i) => {
+      await client.resource(pods).create(asSent(pod(i)));
+      if (workload.churnEvery !== undefined && i % workload.churnEvery === 0) await churn(i);
+    });
+  /** Until so many have a node, or nobody gets one any more. */
+  const settle = async (wanted: number, everySample: () => void): Promise<void> => {
+    let [last, lastAt] = [bound.size, clock.monotonicMillis()];
+    while (bound.size < wanted && clock.monotonicMillis() - lastAt < quietMillis) {
+      await clock.sleep(sampleMillis / 10);
+      everySample();
+      if (bound.size > last) [last, lastAt] = [bound.size, clock.monotonicMillis()];
+    }
+  };
+
+  const [firstCount, podCount] = [count(workload.firstCount), count(workload.podCount)];
+  const somePods = [...(firstCount > 0 ? [workload.first(0)] : []), workload.pod(0)];
+  for (const name of new Set(somePods.map(({ metadata }) => metadata.namespace ?? '')))
+    await makeNamespace(client, name);
+  await inParallel(nodeCount, async (i) => void (await nodeClient.create(asSent(workload.node(i)))));
+  await make(firstCount, workload.first);
+  await settle(firstCount, () => {});
+
+  const before = bound.size;
+  const startedMillis = clock.monotonicMillis();
+  let [sampleAt, sampleBound] = [startedMillis, before];
+  let endedMillis = startedMillis;
+  const rates: number[] = [];
+  const sample = (): void => {
+    const now = clock.monotonicMillis();
+    if (bound.size > sampleBound) endedMillis = now;
+    if (now - sampleAt < sampleMillis) return;
+    if (bound.size > sampleBound) rates.push(((bound.size - sampleBound) * 1000) / (now - sampleAt));
+    [sampleAt, sampleBound] = [now, bound.size];
+  };
+  await Promise.all([make(podCount, workload.pod), settle(before + podCount, sample)]);
+  stop.abort();
+  await watching;
+  return throughputOf(rates, ((bound.size - before) * 1000) / Math.max(1, endedMillis - startedMillis));
+}
+
+async function inParallel(total: number, act: (index: number) => Promise<void>): Promise<void> {
+  let next = 0;
+  const work = async (): Promise<void> => {
+    while (next < total) await act(next++);
+  };
+  await Promise.all(Array.from({ length: inFlightMax }, work));
+}
+
+async function makeNamespace(client: ApiClient, name: string): Promise<void> {
+  try {
+    await client.resource(namespaces).create({ apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
+  } catch (error) {
+    if (!isApiError(error, 'AlreadyExists')) throw error;
+  }
+}
+
+/** What the server fills in is left out. */
+function asSent<T extends ApiObject>({ metadata, ...object }: T): NewObject<T> {
+  const { uid: _uid, resourceVersion: _version, creationTimestamp: _time, ...said } = metadata;
+  return { ...object, metadata: said } as unknown as NewObject<T>;
+}

@@ -1,0 +1,69 @@
+import { must } from '../../../../src/base/assert.ts';
+import type { Pod } from '../../../../src/api/types.ts';
+import { SchedulerCore, type News } from '../../../../src/scheduler/core.ts';
+import type { Sampling } from '../../../../src/scheduler/framework.ts';
+import { kubeDefault } from '../../../../src/scheduler/policies/kube-default.ts';
+import { throughputOf, type Throughput } from './throughput.ts';
+import type { PerfWorkload } from './workloads.ts';
+
+/** After so many bound pods the rate is read. */
+const samplePods = 250;
+
+/** The scheduler alone, with all default plugins: news in, decisions out. `scale` makes everything smaller. */
+export function measureCore(workload: PerfWorkload, sampling: Sampling, scale: number): Throughput {
+  const profile = { ...kubeDefault, sampling, tieBreak: 'kube' as const };
+  const core = new SchedulerCore({ profiles: new Map([['default-scheduler', profile]]), seed: 1 });
+  const count = (full: number): number => Math.ceil(full * scale);
+  let nowMillis = 0;
+  const tell = (news: News) => core.step({ ...news, atMillis: nowMillis });
+  const pods = new Map<string, Pod>();
+  /** Decides until nobody can be placed any more; how many were. */
+  const settle = (): number => {
+    for (let bound = 0; ;) {
+      const actions = tell({ type: 'decide' });
+      if (actions.length === 0) return bound;
+      for (const action of actions) {
+        if (action.type === 'bind') {
+          bound++;
+          const pod = must(pods.get(action.pod.uid));
+          tell({ type: 'bound', uid: action.pod.uid });
+          tell({ type: 'pod', pod: { ...pod, spec: { ...pod.spec, nodeName: action.node } } });
+        } else if (action.type === 'evict') {
+          for (const { uid } of action.victims) tell({ type: 'pod-gone', pod: must(pods.get(uid)) });
+          // Whose room was made is tried again when its back-off is over.
+          nowMillis += 10_000;
+        }
+      }
+    }
+  };
+  const submit = (pod: Pod): void => {
+    pods.set(pod.metadata.uid, pod);
+    tell({ type: 'pod', pod });
+  };
+  const nodeCount = count(workload.nodeCount);
+  for (let i = 0; i < nodeCount; i++) tell({ type: 'node', node: workload.node(i) });
+  for (let i = 0; i < count(workload.firstCount); i++) submit(workload.first(i));
+  settle();
+  const made = Array.from({ length: count(workload.podCount) }, (_, i) =>
+    workload.pod(i % workload.podCount),
+  );
+  const rates: number[] = [];
+  const startedMillis = performance.now();
+  let bound = 0;
+  let [sampleAt, sampleBound] = [startedMillis, 0];
+  for (const [i, pod] of made.entries()) {
+    submit(pod);
+    if (workload.churnEvery !== undefined && i % workload.churnEvery === 0) {
+      const node = workload.node(nodeCount + i);
+      tell({ type: 'node', node });
+      tell({ type: 'node-gone', name: node.metadata.name });
+    }
+    bound += settle();
+    if (bound - sampleBound < samplePods) continue;
+    const now = performance.now();
+    rates.push(((bound - sampleBound) * 1000) / (now - sampleAt));
+    [sampleAt, sampleBound] = [now, bound];
+  }
+  const average = (bound * 1000) / (performance.now() - startedMillis);
+  return throughputOf(rates, average);
+}

@@ -1,0 +1,72 @@
+import { isPodTerminating } from '../../../../src/api/pods/state.ts';
+import { isApiError } from '../../../../src/api/status.ts';
+import type { NewObject, Pod } from '../../../../src/api/types.ts';
+import type { ApiClient } from '../../../../src/client/api-client.ts';
+import { pods } from '../../../../src/client/resources.ts';
+import { createInformer } from '../../../../src/client/shared-informer.ts';
+import type { Platform } from '../../../../src/platform/platform.ts';
+
+const waitMillisMax = 300_000;
+
+export interface PodStartOptions {
+  /** How many are asked for at once. */
+  readonly atOnce: number;
+  readonly image: string;
+  readonly command: readonly string[];
+}
+
+/** Milliseconds from the request that makes a pod to the news that it is Running, ascending; the pods are removed again. */
+export async function measurePodStart(
+  platform: Platform,
+  client: ApiClient,
+  { atOnce, image, command }: PodStartOptions,
+): Promise<readonly number[]> {
+  const { clock } = platform;
+  const startedAt = new Map<string, number>();
+  const durations = new Map<string, number>();
+  const informer = createInformer(client, platform, pods, { labelSelector: 'drydock.dev/bench=pods' });
+  const note = ({ metadata: { name }, status }: Pod): void => {
+    const since = startedAt.get(name);
+    if (status?.phase === 'Running' && since !== undefined && !durations.has(name))
+      durations.set(name, clock.monotonicMillis() - since);
+  };
+  informer.addHandler({ added: note, updated: (_before, pod) => note(pod) });
+  const stop = new AbortController();
+  const watching = informer.run(stop.signal);
+  await informer.waitForSync(stop.signal);
+  const own = client.resource(pods);
+  const remove = (name: string): Promise<unknown> =>
+    own.delete(name, { namespace: 'default' }).catch(unlessGone);
+  const names = Array.from({ length: atOnce }, (_, i) => `bench-${Math.round(clock.wallMillis())}-${i}`);
+  try {
+    await Promise.all(
+      names.map(async (name) => {
+        startedAt.set(name, clock.monotonicMillis());
+        await own.create({
+          apiVersion: 'v1',
+          kind: 'Pod',
+          metadata: { name, namespace: 'default', labels: { 'drydock.dev/bench': 'pods' } },
+          spec: { terminationGracePeriodSeconds: 1, containers: [{ name: 'main', image, command }] },
+        } as NewObject<Pod>);
+      }),
+    );
+    const deadline = clock.monotonicMillis() + waitMillisMax;
+    while (durations.size < atOnce && clock.monotonicMillis() < deadline) await clock.sleep(20);
+  } finally {
+    await Promise.all(names.map(remove));
+    // A request that went unanswered may make its pod only now.
+    for (let left = informer.lister.list(); left.length > 0; left = informer.lister.list()) {
+      const late = left.find((pod) => !isPodTerminating(pod));
+      if (late !== undefined) await remove(late.metadata.name);
+      await clock.sleep(50);
+    }
+    stop.abort();
+    await watching;
+  }
+  return [...durations.values()].sort((a, b) => a - b);
+}
+
+/** A request that was sent again may find its work done. */
+function unlessGone(error: unknown): void {
+  if (!isApiError(error, 'NotFound')) throw error;
+}

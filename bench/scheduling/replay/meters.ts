@@ -1,0 +1,109 @@
+import { totalMilliLeft } from '../../../src/scheduler/gpus.ts';
+import { nodeFragmentation } from '../../../src/scheduler/fragmentation.ts';
+import type { NodeSnapshot, NodeView } from '../../../src/scheduler/node-view.ts';
+import type { PodShape } from '../../../src/scheduler/pod-view.ts';
+import type { TypicalPod } from '../../../src/scheduler/typical-pods.ts';
+import { TimeWeighted } from './time-weighted.ts';
+
+/** Watts of a node with pods that do nothing, and with all of its CPU in use; a node without pods is off. */
+const idleWatts = 200;
+const busyWatts = 400;
+
+/** How the cluster was at one moment, in per cent of what it has. */
+export interface Sample {
+  readonly atMillis: number;
+  readonly cpuPercent: number;
+  readonly memoryPercent: number;
+  readonly gpuPercent: number;
+  /** Of all GPUs: free, but expected to be of no use to the next pod. */
+  readonly fragmentedPercent: number;
+  readonly pendingPods: number;
+}
+
+export interface Means extends Omit<Sample, 'atMillis'> {
+  readonly nodesOn: number;
+  readonly energyKwh: number;
+}
+
+/** Reads the cluster's state after every change, exactly: what pods ask for counts, not what they use. */
+export class Meters {
+  readonly cpu: TimeWeighted;
+  readonly memory: TimeWeighted;
+  readonly gpu: TimeWeighted;
+  readonly fragmented: TimeWeighted;
+  readonly pending: TimeWeighted;
+  readonly nodesOn: TimeWeighted;
+  readonly #typicalPods: readonly TypicalPod[];
+  readonly #fragmentation = new Map<string, number>();
+  readonly #podsOn = new Map<string, number>();
+  #milliCpu = 0;
+  #memoryBytes = 0;
+  #gpuMilli = 0;
+
+  constructor(snapshot: NodeSnapshot, typicalPods: readonly TypicalPod[], fromMillis: number) {
+    const meter = (): TimeWeighted => new TimeWeighted(fromMillis);
+    [this.cpu, this.memory, this.gpu] = [meter(), meter(), meter()];
+    [this.fragmented, this.pending, this.nodesOn] = [meter(), meter(), meter()];
+    this.#typicalPods = typicalPods;
+    for (const node of snapshot.nodes) {
+      this.#milliCpu += node.allocatable.milliCpu;
+      this.#memoryBytes += node.allocatable.memoryBytes;
+      this.#gpuMilli += totalMilliLeft(node.gpus);
+    }
+    for (const node of snapshot.nodes) this.#look(node, fromMillis);
+  }
+
+  /** A pod came to the node, or left it. */
+  moved(
+    { requests, gpu }: PodShape,
+    node: NodeView | undefined,
+    nodeName: string,
+    by: 1 | -1,
+    atMillis: number,
+  ): void {
+    this.cpu.add(by * requests.milliCpu, atMillis);
+    this.memory.add(by * requests.memoryBytes, atMillis);
+    if (gpu !== undefined) this.gpu.add(by * gpu.count * gpu.milli, atMillis);
+    const pods = (this.#podsOn.get(nodeName) ?? 0) + by;
+    this.#podsOn.set(nodeName, pods);
+    if (pods === 0 || (pods === 1 && by === 1)) this.nodesOn.add(by, atMillis);
+    if (node !== undefined) this.#look(node, atMillis);
+  }
+
+  sample(atMillis: number): Sample {
+    const percent = (amount: number, of: number): number => (of === 0 ? 0 : (100 * amount) / of);
+    return {
+      atMillis,
+      cpuPercent: percent(this.cpu.value, this.#milliCpu),
+      memoryPercent: percent(this.memory.value, this.#memoryBytes),
+      gpuPercent: percent(this.gpu.value, this.#gpuMilli),
+      fragmentedPercent: percent(this.fragmented.value, this.#gpuMilli),
+      pendingPods: this.pending.value,
+    };
+  }
+
+  /** The same as means over time. */
+  means(atMillis: number): Means {
+    const percent = (meter: TimeWeighted, of: number): number =>
+      of === 0 ? 0 : (100 * meter.mean(atMillis)) / of;
+    const perNode = this.#milliCpu / Math.max(1, this.#fragmentation.size);
+    const wattMillis =
+      idleWatts * this.nodesOn.area(atMillis) + ((busyWatts - idleWatts) * this.cpu.area(atMillis)) / perNode;
+    return {
+      cpuPercent: percent(this.cpu, this.#milliCpu),
+      memoryPercent: percent(this.memory, this.#memoryBytes),
+      gpuPercent: percent(this.gpu, this.#gpuMilli),
+      fragmentedPercent: percent(this.fragmented, this.#gpuMilli),
+      pendingPods: this.pending.mean(atMillis),
+      nodesOn: this.nodesOn.mean(atMillis),
+      energyKwh: wattMillis / 3.6e9,
+    };
+  }
+
+  #look(node: NodeView, atMillis: number): void {
+    const before = this.#fragmentation.get(node.name) ?? 0;
+    const now = this.#gpuMilli === 0 ? 0 : nodeFragmentation(node, this.#typicalPods);
+    this.#fragmentation.set(node.name, now);
+    this.fragmented.add(now - before, atMillis);
+  }
+}

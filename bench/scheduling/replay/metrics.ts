@@ -1,0 +1,193 @@
+import { meanOf } from '../statistics/paired-difference.ts';
+import type { Means } from './meters.ts';
+
+/** One job, as it went. Times in milliseconds of the replay. */
+export interface JobRecord {
+  readonly name: string;
+  readonly tenant: string;
+  readonly podCount: number;
+  readonly submitMillis: number;
+  /** Of the start that it ended from; null: it never started. */
+  readonly startMillis: number | null;
+  /** null: it left before it was done, or the replay ended first. */
+  readonly endMillis: number | null;
+  /** Times that it was thrown out and began anew. */
+  readonly restarts: number;
+}
+
+/** What a replay comes to, to look metrics up in. */
+export interface Played {
+  readonly jobs: readonly JobRecord[];
+  /** From the first submission to the last. */
+  readonly means: Means;
+  readonly preemptions: number;
+  /** Pods times milliseconds that were run for nothing. */
+  readonly wastedPodMillis: number;
+  /** A job that waits longer is late. */
+  readonly patienceMillis: number;
+}
+
+export interface Metric {
+  /** A word for tables and files. */
+  readonly name: string;
+  readonly unit: string;
+  readonly about: string;
+  readonly better: 'more' | 'less';
+  /** undefined: there is nothing to tell. */
+  of(played: Played): number | undefined;
+}
+
+/** Runs shorter than this would make any wait look endless (Feitelson's bounded slowdown). */
+const shortRunMillis = 10_000;
+
+/** What scheduling researchers ask for. A metric is one entry here. */
+export const metrics: readonly Metric[] = [
+  mean('cpu', '%', 'CPU that pods have, of all, over time', 'more', 'cpuPercent'),
+  mean('memory', '%', 'memory that pods have', 'more', 'memoryPercent'),
+  mean('gpu', '%', 'GPUs that pods have', 'more', 'gpuPercent'),
+  mean('fragmented', '%', 'GPUs that are free and of no use to the next pod', 'less', 'fragmentedPercent'),
+  mean('pending', 'pods', 'pods that wait, over time', 'less', 'pendingPods'),
+  mean('nodes-on', 'nodes', 'nodes that have pods', 'less', 'nodesOn'),
+  mean(
+    'energy',
+    'kWh',
+    'with 200 W for a node that has pods, and 400 W when its CPU is all asked for',
+    'less',
+    'energyKwh',
+  ),
+  ofStarted('wait', 's', 'from submission to start, mean', waitOf, meanOf),
+  ofStarted('wait-p99', 's', 'the same, 99th percentile', waitOf, (values) => quantile(values, 0.99)),
+  ofEnded('jct', 's', 'from submission to end, mean', completionOf, meanOf),
+  ofEnded('jct-p99', 's', 'the same, 99th percentile', completionOf, (values) => quantile(values, 0.99)),
+  ofEnded(
+    'slowdown',
+    '×',
+    'time in the system over time of running, of at least 10 s, mean',
+    slowdownOf,
+    meanOf,
+  ),
+  {
+    name: 'makespan',
+    unit: 'h',
+    about: 'from the first submission to the last end',
+    better: 'less',
+    of: ({ jobs }) => {
+      const ends = jobs.flatMap(({ endMillis }) => endMillis ?? []);
+      return ends.length === 0 ? undefined : (largest(ends) - jobs[0]!.submitMillis) / 3.6e6;
+    },
+  },
+  {
+    name: 'fairness',
+    unit: '0 to 1',
+    about: 'Jain’s index of how well tenants are served: 1 over their mean slowdown',
+    better: 'more',
+    of: ({ jobs }) => {
+      const byTenant = new Map<string, number[]>();
+      for (const job of jobs.filter(hasEnded)) {
+        const slowdowns = byTenant.get(job.tenant) ?? [];
+        slowdowns.push(slowdownOf(job));
+        byTenant.set(job.tenant, slowdowns);
+      }
+      const served = [...byTenant.values()].map((slowdowns) => 1 / meanOf(slowdowns));
+      if (served.length === 0) return undefined;
+      const sum = served.reduce((total, one) => total + one, 0);
+      return sum ** 2 / (served.length * served.reduce((total, one) => total + one ** 2, 0));
+    },
+  },
+  {
+    name: 'late',
+    unit: '% of jobs',
+    about: 'started after more than --patience, or never',
+    better: 'less',
+    of: ({ jobs, patienceMillis }) =>
+      (100 * jobs.filter((job) => !hasStarted(job) || waitOf(job) * 1000 > patienceMillis).length) /
+      jobs.length,
+  },
+  {
+    name: 'not-started',
+    unit: 'jobs',
+    about: 'left, or were still there in the end',
+    better: 'less',
+    of: ({ jobs }) => jobs.filter((job) => !hasStarted(job)).length,
+  },
+  {
+    name: 'preemptions',
+    unit: 'pods',
+    about: 'thrown out for others',
+    better: 'less',
+    of: ({ preemptions }) => preemptions,
+  },
+  {
+    name: 'wasted',
+    unit: 'pod hours',
+    about: 'run by pods that had to begin anew',
+    better: 'less',
+    of: ({ wastedPodMillis }) => wastedPodMillis / 3.6e6,
+  },
+];
+
+type Started = JobRecord & { readonly startMillis: number };
+type Ended = Started & { readonly endMillis: number };
+
+function hasStarted(job: JobRecord): job is Started {
+  return job.startMillis !== null;
+}
+
+function hasEnded(job: JobRecord): job is Ended {
+  return hasStarted(job) && job.endMillis !== null;
+}
+
+function waitOf({ submitMillis, startMillis }: Started): number {
+  return (startMillis - submitMillis) / 1000;
+}
+
+function completionOf({ submitMillis, endMillis }: Ended): number {
+  return (endMillis - submitMillis) / 1000;
+}
+
+function slowdownOf(job: Ended): number {
+  const run = Math.max(job.endMillis - job.startMillis, shortRunMillis) / 1000;
+  return Math.max(1, completionOf(job) / run);
+}
+
+function mean(name: string, unit: string, about: string, better: Metric['better'], key: keyof Means): Metric {
+  return { name, unit, about, better, of: ({ means }) => means[key] };
+}
+
+function ofStarted(
+  name: string,
+  unit: string,
+  about: string,
+  valueOf: (job: Started) => number,
+  sum: (values: readonly number[]) => number,
+): Metric {
+  const of = ({ jobs }: Played): number | undefined => {
+    const values = jobs.filter(hasStarted).map(valueOf);
+    return values.length === 0 ? undefined : sum(values);
+  };
+  return { name, unit, about, better: 'less', of };
+}
+
+function ofEnded(
+  name: string,
+  unit: string,
+  about: string,
+  valueOf: (job: Ended) => number,
+  sum: (values: readonly number[]) => number,
+): Metric {
+  const of = ({ jobs }: Played): number | undefined => {
+    const values = jobs.filter(hasEnded).map(valueOf);
+    return values.length === 0 ? undefined : sum(values);
+  };
+  return { name, unit, about, better: 'less', of };
+}
+
+function largest(values: readonly number[]): number {
+  return values.reduce((most, value) => Math.max(most, value), -Infinity);
+}
+
+/** The smallest value that so much of all do not exceed. */
+export function quantile(values: readonly number[], share: number): number {
+  const sorted = values.toSorted((a, b) => a - b);
+  return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)]!;
+}

@@ -1,0 +1,387 @@
+import { must } from '../../../src/base/assert.ts';
+import { Heap } from '../../../src/base/heap.ts';
+import { formatTime } from '../../../src/api/time.ts';
+import type { Pod } from '../../../src/api/types.ts';
+import { SchedulerCore, type Action, type News } from '../../../src/scheduler/core.ts';
+import type { DecisionRecord } from '../../../src/scheduler/decision-record.ts';
+import type { Profile } from '../../../src/scheduler/framework.ts';
+import { gangLabels } from '../../../src/scheduler/gang.ts';
+import { PodViews, type PodView } from '../../../src/scheduler/pod-view.ts';
+import { expecting } from '../../../src/scheduler/policies/policy.ts';
+import { typicalPodsOf } from '../../../src/scheduler/typical-pods.ts';
+import { DecisionLog } from './decision-log.ts';
+import { outagesOf, type Faults } from './faults.ts';
+import { Meters, type Means, type Sample } from './meters.ts';
+import { metrics, type JobRecord } from './metrics.ts';
+import type { Job, Trace } from './trace.ts';
+
+export interface ReplayOptions {
+  readonly profile: Profile;
+  /** For ties that are broken at random, and for faults. */
+  readonly seed: number;
+  readonly faults?: Faults | undefined;
+  /** What becomes of the cluster or its scheduler before that decision, counted from 0. */
+  readonly change?: {
+    readonly atDecision: number;
+    readonly news?: readonly News[];
+    readonly profile?: Profile;
+  };
+  /** A job that waits longer is late. Default five minutes. */
+  readonly patienceMillis?: number;
+  /** Gets the decision log, line by line. */
+  readonly write?: (line: string) => void;
+  /** Gets why; costs time. */
+  readonly onDecision?: (record: DecisionRecord) => void;
+  /** Told now and then how many jobs have come, of all. */
+  readonly onProgress?: (done: number, total: number) => void;
+}
+
+/** What one policy made of a trace. All but `decisionsPerSecond` is the same on every run. */
+export interface ReplayReport {
+  readonly policy: string;
+  readonly seed: number;
+  /** By their names (metrics.ts); what there is nothing to tell of is left out. */
+  readonly metrics: Readonly<Record<string, number>>;
+  readonly jobs: readonly JobRecord[];
+  readonly samples: readonly Sample[];
+  readonly decisions: number;
+  /** By this host's clock: the scheduler alone, its queue and cache included. */
+  readonly decisionsPerSecond: number;
+  /** SHA-256 of every decision in order: which pod, when, and where. */
+  readonly decisionHash: string;
+}
+
+const samplesMax = 400;
+const jobsPerProgress = 100;
+const patienceMillisDefault = 300_000;
+/** Who has not found a place so long after the last change will find none. */
+const quietMillisMax = 600_000;
+
+/** Plays a trace with the scheduler's own core in virtual time; only the API is left out. */
+export function replay(trace: Trace, options: ReplayOptions): ReplayReport {
+  return new Replay(trace, options).play();
+}
+
+/** A job between its submission and its end. */
+interface Run {
+  readonly job: Job;
+  attempt: number;
+  restarts: number;
+  /** Of this attempt, by uid. */
+  pods: Map<string, { readonly pod: Pod; view: PodView | undefined; node: string | undefined }>;
+  placedCount: number;
+  startMillis: number | null;
+  endMillis: number | null;
+  isOver: boolean;
+}
+
+interface Happening {
+  readonly atMillis: number;
+  readonly sequence: number;
+  readonly happen: () => void;
+}
+
+class Replay {
+  readonly #trace: Trace;
+  readonly #options: ReplayOptions;
+  readonly #core: SchedulerCore;
+  readonly #meters: Meters;
+  readonly #log: DecisionLog;
+  readonly #runs: readonly Run[];
+  readonly #byPod = new Map<string, Run>();
+  readonly #happenings = new Heap<Happening>(
+    (a, b) => a.atMillis < b.atMillis || (a.atMillis === b.atMillis && a.sequence < b.sequence),
+  );
+  readonly #downNodes = new Set<string>();
+  readonly #samples: Sample[] = [];
+  #sequence = 0;
+  #nowMillis: number;
+  #submitted = 0;
+  /** Of the time in which jobs came. */
+  #means: Means | undefined;
+  #nextSampleMillis: number;
+  #isLeaderless = false;
+  #overCount = 0;
+  #pendingPods = 0;
+  #decisions = 0;
+  #coreMillis = 0;
+  #preemptions = 0;
+  #wastedPodMillis = 0;
+
+  constructor(trace: Trace, options: ReplayOptions) {
+    const { seed, onDecision } = options;
+    this.#trace = trace;
+    this.#options = options;
+    this.#log = new DecisionLog(options.write);
+    this.#nowMillis = trace.jobs[0]?.submitMillis ?? 0;
+    this.#nextSampleMillis = this.#nowMillis;
+    const views = new PodViews();
+    const typicalPods = typicalPodsOf(trace.jobs.map(({ pod }) => views.of(pod).shape));
+    const profile = expecting(options.profile, typicalPods);
+    this.#core = new SchedulerCore({
+      profiles: new Map([['default-scheduler', profile]]),
+      seed,
+      ...(onDecision === undefined ? {} : { onDecision }),
+    });
+    for (const node of trace.nodes) this.#tell({ type: 'node', node });
+    this.#meters = new Meters(this.#core.snapshot(), typicalPods, this.#nowMillis);
+    this.#runs = trace.jobs.map((job) => ({
+      job,
+      attempt: 0,
+      restarts: 0,
+      pods: new Map(),
+      placedCount: 0,
+      startMillis: null,
+      endMillis: null,
+      isOver: false,
+    }));
+  }
+
+  play(): ReplayReport {
+    const { jobs } = this.#trace;
+    const lastMillis = jobs.at(-1)?.submitMillis ?? 0;
+    const firstMillis = this.#nowMillis;
+    const sampleMillis = Math.max(1, (lastMillis - firstMillis) / samplesMax);
+    this.#planFaults(firstMillis, lastMillis);
+    let quietSinceMillis = firstMillis;
+    for (;;) {
+      const next = Math.min(
+        jobs[this.#submitted]?.submitMillis ?? Infinity,
+        this.#happenings.peek()?.atMillis ?? Infinity,
+        this.#isLeaderless ? Infinity : (this.#core.nextWakeMillis() ?? Infinity),
+      );
+      const isChanging = this.#submitted < jobs.length || this.#happenings.size > 0;
+      if (isChanging) quietSinceMillis = next;
+      else if (next > quietSinceMillis + quietMillisMax) break;
+      for (; this.#nextSampleMillis <= next && this.#nextSampleMillis <= lastMillis;) {
+        this.#samples.push(this.#meters.sample(this.#nextSampleMillis));
+        this.#nextSampleMillis += sampleMillis;
+      }
+      this.#nowMillis = Math.max(this.#nowMillis, next);
+      while ((this.#happenings.peek()?.atMillis ?? Infinity) <= this.#nowMillis)
+        this.#happenings.pop().happen();
+      while ((jobs[this.#submitted]?.submitMillis ?? Infinity) <= this.#nowMillis) this.#submit();
+      if (!this.#isLeaderless) this.#decideAll();
+      this.#meters.pending.set(this.#pendingPods, this.#nowMillis);
+      if (this.#submitted === jobs.length) this.#means ??= this.#meters.means(this.#nowMillis);
+      if (this.#overCount === jobs.length) break;
+    }
+    this.#options.onProgress?.(jobs.length, jobs.length);
+    return this.#report();
+  }
+
+  #report(): ReplayReport {
+    const { profile, seed, patienceMillis = patienceMillisDefault } = this.#options;
+    const jobs = this.#runs.map(({ job, startMillis, endMillis, restarts }): JobRecord => {
+      const { name, tenant, podCount, submitMillis } = job;
+      return { name, tenant, podCount, submitMillis, startMillis, endMillis, restarts };
+    });
+    const played = {
+      jobs,
+      means: this.#means ?? this.#meters.means(this.#nowMillis),
+      preemptions: this.#preemptions,
+      wastedPodMillis: this.#wastedPodMillis,
+      patienceMillis,
+    };
+    const values = metrics.flatMap((metric): [string, number][] => {
+      const value = metric.of(played);
+      return value === undefined ? [] : [[metric.name, value]];
+    });
+    return {
+      policy: profile.name,
+      seed,
+      metrics: Object.fromEntries(values),
+      jobs,
+      samples: this.#samples,
+      decisions: this.#decisions,
+      decisionsPerSecond: (this.#decisions * 1000) / this.#coreMillis,
+      decisionHash: this.#log.end(),
+    };
+  }
+
+  #planFaults(firstMillis: number, lastMillis: number): void {
+    const { faults, seed } = this.#options;
+    if (faults === undefined) return;
+    const spanMillis = lastMillis - firstMillis;
+    const plan = (
+      outage: { fromMillis: number; toMillis: number },
+      begin: () => void,
+      end: () => void,
+    ): void => {
+      this.#at(firstMillis + outage.fromMillis, begin);
+      this.#at(firstMillis + outage.toMillis, end);
+    };
+    const { nodeFailuresPerDay, nodeDownMillis, leaderLossesPerDay, leaderLossMillis } = faults;
+    for (const node of this.#trace.nodes) {
+      const { name } = node.metadata;
+      for (const outage of outagesOf(
+        `${seed} node ${name}`,
+        nodeFailuresPerDay,
+        nodeDownMillis,
+        spanMillis,
+      )) {
+        plan(
+          outage,
+          () => this.#nodeFailed(name),
+          () => {
+            this.#downNodes.delete(name);
+            this.#tellLate({ type: 'node', node });
+          },
+        );
+      }
+    }
+    for (const outage of outagesOf(`${seed} leader`, leaderLossesPerDay, leaderLossMillis, spanMillis)) {
+      plan(
+        outage,
+        () => (this.#isLeaderless = true),
+        () => (this.#isLeaderless = false),
+      );
+    }
+  }
+
+  #at(atMillis: number, happen: () => void): void {
+    this.#happenings.push({ atMillis, sequence: this.#sequence++, happen });
+  }
+
+  #submit(): void {
+    const run = this.#runs[this.#submitted]!;
+    if (this.#submitted % jobsPerProgress === 0)
+      this.#options.onProgress?.(this.#submitted, this.#runs.length);
+    this.#submitted++;
+    this.#begin(run);
+    const { leavesAtMillis } = run.job;
+    if (leavesAtMillis !== undefined) this.#at(leavesAtMillis, () => this.#end(run, false));
+  }
+
+  /** Its pods are there, and wait. */
+  #begin(run: Run): void {
+    const { job } = run;
+    const { name, podCount, pod } = job;
+    run.attempt++;
+    run.placedCount = 0;
+    run.pods = new Map();
+    const creationTimestamp = formatTime(this.#nowMillis);
+    const labels =
+      podCount > 1 ? { ...pod.metadata.labels, ...gangLabels(name, podCount) } : pod.metadata.labels;
+    for (let i = 0; i < podCount; i++) {
+      const podName = podCount > 1 ? `${name}-${i}` : name;
+      const uid = `${podName}/${run.attempt}`;
+      const metadata = { ...pod.metadata, name: podName, uid, creationTimestamp, ...(labels && { labels }) };
+      const made = { ...pod, metadata };
+      run.pods.set(uid, { pod: made, view: undefined, node: undefined });
+      this.#byPod.set(uid, run);
+      this.#pendingPods++;
+      this.#tellLate({ type: 'pod', pod: made });
+    }
+  }
+
+  /** All its pods go. */
+  #clear(run: Run): void {
+    for (const [uid, { pod, view, node }] of run.pods) {
+      this.#byPod.delete(uid);
+      this.#tellLate({ type: 'pod-gone', pod });
+      if (view === undefined || node === undefined) this.#pendingPods--;
+      else this.#meters.moved(view.shape, this.#core.snapshot().node(node), node, -1, this.#nowMillis);
+    }
+    run.pods.clear();
+  }
+
+  #end(run: Run, isDone: boolean): void {
+    if (run.isOver) return;
+    run.isOver = true;
+    this.#overCount++;
+    if (isDone) run.endMillis = this.#nowMillis;
+    this.#clear(run);
+  }
+
+  /** It was thrown out, and has to begin anew. */
+  #restart(run: Run): void {
+    if (run.startMillis !== null)
+      this.#wastedPodMillis += run.job.podCount * (this.#nowMillis - run.startMillis);
+    this.#clear(run);
+    run.restarts++;
+    run.startMillis = null;
+    this.#begin(run);
+  }
+
+  #nodeFailed(name: string): void {
+    this.#downNodes.add(name);
+    const hit = new Set<Run>();
+    for (const [uid, run] of this.#byPod) if (run.pods.get(uid)?.node === name) hit.add(run);
+    for (const run of hit) this.#restart(run);
+    this.#tellLate({ type: 'node-gone', name });
+  }
+
+  #tellLate(news: News): void {
+    const lagMillis = this.#options.faults?.watchLagMillis ?? 0;
+    if (lagMillis === 0) this.#tell(news);
+    else this.#at(this.#nowMillis + lagMillis, () => this.#tell(news));
+  }
+
+  #tell(news: News): readonly Action[] {
+    const startedMillis = performance.now();
+    const actions = this.#core.step({ ...news, atMillis: this.#nowMillis });
+    this.#coreMillis += performance.now() - startedMillis;
+    return actions;
+  }
+
+  #decideAll(): void {
+    const { change } = this.#options;
+    for (;;) {
+      if (change?.atDecision === this.#decisions) {
+        if (change.profile !== undefined)
+          this.#core.useProfiles(new Map([['default-scheduler', change.profile]]));
+        for (const news of change.news ?? []) this.#tell(news);
+      }
+      const actions = this.#tell({ type: 'decide' });
+      if (actions.length === 0) return;
+      this.#decisions++;
+      for (const action of actions) this.#act(action);
+    }
+  }
+
+  #act(action: Action): void {
+    const { key: pod, uid } = action.type === 'evict' ? action.preemptor : action.pod;
+    switch (action.type) {
+      case 'bind': {
+        const { node, pod: view } = action;
+        this.#log.add({ at: this.#nowMillis, pod, node, devices: view.devices });
+        this.#bind(uid, view, node);
+        return;
+      }
+      case 'reject':
+        this.#log.add({ at: this.#nowMillis, pod, node: null, devices: [] });
+        return;
+      case 'evict':
+        this.#preemptions += action.victims.length;
+        for (const run of new Set(action.victims.map((victim) => this.#byPod.get(victim.uid))))
+          if (run !== undefined) this.#restart(run);
+        return;
+      default:
+        return;
+    }
+  }
+
+  #bind(uid: string, view: PodView, node: string): void {
+    const run = this.#byPod.get(uid);
+    // The scheduler is behind: the pod or the node is gone.
+    if (run === undefined || this.#downNodes.has(node)) {
+      this.#tell({ type: 'binding-failed', uid });
+      return;
+    }
+    const placed = must(run.pods.get(uid));
+    placed.view = view;
+    placed.node = node;
+    this.#pendingPods--;
+    this.#tell({ type: 'bound', uid });
+    this.#tell({ type: 'pod', pod: { ...placed.pod, spec: { ...placed.pod.spec, nodeName: node } } });
+    this.#meters.moved(view.shape, this.#core.snapshot().node(node), node, 1, this.#nowMillis);
+    if (++run.placedCount < run.job.podCount) return;
+    run.startMillis = this.#nowMillis;
+    const { attempt } = run;
+    if (run.job.runMillis === Infinity) return;
+    this.#at(this.#nowMillis + run.job.runMillis, () => {
+      if (run.attempt === attempt) this.#end(run, true);
+    });
+  }
+}

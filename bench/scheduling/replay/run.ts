@@ -1,0 +1,45 @@
+import type { Profile } from '../../../src/scheduler/framework.ts';
+import type { DecisionRecord } from '../../../src/scheduler/decision-record.ts';
+import { readTraceSource, type TraceSource } from '../traces/registry.ts';
+import { usualFaults } from './faults.ts';
+import { replay, type ReplayOptions, type ReplayReport } from './replay.ts';
+import type { Trace } from './trace.ts';
+
+/** One replay, as it can be told to another thread: everything that follows follows from it. */
+export interface RunPlan {
+  readonly trace: TraceSource;
+  /** A policy's name, or the path of one's own. */
+  readonly policy: string;
+  readonly tieBreak?: Profile['tieBreak'] | undefined;
+  readonly seed: number;
+  readonly withFaults: boolean;
+  readonly patienceMillis?: number | undefined;
+}
+
+export interface RunHooks extends Pick<ReplayOptions, 'write' | 'onProgress' | 'change'> {
+  readonly onDecision?: (record: DecisionRecord) => void;
+  readonly warn: (line: string) => void;
+}
+
+/** A log is read once for all that are played of it. */
+let last: { readonly key: string; readonly trace: Trace } | undefined;
+
+/** Plays it. @throws CliError for a trace that cannot be had */
+export async function perform(
+  { trace: source, policy, tieBreak, seed, withFaults, patienceMillis }: RunPlan,
+  loadPolicy: (name: string) => Promise<Profile>,
+  { warn, ...hooks }: RunHooks,
+): Promise<{ readonly report: ReplayReport; readonly trace: Trace }> {
+  const key = JSON.stringify([source, seed]);
+  if (last?.key !== key) last = { key, trace: readTraceSource(source, seed, warn) };
+  const { trace } = last;
+  const profile = await loadPolicy(policy);
+  const report = replay(trace, {
+    ...hooks,
+    profile: tieBreak === undefined ? profile : { ...profile, tieBreak },
+    seed,
+    ...(withFaults && { faults: usualFaults }),
+    ...(patienceMillis !== undefined && { patienceMillis }),
+  });
+  return { report, trace };
+}

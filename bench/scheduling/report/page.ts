@@ -1,0 +1,44 @@
+import { metrics } from '../replay/metrics.ts';
+import type { ReplayReport } from '../replay/replay.ts';
+import { meanOf } from '../statistics/paired-difference.ts';
+import { chartsOf, svgOf } from './charts.ts';
+import type { Manifest } from './folder.ts';
+
+const style = `
+  body { font: 15px/1.5 system-ui, sans-serif; max-width: 60rem; margin: 2rem auto; padding: 0 1rem; color: #222 }
+  table { border-collapse: collapse; margin: 1rem 0 } th, td { padding: .2rem .8rem; text-align: right }
+  th:first-child, td:first-child { text-align: left } tr { border-bottom: 1px solid #ddd } h2 { margin-top: 2.5rem }
+  small { color: #666 } svg { max-width: 100%; height: auto }`;
+
+/** One page with tables and pictures that needs nothing else. The same runs make the same page. */
+export async function pageOf(manifest: Manifest, reports: readonly ReplayReport[]): Promise<string> {
+  const policies = [...new Set(reports.map(({ policy }) => policy))];
+  const told = metrics.filter(({ name }) => reports.some((report) => report.metrics[name] !== undefined));
+  const rows = told.map(({ name, unit, about, better }) => {
+    const cells = policies.map((policy) => {
+      const values = reports.flatMap((report) =>
+        report.policy === policy ? (report.metrics[name] ?? []) : [],
+      );
+      return `<td>${values.length === 0 ? '' : meanOf(values).toPrecision(4)}</td>`;
+    });
+    return `<tr title="${escaped(about)}; ${better} is better"><td>${name} <small>${escaped(unit)}</small></td>${cells.join('')}</tr>`;
+  });
+  const figures: string[] = [];
+  for (const chart of chartsOf(reports))
+    figures.push(`<h2>${escaped(chart.title)}</h2>\n${await svgOf(chart)}`);
+  return `<!doctype html>
+<html lang="en"><head><meta charset="utf-8"><title>${escaped(manifest.trace)}</title><style>${style}</style></head><body>
+<h1>${escaped(manifest.trace)}</h1>
+<p>${manifest.nodes} nodes, ${manifest.jobs} jobs; seeds ${manifest.seeds.join(', ')}${manifest.withFaults ? '; with faults' : ''}. Means over the seeds.</p>
+<table><tr><th></th>${policies.map((policy) => `<th>${escaped(policy)}</th>`).join('')}</tr>
+${rows.join('\n')}
+</table>
+${figures.join('\n')}
+<h2>To have it again</h2><pre>${escaped(manifest.command)}</pre>
+</body></html>
+`;
+}
+
+function escaped(text: string): string {
+  return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('"', '&quot;');
+}

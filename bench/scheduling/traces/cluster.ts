@@ -1,0 +1,31 @@
+import { CliError } from '../../../src/base/cli-error.ts';
+import type { Node } from '../../../src/api/types.ts';
+import { traceNode } from './objects.ts';
+
+/** Equal nodes: `300x32c256g8gpu` is 300 of 32 cores, 256 GiB and 8 GPUs; several kinds with a plus between them. @throws CliError */
+export function clusterOf(text: string): readonly Node[] {
+  return text.split('+').flatMap((part, kind) => {
+    const match = /^([1-9]\d*)x(\d+)c(\d+)g(?:(\d+)gpu)?$/.exec(part);
+    if (match === null) {
+      throw new CliError(
+        `${part} is no cluster: write COUNTxCORESc GIBg GPUSgpu without spaces, such as 300x32c256g8gpu`,
+        {
+          exitCode: 2,
+        },
+      );
+    }
+    const [count, cores, gib, gpus = 0] = match.slice(1).map((digits) => Number(digits ?? 0)) as [
+      number,
+      number,
+      number,
+      number,
+    ];
+    return Array.from({ length: count }, (_, i) =>
+      traceNode(`node-${kind}-${String(i).padStart(5, '0')}`, {
+        milliCpu: cores * 1000,
+        memoryMib: gib * 1024,
+        ...(gpus > 0 && { gpus: { count: gpus, model: '' } }),
+      }),
+    );
+  });
+}

@@ -1,0 +1,51 @@
+import { CliError } from '../../../src/base/cli-error.ts';
+import type { Job } from '../replay/trace.ts';
+import { tracePod } from './objects.ts';
+import { readCsv, RowError, type Rows } from './rows.ts';
+
+/** What a table of jobs may tell; each is a column of any name. */
+const meanings = ['submit', 'run', 'end', 'cpu', 'memory', 'gpus', 'pods', 'tenant'] as const;
+type Meaning = (typeof meanings)[number];
+
+/**
+ * Any table with a header, by a mapping: `submit=arrival_time,run=duration,cpu=cores`. Times in seconds, `cpu` in cores, `memory` in GiB;
+ * `end` in the place of `run` is when it leaves, whatever came of it.
+ */
+export function readMappedCsv(path: string, mapping: Readonly<Record<string, string>>): Rows<Job> {
+  const known = mapping as Readonly<Partial<Record<Meaning, string>>>;
+  const strange = Object.keys(mapping).find((name) => !meanings.includes(name as Meaning));
+  if (strange !== undefined || known.submit === undefined || (known.run ?? known.end) === undefined) {
+    const problem = strange === undefined ? 'it needs submit, and run or end' : `there is no ${strange}`;
+    throw new CliError(`the mapping of ${path}: ${problem}; of ${meanings.join(', ')} write NAME=COLUMN`, {
+      exitCode: 2,
+    });
+  }
+  const read = readCsv(path, Object.values(mapping), (row) => {
+    const number = (meaning: Meaning, otherwise: number): number =>
+      known[meaning] === undefined ? otherwise : row.number(known[meaning]);
+    const submitMillis = number('submit', 0) * 1000;
+    const gpus = number('gpus', 0);
+    const podCount = number('pods', 1);
+    if (!(Number.isInteger(podCount) && podCount > 0)) throw new RowError(`${podCount} is no number of pods`);
+    const pod = tracePod('job', {
+      milliCpu: Math.round(number('cpu', 1) * 1000),
+      memoryMib: Math.round(number('memory', 1) * 1024),
+      gpu:
+        gpus > 0
+          ? { count: Math.ceil(gpus), milli: gpus < 1 ? Math.round(gpus * 1000) : 1000, models: [] }
+          : undefined,
+    });
+    const leavesAtMillis = known.end === undefined ? {} : { leavesAtMillis: number('end', 0) * 1000 };
+    const runMillis = known.run === undefined ? Infinity : number('run', 0) * 1000;
+    return {
+      tenant: known.tenant === undefined ? 'all' : row.text(known.tenant),
+      submitMillis,
+      podCount,
+      pod,
+      runMillis,
+      ...leavesAtMillis,
+    };
+  });
+  const inOrder = read.rows.toSorted((a, b) => a.submitMillis - b.submitMillis);
+  return { ...read, rows: inOrder.map((job, i) => ({ name: `job-${i}`, ...job })) };
+}

@@ -1,0 +1,50 @@
+import type { Node, Pod } from '../../../src/api/types.ts';
+import { gpuAnnotations, nodeWithGpus, type GpuRequest } from '../../../src/scheduler/gpus.ts';
+
+/** API objects with only what a trace says, so that a replay reads them as the scheduler reads a live cluster's. */
+
+/** No trace says how many pods a node takes; this many none of them comes to. */
+const podsPerNode = 1000;
+
+export interface NodeSize {
+  readonly milliCpu: number;
+  readonly memoryMib: number;
+  readonly gpus?: { readonly count: number; readonly model: string };
+}
+
+export function traceNode(name: string, { milliCpu, memoryMib, gpus }: NodeSize): Node {
+  const { allocatable, labels } = nodeWithGpus(gpus?.count ?? 0, gpus?.model ?? '');
+  return {
+    apiVersion: 'v1',
+    kind: 'Node',
+    metadata: { ...metadata(name), labels },
+    spec: {},
+    status: {
+      allocatable: { cpu: `${milliCpu}m`, memory: `${memoryMib}Mi`, pods: `${podsPerNode}`, ...allocatable },
+    },
+  };
+}
+
+export interface PodSize {
+  readonly milliCpu: number;
+  readonly memoryMib: number;
+  readonly gpu?: GpuRequest | undefined;
+}
+
+export function tracePod(name: string, { milliCpu, memoryMib, gpu }: PodSize): Pod {
+  const requests = { cpu: `${milliCpu}m`, memory: `${memoryMib}Mi` };
+  return {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: {
+      ...metadata(name),
+      namespace: 'default',
+      ...(gpu === undefined ? {} : { annotations: gpuAnnotations(gpu) }),
+    },
+    spec: { containers: [{ name: 'main', image: 'main', resources: { requests } }] },
+  };
+}
+
+function metadata(name: string): Node['metadata'] {
+  return { name, uid: name, resourceVersion: '1', creationTimestamp: '1970-01-01T00:00:00Z' };
+}

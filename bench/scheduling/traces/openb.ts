@@ -1,0 +1,85 @@
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { CliError } from '../../../src/base/cli-error.ts';
+import type { Node, Pod } from '../../../src/api/types.ts';
+import type { GpuRequest } from '../../../src/scheduler/gpus.ts';
+import type { Job } from '../replay/trace.ts';
+import { traceNode, tracePod } from './objects.ts';
+import { readCsv, RowError, type CsvRow, type Rows } from './rows.ts';
+
+/**
+ * The tables of Alibaba's cluster trace gpu-v2023 (openb): nodes, and 23 lists of pods, the original one and
+ * others made of it with more or fewer pods of some kind.
+ */
+
+const podListName = /^openb_pod_list_(.+)\.csv$/;
+
+/** The names of the lists in a folder: `default`, `cpu050`. @throws CliError if it has none */
+export function openbPodLists(folder: string): readonly string[] {
+  const names = existsSync(folder) ? readdirSync(folder) : [];
+  const lists = names.flatMap((name) => podListName.exec(name)?.[1] ?? []).toSorted();
+  if (lists.length > 0) return lists;
+  throw new CliError(
+    `${folder} has no openb_pod_list_*.csv: get the folder csv of cluster-trace-gpu-v2023 from github.com/alibaba/clusterdata`,
+  );
+}
+
+export function podListPath(folder: string, list: string): string {
+  return join(folder, `openb_pod_list_${list}.csv`);
+}
+
+export function nodeListPath(folder: string, which: 'gpu' | 'all'): string {
+  return join(folder, `openb_node_list_${which}_node.csv`);
+}
+
+export function readOpenbNodes(path: string): Rows<Node> {
+  return readCsv(path, ['sn', 'cpu_milli', 'memory_mib', 'gpu', 'model'], (row) =>
+    traceNode(row.text('sn'), {
+      milliCpu: row.wholeNumber('cpu_milli'),
+      memoryMib: row.wholeNumber('memory_mib'),
+      gpus: { count: row.wholeNumber('gpu'), model: row.text('model') },
+    }),
+  );
+}
+
+const podColumns = ['name', 'cpu_milli', 'memory_mib', 'num_gpu', 'gpu_milli'];
+
+/** Not all lists say when pods came, or which models of GPU they want. */
+export function readOpenbPods(path: string): Rows<Pod> {
+  return readCsv(path, podColumns, podOf);
+}
+
+/** The pods of a list as jobs that come and leave when they did. */
+export function readOpenbJobs(path: string): Rows<Job> {
+  const read = readCsv(path, [...podColumns, 'creation_time', 'deletion_time'], (row): Job => {
+    const pod = podOf(row);
+    return {
+      name: pod.metadata.name,
+      tenant: 'all',
+      submitMillis: row.wholeNumber('creation_time') * 1000,
+      podCount: 1,
+      pod,
+      runMillis: Infinity,
+      leavesAtMillis: row.wholeNumber('deletion_time') * 1000,
+    };
+  });
+  return { ...read, rows: read.rows.toSorted((a, b) => a.submitMillis - b.submitMillis) };
+}
+
+function podOf(row: CsvRow): Pod {
+  return tracePod(row.text('name'), {
+    milliCpu: row.wholeNumber('cpu_milli'),
+    memoryMib: row.wholeNumber('memory_mib'),
+    gpu: gpuOf(row),
+  });
+}
+
+function gpuOf(row: CsvRow): GpuRequest | undefined {
+  const count = row.wholeNumber('num_gpu');
+  const milli = row.wholeNumber('gpu_milli');
+  if (count === 0) return undefined;
+  if (milli === 0 || milli > 1000) throw new RowError(`gpu_milli is ${milli}, not 1 to 1000`);
+  const models = row.has('gpu_spec') ? row.text('gpu_spec').split('|') : [];
+  return { count, milli, models: models.filter((model) => model !== '') };
+}

@@ -1,0 +1,178 @@
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { CliError } from '../../../src/base/cli-error.ts';
+import type { Node } from '../../../src/api/types.ts';
+import { Draw } from '../statistics/draw.ts';
+import type { Job, Trace } from '../replay/trace.ts';
+import { readAlibaba2020 } from './alibaba-2020.ts';
+import { readAzurePacking } from './azure-packing.ts';
+import { clusterOf } from './cluster.ts';
+import { readGoogleV3 } from './google-v3.ts';
+import { readMappedCsv } from './mapped-csv.ts';
+import { nodeListPath, podListPath, readOpenbJobs, readOpenbNodes } from './openb.ts';
+import { readPhilly } from './philly.ts';
+import type { Rows } from './rows.ts';
+import { processorsOf, readSwf } from './swf.ts';
+import { syntheticDefaults, syntheticTrace, type SyntheticOptions } from './synthetic.ts';
+
+type Options = Readonly<Record<string, string>>;
+
+/** A kind of log that can be replayed. */
+interface TraceFormat {
+  readonly name: string;
+  /** For --help: where it is from, and what `PATH` is. */
+  readonly about: string;
+  /** Of the path, what is read. */
+  files(path: string, options: Options): readonly string[];
+  read(path: string, options: Options): Rows<Job>;
+  /** Whose log it is; absent: it has to be said. */
+  nodes?(path: string, options: Options): readonly Node[];
+}
+
+const itself = (path: string): readonly string[] => [path];
+
+/** What can be replayed besides `synthetic`. A format is a file and an entry here. */
+export const traceFormats: readonly TraceFormat[] = [
+  {
+    name: 'openb',
+    about: 'Alibaba gpu-v2023: the folder of its tables; list=cpu050 for another list of pods',
+    files: (path, { list = 'default' }) => [nodeListPath(path, 'all'), podListPath(path, list)],
+    read: (path, { list = 'default' }) => readOpenbJobs(podListPath(path, list)),
+    nodes: (path) => readOpenbNodes(nodeListPath(path, 'all')).rows,
+  },
+  {
+    name: 'philly',
+    about: 'Microsoft Philly: philly.csv of the artefact of Sia (SOSP 2023)',
+    files: itself,
+    read: readPhilly,
+    nodes: () => clusterOf('300x32c256g8gpu'),
+  },
+  {
+    name: 'swf',
+    about: 'a log of the Parallel Workloads Archive, .swf or .swf.gz: a pod for each processor',
+    files: itself,
+    read: readSwf,
+    nodes: (path) => clusterOf(`${Math.ceil((processorsOf(path) ?? 1024) / 16)}x16c64g`),
+  },
+  {
+    name: 'csv',
+    about: 'any table: submit=COLUMN,run=COLUMN or end=COLUMN, and cpu, memory, gpus, pods, tenant',
+    files: itself,
+    read: readMappedCsv,
+  },
+  {
+    name: 'alibaba-2020',
+    about: 'Alibaba gpu-v2020: pai_task_table.csv',
+    files: itself,
+    read: readAlibaba2020,
+  },
+  { name: 'google-v3', about: 'Google 2019: instance_events as CSV', files: itself, read: readGoogleV3 },
+  {
+    name: 'azure',
+    about: 'Azure packing 2020: the folder with vm.csv and vmType.csv',
+    files: (path) => [join(path, 'vmType.csv'), join(path, 'vm.csv')],
+    read: readAzurePacking,
+  },
+];
+
+/** Which trace, as it is written: `synthetic`, `openb:DIR`, `csv:FILE,submit=at,run=took`. */
+export interface TraceSource {
+  readonly text: string;
+  /** `300x32c256g8gpu`; absent: as the trace says. */
+  readonly cluster?: string | undefined;
+}
+
+/** What is done with any log, before it is played. */
+const common = ['first', 'window', 'resample'] as const;
+
+/**
+ * Reads or makes a trace. `seed` draws what is drawn: a synthetic one whole, of a log only with `window=N` (so many jobs in a row from
+ * anywhere in it) or `resample=N` (so many jobs like its own, at its rate). `warn` hears of rows that are left out.
+ * @throws CliError
+ */
+export function readTraceSource(
+  { text, cluster }: TraceSource,
+  seed: number,
+  warn: (line: string) => void,
+): Trace {
+  const [head = '', ...rest] = text.split(',');
+  const options = Object.fromEntries(rest.map(optionOf));
+  if (head === 'synthetic') return syntheticOf(options, seed);
+  const at = head.indexOf(':');
+  const format = traceFormats.find(({ name }) => name === head.slice(0, at));
+  if (at < 0 || format === undefined) {
+    const known = traceFormats.map(({ name }) => `${name}:PATH`).join(', ');
+    throw new CliError(`--trace ${text}: write synthetic, or one of ${known}`, { exitCode: 2 });
+  }
+  const path = head.slice(at + 1);
+  const own = Object.fromEntries(
+    Object.entries(options).filter(([name]) => !common.includes(name as 'first')),
+  );
+  const { rows, bad } = format.read(path, own);
+  if (bad.count > 0) warn(`${path}: ${bad.count} bad rows are left out: ${bad.examples.join('; ')}`);
+  const nodes = cluster === undefined ? format.nodes?.(path, own) : clusterOf(cluster);
+  if (nodes === undefined)
+    throw new CliError(`${head} does not say on what it ran: add --cluster, such as 300x32c256g8gpu`, {
+      exitCode: 2,
+    });
+  const hash = createHash('sha256');
+  for (const file of format.files(path, own)) hash.update(readFileSync(file));
+  return { name: text, nodes, jobs: chosen(rows, options, seed), sha256: hash.digest('hex') };
+}
+
+function optionOf(text: string): readonly [string, string] {
+  const at = text.indexOf('=');
+  if (at > 0) return [text.slice(0, at), text.slice(at + 1)];
+  throw new CliError(`--trace: ${text} is no option: write NAME=VALUE`, { exitCode: 2 });
+}
+
+function syntheticOf(options: Options, seed: number): Trace {
+  const made: Record<string, unknown> = { ...syntheticDefaults };
+  for (const [name, value] of Object.entries(options)) {
+    const usual = made[name];
+    if (usual === undefined)
+      throw new CliError(`--trace synthetic has no ${name}: choose from ${Object.keys(made).join(', ')}`, {
+        exitCode: 2,
+      });
+    made[name] = typeof usual === 'number' ? Number(value) : value;
+    if (Number.isNaN(made[name]))
+      throw new CliError(`--trace synthetic: ${name}=${value} is no number`, { exitCode: 2 });
+  }
+  return syntheticTrace(made as unknown as SyntheticOptions, seed);
+}
+
+function chosen(jobs: readonly Job[], options: Options, seed: number): readonly Job[] {
+  const count = (name: (typeof common)[number]): number | undefined => {
+    const value = options[name];
+    if (value === undefined) return undefined;
+    if (/^[1-9]\d*$/.test(value)) return Number(value);
+    throw new CliError(`--trace: ${name}=${value} is no number of jobs`, { exitCode: 2 });
+  };
+  const first = count('first');
+  const all = first === undefined ? jobs : jobs.slice(0, first);
+  const draw = new Draw(`trace ${seed}`);
+  const window = count('window');
+  if (window !== undefined && window < all.length) {
+    const from = draw.integer(all.length - window + 1);
+    return all.slice(from, from + window);
+  }
+  const wanted = count('resample');
+  return wanted === undefined ? all : resampled(all, wanted, draw);
+}
+
+/** As many jobs as wanted, each like one of the log, as often as the log had them. */
+function resampled(jobs: readonly Job[], count: number, draw: Draw): readonly Job[] {
+  const spanMillis = jobs.at(-1)!.submitMillis - jobs[0]!.submitMillis;
+  let atMillis = 0;
+  return Array.from({ length: count }, (_, i) => {
+    const job = draw.oneOf(jobs);
+    atMillis += draw.exponential(spanMillis / jobs.length);
+    const stay =
+      job.leavesAtMillis === undefined
+        ? {}
+        : { leavesAtMillis: atMillis + job.leavesAtMillis - job.submitMillis };
+    return { ...job, ...stay, name: `job-${i}`, submitMillis: atMillis };
+  });
+}

@@ -1,0 +1,143 @@
+import { must } from '../../../src/base/assert.ts';
+import type { Node, Pod, Taint, Toleration } from '../../../src/api/types.ts';
+import { listedAmounts } from '../../../src/scheduler/amounts.ts';
+import { Draw } from '../statistics/draw.ts';
+import type { Job, Trace } from '../replay/trace.ts';
+
+/** How a made workload is. */
+export interface SyntheticOptions {
+  readonly nodes: number;
+  readonly jobs: number;
+  /** CPU that is asked for once the cluster is full, as a share of what it has: above 1 some must wait. */
+  readonly load: number;
+  /** `poisson`: as likely at any time; `diurnal`: five times as likely at noon as at midnight. */
+  readonly arrivals: 'poisson' | 'diurnal';
+  /** How long jobs run: `exponential`, or `pareto`, where few run for very long. */
+  readonly runs: 'exponential' | 'pareto';
+  /** The share of jobs that are groups of 2 to 16 pods. */
+  readonly gangs: number;
+}
+
+export const syntheticDefaults: SyntheticOptions = {
+  nodes: 100,
+  jobs: 3000,
+  load: 1.1,
+  arrivals: 'poisson',
+  runs: 'exponential',
+  gangs: 0,
+};
+
+/** Once the cluster is full a pod arrives every second, on average. */
+const interarrivalMillis = 1000;
+/** The first jobs come this much faster, until there are as many as `load` asks for. */
+const fillSpeed = 10;
+const dayMillis = 86_400_000;
+/** No run is longer than this many means. */
+const paretoMeansMax = 1000;
+
+interface NodeShape {
+  readonly share: number;
+  readonly cores: number;
+  readonly memoryGib: number;
+}
+
+const nodeShapes: readonly NodeShape[] = [
+  { share: 0.5, cores: 16, memoryGib: 64 },
+  { share: 0.3, cores: 32, memoryGib: 128 },
+  { share: 0.2, cores: 32, memoryGib: 256 },
+];
+
+const podSizes = [
+  { share: 0.6, milliCpu: [250, 500, 1000] },
+  { share: 0.3, milliCpu: [2000, 3000, 4000] },
+  { share: 0.1, milliCpu: [8000, 12_000] },
+] as const;
+
+const gangSizes = [2, 4, 8, 16] as const;
+const memoryGibPerCore = [2, 4, 4, 8] as const;
+const zones = ['a', 'b', 'c'] as const;
+const tenants = ['ant', 'bee', 'cat', 'dog', 'elk'] as const;
+
+const batchTaint: Taint = { key: 'dedicated', value: 'batch', effect: 'NoSchedule' };
+const spotTaint: Taint = { key: 'spot', effect: 'PreferNoSchedule' };
+const toleratesBatch: Toleration = { key: 'dedicated', value: 'batch', effect: 'NoSchedule' };
+
+/** Nodes of three shapes, some tainted; small, medium and large pods, some of which are choosy. The same seed makes the same. */
+export function syntheticTrace(options: SyntheticOptions, seed: number): Trace {
+  const draw = new Draw(`scheduling workload ${seed}`);
+  const nodes = Array.from({ length: options.nodes }, (_, i) => makeNode(i, draw));
+  const drawn = Array.from({ length: options.jobs }, (_, i) => ({
+    pod: makePod(i, draw),
+    podCount: draw.chance(options.gangs) ? draw.oneOf(gangSizes) : 1,
+    tenant: draw.oneOf(tenants),
+  }));
+  const coresOf = ({ spec }: Pod): number =>
+    listedAmounts(must(spec.containers[0]?.resources?.requests)).milliCpu;
+  const capacity = nodes.reduce(
+    (sum, node) => sum + listedAmounts(must(node.status?.allocatable)).milliCpu,
+    0,
+  );
+  const asked = drawn.reduce((sum, { pod, podCount }) => sum + podCount * coresOf(pod), 0);
+  const jobsAtOnce = (capacity * options.load) / (asked / drawn.length);
+  // Little's law: as many jobs as that are there at once when each runs this long.
+  const meanRunMillis = jobsAtOnce * interarrivalMillis;
+  let atMillis = 0;
+  const jobs = drawn.map((each, i): Job => {
+    const speed = i < jobsAtOnce ? fillSpeed : 1;
+    atMillis += draw.exponential(interarrivalMillis / speed / intensity(options.arrivals, atMillis));
+    const runMillis =
+      options.runs === 'exponential'
+        ? draw.exponential(meanRunMillis)
+        : draw.pareto(meanRunMillis, paretoMeansMax);
+    return { name: each.pod.metadata.name, ...each, submitMillis: atMillis, runMillis };
+  });
+  return { name: 'synthetic', nodes, jobs };
+}
+
+/** Times the mean: a triangle over the day, so that every engine draws the same. */
+function intensity(arrivals: SyntheticOptions['arrivals'], atMillis: number): number {
+  if (arrivals === 'poisson') return 1;
+  const hour = (atMillis % dayMillis) / dayMillis;
+  return 1 / 3 + (4 / 3) * (1 - Math.abs(2 * hour - 1));
+}
+
+function makeNode(index: number, draw: Draw): Node {
+  const shape = draw.byShare(nodeShapes);
+  const taints: Taint[] = [];
+  if (draw.chance(0.1)) taints.push(batchTaint);
+  if (draw.chance(0.1)) taints.push(spotTaint);
+  const labels = {
+    'topology.kubernetes.io/zone': draw.oneOf(zones),
+    ...(draw.chance(0.3) ? { disk: 'ssd' } : {}),
+  };
+  return {
+    apiVersion: 'v1',
+    kind: 'Node',
+    metadata: metadata(`node-${String(index).padStart(5, '0')}`, labels),
+    spec: { taints },
+    status: { allocatable: { cpu: `${shape.cores}`, memory: `${shape.memoryGib}Gi`, pods: '110' } },
+  };
+}
+
+function makePod(index: number, draw: Draw): Pod {
+  const milliCpu = draw.oneOf(draw.byShare(podSizes).milliCpu);
+  const memoryMib = (milliCpu * draw.oneOf(memoryGibPerCore) * 1024) / 1000;
+  const nodeSelector: Record<string, string> = {};
+  if (draw.chance(0.1)) nodeSelector['disk'] = 'ssd';
+  if (draw.chance(0.05)) nodeSelector['topology.kubernetes.io/zone'] = draw.oneOf(zones);
+  const requests = { cpu: `${milliCpu}m`, memory: `${memoryMib}Mi` };
+  return {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { ...metadata(`job-${String(index).padStart(6, '0')}`, {}), namespace: 'default' },
+    spec: {
+      containers: [{ name: 'main', image: 'main', resources: { requests } }],
+      nodeSelector,
+      tolerations: draw.chance(0.15) ? [toleratesBatch] : [],
+    },
+  };
+}
+
+function metadata(name: string, labels: Readonly<Record<string, string>>): Node['metadata'] {
+  return { name, labels, uid: name, resourceVersion: '1', creationTimestamp: '2026-01-01T00:00:00Z' };
+}

@@ -1,0 +1,94 @@
+import { RandomStreams, type RandomStream } from '../../random-streams.ts';
+import type { RawScenario } from '../../scenario/parse-scenario.ts';
+import type { RawStep } from '../../scenario/read-timeline.ts';
+
+const servers = ['server-1', 'server-2', 'server-3'];
+const agents = ['agent-1', 'agent-2'];
+const replicas = 4;
+/** What an event takes with the rest behind it, about. */
+const eventSeconds = 30;
+
+/** One thing that happens in a week: steps after the first, which comes when all pods run. */
+type Draw = (random: RandomStream, name: string) => readonly [first: RawStep, ...RawStep[]];
+
+const events: Readonly<Record<string, Draw>> = {
+  upgrade: () => [
+    { upgrade: 'server-1' },
+    ...['server-2', 'server-3', ...agents].map((host) => ({ at: '+10s', upgrade: host })),
+  ],
+  drain: (random) => {
+    const node = random.pick(agents);
+    return [{ drain: node }, { at: '+12s', uncordon: node }];
+  },
+  'leader killed': (_random, name) => [
+    { kill: 'leader', as: name },
+    { at: '+6s', restart: name },
+  ],
+  'disk full': (random) => {
+    const host = random.pick([...servers, ...agents]);
+    return [
+      { disk: { host, full: true } },
+      { at: '+10s', disk: { host, full: false } },
+      { at: '+1s', restart: host },
+    ];
+  },
+  // Whoever shows certificates looks for new ones every ten seconds.
+  certificates: () => [{ renew: 'servers' }, { at: '+12s', upgrade: 'follower[0]' }],
+  reboot: (random, name) => [
+    { crash: { host: random.pick([...servers, ...agents]), silently: random.chance(0.5) }, as: name },
+    { at: `+${4 + random.integer(12)}s`, restart: name },
+  ],
+  'leader cut off': () => [{ cut: 'leader' }, { at: '+8s', heal: 'all' }],
+};
+
+/**
+ * A week in the life of three servers and two nodes, as a scenario: every kind of event comes as often as the others, in an order that the
+ * seed draws, and the next one waits until the workload runs again.
+ */
+export function drawWeek(seed: number, minutes: number): RawScenario {
+  const random = new RandomStreams(seed).stream('week');
+  const timeline: RawStep[] = [];
+  let left: string[] = [];
+  for (let count = 1; count <= Math.max(1, (minutes * 60) / eventSeconds); count++) {
+    if (left.length === 0) left = Object.keys(events);
+    const [kind] = left.splice(random.integer(left.length), 1) as [string];
+    const [first, ...others] = events[kind]!(random, `event-${count}`);
+    timeline.push(
+      { when: { 'pods-running': { count: replicas, labels: { app: 'hello' } } }, within: '3m', ...first },
+      ...others,
+      // The others come to rest meanwhile; and no node stays closed.
+      { at: '+15s', uncordon: 'agents' },
+    );
+  }
+  return {
+    name: 'week',
+    about:
+      'Upgrades, drains, crashes, full disks and new certificates, one after the other, while people write.',
+    modes: ['sim', 'real'],
+    cluster: { servers: servers.length, agents: agents.length },
+    objects: [{ file: 'manifests/hello.yaml' }],
+    workload: {
+      kv: { clients: 3, keys: 5, watchers: 1, pause: '100ms', client: 'grpc' },
+      api: { writers: 2, readers: 1, pause: '500ms' },
+    },
+    timeline: [{ when: { leader: 'present' }, scale: { rc: 'hello', replicas } }, ...timeline],
+    expect: {
+      always: [
+        'election-safety',
+        'no-lost-ack',
+        'linearizable',
+        'watch-guarantees',
+        'hash-kv-equal',
+        'no-double-bind',
+        'no-overcommit',
+        'no-hot-loop',
+        'api-consistent',
+        'no-lost-update',
+      ],
+      bounds: { 'write-gap': '30s' },
+      finally: [{ converged: true }, { 'pods-running': { count: replicas, labels: { app: 'hello' } } }],
+      within: '3m',
+    },
+    duration: `${minutes}m`,
+  };
+}

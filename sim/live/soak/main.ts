@@ -1,0 +1,23 @@
+import { Command } from 'commander';
+
+import { CliError } from '../../../src/base/cli-error.ts';
+import { addMembersCommand } from './members-command.ts';
+import { addScenariosCommand } from './scenarios-command.ts';
+import { addWeekCommand } from './week-command.ts';
+
+/** `npm run soak`: long runs that look for what the tests have no time for. */
+const program = new Command('soak').description(
+  'look for long: at real members that are killed (the default), at every scenario with many seeds, or at a cluster of five hosts for a week in an hour',
+);
+// Wrong usage is 2, in sub-commands too: they take this over when they are made.
+program.exitOverride((error) => process.exit(error.exitCode === 0 ? 0 : 2));
+addMembersCommand(program);
+addScenariosCommand(program);
+addWeekCommand(program);
+try {
+  await program.parseAsync();
+} catch (error) {
+  if (!(error instanceof CliError)) throw error;
+  process.stderr.write(`soak: ${error.message}\n`);
+  process.exit(error.exitCode);
+}

@@ -1,0 +1,107 @@
+import { readdirSync } from 'node:fs';
+import { join, relative } from 'node:path';
+
+import type { Command } from 'commander';
+
+import { playForReal } from '../play-for-real.ts';
+import type { RealReport } from '../real-report.ts';
+import { renderFailures, renderReal } from '../../../src/cli/output/sim-report.ts';
+import { parseSeeds } from '../../node/seeds.ts';
+import { scenarioOf } from '../../node/source.ts';
+import { sweep, type SweepReport } from '../../node/sweep.ts';
+import { drydock, positive } from './options.ts';
+
+interface Options {
+  readonly seeds?: string;
+  readonly jobs: number;
+  readonly twice?: boolean;
+  readonly real?: boolean;
+  readonly json?: boolean;
+}
+
+const folder = join(import.meta.dirname, '../../../scenarios');
+
+/** `npm run soak -- scenarios`: every scenario that is shipped, with many seeds. */
+export function addScenariosCommand(program: Command): void {
+  program
+    .command('scenarios')
+    .description(
+      'play every scenario of scenarios/, or those that are named, with many seeds on the simulator',
+    )
+    .argument('[names...]', 'such as leader-crash (default: all)')
+    .option('--seeds <from..to>', 'the seeds of each (default: 1..50, and 1..1 with --real)')
+    .option('--jobs <n>', 'threads', positive, 1)
+    .option('--twice', 'play every seed twice, and compare')
+    .option('--real', 'play those that can be on this machine in real time, as `drydock sim --real` does')
+    .option('--json', 'print the reports as JSON')
+    .addHelpText(
+      'after',
+      `
+Exit codes: 0 everything held with every seed; 1 something was broken, and it is told how to see it again; 2 wrong usage.
+
+Examples:
+  npm run soak -- scenarios
+  npm run soak -- scenarios --real
+  npm run soak -- scenarios leader-crash power-loss --seeds 1..1000 --jobs 4`,
+    )
+    .action(async (names: readonly string[], options: Options) => {
+      const known = readdirSync(folder).flatMap((file) =>
+        file.endsWith('.yaml') ? [file.slice(0, -'.yaml'.length)] : [],
+      );
+      const unknown = names.filter((name) => !known.includes(name));
+      if (unknown.length > 0) {
+        process.stderr.write(`soak: no scenario ${unknown.join(', ')}; there are ${known.join(', ')}\n`);
+        process.exit(2);
+      }
+      const chosen = names.length === 0 ? known : names;
+      process.exit(await (options.real === true ? playAllForReal : soakScenarios)(chosen, options));
+    });
+}
+
+async function soakScenarios(names: readonly string[], options: Options): Promise<number> {
+  const seeds = parseSeeds(options.seeds ?? '1..50', undefined);
+  const reports: Record<string, SweepReport> = {};
+  let failed = 0;
+  for (const [i, name] of names.entries()) {
+    process.stderr.write(`${i + 1} of ${names.length}: ${name}\n`);
+    const source = { type: 'file', file: relative(process.cwd(), join(folder, `${name}.yaml`)) } as const;
+    const report = await sweep({
+      source,
+      seeds,
+      jobs: options.jobs,
+      twice: options.twice === true,
+      millisMax: undefined,
+    });
+    reports[name] = report;
+    failed += report.seeds - report.passed;
+    if (options.json === true) continue;
+    const seconds = (report.realMillis / 1000).toFixed(0);
+    process.stdout.write(
+      `${name.padEnd(24)} ${report.passed} of ${report.seeds} seeds passed in ${seconds} s\n`,
+    );
+    for (const line of renderFailures(source, report)) process.stdout.write(`${line}\n`);
+  }
+  if (options.json === true) process.stdout.write(`${JSON.stringify(reports, null, 2)}\n`);
+  return failed === 0 ? 0 : 1;
+}
+
+/** One after the other: each has the machine for itself. */
+async function playAllForReal(names: readonly string[], options: Options): Promise<number> {
+  const seeds = parseSeeds(options.seeds ?? '1..1', undefined);
+  const reports: RealReport[] = [];
+  for (const name of names) {
+    const scenario = scenarioOf({ type: 'file', file: join(folder, `${name}.yaml`) }, seeds.from);
+    if (!scenario.modes.includes('real')) continue;
+    for (let seed = seeds.from; seed <= seeds.to; seed++) {
+      const report = await playForReal(scenario, {
+        seed,
+        drydock,
+        onProgress: (line) => process.stderr.write(`${name} ${line}\n`),
+      });
+      reports.push(report);
+      if (options.json !== true) process.stdout.write(`${renderReal(scenario, report)}\n`);
+    }
+  }
+  if (options.json === true) process.stdout.write(`${JSON.stringify(reports, null, 2)}\n`);
+  return reports.every(({ verdict }) => verdict === 'passed') ? 0 : 1;
+}

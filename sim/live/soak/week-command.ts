@@ -1,0 +1,71 @@
+import { join } from 'node:path';
+
+import type { Command } from 'commander';
+
+import { scenarioText } from '../../swarm/draw-scenario.ts';
+import { playForReal } from '../play-for-real.ts';
+import { renderReal } from '../../../src/cli/output/sim-report.ts';
+import { readScenario } from '../../node/source.ts';
+import { drawWeek } from './draw-week.ts';
+import { drydock, positive } from './options.ts';
+
+interface Options {
+  readonly minutes: number;
+  readonly seed?: number;
+  readonly print?: boolean;
+  readonly json?: boolean;
+}
+
+const root = join(import.meta.dirname, '../../..');
+
+/** `npm run soak -- week`: a cluster of five test hosts and everything that happens to one in a week. */
+export function addWeekCommand(program: Command): void {
+  program
+    .command('week')
+    .description(
+      'three servers and two agents on test hosts: upgrades, drains, crashes, full disks and new certificates, while people write',
+    )
+    .option('--minutes <n>', 'how long it lasts', positive, 60)
+    .option('--seed <n>', 'draws what happens, and to whom (default: another one each time)', positive)
+    .option('--print', 'print it as a scenario instead, for `drydock sim`')
+    .option('--json', 'print the report as JSON')
+    .addHelpText(
+      'after',
+      `
+Needs Linux, root, nftables and iproute2. What is checked: no acknowledged write is lost, histories are linearizable, watches have no
+gap, lists of the API are true, no pod is bound twice, and after every event all pods run again within three minutes.
+
+Exit codes: 0 everything held; 1 something was broken, and logs stay; 2 wrong usage, or this machine can have no test hosts.
+
+Examples:
+  npm run soak -- week
+  npm run soak -- week --minutes 15 --seed 7 --json`,
+    )
+    .action(async (options: Options) => process.exit(await soakWeek(options)));
+}
+
+async function soakWeek({
+  minutes,
+  json,
+  print,
+  seed = 1 + (Date.now() % 1_000_000),
+}: Options): Promise<number> {
+  const text = scenarioText(drawWeek(seed, minutes));
+  if (print === true) {
+    process.stdout.write(text);
+    return 0;
+  }
+  const say = (line: string): void => void process.stderr.write(`${line}\n`);
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
+  say(`a week of ${minutes} minutes, seed ${seed}`);
+  const scenario = readScenario(text, `week-${seed}.yaml`, join(root, 'scenarios'));
+  const report = await playForReal(scenario, {
+    seed,
+    drydock,
+    onProgress: say,
+  });
+  process.stdout.write(
+    json === true ? `${JSON.stringify(report, null, 2)}\n` : `${renderReal(scenario, report)}\n`,
+  );
+  return report.verdict === 'passed' ? 0 : 1;
+}
