@@ -1,8 +1,8 @@
 import type { ApiObject, NewObject } from '../../src/api/types.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
-import type { Host } from '../host.ts';
+import type { Host } from '../core/host.ts';
 import type { Known } from '../scenario/known.ts';
-import type { World } from '../world.ts';
+import type { World } from '../core/world.ts';
 import type { Ground, GroundHost } from './ground.ts';
 
 /** A piece of JSON Schema (draft 7). Its `description` is what a sentence about a mistake tells to write. */

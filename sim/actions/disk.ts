@@ -1,6 +1,6 @@
 import type { DiskFaults } from '../disk/host-disk.ts';
-import type { Host } from '../host.ts';
-import type { RandomStream } from '../random-streams.ts';
+import type { Host } from '../core/host.ts';
+import type { RandomStream } from '../core/random-streams.ts';
 import {
   either,
   hostsOf,

@@ -1,4 +1,4 @@
-import type { Host } from '../host.ts';
+import type { Host } from '../core/host.ts';
 import { hostsOf, roleSchema, rolesOf, rolesSchema, ScenarioError, type Action } from './action.ts';
 
 /** `wipe: server-2`: the host loses power, and restarts with an empty disk and the same flags. */

@@ -1,7 +1,7 @@
 import type { Timer } from '../../src/platform/clock.ts';
 import type { PathFaults, Spell } from '../network/path.ts';
-import type { Release } from '../releases.ts';
-import type { RandomStreams } from '../random-streams.ts';
+import type { Release } from '../cluster/releases.ts';
+import type { RandomStreams } from '../core/random-streams.ts';
 
 /**
  * What faults are done to, as far as it is the same in both worlds: a World of simulated hosts, or real processes, behind

@@ -1,4 +1,4 @@
-import type { RandomStream } from '../random-streams.ts';
+import type { RandomStream } from '../core/random-streams.ts';
 import { everywhere, hostsOf, rolesOf, rolesSchema, type GroundAction } from './action.ts';
 import { drawsOf } from './ranges.ts';
 

@@ -1,4 +1,4 @@
-import type { RandomStream } from '../random-streams.ts';
+import type { RandomStream } from '../core/random-streams.ts';
 import { durationMillis, either, ScenarioError, type Schema } from './action.ts';
 import type { Ground, GroundHost } from './ground.ts';
 

@@ -1,4 +1,4 @@
-import type { Release } from '../releases.ts';
+import type { Release } from '../cluster/releases.ts';
 import { hostsOf, onHosts, rolesOf, rolesSchema, type GroundAction } from './action.ts';
 
 /** `upgrade: server-1`: its processes end, and those of the newer release start on what the older ones left; pods go on. */

@@ -1,4 +1,4 @@
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /** Oldest first; version undefined: deleted. */
 type Versions = { readonly revision: number; readonly version: number | undefined }[];

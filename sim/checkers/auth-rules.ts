@@ -1,7 +1,7 @@
 import type { AuthRequest } from '../../src/mvcc/auth/auth-request.ts';
 import type { Request, RequestAuth } from '../../src/etcd/request.ts';
 import type { Event } from '../../src/mvcc/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 interface Grant {
   readonly key: string;

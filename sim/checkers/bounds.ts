@@ -1,5 +1,5 @@
 import { durationMillis, durationSchema, type Schema } from '../actions/action.ts';
-import type { Checker } from '../observations.ts';
+import type { Checker } from '../cluster/observations.ts';
 import { LeaderChanges } from './leader-changes.ts';
 import { StoreLists } from './store-lists.ts';
 import { WriteGap } from './write-gap.ts';

@@ -1,4 +1,4 @@
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /**
  * What feeds an informer's cache never goes back in time unnoticed: versions of a watch only grow, and begin behind the list

@@ -1,6 +1,6 @@
 import type { ApiObject } from '../../src/api/types.ts';
 import type { PersistentVolumeClaim } from '../../src/api/types/storage.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /** Who has a claim keeps his data: its volume is nobody else's, is never another one, and is neither deleted nor emptied before the claim is gone. */
 export class ClaimsKept implements Checker {

@@ -1,5 +1,5 @@
-import type { Host } from '../host.ts';
-import type { StoreHosts } from '../store-hosts.ts';
+import type { Host } from '../core/host.ts';
+import type { StoreHosts } from '../cluster/store-hosts.ts';
 import { FinalState } from './final-state.ts';
 
 /** In the end every member whose disk was not harmed is up, has applied the same entries, and hashes to the same as the others. */

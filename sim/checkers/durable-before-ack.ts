@@ -1,6 +1,6 @@
 import type { MsgVoteResp } from '../../src/raft/messages.ts';
 import { noMember, type ConfState, type Entry, type HardState, type MemberId } from '../../src/raft/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 import { MemberLogs } from './member-log.ts';
 
 /**

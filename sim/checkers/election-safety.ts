@@ -1,5 +1,5 @@
 import type { MemberId, Term } from '../../src/raft/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /** At most one leader can be elected in a given term (Raft, figure 3). */
 export class ElectionSafety implements Checker {

@@ -1,4 +1,4 @@
-import type { Checker, FactType, Violation } from '../observations.ts';
+import type { Checker, FactType, Violation } from '../cluster/observations.ts';
 
 /** What a story must come to: nobody is judged on the way, and the run may end as soon as it holds. */
 export abstract class FinalState implements Checker {

@@ -1,5 +1,5 @@
 import type { MemberId } from '../../src/raft/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /** Members that are compacted alike have the same HashKV at the same revision (etcd's corruption check). */
 export class HashKvEqual implements Checker {

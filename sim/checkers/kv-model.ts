@@ -7,7 +7,7 @@ import type {
   KvStep,
   KvStepResult,
   KvWrite,
-} from '../kv-history.ts';
+} from '../history/kv-history.ts';
 
 /** A state of the keys. */
 export interface KvView {

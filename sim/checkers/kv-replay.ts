@@ -1,5 +1,5 @@
 import { compareStrings } from '../../src/base/order.ts';
-import type { KvFound, KvPair, KvWrite } from '../kv-history.ts';
+import type { KvFound, KvPair, KvWrite } from '../history/kv-history.ts';
 import type { KvView } from './kv-model.ts';
 
 /** The keys as they are after some revision. Keys once seen keep their place, so that ranges need no sorting. */

@@ -7,7 +7,7 @@ import {
   type KvFound,
   type KvOperation,
   type KvPair,
-} from '../kv-history.ts';
+} from '../history/kv-history.ts';
 import { answerProblem, effectOf, type KvView } from './kv-model.ts';
 import { findLinearization, type Linearization, type SequentialModel, type TimedCall } from './wgl.ts';
 

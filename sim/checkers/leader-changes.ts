@@ -1,4 +1,4 @@
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /** A bound: after the first, no more than so many leaders are elected. A cluster that elects again and again serves nobody. */
 export class LeaderChanges implements Checker {

@@ -1,5 +1,5 @@
 import type { Index, MemberId, Term } from '../../src/raft/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 import { MemberLogs } from './member-log.ts';
 
 interface Committed {

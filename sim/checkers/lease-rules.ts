@@ -1,5 +1,5 @@
 import type { Event, LeaseId } from '../../src/mvcc/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /** How much faster than true time a leader's clock may run before its leases count as ended early. */
 const clockRateMax = 1.2;

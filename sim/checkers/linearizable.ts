@@ -1,6 +1,6 @@
 import { decodeUtf8 } from '../../src/base/bytes.ts';
-import { KvHistory, type KvWrite } from '../kv-history.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import { KvHistory, type KvWrite } from '../history/kv-history.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 import { searchKv } from './kv-search.ts';
 import { checkRevisions } from './revision-order.ts';
 

@@ -1,6 +1,6 @@
 import type { Entry, Index, MemberId, Term } from '../../src/raft/types.ts';
-import { hashBytes } from '../hash.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import { hashBytes } from '../core/hash.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 import { MemberLogs } from './member-log.ts';
 
 interface Known {

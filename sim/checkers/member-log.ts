@@ -1,5 +1,5 @@
 import type { Entry, Index, MemberId, SnapshotMetadata, Term } from '../../src/raft/types.ts';
-import type { FactType, Observation } from '../observations.ts';
+import type { FactType, Observation } from '../cluster/observations.ts';
 
 /** What a member's disk holds of the log, as far as it has told. */
 export class MemberLog {

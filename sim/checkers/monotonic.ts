@@ -1,5 +1,5 @@
 import type { HardState, MemberId } from '../../src/raft/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 interface Progress {
   index: number;

@@ -1,6 +1,6 @@
 import { decodeUtf8 } from '../../src/base/bytes.ts';
 import type { Event } from '../../src/mvcc/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 interface Turn {
   readonly holder: string;

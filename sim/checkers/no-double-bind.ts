@@ -1,5 +1,5 @@
 import type { Pod } from '../../src/api/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /** A pod is bound once: its spec.nodeName never changes after it was set. */
 export class NoDoubleBind implements Checker {

@@ -1,5 +1,5 @@
 import type { ApiObject } from '../../src/api/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 const windowMillis = 5000;
 /** Changes in one window: so many for a group, and so many more for each of its objects that exist. */

@@ -1,6 +1,6 @@
 import { decodeUtf8 } from '../../src/base/bytes.ts';
-import { describeCall, KvHistory, writesTold, type KvWrite } from '../kv-history.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import { describeCall, KvHistory, writesTold, type KvWrite } from '../history/kv-history.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 import { TrueHistory } from './true-history.ts';
 
 /** A write that was acknowledged with a revision is in the store's history at that revision, and stays there. */

@@ -1,6 +1,6 @@
 import { mustParseQuantity } from '../../src/api/quantity.ts';
 import type { Node, Pod } from '../../src/api/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /** In nanos of their units: exact. */
 type Amounts = ReadonlyMap<string, bigint>;

@@ -1,5 +1,5 @@
-import { describeCall, KvHistory, revisionOf, type KvCall } from '../kv-history.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import { describeCall, KvHistory, revisionOf, type KvCall } from '../history/kv-history.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /**
  * On one connection to one member revisions never decrease: a serializable read may be behind the others, but a member

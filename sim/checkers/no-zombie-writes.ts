@@ -1,5 +1,5 @@
 import type { Lease } from '../../src/api/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 interface Write {
   readonly leaseRevision: number;

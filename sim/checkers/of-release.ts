@@ -1,6 +1,6 @@
 import { isOlder } from '../../src/etcd/cluster-version.ts';
-import { releases, type Release } from '../releases.ts';
-import type { StoreHosts } from '../store-hosts.ts';
+import { releases, type Release } from '../cluster/releases.ts';
+import type { StoreHosts } from '../cluster/store-hosts.ts';
 import { FinalState } from './final-state.ts';
 
 /** In the end every member knows that the cluster has gone on to a release, or that it has not. */

@@ -1,7 +1,7 @@
 import type { Pod } from '../../src/api/types.ts';
 import { compareStrings } from '../../src/base/order.ts';
 import { isPodReady } from '../../src/api/pods/state.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 export interface PodsRunningOptions {
   /** How many pods must run, and no more. Absent: any number, but all of them. */

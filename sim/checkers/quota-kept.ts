@@ -9,7 +9,7 @@ import { addQuantities, subtractQuantities } from '../../src/api/quantity.ts';
 import { evaluatorOf } from '../../src/api/quota/evaluators.ts';
 import { builtinResources } from '../../src/api/resources.ts';
 import type { ApiObject, ResourceQuota } from '../../src/api/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 const zero = mustParseQuantity('0');
 const resources = new Map(builtinResources.map((resource) => [resource.kind, resource]));

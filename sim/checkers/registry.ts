@@ -1,4 +1,4 @@
-import type { Checker } from '../observations.ts';
+import type { Checker } from '../cluster/observations.ts';
 import { ApiConsistent } from './api-consistent.ts';
 import { AtMostOneRunning } from './at-most-one-running.ts';
 import { AuthRules } from './auth-rules.ts';

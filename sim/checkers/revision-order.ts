@@ -6,7 +6,7 @@ import {
   writesTold,
   type KvCall,
   type KvWrite,
-} from '../kv-history.ts';
+} from '../history/kv-history.ts';
 import { answerProblem, effectOf } from './kv-model.ts';
 import { KvReplay } from './kv-replay.ts';
 

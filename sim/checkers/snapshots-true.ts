@@ -1,6 +1,6 @@
 import { decodeUtf8 } from '../../src/base/bytes.ts';
 import type { KeyValue } from '../../src/mvcc/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /** Oldest first; kv undefined: deleted. */
 type Versions = { readonly revision: number; readonly kv: KeyValue | undefined }[];

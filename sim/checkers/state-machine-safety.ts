@@ -1,6 +1,6 @@
 import type { Entry, Index, MemberId, Term } from '../../src/raft/types.ts';
-import { hashBytes, RollingHash } from '../hash.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import { hashBytes, RollingHash } from '../core/hash.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /** A link of the cluster's one chain. */
 interface Link {

@@ -1,4 +1,4 @@
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /**
  * A bound: so many lists of API servers reach the store within ten seconds. However many watch and list again at once, they are

@@ -1,7 +1,7 @@
 import { isOlder, leaseCheckpointsSince } from '../../src/etcd/cluster-version.ts';
 import type { Request } from '../../src/etcd/request.ts';
 import type { ConfState, Index, MemberId } from '../../src/raft/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /**
  * What members of mixed releases promise each other:

@@ -1,6 +1,6 @@
 import { decodeUtf8, equalBytes } from '../../src/base/bytes.ts';
 import type { Event, KeyRange, KeyValue } from '../../src/mvcc/types.ts';
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 import { covers, describeEvent, sameChange, TrueHistory } from './true-history.ts';
 
 interface Watch {

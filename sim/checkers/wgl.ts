@@ -1,4 +1,4 @@
-import { finish } from '../hash.ts';
+import { finish } from '../core/hash.ts';
 
 /**
  * The linearizability search of Wing and Gong with Lowe's cache ("Testing for linearizability", 2017), as in porcupine:

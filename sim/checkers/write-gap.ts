@@ -1,4 +1,4 @@
-import type { Checker, FactType, Observation, Violation } from '../observations.ts';
+import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /** A bound: while clients write, some write is acknowledged at least so often. Counts from the first that was. */
 export class WriteGap implements Checker {

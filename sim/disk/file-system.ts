@@ -1,7 +1,7 @@
 import { compareStrings } from '../../src/base/order.ts';
 import { DiskError } from '../../src/platform/errors.ts';
 import type { DiskUsage, FileAccess } from '../../src/platform/files.ts';
-import type { RandomStream } from '../random-streams.ts';
+import type { RandomStream } from '../core/random-streams.ts';
 import { FileInode, firstAccess } from './inode.ts';
 
 export interface DirectoryInode {

@@ -1,9 +1,9 @@
 import { must } from '../../src/base/assert.ts';
 import { DiskError } from '../../src/platform/errors.ts';
-import type { EventLoop } from '../event-loop.ts';
-import type { FaultHits, FaultKind } from '../fault-hits.ts';
-import type { Life } from '../life.ts';
-import type { RandomStream } from '../random-streams.ts';
+import type { EventLoop } from '../core/event-loop.ts';
+import type { FaultHits, FaultKind } from '../core/fault-hits.ts';
+import type { Life } from '../core/life.ts';
+import type { RandomStream } from '../core/random-streams.ts';
 import { FileSystem } from './file-system.ts';
 import { sectorBytes, type FileInode } from './inode.ts';
 

@@ -1,6 +1,6 @@
 import { isZero } from '../../src/base/bytes.ts';
 import type { FileAccess } from '../../src/platform/files.ts';
-import type { RandomStream } from '../random-streams.ts';
+import type { RandomStream } from '../core/random-streams.ts';
 
 export const sectorBytes = 512;
 const pageBytes = 4096;

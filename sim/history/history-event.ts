@@ -1,4 +1,4 @@
-import type { KvFound, KvOperation, KvOutcome, KvStep, KvStepResult } from '../kv-history.ts';
+import type { KvFound, KvOperation, KvOutcome, KvStep, KvStepResult } from './kv-history.ts';
 
 /**
  * sim/history/: what clients did, for checkers and people outside: `history.jsonl`, Jepsen's EDN, porcupine's operations;

@@ -1,6 +1,6 @@
 import { must } from '../../src/base/assert.ts';
-import type { KvOperation, KvOutcome } from '../kv-history.ts';
-import type { Checker, FactType, Observation } from '../observations.ts';
+import type { KvOperation, KvOutcome } from './kv-history.ts';
+import type { Checker, FactType, Observation } from '../cluster/observations.ts';
 import type { HistoryEvent } from './history-event.ts';
 
 const nanosPerMilli = 1_000_000;

@@ -1,5 +1,5 @@
 import type { GroundHost } from '../actions/ground.ts';
-import type { FaultHits } from '../fault-hits.ts';
+import type { FaultHits } from '../core/fault-hits.ts';
 import { assert } from '../../src/base/assert.ts';
 import type { HostProcess } from './test-hosts/host-process.ts';
 import type { Launched } from './test-hosts/hosted-cluster.ts';

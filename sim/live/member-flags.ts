@@ -1,4 +1,4 @@
-import type { StoreSettings } from '../store-hosts.ts';
+import type { StoreSettings } from '../cluster/store-hosts.ts';
 
 const tickMillisDefault = 50;
 const electionTicksDefault = 10;

@@ -1,6 +1,6 @@
 import type { PodsRunning } from '../checkers/pods-running.ts';
-import { drawCore } from '../liveness.ts';
-import type { Violation } from '../observations.ts';
+import { drawCore } from '../checkers/liveness.ts';
+import type { Violation } from '../cluster/observations.ts';
 import type { Expectations } from '../scenario/scenario.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { GrpcError, grpcCode } from '../../src/grpc/status.ts';
@@ -12,7 +12,7 @@ const retryMillis = 100;
 const writeMillisMax = 1000;
 const hashMillisMax = 2000;
 
-/** A random majority heals, with the ways between them and to everyone who is no member (sim/liveness.ts). */
+/** A random majority heals, with the ways between them and to everyone who is no member (sim/checkers/liveness.ts). */
 export function healCore(ground: RealSite): readonly RealMember[] {
   const { members, hosts } = ground;
   const core = drawCore(ground.random.stream('liveness'), members, Math.floor(members.length / 2) + 1);

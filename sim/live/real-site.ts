@@ -1,6 +1,6 @@
 import type { Ground, GroundHost } from '../actions/ground.ts';
-import type { FaultHits } from '../fault-hits.ts';
-import type { Roles } from '../timeline.ts';
+import type { FaultHits } from '../core/fault-hits.ts';
+import type { Roles } from '../core/timeline.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { MemberId } from '../../src/raft/types.ts';

@@ -1,7 +1,7 @@
 import type { GroundPath } from '../actions/ground.ts';
-import type { FaultHits } from '../fault-hits.ts';
+import type { FaultHits } from '../core/fault-hits.ts';
 import type { PathFaults, Spell } from '../network/path.ts';
-import type { RandomStream } from '../random-streams.ts';
+import type { RandomStream } from '../core/random-streams.ts';
 
 const noFaults: Readonly<PathFaults> = {
   lossProbability: undefined,

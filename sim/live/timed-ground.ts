@@ -1,6 +1,6 @@
 import type { Ground, GroundHost, GroundPath } from '../actions/ground.ts';
-import { FaultHits } from '../fault-hits.ts';
-import { RandomStreams } from '../random-streams.ts';
+import { FaultHits } from '../core/fault-hits.ts';
+import { RandomStreams } from '../core/random-streams.ts';
 import { must } from '../../src/base/assert.ts';
 import type { Timer } from '../../src/platform/clock.ts';
 

@@ -1,10 +1,10 @@
 import { assert } from '../../src/base/assert.ts';
 import { NetworkError, type NetworkErrorCode } from '../../src/platform/errors.ts';
 import type { Address, Identity, Listener } from '../../src/platform/network.ts';
-import type { EventLoop } from '../event-loop.ts';
-import type { FaultHits } from '../fault-hits.ts';
-import type { Life, LifeResource } from '../life.ts';
-import type { RandomStreams } from '../random-streams.ts';
+import type { EventLoop } from '../core/event-loop.ts';
+import type { FaultHits } from '../core/fault-hits.ts';
+import type { Life, LifeResource } from '../core/life.ts';
+import type { RandomStreams } from '../core/random-streams.ts';
 import { ConnectionEnd, type EndEvents } from './connection.ts';
 import type { PacketTap } from './packet-tap.ts';
 import { Path, type NetworkOptions } from './path.ts';

@@ -1,5 +1,5 @@
-import type { FaultHits } from '../fault-hits.ts';
-import type { RandomStream } from '../random-streams.ts';
+import type { FaultHits } from '../core/fault-hits.ts';
+import type { RandomStream } from '../core/random-streams.ts';
 import type { NetworkHost } from './fabric.ts';
 import type { PacketTap } from './packet-tap.ts';
 import { estimateBytes } from './plain-data.ts';

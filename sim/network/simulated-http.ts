@@ -11,8 +11,8 @@ import type {
 } from '../../src/platform/http.ts';
 import type { Address, Identity, Listener } from '../../src/platform/network.ts';
 import type { ByteStream, StreamEvents } from '../../src/platform/streams.ts';
-import { Fifo } from '../fifo.ts';
-import type { Life } from '../life.ts';
+import { Fifo } from '../core/fifo.ts';
+import type { Life } from '../core/life.ts';
 import type { ConnectionEnd, EndEvents } from './connection.ts';
 import type { Caller, Fabric, NetworkHost, Protocol } from './fabric.ts';
 import { acceptStream, SimulatedStream } from './simulated-streams.ts';

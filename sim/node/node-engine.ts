@@ -1,4 +1,4 @@
-import type { Engine } from '../event-loop.ts';
+import type { Engine } from '../core/event-loop.ts';
 
 /**
  * Runs the microtasks that are due and tells of unhandled rejections, now, inside the current macrotask: what

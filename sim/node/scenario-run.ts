@@ -1,5 +1,10 @@
 import type { Scenario } from '../scenario/scenario.ts';
-import { simulate, simulateTwice, type SimulationOptions, type SimulationReport } from '../simulation.ts';
+import {
+  simulate,
+  simulateTwice,
+  type SimulationOptions,
+  type SimulationReport,
+} from '../scenario/simulation.ts';
 import { nodeEngine } from './node-engine.ts';
 
 /** A run is reported with the real time it took; everything else in the report follows from the seed. */

@@ -2,9 +2,9 @@ import { Worker } from 'node:worker_threads';
 
 import { SingleBar } from 'cli-progress';
 
-import { faultKinds } from '../fault-hits.ts';
+import { faultKinds } from '../core/fault-hits.ts';
 import { probes } from '../probes/registry.ts';
-import type { Counts } from '../simulation.ts';
+import type { Counts } from '../scenario/simulation.ts';
 import { crashPoints, rareBranches } from '../../src/platform/fault-points.ts';
 import { scriptPath } from '../../src/host/program.ts';
 import type { SimWork } from './sim-worker.ts';

@@ -1,4 +1,4 @@
-import type { FactType, Observation } from '../observations.ts';
+import type { FactType, Observation } from '../cluster/observations.ts';
 
 /**
  * Something that a sweep must come to see sometimes, or it proves little (FoundationDB's CODE_PROBE, Antithesis'

@@ -1,4 +1,4 @@
-import type { Checker, FactType, Observation } from '../observations.ts';
+import type { Checker, FactType, Observation } from '../cluster/observations.ts';
 import { probes } from './registry.ts';
 
 /** All probes at work in one run. */

@@ -1,6 +1,6 @@
 import { isOlder } from '../../src/etcd/cluster-version.ts';
 import type { MemberId } from '../../src/raft/types.ts';
-import type { FactType, Observation } from '../observations.ts';
+import type { FactType, Observation } from '../cluster/observations.ts';
 import type { Probe } from './probe.ts';
 
 /** A probe that needs no memory: it is after one kind of fact, all of them or some. */

@@ -1,12 +1,12 @@
 import type { ApiObject } from '../../src/api/types.ts';
 import type { MemberId } from '../../src/raft/types.ts';
-import type { Host } from '../host.ts';
-import type { KvOperation, KvOutcome } from '../kv-history.ts';
+import type { Host } from '../core/host.ts';
+import type { KvOperation, KvOutcome } from '../history/kv-history.ts';
 import type { PacketListener } from '../network/packet-tap.ts';
-import type { Checker, Observation } from '../observations.ts';
-import type { SimulationReport } from '../simulation.ts';
-import type { StoreHosts } from '../store-hosts.ts';
-import type { World } from '../world.ts';
+import type { Checker, Observation } from '../cluster/observations.ts';
+import type { SimulationReport } from '../scenario/simulation.ts';
+import type { StoreHosts } from '../cluster/store-hosts.ts';
+import type { World } from '../core/world.ts';
 import { messageText } from './message-text.ts';
 import type {
   RecordedCache,

@@ -1,5 +1,5 @@
-import type { Violation } from '../observations.ts';
-import type { SimulationReport } from '../simulation.ts';
+import type { Violation } from '../cluster/observations.ts';
+import type { SimulationReport } from '../scenario/simulation.ts';
 
 /**
  * A run as it is looked at: plain data, JSON, in order of time. Times are virtual milliseconds. Hosts are told by their place in

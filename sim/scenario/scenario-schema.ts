@@ -2,7 +2,7 @@ import { durationSchema, either, type Schema } from '../actions/action.ts';
 import { actions } from '../actions/registry.ts';
 import { bounds } from '../checkers/bounds.ts';
 import { checkers } from '../checkers/registry.ts';
-import { releases } from '../releases.ts';
+import { releases } from '../cluster/releases.ts';
 import { workloadsSchema } from '../workloads/registry.ts';
 import { modes } from './scenario.ts';
 

@@ -3,9 +3,9 @@ import type { Action } from '../actions/action.ts';
 import type { Bounds } from '../checkers/bounds.ts';
 import type { CheckerName } from '../checkers/registry.ts';
 import type { PodsRunningOptions } from '../checkers/pods-running.ts';
-import type { FailoverProfile } from '../cluster.ts';
-import type { Release } from '../releases.ts';
-import type { StoreSettings } from '../store-hosts.ts';
+import type { FailoverProfile } from '../cluster/cluster.ts';
+import type { Release } from '../cluster/releases.ts';
+import type { StoreSettings } from '../cluster/store-hosts.ts';
 import type { Workloads } from '../workloads/registry.ts';
 
 /** Where a scenario can be played: in the simulator, or on real processes of this machine as well. */

@@ -2,7 +2,7 @@ import { Document, visit } from 'yaml';
 
 import { storeJudges } from '../checkers/registry.ts';
 import type { Workloads } from '../workloads/registry.ts';
-import { RandomStreams, type RandomStream } from '../random-streams.ts';
+import { RandomStreams, type RandomStream } from '../core/random-streams.ts';
 import type { RawScenario } from '../scenario/parse-scenario.ts';
 import type { RawStep } from '../scenario/read-timeline.ts';
 import { moment, type SwarmFault } from './fault.ts';

@@ -1,5 +1,5 @@
 import type { RawStep } from '../scenario/read-timeline.ts';
-import type { RandomStream } from '../random-streams.ts';
+import type { RandomStream } from '../core/random-streams.ts';
 
 /** What a drawn fault may be done to. */
 export interface SwarmStage {

@@ -1,4 +1,4 @@
-import type { Engine } from '../event-loop.ts';
+import type { Engine } from '../core/event-loop.ts';
 
 /** What the simulator needs of the engine it runs in, as a Web Worker has it: the same run as in Node, in the same order. */
 export function workerEngine(): Engine {

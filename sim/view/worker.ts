@@ -1,7 +1,7 @@
 import { parseDocument } from 'yaml';
 
 import { parseScenario } from '../scenario/parse-scenario.ts';
-import { recordSimulation } from '../simulation.ts';
+import { recordSimulation } from '../scenario/simulation.ts';
 import type { Recording } from '../recording/recording.ts';
 import { workerEngine } from './engine.ts';
 

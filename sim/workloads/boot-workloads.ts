@@ -3,8 +3,8 @@ import { connectEtcd } from '../../src/etcd/link-client.ts';
 import { GrpcEtcdClient } from '../../src/etcd/grpc-client.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import type { ObservationBus } from '../observations.ts';
-import type { World } from '../world.ts';
+import type { ObservationBus } from '../cluster/observations.ts';
+import type { World } from '../core/world.ts';
 import { workloads, type Workloads } from './registry.ts';
 import type { Actor, MembershipStage, StoreConnection, WorkloadStage } from './workload.ts';
 

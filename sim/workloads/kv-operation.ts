@@ -9,7 +9,7 @@ import type {
   KvReadOptions,
   KvStep,
   KvStepResult,
-} from '../kv-history.ts';
+} from '../history/kv-history.ts';
 
 /** Asks the store for one operation of a history. @throws EtcdError */
 export async function performKvOperation(etcd: EtcdClient, operation: KvOperation): Promise<KvOutcome> {

@@ -2,7 +2,7 @@ import type { LeaseId } from '../../src/etcd/client.ts';
 import { prefixEnd } from '../../src/etcd/client.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { durationMillis, durationSchema, type Schema } from '../actions/action.ts';
-import type { KvOperation, KvStep } from '../kv-history.ts';
+import type { KvOperation, KvStep } from '../history/kv-history.ts';
 import { LeaseHolder } from './leases.ts';
 import { watchAgainAndAgain } from './watching.ts';
 import {

@@ -1,7 +1,7 @@
 import { assert } from '../../src/base/assert.ts';
 import type { EtcdClient, LeaseId } from '../../src/etcd/client.ts';
 import { noLease } from '../../src/mvcc/types.ts';
-import type { LeaseFact } from '../observations.ts';
+import type { LeaseFact } from '../cluster/observations.ts';
 import type { Session, WorkloadStage } from './workload.ts';
 
 type LeaseOutcome = (LeaseFact & { readonly type: 'lease-return' })['outcome'];

@@ -7,8 +7,8 @@ import { NetworkError } from '../../src/platform/errors.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { Schema } from '../actions/action.ts';
-import type { KvOperation, KvOutcome } from '../kv-history.ts';
-import type { FactSink } from '../observations.ts';
+import type { KvOperation, KvOutcome } from '../history/kv-history.ts';
+import type { FactSink } from '../cluster/observations.ts';
 import { performKvOperation } from './kv-operation.ts';
 
 /**

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
-import { simulate } from '../../sim/simulation.ts';
+import { simulate } from '../../sim/scenario/simulation.ts';
 import { engine } from '../sim/engine.ts';
 import { drydock } from './live-cluster.ts';
 

@@ -9,7 +9,7 @@ import type { Backend, Backends } from '../../src/mvcc/backend.ts';
 import { decodeKeyValue } from '../../src/mvcc/key-value-codec.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { JournalBackends } from '../../sim/backend/journal-backend.ts';
-import type { Host } from '../../sim/host.ts';
+import type { Host } from '../../sim/core/host.ts';
 import { StoreCluster } from './store-cluster.ts';
 
 const names = ['a', 'b', 'c'];

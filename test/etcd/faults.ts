@@ -6,12 +6,12 @@ import type { MemberObserver } from '../../src/etcd/observer.ts';
 import { decodeProposal } from '../../src/etcd/proposal-codec.ts';
 import type { LeaseId } from '../../src/mvcc/types.ts';
 import { checkers } from '../../sim/checkers/registry.ts';
-import type { Host } from '../../sim/host.ts';
-import type { KvOperation } from '../../sim/kv-history.ts';
-import { observeMembers } from '../../sim/member-observations.ts';
-import { ObservationBus } from '../../sim/observations.ts';
+import type { Host } from '../../sim/core/host.ts';
+import type { KvOperation } from '../../sim/history/kv-history.ts';
+import { observeMembers } from '../../sim/cluster/member-observations.ts';
+import { ObservationBus } from '../../sim/cluster/observations.ts';
 import { performKvOperation } from '../../sim/workloads/kv-operation.ts';
-import type { RandomStream } from '../../sim/random-streams.ts';
+import type { RandomStream } from '../../sim/core/random-streams.ts';
 import { StoreCluster } from './store-cluster.ts';
 
 const prefix = 'k/';

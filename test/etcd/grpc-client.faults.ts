@@ -1,12 +1,12 @@
 import { must, unreachable } from '../../src/base/assert.ts';
 import { checkers } from '../../sim/checkers/registry.ts';
-import type { Host } from '../../sim/host.ts';
-import type { KvOperation, KvOutcome } from '../../sim/kv-history.ts';
-import { observeMembers } from '../../sim/member-observations.ts';
-import { ObservationBus } from '../../sim/observations.ts';
-import type { RandomStream } from '../../sim/random-streams.ts';
+import type { Host } from '../../sim/core/host.ts';
+import type { KvOperation, KvOutcome } from '../../sim/history/kv-history.ts';
+import { observeMembers } from '../../sim/cluster/member-observations.ts';
+import { ObservationBus } from '../../sim/cluster/observations.ts';
+import type { RandomStream } from '../../sim/core/random-streams.ts';
 import { performKvOperation } from '../../sim/workloads/kv-operation.ts';
-import { World } from '../../sim/world.ts';
+import { World } from '../../sim/core/world.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { prefixEnd, type Watch } from '../../src/etcd/client.ts';
 import { EtcdError } from '../../src/etcd/errors.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { JournalBackends } from '../../sim/backend/journal-backend.ts';
-import type { Host } from '../../sim/host.ts';
+import type { Host } from '../../sim/core/host.ts';
 import { MemberRemovedError } from '../../src/etcd/data-directory.ts';
 import { LocalEtcdClient } from '../../src/etcd/local-client.ts';
 import { Member } from '../../src/etcd/member.ts';

@@ -5,7 +5,7 @@ import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
 import type { Clock } from '../../src/platform/clock.ts';
 import { OsClock } from '../../src/platform/os/os-clock.ts';
 import { JournalBackends } from '../../sim/backend/journal-backend.ts';
-import { World } from '../../sim/world.ts';
+import { World } from '../../sim/core/world.ts';
 import { engine } from '../sim/engine.ts';
 import { MemoryDisk } from '../wal/memory-disk.ts';
 import { backendCompliance } from './backend.compliance.ts';

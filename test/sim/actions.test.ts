@@ -11,9 +11,9 @@ import {
   drawShare,
 } from '../../sim/actions/ranges.ts';
 import { actions } from '../../sim/actions/registry.ts';
-import type { Host } from '../../sim/host.ts';
-import { RandomStream } from '../../sim/random-streams.ts';
-import { World } from '../../sim/world.ts';
+import type { Host } from '../../sim/core/host.ts';
+import { RandomStream } from '../../sim/core/random-streams.ts';
+import { World } from '../../sim/core/world.ts';
 import { engine } from './engine.ts';
 
 /** Booted hosts `a`, `b`, … each its own role; `servers` are all of them but the last, which is a client. */

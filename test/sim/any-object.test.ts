@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { Cluster } from '../../sim/cluster.ts';
-import { World } from '../../sim/world.ts';
+import { Cluster } from '../../sim/cluster/cluster.ts';
+import { World } from '../../sim/core/world.ts';
 import { mapOf } from '../../src/api/json.ts';
 import { ApiError } from '../../src/api/status.ts';
 import type { ApiObject } from '../../src/api/types.ts';

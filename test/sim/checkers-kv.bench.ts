@@ -2,7 +2,7 @@ import { bench, describe } from 'vitest';
 
 import { searchKv } from '../../sim/checkers/kv-search.ts';
 import { checkRevisions } from '../../sim/checkers/revision-order.ts';
-import type { KvCall, KvOperation, KvOutcome } from '../../sim/kv-history.ts';
+import type { KvCall, KvOperation, KvOutcome } from '../../sim/history/kv-history.ts';
 
 /** How long the judges of histories take: `npx vitest bench --run test/sim/checkers-kv`. */
 const once = { iterations: 1, warmupIterations: 0, time: 0, warmupTime: 0 };

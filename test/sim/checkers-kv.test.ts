@@ -5,7 +5,7 @@ import { searchKv } from '../../sim/checkers/kv-search.ts';
 import { Linearizable } from '../../sim/checkers/linearizable.ts';
 import { NoTimeTravel } from '../../sim/checkers/no-time-travel.ts';
 import { checkRevisions } from '../../sim/checkers/revision-order.ts';
-import type { KvCall, KvOperation, KvOutcome } from '../../sim/kv-history.ts';
+import type { KvCall, KvOperation, KvOutcome } from '../../sim/history/kv-history.ts';
 import { performKvOperation } from '../../sim/workloads/kv-operation.ts';
 import type { EtcdClient, ResponseHeader } from '../../src/etcd/client.ts';
 import { Store } from '../../src/mvcc/store.ts';

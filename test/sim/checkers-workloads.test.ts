@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
 import { checkers } from '../../sim/checkers/registry.ts';
-import type { Checker } from '../../sim/observations.ts';
+import type { Checker } from '../../sim/cluster/observations.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
-import { simulate, type SimulationOptions, type SimulationReport } from '../../sim/simulation.ts';
+import { simulate, type SimulationOptions, type SimulationReport } from '../../sim/scenario/simulation.ts';
 import type { StoreConnection } from '../../sim/workloads/workload.ts';
 import type { EtcdClient } from '../../src/etcd/client.ts';
 import { engine } from './engine.ts';

@@ -4,9 +4,9 @@ import type { DiskFile } from '../../src/platform/disk.ts';
 import type { DiskError } from '../../src/platform/errors.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { FileInode, sectorBytes } from '../../sim/disk/inode.ts';
-import type { Host } from '../../sim/host.ts';
-import { RandomStream } from '../../sim/random-streams.ts';
-import { World } from '../../sim/world.ts';
+import type { Host } from '../../sim/core/host.ts';
+import { RandomStream } from '../../sim/core/random-streams.ts';
+import { World } from '../../sim/core/world.ts';
 import { engine } from './engine.ts';
 
 /** Runs `main` on a host to the end. */

@@ -6,8 +6,8 @@ import { equalBytes } from '../../src/base/bytes.ts';
 import type { DiskFile } from '../../src/platform/disk.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { FileInode, sectorBytes } from '../../sim/disk/inode.ts';
-import { RandomStream } from '../../sim/random-streams.ts';
-import { World } from '../../sim/world.ts';
+import { RandomStream } from '../../sim/core/random-streams.ts';
+import { World } from '../../sim/core/world.ts';
 import { engine } from './engine.ts';
 
 type Step =

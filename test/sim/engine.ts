@@ -1,4 +1,4 @@
-import type { Engine } from '../../sim/event-loop.ts';
+import type { Engine } from '../../sim/core/event-loop.ts';
 import { nodeEngine } from '../../sim/node/node-engine.ts';
 
 /** The engine as Node offers it. */

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
-import { simulate } from '../../sim/simulation.ts';
+import { simulate } from '../../sim/scenario/simulation.ts';
 import { engine } from './engine.ts';
 
 /**

@@ -5,10 +5,10 @@ import { revision, type Event, type LeaseId } from '../../src/mvcc/types.ts';
 import { LeaseRules } from '../../sim/checkers/lease-rules.ts';
 import { MutualExclusion } from '../../sim/checkers/mutual-exclusion.ts';
 import { NoLostAck } from '../../sim/checkers/no-lost-ack.ts';
-import type { Checker, Fact, Observation } from '../../sim/observations.ts';
-import { Hindsight } from '../../sim/real/hindsight.ts';
-import { judgesForReal } from '../../sim/real/judges.ts';
-import { TrueRevisions } from '../../sim/real/true-revisions.ts';
+import type { Checker, Fact, Observation } from '../../sim/cluster/observations.ts';
+import { Hindsight } from '../../sim/checkers/offline/hindsight.ts';
+import { judgesForReal } from '../../sim/checkers/offline/judges.ts';
+import { TrueRevisions } from '../../sim/checkers/offline/true-revisions.ts';
 import { applied, put, remove } from './checkers-stories.ts';
 
 const puts = (client: string, value: string): Fact => ({

@@ -4,9 +4,9 @@ import { historyLines } from '../../sim/history/history-lines.ts';
 import { HistoryRecorder } from '../../sim/history/history-recorder.ts';
 import { jepsenEdn } from '../../sim/history/jepsen-edn.ts';
 import { porcupineJson } from '../../sim/history/porcupine-json.ts';
-import type { KvOperation, KvOutcome } from '../../sim/kv-history.ts';
+import type { KvOperation, KvOutcome } from '../../sim/history/kv-history.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
-import { simulate } from '../../sim/simulation.ts';
+import { simulate } from '../../sim/scenario/simulation.ts';
 import { verdict, type Fact } from './checkers-stories.ts';
 import { engine } from './engine.ts';
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
 import type { Link } from '../../src/platform/links.ts';
-import type { Host } from '../../sim/host.ts';
+import type { Host } from '../../sim/core/host.ts';
 import { defaultNetworkOptions } from '../../sim/network/path.ts';
-import { World } from '../../sim/world.ts';
+import { World } from '../../sim/core/world.ts';
 import { engine } from './engine.ts';
 
 /** A client that sends numbers to a server, one every ten milliseconds, and when each arrived. */

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
-import { recordSimulation, simulate } from '../../sim/simulation.ts';
+import { recordSimulation, simulate } from '../../sim/scenario/simulation.ts';
 import { engine } from './engine.ts';
 
 const text = `

@@ -4,7 +4,7 @@ import { actions } from '../../sim/actions/registry.ts';
 import { checkers } from '../../sim/checkers/registry.ts';
 import { mistakesText, parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import { scenarioSchema } from '../../sim/scenario/scenario-schema.ts';
-import { simulate } from '../../sim/simulation.ts';
+import { simulate } from '../../sim/scenario/simulation.ts';
 import * as resources from '../../src/client/resources.ts';
 import { crashPoints } from '../../src/platform/fault-points.ts';
 import { engine } from './engine.ts';

@@ -4,9 +4,9 @@ import { describe, expect, it } from 'vitest';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { durationMillis, type Stage } from '../../sim/actions/action.ts';
 import { actions } from '../../sim/actions/registry.ts';
-import type { Host } from '../../sim/host.ts';
+import type { Host } from '../../sim/core/host.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
-import { World } from '../../sim/world.ts';
+import { World } from '../../sim/core/world.ts';
 import { engine } from './engine.ts';
 
 describe('parseScenario', () => {

@@ -8,7 +8,7 @@ import {
   simulateTwice,
   type SimulationOptions,
   type SimulationReport,
-} from '../../sim/simulation.ts';
+} from '../../sim/scenario/simulation.ts';
 import type { StoreConnection } from '../../sim/workloads/kv-workload.ts';
 import { AssertionError } from '../../src/base/assert.ts';
 import { shareOf } from '../thorough.ts';

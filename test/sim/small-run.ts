@@ -1,4 +1,4 @@
-import { World } from '../../sim/world.ts';
+import { World } from '../../sim/core/world.ts';
 import { engine } from './engine.ts';
 
 /** A short run whose hash another process must reproduce. */

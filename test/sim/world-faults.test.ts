@@ -3,9 +3,9 @@ import { expect, it } from 'vitest';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { actions } from '../../sim/actions/registry.ts';
 import type { Stage } from '../../sim/actions/action.ts';
-import type { Engine } from '../../sim/event-loop.ts';
-import { compareRuns } from '../../sim/trace.ts';
-import { World } from '../../sim/world.ts';
+import type { Engine } from '../../sim/core/event-loop.ts';
+import { compareRuns } from '../../sim/core/trace.ts';
+import { World } from '../../sim/core/world.ts';
 import { engine, slowEngine } from './engine.ts';
 
 const names = ['a', 'b', 'c'];

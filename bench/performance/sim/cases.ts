@@ -1,12 +1,12 @@
 import { assert } from '../../../src/base/assert.ts';
 import { nodeEngine } from '../../../sim/node/node-engine.ts';
-import { EventLoop } from '../../../sim/event-loop.ts';
-import type { Checker } from '../../../sim/observations.ts';
+import { EventLoop } from '../../../sim/core/event-loop.ts';
+import type { Checker } from '../../../sim/cluster/observations.ts';
 import { parseScenario, type RawScenario } from '../../../sim/scenario/parse-scenario.ts';
 import type { Scenario } from '../../../sim/scenario/scenario.ts';
-import { simulate, type SimulationReport } from '../../../sim/simulation.ts';
+import { simulate, type SimulationReport } from '../../../sim/scenario/simulation.ts';
 import { drawScenario, scenarioText } from '../../../sim/swarm/draw-scenario.ts';
-import { Trace } from '../../../sim/trace.ts';
+import { Trace } from '../../../sim/core/trace.ts';
 import { CpuTime } from './cpu-time.ts';
 import { fullStack, largeCluster, storeOnly } from './scenarios.ts';
 

@@ -1,4 +1,4 @@
-import { RandomStreams, type RandomStream } from '../../random-streams.ts';
+import { RandomStreams, type RandomStream } from '../../core/random-streams.ts';
 import type { RawScenario } from '../../scenario/parse-scenario.ts';
 import type { RawStep } from '../../scenario/read-timeline.ts';
 

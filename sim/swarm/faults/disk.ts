@@ -9,7 +9,7 @@ function passing(stage: SwarmStage, harm: object, healed: object): readonly Retu
   ];
 }
 
-/** What is wrong with disks. Where they may destroy what was kept, sim/fault-atlas.ts decides. */
+/** What is wrong with disks. Where they may destroy what was kept, sim/core/fault-atlas.ts decides. */
 export const diskFaults: readonly SwarmFault[] = [
   {
     name: 'slow sync',

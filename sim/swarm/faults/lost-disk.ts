@@ -1,7 +1,7 @@
 import { step, type SwarmFault } from '../fault.ts';
 import { comesBack } from './host.ts';
 
-/** A member restarts with the same flags on an emptied disk. sim/fault-atlas.ts decides where that may happen. */
+/** A member restarts with the same flags on an emptied disk. sim/core/fault-atlas.ts decides where that may happen. */
 export const lostDisk: SwarmFault = {
   name: 'lost disk',
   destroys: true,

@@ -6,8 +6,8 @@ import { ContainerLog, defaultLogBounds } from '../../../src/kubelet/runtime/con
 import { LogTrail } from '../../../src/kubelet/runtime/log-trail.ts';
 import { DiskError } from '../../../src/platform/errors.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
-import type { ProgramProcess } from '../../../sim/programs.ts';
-import { World } from '../../../sim/world.ts';
+import type { ProgramProcess } from '../../../sim/cluster/programs.ts';
+import { World } from '../../../sim/core/world.ts';
 import { engine } from '../../sim/engine.ts';
 import { osWorld } from '../worlds.ts';
 import { openEmbedded } from './embedded.ts';

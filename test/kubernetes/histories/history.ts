@@ -1,4 +1,4 @@
-import { RandomStream } from '../../../sim/random-streams.ts';
+import { RandomStream } from '../../../sim/core/random-streams.ts';
 import { listOf, mapOf, textOf, type JsonMap } from '../../../src/api/json.ts';
 import { formatTime } from '../../../src/api/time.ts';
 import type { Specimen } from '../../api/specimens/specimens.ts';

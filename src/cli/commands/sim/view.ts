@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 import { stringify } from 'yaml';
 
 import type { PageData, Recording } from '../../../../sim/recording/recording.ts';
-import { recordSimulation } from '../../../../sim/simulation.ts';
+import { recordSimulation } from '../../../../sim/scenario/simulation.ts';
 import { scenarioText } from '../../../../sim/swarm/draw-scenario.ts';
 import { style } from '../../../../sim/view/style.ts';
 import { CliError } from '../../../base/cli-error.ts';

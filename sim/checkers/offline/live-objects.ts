@@ -1,0 +1,38 @@
+import type { Event } from '../../../src/mvcc/types.ts';
+import { PodsRunning } from '../pods-running.ts';
+import { objectChange } from '../../cluster/member-observations.ts';
+import { ObservationBus } from '../../cluster/observations.ts';
+import type { Condition, Scenario } from '../../scenario/scenario.ts';
+import { Standing } from './standing.ts';
+
+/** What steps and the end of a scenario wait for, looked at while the run goes on. */
+export class LiveObjects {
+  /** By the condition of the step. */
+  readonly conditions: ReadonlyMap<Condition, PodsRunning>;
+  readonly finals: readonly PodsRunning[];
+  readonly #bus: ObservationBus;
+  readonly #standing = new Standing();
+
+  constructor({ timeline, expect }: Scenario) {
+    this.conditions = new Map(
+      timeline.flatMap(({ moment }) =>
+        moment.type === 'when' && moment.condition.type === 'pods-running'
+          ? [[moment.condition, new PodsRunning(moment.condition.options)] as const]
+          : [],
+      ),
+    );
+    this.finals = expect.finally.flatMap((one) =>
+      one.type === 'pods-running' ? [new PodsRunning(one.options)] : [],
+    );
+    this.#bus = new ObservationBus(() => 0, [...this.conditions.values(), ...this.finals]);
+  }
+
+  /** The next revision, as the store has it. */
+  read(revision: number, changes: readonly Event[]): void {
+    if (!this.#bus.wants('object-changed')) return;
+    for (const event of this.#standing.completed(changes)) {
+      const fact = objectChange(event, revision);
+      if (fact !== undefined) this.#bus.emit(fact);
+    }
+  }
+}

@@ -1,0 +1,127 @@
+import type { ApiObject, WatchEvent } from '../../src/api/types.ts';
+import type { ApiClient, ResourceClient, ResourceRef } from '../../src/client/api-client.ts';
+import { withCalls, type EtcdClient } from '../../src/etcd/client.ts';
+import type { Host } from '../core/host.ts';
+import type { ObservationBus } from './observations.ts';
+
+/** Who uses a client: a component on a host; one of an election writes only while it holds its lease. */
+export interface ClientUser {
+  readonly host: string;
+  readonly component: string;
+  readonly isElected: boolean;
+}
+
+/**
+ * Tells of what feeds caches and of what controllers write; passes everything on as it is. `lease` has the newest revision that its
+ * user has given a Lease, through this client or one that was made of it.
+ */
+export function observeApiClient(
+  client: ApiClient,
+  bus: ObservationBus,
+  user: ClientUser,
+  lease = { revision: 0 },
+): ApiClient {
+  return {
+    read: (path, accept) => client.read(path, accept),
+    withToken: (token) => observeApiClient(client.withToken?.(token) ?? client, bus, user, lease),
+    inTurn: (turn) => observeApiClient(client.inTurn?.(turn) ?? client, bus, user, lease),
+    withTimeout: (millis) => observeApiClient(client.withTimeout?.(millis) ?? client, bus, user, lease),
+    resource<T extends ApiObject>(ref: ResourceRef<T>): ResourceClient<T> {
+      const resource = client.resource(ref);
+      const cacheOf = (selection: Selection): string => {
+        const { namespace, labelSelector, fieldSelector } = selection;
+        const form = ref.isPartial === true ? 'metadata' : undefined;
+        const parts = [namespace, labelSelector, fieldSelector, form].filter((part) => part !== undefined);
+        return `${user.host} ${user.component} ${ref.resource}${parts.length === 0 ? '' : ` (${parts.join(' ')})`}`;
+      };
+      const wrote = <R extends ApiObject>(what: string, write: Promise<R>): Promise<R> => {
+        const { component: election, isElected } = user;
+        // Events are nobody's state.
+        if (!isElected || ref.resource === 'events') return write;
+        const leaseRevision = lease.revision;
+        return write.then((object) => {
+          const { name, resourceVersion } = object.metadata;
+          const revision = Number(resourceVersion);
+          if (ref.resource === 'leases') lease.revision = Math.max(lease.revision, revision);
+          else {
+            bus.emit({
+              type: 'controller-wrote',
+              election,
+              identity: user.host,
+              leaseRevision,
+              revision,
+              what: `${what} of ${ref.resource}/${name}`,
+            });
+          }
+          return object;
+        });
+      };
+      return {
+        get: (...args) => resource.get(...args),
+        list: (options = {}) =>
+          resource.list(options).then((list) => {
+            const resourceVersion = Number(list.metadata.resourceVersion);
+            bus.emit({ type: 'cache-moved', cache: cacheOf(options), resourceVersion, relisted: true });
+            return list;
+          }),
+        watch: (options) =>
+          tapped(resource.watch(options), ({ object }) => {
+            const resourceVersion = Number(object.metadata.resourceVersion);
+            bus.emit({ type: 'cache-moved', cache: cacheOf(options), resourceVersion, relisted: false });
+          }),
+        create: (...args) => wrote('create', resource.create(...args)),
+        update: (...args) => wrote('update', resource.update(...args)),
+        updateStatus: (...args) => wrote('status update', resource.updateStatus(...args)),
+        patch: (...args) => wrote('patch', resource.patch(...args)),
+        delete: (...args) => resource.delete(...args),
+        subresource: <R>(...args: Parameters<ResourceClient<T>['subresource']>) =>
+          resource.subresource<R>(...args),
+      };
+    },
+  };
+}
+
+/** Tells of each list that an API server takes from the store; passes everything on as it is. */
+export function observeStoreClient(etcd: EtcdClient, bus: ObservationBus, server: string): EtcdClient {
+  return withCalls(etcd, {
+    range: (request) => {
+      if (request.rangeEnd !== undefined && request.countOnly !== true)
+        bus.emit({ type: 'store-listed', server });
+      return etcd.range(request);
+    },
+  });
+}
+
+type Selection = Pick<
+  NonNullable<Parameters<ResourceClient<ApiObject>['list']>[0]>,
+  'namespace' | 'labelSelector' | 'fieldSelector'
+>;
+
+function tapped<T extends ApiObject>(
+  events: AsyncIterable<WatchEvent<T>>,
+  tap: (event: WatchEvent<T>) => void,
+): AsyncIterable<WatchEvent<T>> {
+  return {
+    [Symbol.asyncIterator]() {
+      const inner = events[Symbol.asyncIterator]();
+      return {
+        next: () =>
+          inner.next().then((result) => {
+            if (result.done !== true) tap(result.value);
+            return result;
+          }),
+        return: () => inner.return?.() ?? Promise.resolve({ done: true, value: undefined }),
+      };
+    },
+  };
+}
+
+/** Tells of the processes of pods, as the hosts have them: whatever becomes of the kubelet that started them. */
+export function observeProcesses(bus: ObservationBus, hosts: readonly Host[]): void {
+  for (const { name: node, processes } of hosts) {
+    processes.watcher = (change, pid, { environment }) => {
+      const pod = environment['HOSTNAME'];
+      if (pod !== undefined) bus.emit({ type: 'process-changed', node, pid, pod, change });
+    };
+  }
+}

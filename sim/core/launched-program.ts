@@ -1,0 +1,120 @@
+import { concatBytes, emptyBytes } from '../../src/base/bytes.ts';
+import { deferred } from '../../src/base/deferred.ts';
+import type {
+  KeptExit,
+  KeptProcess,
+  OutputChunk,
+  OutputPosition,
+  OutputStream,
+} from '../../src/platform/processes.ts';
+import type { Life } from './life.ts';
+
+/** How long it takes to read output, or to notice that there is some. */
+const outputMillis = 0.1;
+const segmentBytes = 16 * 1024;
+
+/** What is kept of one stream: from byte `from` on. */
+interface KeptOutput {
+  from: number;
+  bytes: Uint8Array;
+}
+
+/** What a host keeps of a program that outlives its starter: its output and its end. Power loss takes it. */
+export class LaunchedProgram {
+  readonly pid: number;
+  readonly startId: string;
+  readonly output: Readonly<Record<OutputStream, KeptOutput>> = {
+    stdout: { from: 0, bytes: emptyBytes },
+    stderr: { from: 0, bytes: emptyBytes },
+  };
+  exit: KeptExit | undefined;
+  /** The life that looks at it. */
+  view: SimulatedKeptProcess | undefined;
+
+  constructor(pid: number, startId: string) {
+    this.pid = pid;
+    this.startId = startId;
+  }
+
+  write(stream: OutputStream, bytes: Uint8Array): void {
+    const output = this.output[stream];
+    output.bytes = concatBytes([output.bytes, bytes]);
+    this.view?.outputChanged();
+  }
+
+  end(exit: KeptExit): void {
+    this.exit = exit;
+    this.view?.ended(exit);
+  }
+}
+
+/** A launched program as one life sees it. */
+export class SimulatedKeptProcess implements KeptProcess {
+  readonly pid: number;
+  readonly startId: string;
+  readonly exited: Promise<KeptExit | undefined>;
+  readonly #life: Life;
+  readonly #program: LaunchedProgram;
+  readonly #exit = deferred<KeptExit | undefined>();
+  #changed: () => void = () => {};
+  #isNoticing = false;
+
+  constructor(life: Life, program: LaunchedProgram) {
+    this.pid = program.pid;
+    this.startId = program.startId;
+    this.exited = this.#exit.promise;
+    this.#life = life;
+    this.#program = program;
+    program.view = this;
+    if (program.exit !== undefined) this.ended(program.exit);
+  }
+
+  read(stream: OutputStream, { segment, offset }: OutputPosition): Promise<OutputChunk> {
+    return this.#life.later(outputMillis, 'output read', () => {
+      const output = this.#program.output[stream];
+      const segmentEnd = (segment + 1) * segmentBytes - output.from;
+      const bytes = output.bytes.slice(segment * segmentBytes + offset - output.from, segmentEnd);
+      const isWhole = output.bytes.length > segmentEnd;
+      const next =
+        isWhole && bytes.length === 0
+          ? { segment: segment + 1, offset: 0 }
+          : { segment, offset: offset + bytes.length };
+      return { bytes, next, hasMore: isWhole };
+    });
+  }
+
+  discard(stream: OutputStream, { segment }: OutputPosition): Promise<void> {
+    return this.#life.later(outputMillis, 'output discarded', () => {
+      const output = this.#program.output[stream];
+      const from = segment * segmentBytes;
+      output.bytes = output.bytes.slice(from - output.from);
+      output.from = from;
+    });
+  }
+
+  onOutput(changed: () => void): void {
+    this.#changed = changed;
+  }
+
+  /** Simulated programs read nothing. */
+  openInput(): Promise<undefined> {
+    return Promise.resolve(undefined);
+  }
+
+  release(): void {
+    if (this.#program.view === this) this.#program.view = undefined;
+  }
+
+  outputChanged(): void {
+    if (this.#isNoticing) return;
+    this.#isNoticing = true;
+    this.#life.after(outputMillis, 'output', () => {
+      this.#isNoticing = false;
+      this.#changed();
+    });
+  }
+
+  ended(exit: KeptExit): void {
+    this.#life.after(outputMillis, 'program ended', () => this.#exit.resolve(exit));
+  }
+}

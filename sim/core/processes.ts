@@ -1,0 +1,237 @@
+import { encodeUtf8 } from '../../src/base/bytes.ts';
+import { deferred } from '../../src/base/deferred.ts';
+import { ProcessError } from '../../src/platform/errors.ts';
+import type { Platform } from '../../src/platform/platform.ts';
+import type {
+  ChildProcess,
+  ExitStatus,
+  KeptProcess,
+  LaunchSpec,
+  OutputStream,
+  Processes,
+  ProcessSpec,
+  ProcessUsage,
+  Signal,
+} from '../../src/platform/processes.ts';
+import { LaunchedProgram, SimulatedKeptProcess } from './launched-program.ts';
+import { Life } from './life.ts';
+import type { Program, ProgramNeed, ProgramProcess } from '../cluster/programs.ts';
+
+/** How long a fork, an exec and an exit take. */
+const spawnMillis = 1.5;
+const signalMillis = 0.1;
+
+const signalNumbers: Readonly<Record<Signal, number>> = { SIGINT: 2, SIGKILL: 9, SIGTERM: 15 };
+
+/** What a process table needs of its host. */
+export interface ProcessHost {
+  readonly name: string;
+  readonly programs: ReadonlyMap<string, Program>;
+  /** A life on this host that is not the main process's. */
+  newLife(name: string): Life;
+  platformOf(life: Life): Platform;
+}
+
+/** Looks on. */
+export type ProcessWatcher = (change: 'started' | 'ended', pid: number, spec: ProgramSpec) => void;
+
+type ProgramSpec = Pick<ProcessSpec, 'command' | 'environment' | 'workingDirectory'>;
+
+/** Who is told of a program's output and end, in the very event. */
+interface ProgramListener {
+  output(stream: OutputStream, bytes: Uint8Array): void;
+  ended(status: ExitStatus): void;
+}
+
+/** A host's running programs. They outlive the process that started them, and die with the host's power. */
+export class ProcessTable {
+  readonly host: ProcessHost;
+  watcher: ProcessWatcher | undefined;
+  /** Those that outlive their starter, by folder. */
+  readonly launched = new Map<string, LaunchedProgram>();
+  readonly #processes = new Map<number, SimulatedProcess>();
+  #lastPid = 100;
+
+  constructor(host: ProcessHost) {
+    this.host = host;
+  }
+
+  /** Programs that run now, by pid. */
+  get running(): ReadonlyMap<number, SimulatedProcess> {
+    return this.#processes;
+  }
+
+  /** Throws a ProcessError when there is no such program. */
+  start(
+    spec: ProgramSpec,
+    listen: (process: SimulatedProcess, platform: Platform) => ProgramListener,
+  ): SimulatedProcess {
+    const name = spec.command[0].slice(spec.command[0].lastIndexOf('/') + 1);
+    const program = this.host.programs.get(name);
+    if (program === undefined) throw new ProcessError('ENOENT', `no such program: ${spec.command[0]}`);
+    const pid = ++this.#lastPid;
+    const life = this.host.newLife(`${this.host.name} pid ${pid}`);
+    const child = new SimulatedProcess(pid, life, spec, () => this.#remove(pid));
+    this.#processes.set(pid, child);
+    this.watcher?.('started', pid, spec);
+    const platform = this.host.platformOf(life);
+    child.run(program, platform, listen(child, platform));
+    return child;
+  }
+
+  losePower(end: 'power' | 'silence'): void {
+    for (const [pid, child] of this.#processes) {
+      child.life.end(end);
+      this.#remove(pid);
+    }
+    this.launched.clear();
+  }
+
+  #remove(pid: number): void {
+    const child = this.#processes.get(pid);
+    if (this.#processes.delete(pid)) this.watcher?.('ended', pid, child!.spec);
+  }
+}
+
+class SimulatedProcess {
+  readonly pid: number;
+  readonly startId: string;
+  readonly life: Life;
+  readonly spec: ProgramSpec;
+  readonly #onExit: () => void;
+  readonly #handlers = new Map<Signal, () => void>();
+  #listener: ProgramListener | undefined;
+  #need: ProgramNeed = { cores: 0, memoryBytes: 0 };
+  #needSinceMillis: number;
+  #usedNanos = 0;
+
+  constructor(pid: number, life: Life, spec: ProgramSpec, onExit: () => void) {
+    this.pid = pid;
+    this.startId = String(life.loop.nowMillis);
+    this.#needSinceMillis = life.loop.nowMillis;
+    this.life = life;
+    this.spec = spec;
+    this.#onExit = onExit;
+  }
+
+  get usage(): ProcessUsage {
+    const { cores, memoryBytes } = this.#need;
+    const sinceMillis = this.life.loop.nowMillis - this.#needSinceMillis;
+    return {
+      cpuNanos: this.#usedNanos + Math.round(sinceMillis * cores * 1e6),
+      residentBytes: memoryBytes,
+    };
+  }
+
+  run(program: Program, platform: Platform, listener: ProgramListener): void {
+    const { command, environment, workingDirectory } = this.spec;
+    this.#listener = listener;
+    const view: ProgramProcess = {
+      arguments: command,
+      environment,
+      workingDirectory,
+      platform,
+      write: (stream, text) => {
+        if (this.life.alive) listener.output(stream, encodeUtf8(text));
+      },
+      use: (need) => {
+        this.#usedNanos = this.usage.cpuNanos;
+        this.#needSinceMillis = this.life.loop.nowMillis;
+        this.#need = need;
+      },
+      onSignal: (signal, handle) => this.#handlers.set(signal, handle),
+    };
+    this.life.after(0, 'program starts', () => {
+      // A program that throws is a bug of the scenario, not an exit code.
+      this.life.guard(Promise.resolve(program(view)).then((exitCode) => this.#exit({ exitCode })));
+    });
+  }
+
+  /** The kernel delivers it: a paused host's programs still take it later. */
+  signal(signal: Signal): void {
+    this.life.after(signalMillis, signal, () => {
+      const handle = this.#handlers.get(signal);
+      if (signal !== 'SIGKILL' && handle !== undefined) handle();
+      else this.#exit({ exitCode: 128 + signalNumbers[signal], signal });
+    });
+  }
+
+  #exit(status: ExitStatus): void {
+    if (!this.life.alive) return;
+    this.life.end('exit');
+    this.#onExit();
+    this.#listener?.ended(status);
+  }
+}
+
+/** The host's processes as one life sees them. */
+export class SimulatedProcesses implements Processes {
+  readonly #life: Life;
+  readonly #table: ProcessTable;
+
+  constructor(life: Life, table: ProcessTable) {
+    this.#life = life;
+    this.#table = table;
+  }
+
+  spawn(spec: ProcessSpec): Promise<ChildProcess> {
+    return this.#life.later(spawnMillis, 'spawn', () => {
+      const exited = deferred<ExitStatus>();
+      const child = this.#table.start(spec, () => ({
+        output: (stream, bytes) => {
+          this.#life.after(signalMillis, 'output', () => spec.output(stream, bytes));
+        },
+        ended: (status) => {
+          this.#life.after(signalMillis, 'program ended', () => exited.resolve(status));
+        },
+      }));
+      const { pid, startId } = child;
+      return { pid, startId, exited: exited.promise, signal: (signal) => child.signal(signal) };
+    });
+  }
+
+  launch(spec: LaunchSpec): Promise<KeptProcess> {
+    return this.#life.later(spawnMillis, 'launch', () => {
+      let launched!: LaunchedProgram;
+      this.#table.start(spec, ({ pid, startId }, { clock }) => {
+        launched = new LaunchedProgram(pid, startId);
+        return {
+          output: (stream, bytes) => launched.write(stream, bytes),
+          ended: ({ exitCode }) => launched.end({ exitCode, atMillis: clock.wallMillis() }),
+        };
+      });
+      this.#table.launched.set(spec.folder, launched);
+      return new SimulatedKeptProcess(this.#life, launched);
+    });
+  }
+
+  find(folder: string): Promise<KeptProcess | undefined> {
+    return this.#life.later(signalMillis, 'process lookup', () => {
+      const launched = this.#table.launched.get(folder);
+      return launched && new SimulatedKeptProcess(this.#life, launched);
+    });
+  }
+
+  isAlive(pid: number, startId: string): Promise<boolean> {
+    return this.#life.later(signalMillis, 'process lookup', () => this.#find(pid, startId) !== undefined);
+  }
+
+  signal(pid: number, startId: string, signal: Signal): Promise<void> {
+    return this.#life.later(signalMillis, 'process signal', () => this.#find(pid, startId)?.signal(signal));
+  }
+
+  usage(pids: readonly number[]): Promise<ReadonlyMap<number, ProcessUsage>> {
+    return this.#life.later(signalMillis, 'process usage', () => {
+      const found = pids.flatMap((pid) => {
+        const child = this.#table.running.get(pid);
+        return child === undefined ? [] : [[pid, child.usage] as const];
+      });
+      return new Map(found);
+    });
+  }
+
+  #find(pid: number, startId: string): SimulatedProcess | undefined {
+    const child = this.#table.running.get(pid);
+    return child?.startId === startId ? child : undefined;
+  }
+}

@@ -1,0 +1,380 @@
+import { AssertionError, must } from '../../src/base/assert.ts';
+import type { DecisionRecord } from '../../src/scheduler/decision-record.ts';
+import type { Platform } from '../../src/platform/platform.ts';
+import { ScenarioError } from '../actions/action.ts';
+import { judgesOf } from '../checkers/bounds.ts';
+import { Converged } from '../checkers/converged.ts';
+import { OfRelease } from '../checkers/of-release.ts';
+import { PodsRunning } from '../checkers/pods-running.ts';
+import { ProcessesRunning } from '../checkers/processes-running.ts';
+import { checkers } from '../checkers/registry.ts';
+import { observeApiClient, observeProcesses, observeStoreClient } from '../cluster/cluster-observations.ts';
+import { Cluster } from '../cluster/cluster.ts';
+import type { Engine, RunFailure, RunResult } from '../core/event-loop.ts';
+import { withRaftTrace } from '../history/raft-trace.ts';
+import { awaitProgress, healCore, healEveryone, lookAfter } from '../checkers/liveness.ts';
+import { observeMembers } from '../cluster/member-observations.ts';
+import { ObservationBus, type Checker, type Violation } from '../cluster/observations.ts';
+import { Probes } from '../probes/probes.ts';
+import { Recorder } from '../recording/recorder.ts';
+import type { Recording } from '../recording/recording.ts';
+import { createObjects } from './create-objects.ts';
+import type { Condition, FinalExpectation, Scenario } from './scenario.ts';
+import { Timeline } from '../core/timeline.ts';
+import { compareRuns, type TracedEvent } from '../core/trace.ts';
+import { bootWorkloads } from '../workloads/boot-workloads.ts';
+import { needsGrpc } from '../workloads/registry.ts';
+import type { StoreConnection } from '../workloads/workload.ts';
+import { World } from '../core/world.ts';
+
+export interface SimulationOptions {
+  readonly seed: number;
+  readonly engine: Engine;
+  /** Told each line of the cluster's log, with its virtual time. */
+  readonly onLog?: (line: string) => void;
+  /** From this virtual time on, chance goes on as another seed's would. */
+  readonly reseed?: { readonly atMillis: number; readonly seed: number };
+  /** Nothing is played beyond this virtual time, and what is judged at the end is not. */
+  readonly untilMillis?: number;
+  /** Stands between the workload's clients and the store: tests plant bugs here, to see that they are found. */
+  readonly storeClient?: (etcd: StoreConnection) => StoreConnection;
+  /** Look on and give no verdict: what writes the history down (sim/history). */
+  readonly recorders?: readonly Checker[];
+  /** Keep every event, to be compared with another run's. */
+  readonly keepEvents?: boolean;
+  /** Told each step of Raft that its TLA+ specification knows, as a line (sim/history/raft-trace.ts). */
+  readonly raftTrace?: (line: string) => void;
+  /** Told what schedulers decide, and why. */
+  readonly onDecision?: (record: DecisionRecord) => void;
+}
+
+/** How often each thing happened, by name. */
+export type Counts = Readonly<Record<string, number>>;
+
+/** What a run found. Everything in it follows from the scenario and the seed. */
+export interface SimulationReport {
+  readonly scenario: string;
+  readonly seed: number;
+  readonly verdict: 'passed' | 'failed';
+  /** What was broken, in order of virtual time. */
+  readonly violations: readonly Violation[];
+  readonly simulatedMillis: number;
+  readonly events: number;
+  readonly traceHash: string;
+  /** The timeline's steps that were done, by action. */
+  readonly steps: Counts;
+  /** What faults really did, by kind (sim/core/fault-hits.ts). */
+  readonly faults: Counts;
+  /** Crash points that code came by, and rare branches that it took (src/platform/fault-points.ts). */
+  readonly points: Counts;
+  readonly branches: Counts;
+  /** What a sweep must come to see sometimes (sim/probes). */
+  readonly probes: Counts;
+}
+
+/** How often the members' own invariants are checked. They read the whole store: a large one is read less often. */
+const invariantsEveryMillis = { least: 5000, perKey: 2 };
+
+/** Plays a scenario with one seed and judges it. */
+export async function simulate(scenario: Scenario, options: SimulationOptions): Promise<SimulationReport> {
+  const simulation = new Simulation(scenario, options);
+  return simulation.play();
+}
+
+/**
+ * Plays it twice: a seed that gives two histories breaks `determinism`, and the first event that is not the same in both is told.
+ * Everything else is the first run's.
+ */
+export async function simulateTwice(
+  scenario: Scenario,
+  options: SimulationOptions,
+): Promise<SimulationReport> {
+  const first = new Simulation(scenario, { ...options, keepEvents: true });
+  const report = await first.play();
+  const { onLog: _, ...quietly } = options;
+  const second = new Simulation(scenario, { ...quietly, keepEvents: true });
+  const again = await second.play();
+  const violation = first.differenceFrom(second) ?? differenceOfReports(report, again);
+  if (violation === undefined) return report;
+  return { ...report, verdict: 'failed', violations: [...report.violations, violation] };
+}
+
+function differenceOfReports(a: SimulationReport, b: SimulationReport): Violation | undefined {
+  if (JSON.stringify(a) === JSON.stringify(b)) return undefined;
+  const message = 'two runs of the seed have the same events and say different things of them';
+  return { checker: 'determinism', atMillis: a.simulatedMillis, message };
+}
+
+/** Plays it and writes it down to be looked at. `text` is the scenario as a file. */
+export async function recordSimulation(
+  scenario: Scenario,
+  text: string,
+  options: SimulationOptions,
+): Promise<Recording> {
+  const simulation = new Simulation(scenario, options, text);
+  const report = await simulation.play();
+  return must(simulation.recorder).recording(report);
+}
+
+type Final = Checker & { readonly holds: boolean };
+
+class Simulation {
+  readonly #scenario: Scenario;
+  readonly #seed: number;
+  readonly #storeClient: (etcd: StoreConnection) => StoreConnection;
+  readonly #world: World;
+  readonly #bus: ObservationBus;
+  readonly #cluster: Cluster;
+  readonly recorder: Recorder | undefined;
+  readonly #untilMillis: number;
+  readonly #probes = new Probes();
+  readonly #steps = new Map<string, number>();
+  /** What is looked at while the run goes on: conditions of steps, and the final expectations. */
+  readonly #conditions = new Map<Condition, PodsRunning>();
+  readonly #finals: readonly Final[];
+  /** What the core failed to do (liveness). */
+  #stuck: Violation | undefined;
+  /** Set when the timeline, the workload and the proof of liveness are over. */
+  #playedAtMillis: number | undefined;
+
+  constructor(
+    scenario: Scenario,
+    {
+      seed,
+      engine,
+      onLog,
+      reseed,
+      storeClient,
+      recorders = [],
+      raftTrace,
+      onDecision,
+      keepEvents = false,
+      untilMillis = Infinity,
+    }: SimulationOptions,
+    recordedText?: string,
+  ) {
+    this.#scenario = scenario;
+    this.#seed = seed;
+    this.#untilMillis = untilMillis;
+    this.#storeClient = storeClient ?? ((etcd) => etcd);
+    this.#world = new World({
+      seed,
+      engine,
+      trace: { keepEvents },
+      ...(onLog === undefined ? {} : { onLog }),
+    });
+    if (reseed !== undefined) {
+      this.#world.schedule(reseed.atMillis, 'reseed', () => this.#world.random.reseed(reseed.seed));
+    }
+    const always: Checker[] = [
+      ...scenario.expect.always.map((name) => checkers[name]()),
+      ...judgesOf(scenario.expect.bounds),
+    ];
+    for (const { moment } of scenario.timeline) {
+      if (moment.type !== 'when' || moment.condition.type !== 'pods-running') continue;
+      this.#conditions.set(moment.condition, new PodsRunning(moment.condition.options));
+    }
+    this.#finals = scenario.expect.finally.map((expected) => this.#finalOf(expected));
+    const looking = [...this.#conditions.values(), ...this.#finals, this.#probes, ...recorders].map(
+      onlyLooking,
+    );
+    if (recordedText !== undefined) {
+      this.recorder = new Recorder(this.#world, () => this.#cluster.store, recordedText);
+      looking.push(this.recorder);
+    }
+    this.#bus = new ObservationBus(() => this.#world.now, [...always, ...looking]);
+    const observer = observeMembers(this.#bus);
+    this.#cluster = new Cluster(this.#world, {
+      ...scenario.cluster,
+      grpc: needsGrpc(scenario.workload),
+      observer: raftTrace === undefined ? observer : withRaftTrace(observer, raftTrace),
+      observeClient: (client, user) => observeApiClient(client, this.#bus, user),
+      observeStore: (etcd, server) => observeStoreClient(etcd, this.#bus, server),
+      ...(onDecision !== undefined && { onDecision }),
+    });
+    observeProcesses(this.#bus, this.#cluster.agents);
+  }
+
+  async play(): Promise<SimulationReport> {
+    const world = this.#world;
+    this.#cluster.boot();
+    this.#bootWorkload();
+    const operator = world.addHost('operator', {
+      identity: { user: 'kubernetes-admin', groups: ['system:masters'] },
+    });
+    operator.boot((platform) => this.#operate(platform));
+    this.#scheduleInvariants();
+    const result = await world.run({
+      until: () => this.#bus.violations.length > 0 || this.#isOver() || this.#isCutShort,
+    });
+    const violations = this.#violations(result);
+    return {
+      scenario: this.#scenario.name,
+      seed: this.#seed,
+      verdict: violations.length === 0 ? 'passed' : 'failed',
+      violations,
+      simulatedMillis: result.nowMillis,
+      events: result.events,
+      traceHash: result.traceHash,
+      steps: Object.fromEntries(this.#steps),
+      faults: Object.fromEntries(world.hits.counts),
+      points: Object.fromEntries(world.hits.points),
+      branches: Object.fromEntries(world.hits.branches),
+      probes: this.#probes.counts,
+    };
+  }
+
+  /** The first event that is not the same in another run of the seed. */
+  differenceFrom(other: Simulation): Violation | undefined {
+    const divergence = compareRuns(this.#world.record(), other.#world.record());
+    if (divergence === undefined) return undefined;
+    const { index, events } = divergence;
+    const [one, another] = events.map((event) => this.#eventText(event));
+    const what =
+      one === another
+        ? `${one} does something else in each`
+        : `it is ${one} in one, and ${another} in the other`;
+    const atMillis = Math.min(...events.map((event) => event?.atMillis ?? Infinity));
+    const message = `two runs of the seed part at event ${index}: ${what}`;
+    return { checker: 'determinism', atMillis, message };
+  }
+
+  #eventText(event: TracedEvent | undefined): string {
+    if (event === undefined) return 'the end';
+    const { atMillis, host, kind } = event;
+    return `"${kind}" of ${this.#world.hosts[host]?.name ?? 'the world'} at ${atMillis.toFixed(6)} ms`;
+  }
+
+  /** The timeline, then the proof that a healthy majority gets on, then health for everyone. */
+  async #operate(platform: Platform): Promise<void> {
+    const scenario = this.#scenario;
+    const world = this.#world;
+    const { store } = this.#cluster;
+    const api = this.#cluster.apiClient(platform, 'operator');
+    const { objects } = scenario;
+    const timeline = new Timeline(platform, {
+      scenario,
+      world,
+      cluster: this.#cluster,
+      perform: ({ action, value }, stage) => action.perform(value, { ...stage, world, api, objects }),
+      conditions: this.#conditions,
+      done: (action, hosts) => {
+        world.trace('step', undefined, `${action} ${hosts.map(({ name }) => name).join(' ')}`);
+        this.#steps.set(action, (this.#steps.get(action) ?? 0) + 1);
+        this.recorder?.step(action, hosts);
+      },
+    });
+    await createObjects(objects, { api, sleep: (millis) => platform.clock.sleep(millis) });
+    await timeline.play();
+    const { livenessMillis } = scenario.expect;
+    if (livenessMillis !== undefined) {
+      const core = healCore(world, store);
+      let healthy = core;
+      lookAfter(world, () => healthy);
+      platform.logger.info('a core heals', { hosts: core.map(({ name }) => name).join(' ') });
+      const message = await awaitProgress(platform, store, core, livenessMillis);
+      if (message !== undefined) this.#stuck = { checker: 'liveness', atMillis: world.now, message };
+      healEveryone(world, store);
+      healthy = store.hosts;
+    }
+    this.#playedAtMillis = world.now;
+  }
+
+  /** All that was broken, in order of time. What a run that was cut short did not reach is no violation. */
+  #violations(result: RunResult): readonly Violation[] {
+    const cutShort = result.failure !== undefined || this.#bus.violations.length > 0 || this.#isCutShort;
+    const found = [...this.#bus.finish()];
+    if (result.failure !== undefined) found.push(violationOf(result.failure));
+    if (this.#stuck !== undefined) found.push(this.#stuck);
+    else if (!cutShort) found.push(...this.#finals.flatMap((final) => final.finish(result.nowMillis) ?? []));
+    const { store } = this.#cluster;
+    return found
+      .map((violation) => ({
+        ...violation,
+        message: store.withNames(violation.message),
+        ...(violation.where === undefined ? {} : { where: store.withNames(violation.where) }),
+      }))
+      .toSorted((a, b) => a.atMillis - b.atMillis);
+  }
+
+  #finalOf(expected: FinalExpectation): Final {
+    switch (expected.type) {
+      case 'pods-running':
+        return new PodsRunning(expected.options);
+      case 'processes-running':
+        return new ProcessesRunning(expected.options, () =>
+          this.#cluster.agents.reduce((sum, { processes }) => sum + processes.running.size, 0),
+        );
+      case 'converged':
+        return new Converged(() => this.#cluster.store, this.#world.atlas.harmed);
+      case 'release':
+        return new OfRelease(() => this.#cluster.store, expected.release);
+    }
+  }
+
+  get #isCutShort(): boolean {
+    return this.#world.now >= this.#untilMillis;
+  }
+
+  /** Over when all is played and every final expectation holds, or has had its time. */
+  #isOver(): boolean {
+    const playedAt = this.#playedAtMillis;
+    if (playedAt === undefined) return false;
+    const over =
+      this.#stuck !== undefined ||
+      this.#finals.every((checker) => checker.holds) ||
+      this.#world.now >= playedAt + this.#scenario.expect.withinMillis;
+    if (over) this.#cluster.store.checkInvariants();
+    return over;
+  }
+
+  #bootWorkload(): void {
+    const { store } = this.#cluster;
+    bootWorkloads(this.#scenario.workload, {
+      world: this.#world,
+      bus: this.#bus,
+      doors: {
+        linkAddresses: () => store.hosts.map((host) => store.etcdAddress(host)),
+        grpcAddresses: () => store.grpcAddresses,
+        membership: store.changes ? store : undefined,
+        apiClient:
+          this.#scenario.cluster.agents === undefined
+            ? undefined
+            : (platform, first) => this.#cluster.apiClient(platform, platform.hostname, first),
+      },
+      durationMillis: this.#scenario.durationMillis,
+      storeClient: this.#storeClient,
+    });
+  }
+
+  #scheduleInvariants(): void {
+    const { store } = this.#cluster;
+    const keys = Math.max(...store.hosts.map((host) => store.member(host)?.store.keyCount ?? 0));
+    const delayMillis = Math.max(invariantsEveryMillis.least, keys * invariantsEveryMillis.perKey);
+    this.#world.schedule(delayMillis, 'invariants', () => {
+      this.#cluster.store.checkInvariants();
+      this.#scheduleInvariants();
+    });
+  }
+}
+
+/** Conditions of steps and probes give no verdict, and final expectations only on a run that came to its end. */
+function onlyLooking(checker: Checker): Checker {
+  return {
+    name: checker.name,
+    ...(checker.sees === undefined ? {} : { sees: checker.sees }),
+    observe: (observation) => {
+      checker.observe(observation);
+      return undefined;
+    },
+    finish: () => undefined,
+  };
+}
+
+function violationOf({ host, atMillis, error }: RunFailure): Violation {
+  const at = { where: host, atMillis };
+  if (error instanceof AssertionError) return { checker: 'assertion', ...at, message: error.message };
+  if (error instanceof ScenarioError) return { checker: 'scenario', ...at, message: error.message };
+  const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
+  return { checker: 'crash', ...at, message };
+}
