@@ -34,7 +34,7 @@ const sharedShapes = {
  * smaller, so that stack traces can be read; with `node --enable-source-maps` they name the sources.
  */
 const program = {
-  input: ['drydock', 'store-thread', 'sim-worker', 'bench-worker'].map((name) => `src/cli/${name}.ts`),
+  input: ['src/cli/drydock.ts', 'src/host/store/store-thread.ts', 'sim/node/sim-worker.ts', 'bench/scheduling/bench-worker.ts'],
   platform: 'node',
   external,
   plugins: [sharedShapes],

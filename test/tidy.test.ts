@@ -42,6 +42,11 @@ const allowed: Readonly<Record<string, readonly string[] | 'everything'>> = {
   'src/dns': ['src/client', 'src/api', 'src/platform'],
   'src/network-policy': ['src/client', 'src/api', 'src/linux', 'src/platform'],
   'src/cli': 'everything',
+  'src/host': 'everything',
+  'src/cluster': 'everything',
+  'src/tools': 'everything',
+  'sim/node': 'everything',
+  'sim/live': 'everything',
   sim: [
     'src/page',
     'src/platform',
@@ -63,7 +68,17 @@ const allowed: Readonly<Record<string, readonly string[] | 'everything'>> = {
 };
 
 /** Places that may import node:* modules and touch the real world. */
-const rim = new Set(['src/platform/os', 'src/platform/browser', 'src/cli', 'bench']);
+const rim = new Set([
+  'src/platform/os',
+  'src/platform/browser',
+  'src/cli',
+  'src/host',
+  'src/cluster',
+  'src/tools',
+  'sim/node',
+  'sim/live',
+  'bench',
+]);
 
 /** Packages a folder above the rim may use; each is pure or runs the same in both worlds. */
 const packages: Readonly<Record<string, readonly string[]>> = {

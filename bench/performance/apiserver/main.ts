@@ -27,7 +27,7 @@ interface Options {
 }
 
 const results = join(process.cwd(), 'bench/results');
-const drydock = join(import.meta.dirname, '../../program/cli/drydock.js');
+const drydock = join(import.meta.dirname, '../../../program/cli/drydock.js');
 const turn = new Slots(1);
 const realFlags = [
   '--advertise-address=127.0.0.1',

@@ -46,7 +46,7 @@ const program = new Command('bench:etcd')
   .option(
     '--drydock <path>',
     'the drydock.js to measure, or any program with the flags of etcd',
-    join(import.meta.dirname, '../../program/cli/drydock.js'),
+    join(import.meta.dirname, '../../../program/cli/drydock.js'),
   )
   .option('--only <case>', `measure this case only, repeatable: ${names.join(', ')}`, chosenCase, [])
   .option('--rounds <n>', 'rounds per case', positive, 3)

@@ -37,7 +37,7 @@ export function addMembersCommand(program: Command): void {
     .option(
       '--drydock <path>',
       'the drydock.js to soak, or any program with the flags of etcd',
-      join(import.meta.dirname, '../../program/cli/drydock.js'),
+      join(import.meta.dirname, '../../../program/cli/drydock.js'),
     )
     .option('--base-port <n>', 'first of two ports per member', positive, 27_100)
     .option(

@@ -11,5 +11,5 @@ export function positive(text: string): number {
 /** This build's program, as it is installed. */
 export const drydock: readonly string[] = [
   process.execPath,
-  join(import.meta.dirname, '../../program/cli/drydock.js'),
+  join(import.meta.dirname, '../../../program/cli/drydock.js'),
 ];

@@ -19,7 +19,7 @@ interface Options {
   readonly json?: boolean;
 }
 
-const folder = join(import.meta.dirname, '../../../scenarios');
+const folder = join(import.meta.dirname, '../../../../scenarios');
 
 /** `npm run soak -- scenarios`: every scenario that is shipped, with many seeds. */
 export function addScenariosCommand(program: Command): void {

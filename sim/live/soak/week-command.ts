@@ -16,7 +16,7 @@ interface Options {
   readonly json?: boolean;
 }
 
-const root = join(import.meta.dirname, '../../..');
+const root = join(import.meta.dirname, '../../../..');
 
 /** `npm run soak -- week`: a cluster of five test hosts and everything that happens to one in a week. */
 export function addWeekCommand(program: Command): void {

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import type { Body, Envelope } from '../../../sim/live/maelstrom/node.ts';
 
-const drydock = resolve(import.meta.dirname, '../../dist/program/cli/drydock.js');
+const drydock = resolve(import.meta.dirname, '../../../dist/program/cli/drydock.js');
 
 /** Maelstrom's network in small: lines from one process to another, and clients of it. */
 class Network {

@@ -5,7 +5,11 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { soak, type SoakOptions } from '../../../../sim/live/soak/soak.ts';
 
-const command = [process.execPath, resolve(import.meta.dirname, '../../dist/program/cli/drydock.js'), 'etcd'];
+const command = [
+  process.execPath,
+  resolve(import.meta.dirname, '../../../../dist/program/cli/drydock.js'),
+  'etcd',
+];
 
 /** `npm run soak` in short: it takes hundreds of cycles to meet what is rare. */
 describe('members that are killed while clients write', () => {
