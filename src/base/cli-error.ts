@@ -1,6 +1,9 @@
 /**
- * A refusal in one sentence that names the thing, the place and the remedy. The command line prints the
- * message alone, without a stack, and exits with `exitCode`: 1 for what went wrong, 2 for wrong usage.
+ * An expected failure that the user can correct. The message names the operation, the object, the cause and
+ * the remedy.
+ *
+ * The command line prints the message without a stack trace and exits with `exitCode`: 1 for a failure, 2 for
+ * incorrect usage.
  */
 export class CliError extends Error {
   override readonly name = 'CliError';
