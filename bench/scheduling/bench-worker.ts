@@ -4,7 +4,7 @@ import { parentPort } from 'node:worker_threads';
 import { perform, type RunPlan } from './replay/run.ts';
 import type { ReplayReport } from './replay/replay.ts';
 import { must } from '../../src/base/assert.ts';
-import { CliError } from '../../src/base/cli-error.ts';
+import { CliError } from '../../src/base/user-error.ts';
 import { loadPolicy } from '../../src/cli/flags/policy-option.ts';
 
 /** What a thread is asked to do. */

@@ -19,7 +19,7 @@ import { GrpcEtcdClient } from '../../src/etcd/grpc-client.ts';
 import { ConsoleLogger } from '../../src/platform/os/console-logger.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { CliError } from '../../src/base/cli-error.ts';
+import { CliError } from '../../src/base/user-error.ts';
 import { scriptPath } from '../../src/host/program.ts';
 import { missingForHosts } from './test-hosts/test-hosts.ts';
 import { openSite } from './open-site.ts';

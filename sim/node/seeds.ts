@@ -1,4 +1,4 @@
-import { CliError } from '../../src/base/cli-error.ts';
+import { CliError } from '../../src/base/user-error.ts';
 
 /** More than months of one machine; a range that is larger is a slip of the finger. */
 const seedsMax = 100_000_000;

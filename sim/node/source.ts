@@ -5,7 +5,7 @@ import { parse as parseYaml } from 'yaml';
 import { mistakesText, parseScenario, type RawScenario } from '../scenario/parse-scenario.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { drawScenario, scenarioText } from '../swarm/draw-scenario.ts';
-import { CliError } from '../../src/base/cli-error.ts';
+import { CliError } from '../../src/base/user-error.ts';
 import { readInput } from '../../src/host/files/input-file.ts';
 
 /** Where the scenario of a seed comes from: a file for all of them, or the seed itself. Crosses to worker threads as it is. */

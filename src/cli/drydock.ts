@@ -12,7 +12,7 @@ import { basename } from 'node:path';
 import { Command, CommanderError } from 'commander';
 
 import { containUnhandledRejections } from '../platform/os/os-containment.ts';
-import { CliError } from '../base/cli-error.ts';
+import { CliError } from '../base/user-error.ts';
 import { stderrColors } from './output/colors.ts';
 import { isEnvironmentError } from '../host/environment-error.ts';
 import { packageVersion } from '../host/program.ts';

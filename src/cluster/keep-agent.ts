@@ -3,7 +3,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import { DiskError, NetworkError } from '../platform/errors.ts';
 import type { Address } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
-import { CliError } from '../base/cli-error.ts';
+import { CliError } from '../base/user-error.ts';
 import type { AgentConfig } from '../host/supervisor/cluster-plan.ts';
 import { findApiServers } from './api-servers.ts';
 import { isKubeletCaPublished } from './kubelet-ca-rollout.ts';

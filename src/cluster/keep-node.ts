@@ -9,7 +9,7 @@ import { createInformer } from '../client/shared-informer.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import { Wakeup } from '../platform/wakeup.ts';
-import { CliError } from '../base/cli-error.ts';
+import { CliError } from '../base/user-error.ts';
 import { claimNode, isLoopbackCidr, NodeNameTakenError, type NodeClaim } from './node-claim.ts';
 
 /** How long an unreachable API server may delay the start. Pods, including static pods, run without one. */

@@ -6,7 +6,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import { certificateSigningRequests } from '../client/resources.ts';
 import { nextSuffix, tlsFiles } from '../platform/os/tls.ts';
 import { writeFileAtomically } from '../host/files/atomic-file.ts';
-import { CliError } from '../base/cli-error.ts';
+import { CliError } from '../base/user-error.ts';
 import { proxyComponent } from '../host/supervisor/cluster-plan.ts';
 
 /**

@@ -14,7 +14,7 @@ import type { Node } from '../api/types.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { nodes } from '../client/resources.ts';
 import { writeFileAtomically } from '../host/files/atomic-file.ts';
-import { CliError } from '../base/cli-error.ts';
+import { CliError } from '../base/user-error.ts';
 import { readTextIfThere } from '../host/files/config-file.ts';
 
 const agentIdFile = 'agent-id';

@@ -4,7 +4,7 @@ import { DiskError } from '../platform/errors.ts';
 import type { DiskLock } from '../platform/disk.ts';
 import type { Platform } from '../platform/platform.ts';
 import { loadCertificate, watchCertificate } from './pki/certificates.ts';
-import { CliError } from '../base/cli-error.ts';
+import { CliError } from '../base/user-error.ts';
 
 /** The Platform of one drydock process: its name, its certificate, its log on standard error. */
 export async function createComponentPlatform(hostname: string, pkiDirectory: string): Promise<Platform> {

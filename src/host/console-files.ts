@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 import { style } from '../console/style.ts';
 import type { HttpResponse } from '../platform/http.ts';
-import { CliError } from '../base/cli-error.ts';
+import { CliError } from '../base/user-error.ts';
 import { packageFolder } from './program.ts';
 
 export const consolePath = '/console/';

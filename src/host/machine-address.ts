@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { homedir, hostname, networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 
-import { CliError } from '../base/cli-error.ts';
+import { CliError } from '../base/user-error.ts';
 
 /** Nobody is there, and nothing is sent: the system only says from which of its addresses it would be. */
 const farAway = '192.0.2.1';

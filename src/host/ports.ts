@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:net';
 import { assert } from '../base/assert.ts';
 import type { Address } from '../platform/network.ts';
 import { formatAddress } from './address.ts';
-import { CliError } from '../base/cli-error.ts';
+import { CliError } from '../base/user-error.ts';
 
 /**
  * Binds each address for a moment, so that a busy port is told before anything is started.

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 
-import { CliError } from '../base/cli-error.ts';
+import { CliError } from '../base/user-error.ts';
 import { writeFileAtomically } from './files/atomic-file.ts';
 import { scriptPath } from './program.ts';
 

@@ -1,4 +1,4 @@
-import { CliError } from '../../../src/base/cli-error.ts';
+import { CliError } from '../../../src/base/user-error.ts';
 import type { Node } from '../../../src/api/types.ts';
 import { traceNode } from './objects.ts';
 

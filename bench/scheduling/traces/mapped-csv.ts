@@ -1,4 +1,4 @@
-import { CliError } from '../../../src/base/cli-error.ts';
+import { CliError } from '../../../src/base/user-error.ts';
 import type { Job } from '../replay/trace.ts';
 import { tracePod } from './objects.ts';
 import { readCsv, RowError, type Rows } from './rows.ts';

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { CliError } from '../../../src/base/cli-error.ts';
+import { CliError } from '../../../src/base/user-error.ts';
 import type { Node, Pod } from '../../../src/api/types.ts';
 import type { GpuRequest } from '../../../src/scheduler/gpus.ts';
 import type { Job } from '../replay/trace.ts';

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { CliError } from '../../../src/base/cli-error.ts';
+import { CliError } from '../../../src/base/user-error.ts';
 import type { Node } from '../../../src/api/types.ts';
 import { Draw } from '../statistics/draw.ts';
 import type { Job, Trace } from '../replay/trace.ts';

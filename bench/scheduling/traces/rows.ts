@@ -3,7 +3,7 @@ import { gunzipSync } from 'node:zlib';
 
 import { parse } from 'csv-parse/sync';
 
-import { CliError } from '../../../src/base/cli-error.ts';
+import { CliError } from '../../../src/base/user-error.ts';
 
 /** What makes one row of a trace useless. */
 export class RowError extends Error {

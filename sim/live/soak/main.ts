@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 
-import { CliError } from '../../../src/base/cli-error.ts';
+import { CliError } from '../../../src/base/user-error.ts';
 import { addMembersCommand } from './members-command.ts';
 import { addScenariosCommand } from './scenarios-command.ts';
 import { addWeekCommand } from './week-command.ts';

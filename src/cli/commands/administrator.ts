@@ -13,7 +13,7 @@ import type { Address } from '../../platform/network.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { rejectNodeServers } from '../../host/pki/certificates.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { readKubeconfig } from '../../host/files/kubeconfig-file.ts';
 import { apiUrl } from '../../host/files/kubeconfig.ts';
 import { parseServerUrl } from '../../cluster/join/cluster-introduction.ts';

@@ -34,7 +34,7 @@ import {
   readServingTls,
 } from '../flags/apiserver/tls.ts';
 import { readTuning } from '../flags/apiserver/tuning.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { aborted, runUntilSignal } from '../../host/component.ts';
 import { consoleFiles } from '../../host/console-files.ts';
 import { withCors } from '../flags/cors.ts';

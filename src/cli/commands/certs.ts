@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 
 import { createApiClient } from '../../client/http-api-client.ts';
 import { loadAuthority } from '../../platform/os/pki.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { createComponentPlatform } from '../../host/component.ts';
 import { textTable } from '../output/tables.ts';
 import { defaultDataDirectory } from '../../host/machine-address.ts';

@@ -23,7 +23,7 @@ import type { IsolationProblems } from '../../kubelet/runtime/isolation/choose-i
 import { probeLayerCount } from '../../kubelet/runtime/isolation/isolation-probe.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { stdoutColors } from '../output/colors.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { apiUrl } from '../../host/files/kubeconfig.ts';
 import { bindingFailure } from '../../host/ports.ts';
 import { parseServerUrl } from '../../cluster/join/cluster-introduction.ts';

@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 import { podCidrProblem } from '../../kubelet/network/address-block.ts';
 import { quoteAll } from '../../kubelet/runtime/shell.ts';
 import { writeFileAtomically } from '../../host/files/atomic-file.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { packageFolder } from '../../host/program.ts';
 
 interface CniOptions {

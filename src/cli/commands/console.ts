@@ -7,7 +7,7 @@ import { serviceAccounts } from '../../client/resources.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { connect } from '../flags/api-connection.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { consolePath } from '../../host/console-files.ts';
 import { readKubeconfig, usualKubeconfig } from '../../host/files/kubeconfig-file.ts';
 import { integerOption } from '../flags/options.ts';

@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 import { formatReport, verifyDataDirectory } from '../../etcd/check.ts';
 import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 
 /** `drydock etcd check DIR`: looks at every record of a data directory on which nothing runs. Exit code 1 when it is damaged. */
 export function addEtcdCheckCommand(etcd: Command): void {

@@ -9,7 +9,7 @@ import { restoreDataDirectory } from '../../etcd/restore.ts';
 import { hashBytes, SnapshotFileError } from '../../etcd/snapshot-file.ts';
 import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { readInitialCluster } from '../flags/etcd/flags.ts';
 import { usage } from '../flags/flag-set.ts';
 

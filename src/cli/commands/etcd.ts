@@ -15,7 +15,7 @@ import { OsDisk, withoutSync } from '../../platform/os/os-disk.ts';
 import { processFacts } from '../../platform/os/process-facts.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { Wal } from '../../wal/wal.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { aborted, runUntilSignal } from '../../host/component.ts';
 import { addEtcdCheckCommand } from './etcd-check.ts';
 import {

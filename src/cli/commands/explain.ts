@@ -10,7 +10,7 @@ import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import type { DecisionRecord } from '../../scheduler/decision-record.ts';
 import { lookAgain } from '../../scheduler/second-look.ts';
 import { connect } from '../flags/api-connection.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { decisionLogName, findDecision, type LoggedDecision } from '../../host/files/decision-log.ts';
 import { explanation } from '../output/explanation.ts';
 import { usualKubeconfig } from '../../host/files/kubeconfig-file.ts';

@@ -8,7 +8,7 @@ import type { ImageStore } from '../../kubelet/runtime/images/image-store.ts';
 import { usualPath } from '../../kubelet/runtime/images/manifest.ts';
 import { RuntimeError } from '../../kubelet/runtime/runtime.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { parseWords, withBuiltLayout } from '../../host/runtime/image-build.ts';
 import { architecture } from '../../host/machine.ts';
 import { openImages } from '../../host/runtime/node-runtime.ts';

@@ -3,7 +3,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 
 import { policies } from '../../scheduler/policies/registry.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { checkPolicy } from '../../../bench/scheduling/policy-check.ts';
 import { readPolicy } from '../flags/policy-option.ts';
 import { textTable } from '../output/tables.ts';

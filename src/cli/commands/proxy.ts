@@ -24,7 +24,7 @@ import { ServiceProxy } from '../../proxy/service-proxy.ts';
 import { UserspaceBackend } from '../../proxy/userspace-backend.ts';
 import { nftablesProblem } from '../../host/runtime/agent-network.ts';
 import { connect } from '../flags/api-connection.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { FlagSet, listValue, usage, type FlagValues, type GivenFlags } from '../flags/flag-set.ts';
 import { actAsComponent, componentLogger } from '../flags/kube-command.ts';
 import { readProxyConfiguration } from '../flags/proxy-configuration-file.ts';

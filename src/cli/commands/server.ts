@@ -12,7 +12,7 @@ import type { Address } from '../../platform/network.ts';
 import { authorityKeyFile } from '../../platform/os/tls.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { finishRenewals } from '../../host/pki/certificates.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { tokenKeyFile, type ServerConfig } from '../../host/supervisor/cluster-plan.ts';
 import { aborted, createComponentPlatform, runUntilSignal } from '../../host/component.ts';
 import { writeFileAtomically } from '../../host/files/atomic-file.ts';

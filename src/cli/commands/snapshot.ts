@@ -10,7 +10,7 @@ import { SnapshotFileError } from '../../etcd/snapshot-file.ts';
 import { diskError } from '../../platform/os/system-errors.ts';
 import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import type { ServerConfig } from '../../host/supervisor/cluster-plan.ts';
 import { writeConfig } from '../../host/files/config-file.ts';
 import { readSnapshotContent } from './etcd-snapshot.ts';

@@ -24,7 +24,7 @@ import { isProcessAlive } from '../../platform/os/process-stat.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { formatAddress } from '../../host/address.ts';
 import { loadCertificate } from '../../host/pki/certificates.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { readKeptPlan } from '../../host/supervisor/cluster-files.ts';
 import { readConfig, readTextIfThere } from '../../host/files/config-file.ts';
 import { serverConfigSchema } from '../../host/files/config-schemas.ts';

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { apiUrl } from '../../host/files/kubeconfig.ts';
 import { integerOption } from '../flags/options.ts';
 import { textTable } from '../output/tables.ts';

@@ -3,7 +3,7 @@ import { existsSync, rmSync } from 'node:fs';
 
 import type { Command } from 'commander';
 
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { endNode } from '../../host/runtime/end-node.ts';
 import { defaultDataDirectory } from '../../host/machine-address.ts';
 import { readAgentConfig } from '../../host/agent/open-agent.ts';

@@ -8,7 +8,7 @@ import { NetworkError } from '../../platform/errors.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Identity, Listener } from '../../platform/network.ts';
 import type { ApiConnection } from './api-connection.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import type { ServingFlag } from './component-flag-table.ts';
 import { listValue, usage, type FlagValues } from './flag-set.ts';
 import { integerOption } from './options.ts';

@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander';
 
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import type { Flag } from './flag.ts';
 
 export interface FlagGroup<Name extends string> {

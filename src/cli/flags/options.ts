@@ -1,4 +1,4 @@
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 
 /** The value of a flag that takes a whole number. @throws CliError naming the flag and its range */
 export function integerOption(flag: string, text: string, least: number, most: number): number {

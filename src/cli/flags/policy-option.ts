@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import type { Plugin, Profile } from '../../scheduler/framework.ts';
 import { scoredBy } from '../../scheduler/policies/policy.ts';
 import { policies } from '../../scheduler/policies/registry.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import type { PolicyExample } from '../../../bench/scheduling/policy-check.ts';
 
 export const policyNames = policies.map(({ name }) => name).join(', ');

@@ -8,7 +8,7 @@ import {
   type SchedulerConfiguration,
 } from '../../scheduler/configuration.ts';
 import { ConfigurationError } from '../../scheduler/framework.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { durationMillis, usage, type FlagValues, type GivenFlags } from './flag-set.ts';
 import { electionTiming } from './kube-command.ts';
 import type { FlagName } from './scheduler-flag-table.ts';

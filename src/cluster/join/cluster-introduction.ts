@@ -11,7 +11,7 @@ import type { Address } from '../../platform/network.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { rejectNodeServers } from '../../host/pki/certificates.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import type { FailoverProfile } from '../failover.ts';
 import { apiUrl } from '../../host/files/kubeconfig.ts';
 import { bearerOf, pinOf, type JoinToken } from './join-token.ts';

@@ -2,7 +2,7 @@ import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { mapOf, textOf } from '../../api/json.ts';
 import { readAll } from '../../client/server-pool.ts';
 import { NetworkError } from '../../platform/errors.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { apiUrl } from '../../host/files/kubeconfig.ts';
 import { bearerHeader, tokenRefused, type Introduction } from './cluster-introduction.ts';
 import { joinPath, type JoinAnswer, type JoinRequest } from './join-service.ts';

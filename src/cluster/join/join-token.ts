@@ -1,6 +1,6 @@
 import { createHash, randomInt, X509Certificate } from 'node:crypto';
 
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 
 /**
  * What a machine joins with: `ID.SECRET.PIN`. The first two parts are a bootstrap token of Kubernetes; the third is the SHA-256 of the

@@ -9,7 +9,7 @@ import { createApiClient } from '../../client/http-api-client.ts';
 import { tlsFiles } from '../../platform/os/tls.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { finishRenewals, loadCertificate } from '../pki/certificates.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { proxyComponent } from '../supervisor/cluster-plan.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 import { createComponentPlatform } from '../component.ts';

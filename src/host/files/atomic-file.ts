@@ -2,7 +2,7 @@ import { closeSync, fsyncSync, mkdirSync, openSync, renameSync, statSync, writeF
 import { dirname } from 'node:path';
 
 import { diskError } from '../../platform/os/system-errors.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 
 /** Durable when it returns: keys and who a host is have to outlast a power cut. @throws CliError or DiskError naming the path */
 export function writeFileAtomically(path: string, text: string): void {

@@ -4,7 +4,7 @@ import { Ajv, type JSONSchemaType } from 'ajv';
 
 import { diskError, systemCode } from '../../platform/os/system-errors.ts';
 import { writeFileAtomically } from './atomic-file.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 
 /** The compiler has checked the schemas: to do so again would add 50 ms to every start. */
 const ajv = new Ajv({ meta: false, validateSchema: false });

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
 import type { DecisionRecord } from '../../scheduler/decision-record.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { readInput } from './input-file.ts';
 import { backupsOf, RotatingFile } from './rotating-file.ts';
 

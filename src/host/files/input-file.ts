@@ -1,5 +1,5 @@
 import { readTextIfThere } from './config-file.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { isEnvironmentError } from '../environment-error.ts';
 
 /** The text of a file that a user named, or undefined when there is none. @throws CliError, exit code 2 */

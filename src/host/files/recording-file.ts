@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline';
 
 import type { Logger } from '../../platform/logger.ts';
 import type { RecordedLine } from '../../scheduler/recording.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 
 /** Writes what a scheduler hears, a JSON line for each, until the file is full. @throws CliError */
 export function openRecording(

@@ -6,7 +6,7 @@ import { DiskError } from '../../platform/errors.ts';
 import type { TlsPolicy } from '../../platform/network.ts';
 import { loadTlsMaterial, nextSuffix, tlsFiles, type TlsMaterial } from '../../platform/os/tls.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 
 /**
  * For connections to API servers and store members. Earlier releases signed kubelet serving certificates with

@@ -13,7 +13,7 @@ import { must } from '../../base/assert.ts';
 import type { Authority } from '../../platform/os/pki.ts';
 import { authorityKeyFile, tlsFiles } from '../../platform/os/tls.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { readTextIfThere } from '../files/config-file.ts';
 
 /** The cluster CA, as PEM. */

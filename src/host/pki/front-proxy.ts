@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { RequestHeaderOptions } from '../../apiserver/authentication/request-header.ts';
 import type { TlsMaterial } from '../../platform/network.ts';
 import { loadCertificate } from './certificates.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { deriveCa, derivedCas, ensureCaCertificate, type ClusterCa } from './derived-cas.ts';
 
 /** The name that kubeadm uses. */

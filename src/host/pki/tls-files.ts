@@ -4,7 +4,7 @@ import { createSecureContext, type SecureContextOptions } from 'node:tls';
 
 import type { SelfSignedRequest } from '../../platform/os/pki.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { usage } from '../../cli/flags/flag-set.ts';
 import type { FlagValues } from '../../cli/flags/flag-set.ts';
 

@@ -5,7 +5,7 @@ import type { KeyRing } from '../../platform/credentials.ts';
 import { openKeyRing } from '../../platform/os/os-key-ring.ts';
 import { diskError } from '../../platform/os/system-errors.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 
 /** The private key in `path` that signs service accounts' tokens, as PEM; made when there is none. @throws CliError, DiskError */
 export function keepTokenKey(path: string): string {

@@ -23,7 +23,7 @@ import { NftablesBackend } from '../../proxy/nftables-backend.ts';
 import { tableName as proxyTable } from '../../proxy/nftables-rules.ts';
 import type { ProxyBackend } from '../../proxy/proxy-backend.ts';
 import { UserspaceBackend } from '../../proxy/userspace-backend.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 
 export const proxyModes = ['auto', 'nftables', 'userspace'] as const;
 export type ProxyMode = (typeof proxyModes)[number];

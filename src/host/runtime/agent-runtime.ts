@@ -4,7 +4,7 @@ import { CriRuntime } from '../../kubelet/runtime/cri/cri-runtime.ts';
 import { RuntimeError } from '../../kubelet/runtime/runtime.ts';
 import type { Runtime } from '../../kubelet/runtime/runtime.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import type { RuntimeName } from './runtime-name.ts';
 
 export interface RuntimeChoice {

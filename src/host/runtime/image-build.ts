@@ -16,7 +16,7 @@ import { pipeline } from 'node:stream/promises';
 
 import type { Descriptor, ImageConfig } from '../../kubelet/runtime/images/manifest.ts';
 import { parseReference } from '../../kubelet/runtime/images/reference.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 
 export interface ImageBuild {
   /** What will be the image's root. */

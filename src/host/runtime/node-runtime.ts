@@ -10,7 +10,7 @@ import type { PodNetwork } from '../../kubelet/runtime/pod-network.ts';
 import { ProcessError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { RuntimeName } from './runtime-name.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { architecture } from '../machine.ts';
 
 export interface NodeRuntime {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 import { AddressRange } from '../../apiserver/services/address-range.ts';
 import { randomBytes } from 'node:crypto';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { serverUser, type ServerConfig, type ServerMember } from '../supervisor/cluster-plan.ts';
 import { serverConfigSchema } from '../files/config-schemas.ts';
 import { readConfig } from '../files/config-file.ts';

@@ -8,7 +8,7 @@ import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { authorityKeyFile, tlsFiles } from '../../platform/os/tls.ts';
 import { makeFolder, writeFileAtomically } from '../files/atomic-file.ts';
 import { serverComponents, serverUser, tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { DirectoryInUseError, withDirectoryLocked } from '../component.ts';
 import { writeConfig } from '../files/config-file.ts';
 import { derivedCas, ensureCaCertificate, readClusterCa } from '../pki/derived-cas.ts';

@@ -11,7 +11,7 @@ import type { LinkEvents } from '../../platform/links.ts';
 import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { linkOverPort } from '../../platform/os/port-links.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { isEnvironmentError } from '../environment-error.ts';
 import { createComponentPlatform } from '../component.ts';
 import { administrationOf, type StoreAdministration } from './store-administration.ts';

@@ -5,7 +5,7 @@ import { EtcdError, type GrpcCode } from '../../etcd/errors.ts';
 import { LinkEtcdClient } from '../../etcd/link-client.ts';
 import type { MemberOptions } from '../../etcd/member-options.ts';
 import { linkOverPort } from '../../platform/os/port-links.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import { takeStoreThread } from './spare-thread.ts';
 import { administrationMethods, type StoreAdministration } from './store-administration.ts';
 

@@ -13,7 +13,7 @@ import { DiskError } from '../../platform/errors.ts';
 import { diskError } from '../../platform/os/system-errors.ts';
 import { authorityKeyFile, tlsFiles, type TlsMaterial } from '../../platform/os/tls.ts';
 import { loadCertificate } from '../pki/certificates.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import {
   proxyComponent,
   planCluster,

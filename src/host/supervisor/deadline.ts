@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 
 import { refusalOf, tailOf, type Children } from './children.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 
 const pollMillis = 50;
 

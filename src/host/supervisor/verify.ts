@@ -12,7 +12,7 @@ import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { mapServiceAddress } from '../../proxy/service-address.ts';
 import { formatAddress } from '../address.ts';
-import { CliError } from '../../base/cli-error.ts';
+import { CliError } from '../../base/user-error.ts';
 import type { ClusterPlan } from './cluster-plan.ts';
 import type { Deadline } from './deadline.ts';
 import { readInput } from '../files/input-file.ts';

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { DecisionLog } from '../../../../bench/scheduling/replay/decision-log.ts';
 import { haveASay } from '../../../scheduler/extenders.ts';
 import { Rehearing, type Choice } from '../../../scheduler/recording.ts';
-import { CliError } from '../../../base/cli-error.ts';
+import { CliError } from '../../../base/user-error.ts';
 import { readRecording } from '../../../host/files/recording-file.ts';
 import { readConfigurationOrPolicy } from '../../flags/scheduler-configuration-file.ts';
 

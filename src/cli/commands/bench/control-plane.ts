@@ -8,7 +8,7 @@ import { Scheduler } from '../../../scheduler/scheduler.ts';
 import { administratorFile } from '../../../host/pki/apiserver-administrator.ts';
 import { connect, type ApiConnection } from '../../flags/api-connection.ts';
 import { Children, tailOf, type Child } from '../../../host/supervisor/children.ts';
-import { CliError } from '../../../base/cli-error.ts';
+import { CliError } from '../../../base/user-error.ts';
 import { freePorts } from '../../../host/ports.ts';
 
 const readyMillisMax = 30_000;

@@ -23,7 +23,7 @@ import {
 } from '../../../../bench/scheduling/traces/openb.ts';
 import type { Rows } from '../../../../bench/scheduling/traces/rows.ts';
 import type { Profile } from '../../../scheduler/framework.ts';
-import { CliError } from '../../../base/cli-error.ts';
+import { CliError } from '../../../base/user-error.ts';
 import { policiesNamed, policyNames } from '../../flags/policy-option.ts';
 import { countOf, parseSeeds, seedsIn } from '../../../../sim/node/seeds.ts';
 import { textTable } from '../../output/tables.ts';

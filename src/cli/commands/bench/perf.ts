@@ -4,7 +4,7 @@ import { measureCluster } from '../../../../bench/scheduling/experiments/perf/cl
 import { measureCore } from '../../../../bench/scheduling/experiments/perf/core.ts';
 import type { Throughput } from '../../../../bench/scheduling/experiments/perf/throughput.ts';
 import { perfWorkloads, type PerfWorkload } from '../../../../bench/scheduling/experiments/perf/workloads.ts';
-import { CliError } from '../../../base/cli-error.ts';
+import { CliError } from '../../../base/user-error.ts';
 import { textTable } from '../../output/tables.ts';
 import { withControlPlane } from './control-plane.ts';
 

@@ -10,7 +10,7 @@ import type { ReplayReport } from '../../../../bench/scheduling/replay/replay.ts
 import type { RunPlan } from '../../../../bench/scheduling/replay/run.ts';
 import { traceFormats } from '../../../../bench/scheduling/traces/registry.ts';
 import type { BenchAnswer, BenchWork } from '../../../../bench/scheduling/bench-worker.ts';
-import { CliError } from '../../../base/cli-error.ts';
+import { CliError } from '../../../base/user-error.ts';
 import { integerOption } from '../../flags/options.ts';
 import { policyNames } from '../../flags/policy-option.ts';
 import { scriptPath } from '../../../host/program.ts';

@@ -1,5 +1,5 @@
 import { tieBreaks, type TieBreak } from '../../../scheduler/framework.ts';
-import { CliError } from '../../../base/cli-error.ts';
+import { CliError } from '../../../base/user-error.ts';
 
 const rules = tieBreaks.join(', ');
 

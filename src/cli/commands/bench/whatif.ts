@@ -4,7 +4,7 @@ import { metrics } from '../../../../bench/scheduling/replay/metrics.ts';
 import { perform, type RunHooks } from '../../../../bench/scheduling/replay/run.ts';
 import { clusterOf } from '../../../../bench/scheduling/traces/cluster.ts';
 import type { News } from '../../../scheduler/core.ts';
-import { CliError } from '../../../base/cli-error.ts';
+import { CliError } from '../../../base/user-error.ts';
 import { integerOption } from '../../flags/options.ts';
 import { loadPolicy } from '../../flags/policy-option.ts';
 import { textTable } from '../../output/tables.ts';

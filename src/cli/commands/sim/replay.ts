@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 
 import { durationMillis, ScenarioError } from '../../../../sim/actions/action.ts';
-import { CliError } from '../../../base/cli-error.ts';
+import { CliError } from '../../../base/user-error.ts';
 import { integerOption } from '../../flags/options.ts';
 import { renderRun } from '../../output/sim-report.ts';
 import { timedSimulation, type TimedReport } from '../../../../sim/node/scenario-run.ts';

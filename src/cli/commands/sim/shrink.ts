@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 import type { RawScenario } from '../../../../sim/scenario/parse-scenario.ts';
 import { shrink } from '../../../../sim/shrink/shrink.ts';
 import { scenarioText } from '../../../../sim/swarm/draw-scenario.ts';
-import { CliError } from '../../../base/cli-error.ts';
+import { CliError } from '../../../base/user-error.ts';
 import { stdoutColors } from '../../output/colors.ts';
 import { integerOption } from '../../flags/options.ts';
 import { brokenLines } from '../../output/sim-report.ts';

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 
 import type { Scenario } from '../../../../sim/scenario/scenario.ts';
 import { scenarioText } from '../../../../sim/swarm/draw-scenario.ts';
-import { CliError } from '../../../base/cli-error.ts';
+import { CliError } from '../../../base/user-error.ts';
 import { writeDecisions } from '../../../host/files/decision-log.ts';
 import { integerOption } from '../../flags/options.ts';
 import { addHistoryCommand } from './history.ts';

@@ -9,7 +9,7 @@ import type { PageData, Recording } from '../../../../sim/recording/recording.ts
 import { recordSimulation } from '../../../../sim/scenario/simulation.ts';
 import { scenarioText } from '../../../../sim/swarm/draw-scenario.ts';
 import { style } from '../../../../sim/view/style.ts';
-import { CliError } from '../../../base/cli-error.ts';
+import { CliError } from '../../../base/user-error.ts';
 import { stdoutColors } from '../../output/colors.ts';
 import { readInput } from '../../../host/files/input-file.ts';
 import { nodeEngine } from '../../../../sim/node/node-engine.ts';

@@ -5,7 +5,7 @@ import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import type { AuditWebhookOptions } from '../../../apiserver/audit/audit-webhook.ts';
 import type { FlagName } from './flag-table.ts';
 import type { ApiServerFlags } from '../../commands/apiserver.ts';
-import { CliError } from '../../../base/cli-error.ts';
+import { CliError } from '../../../base/user-error.ts';
 import { durationMillis, usage } from '../flag-set.ts';
 import { integerOption } from '../options.ts';
 import { RotatingFile } from '../../../host/files/rotating-file.ts';

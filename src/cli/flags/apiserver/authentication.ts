@@ -6,7 +6,7 @@ import type { AuthenticationConfiguration } from '../../../apiserver/authenticat
 import type { OpenIdIssuer } from '../../../apiserver/authentication/openid/openid-tokens.ts';
 import { verifyToken } from '../../../platform/os/os-token-verifier.ts';
 import type { ApiServerFlags } from '../../commands/apiserver.ts';
-import { CliError } from '../../../base/cli-error.ts';
+import { CliError } from '../../../base/user-error.ts';
 import { durationMillis, listValue, usage } from '../flag-set.ts';
 import { readTextFile } from '../../../host/pki/tls-files.ts';
 import { readWebhook } from '../webhook-config.ts';

@@ -4,7 +4,7 @@ import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import { parseTokenTable } from '../../../apiserver/authentication/tokens/token-table.ts';
 import type { ServiceAccountOptions } from '../../../apiserver/authentication/tokens/service-account-tokens.ts';
 import type { ApiServerFlags } from '../../commands/apiserver.ts';
-import { CliError } from '../../../base/cli-error.ts';
+import { CliError } from '../../../base/user-error.ts';
 import { durationMillis, listValue } from '../flag-set.ts';
 import { readTextFile } from '../../../host/pki/tls-files.ts';
 import { keepTokenKey, keyRingOf } from '../../../host/pki/token-key.ts';

@@ -5,7 +5,7 @@ import { Option, type Command } from 'commander';
 
 import type { AutoCompaction } from '../../../etcd/auto-compaction.ts';
 import type { Address } from '../../../platform/network.ts';
-import { CliError } from '../../../base/cli-error.ts';
+import { CliError } from '../../../base/user-error.ts';
 import { featureGates, flagGroups, type FlagName } from './flag-table.ts';
 import {
   durationMillis,

@@ -2,7 +2,7 @@ import { openSync, writeSync } from 'node:fs';
 
 import { ConsoleLogger, type LogLevel } from '../../../platform/os/console-logger.ts';
 import type { Logger } from '../../../platform/logger.ts';
-import { CliError } from '../../../base/cli-error.ts';
+import { CliError } from '../../../base/user-error.ts';
 import type { EtcdFlags } from './flags.ts';
 import { usage } from '../flag-set.ts';
 
