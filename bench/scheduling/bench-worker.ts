@@ -4,7 +4,7 @@ import { parentPort } from 'node:worker_threads';
 import { perform, type RunPlan } from './replay/run.ts';
 import type { ReplayReport } from './replay/replay.ts';
 import { must } from '../../src/base/assert.ts';
-import { CliError } from '../../src/base/user-error.ts';
+import { UserError } from '../../src/base/user-error.ts';
 import { loadPolicy } from '../../src/cli/flags/policy-option.ts';
 
 /** What a thread is asked to do. */
@@ -43,7 +43,7 @@ port.on('message', ({ plan, decisionsFile }: BenchWork) => {
         warnings,
       }),
     (error: unknown) => {
-      if (!(error instanceof CliError)) throw error;
+      if (!(error instanceof UserError)) throw error;
       answer({ problem: error.message, exitCode: error.exitCode });
     },
   );

@@ -19,7 +19,7 @@ import { GrpcEtcdClient } from '../../src/etcd/grpc-client.ts';
 import { ConsoleLogger } from '../../src/platform/os/console-logger.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { CliError } from '../../src/base/user-error.ts';
+import { UserError } from '../../src/base/user-error.ts';
 import { scriptPath } from '../../src/host/program.ts';
 import { missingForHosts } from './test-hosts/test-hosts.ts';
 import { openSite } from './open-site.ts';
@@ -52,12 +52,12 @@ const pollMillis = 50;
 /**
  * Plays a scenario on this machine, in real time, and judges it: members of a store alone as processes, servers and agents on test hosts.
  *
- * @throws CliError where there can be no test hosts, and one that says what would help; exit code 2
+ * @throws UserError where there can be no test hosts, and one that says what would help; exit code 2
  */
 export async function playForReal(scenario: Scenario, options: RealOptions): Promise<RealReport> {
   const missing = scenario.cluster.agents === undefined ? undefined : missingForHosts();
   if (missing !== undefined)
-    throw new CliError(`${scenario.file} cannot be played here: ${missing}`, { exitCode: 2 });
+    throw new UserError(`${scenario.file} cannot be played here: ${missing}`, { exitCode: 2 });
   const run = new RealRun(scenario, options);
   return run.play();
 }

@@ -1,4 +1,4 @@
-import { CliError } from '../../src/base/user-error.ts';
+import { UserError } from '../../src/base/user-error.ts';
 
 /** More than months of one machine; a range that is larger is a slip of the finger. */
 const seedsMax = 100_000_000;
@@ -12,13 +12,13 @@ export interface Seeds {
   readonly of: number;
 }
 
-/** @throws CliError, exit code 2 */
+/** @throws UserError, exit code 2 */
 export function parseSeeds(range: string | undefined, shard: string | undefined): Seeds {
   const { from, to } = range === undefined ? { from: 1, to: Infinity } : parseRange(range);
   const match = /^(\d+)\/(\d+)$/.exec(shard ?? '0/1');
   const [index, of] = [Number(match?.[1]), Number(match?.[2])];
   if (!(index < of)) {
-    throw new CliError(
+    throw new UserError(
       `--shard ${shard} is not a part of a whole: write 0/8 for the first of eight, up to 7/8`,
       { exitCode: 2 },
     );
@@ -39,7 +39,7 @@ function parseRange(range: string): { readonly from: number; readonly to: number
   const match = /^(\d+)\.\.(\d+)$/.exec(range);
   const [from, to] = [Number(match?.[1]), Number(match?.[2])];
   if (!(from <= to && Number.isSafeInteger(to) && to - from < seedsMax)) {
-    throw new CliError(
+    throw new UserError(
       `--seeds ${range} is not a range of at most ${seedsMax} seeds: write 1..100, for example`,
       { exitCode: 2 },
     );

@@ -5,16 +5,16 @@ import { parse as parseYaml } from 'yaml';
 import { mistakesText, parseScenario, type RawScenario } from '../scenario/parse-scenario.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { drawScenario, scenarioText } from '../swarm/draw-scenario.ts';
-import { CliError } from '../../src/base/user-error.ts';
+import { UserError } from '../../src/base/user-error.ts';
 import { readInput } from '../../src/host/files/input-file.ts';
 
 /** Where the scenario of a seed comes from: a file for all of them, or the seed itself. Crosses to worker threads as it is. */
 export type ScenarioSource = { readonly type: 'file'; readonly file: string } | { readonly type: 'swarm' };
 
-/** @throws CliError, exit code 2, unless exactly one of the two is given */
+/** @throws UserError, exit code 2, unless exactly one of the two is given */
 export function sourceOf(file: string | undefined, swarm: boolean | undefined): ScenarioSource {
   if ((file === undefined) !== (swarm === true)) {
-    throw new CliError(
+    throw new UserError(
       'name one scenario file, such as scenarios/leader-crash.yaml, or let each seed draw its own with --swarm',
       { exitCode: 2 },
     );
@@ -27,20 +27,20 @@ export function sourceText(source: ScenarioSource): string {
   return source.type === 'file' ? source.file : '--swarm';
 }
 
-/** @throws CliError with the first mistakes, each with its line; exit code 2 */
+/** @throws UserError with the first mistakes, each with its line; exit code 2 */
 export function scenarioOf(source: ScenarioSource, seed: number): Scenario {
   if (source.type === 'file') return loadScenario(source.file);
   return readScenario(scenarioText(drawScenario(seed)), `swarm-${seed}.yaml`, process.cwd());
 }
 
-/** The scenario as plain data, to be made smaller. @throws CliError as `scenarioOf` */
+/** The scenario as plain data, to be made smaller. @throws UserError as `scenarioOf` */
 export function rawScenarioOf(source: ScenarioSource, seed: number): RawScenario {
   if (source.type === 'swarm') return drawScenario(seed);
   loadScenario(source.file);
   return parseYaml(textOf(source.file)) as RawScenario;
 }
 
-/** @throws CliError */
+/** @throws UserError */
 export function readScenario(text: string, file: string, folder: string): Scenario {
   const readFile = (name: string): string => {
     const found = readInput(resolve(folder, name));
@@ -52,7 +52,7 @@ export function readScenario(text: string, file: string, folder: string): Scenar
     return found;
   };
   const parsed = parseScenario(text, file, readFile);
-  if (!parsed.ok) throw new CliError(mistakesText(parsed.error), { exitCode: 2 });
+  if (!parsed.ok) throw new UserError(mistakesText(parsed.error), { exitCode: 2 });
   return parsed.value;
 }
 
@@ -64,7 +64,7 @@ function loadScenario(file: string): Scenario {
 function textOf(file: string): string {
   const text = readInput(resolve(file));
   if (text !== undefined) return text;
-  throw new CliError(`${file} does not exist: name a scenario file, such as scenarios/leader-crash.yaml`, {
+  throw new UserError(`${file} does not exist: name a scenario file, such as scenarios/leader-crash.yaml`, {
     exitCode: 2,
   });
 }

@@ -5,7 +5,7 @@
  * The command line prints the message without a stack trace and exits with `exitCode`: 1 for a failure, 2 for
  * incorrect usage.
  */
-export class CliError extends Error {
+export class UserError extends Error {
   override readonly name = 'CliError';
   readonly exitCode: number;
 

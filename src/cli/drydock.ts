@@ -12,7 +12,7 @@ import { basename } from 'node:path';
 import { Command, CommanderError } from 'commander';
 
 import { containUnhandledRejections } from '../platform/os/os-containment.ts';
-import { CliError } from '../base/user-error.ts';
+import { UserError } from '../base/user-error.ts';
 import { stderrColors } from './output/colors.ts';
 import { isEnvironmentError } from '../host/environment-error.ts';
 import { packageVersion } from '../host/program.ts';
@@ -119,9 +119,9 @@ try {
   if (error instanceof CommanderError) {
     // Commander has said what was wrong, or has printed the help or version that was asked for.
     process.exitCode = error.exitCode === 0 ? 0 : 2;
-  } else if (error instanceof CliError || isEnvironmentError(error)) {
+  } else if (error instanceof UserError || isEnvironmentError(error)) {
     process.stderr.write(`${stderrColors.red('drydock:')} ${error.message}\n`);
-    process.exitCode = error instanceof CliError ? error.exitCode : 1;
+    process.exitCode = error instanceof UserError ? error.exitCode : 1;
   } else {
     throw error;
   }

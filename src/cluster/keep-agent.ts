@@ -3,7 +3,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import { DiskError, NetworkError } from '../platform/errors.ts';
 import type { Address } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
-import { CliError } from '../base/user-error.ts';
+import { UserError } from '../base/user-error.ts';
 import type { AgentConfig } from '../host/supervisor/cluster-plan.ts';
 import { findApiServers } from './api-servers.ts';
 import { isKubeletCaPublished } from './kubelet-ca-rollout.ts';
@@ -79,7 +79,7 @@ export async function keepAgent(
         logger.info('has a new certificate', { kind });
       }
     } catch (error) {
-      if (![ApiError, NetworkError, DiskError, CliError].some((type) => error instanceof type)) throw error;
+      if (![ApiError, NetworkError, DiskError, UserError].some((type) => error instanceof type)) throw error;
       logger.warn('failed to renew certificates or to find the API servers, retrying', {
         problem: (error as Error).message,
       });

@@ -9,7 +9,7 @@ import { createInformer } from '../client/shared-informer.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import { Wakeup } from '../platform/wakeup.ts';
-import { CliError } from '../base/user-error.ts';
+import { UserError } from '../base/user-error.ts';
 import { claimNode, isLoopbackCidr, NodeNameTakenError, type NodeClaim } from './node-claim.ts';
 
 /** How long an unreachable API server may delay the start. Pods, including static pods, run without one. */
@@ -31,7 +31,7 @@ export interface KeptNode {
  * Runs `node` until `signal` aborts. Registers the Node again if it is deleted, and restarts `node` if it then has
  * another pod CIDR.
  *
- * @throws NodeNameTakenError, after stopping the pods, or CliError if a starting node is assigned no pod CIDR
+ * @throws NodeNameTakenError, after stopping the pods, or UserError if a starting node is assigned no pod CIDR
  */
 export async function keepNode(
   platform: Platform,
@@ -89,7 +89,7 @@ async function runUntilReassigned(
         assigned = isAsClaimed() ? podCidr : await tryClaim(platform, client, claim, ended);
       } catch (error) {
         if (error instanceof NodeNameTakenError) throw error;
-        if (error instanceof CliError)
+        if (error instanceof UserError)
           platform.logger.warn('node has no pod CIDR, retrying', { problem: error.message });
         else platform.containment.contain('background-task', error, { task: 'keep-node' });
       }

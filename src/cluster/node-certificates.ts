@@ -6,7 +6,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import { certificateSigningRequests } from '../client/resources.ts';
 import { nextSuffix, tlsFiles } from '../platform/os/tls.ts';
 import { writeFileAtomically } from '../host/files/atomic-file.ts';
-import { CliError } from '../base/user-error.ts';
+import { UserError } from '../base/user-error.ts';
 import { proxyComponent } from '../host/supervisor/cluster-plan.ts';
 
 /**
@@ -45,7 +45,7 @@ const pollMillis = 50;
  * Asks the cluster for a certificate of the node, as whoever `client` is, waits for it and keeps it with its key in `pkiDirectory`. One
  * that was never fetched is forgotten by the cluster after a while. Returns without a certificate when `signal` aborts.
  *
- * @throws CliError when it is refused, or nobody approves it. Rejects with ApiError or NetworkError
+ * @throws UserError when it is refused, or nobody approves it. Rejects with ApiError or NetworkError
  */
 export async function obtainCertificate(
   client: ApiClient,
@@ -93,12 +93,12 @@ export async function obtainCertificate(
     }
     const refusal = status?.conditions?.find(({ type }) => type === 'Denied' || type === 'Failed');
     if (refusal !== undefined) {
-      throw new CliError(
+      throw new UserError(
         `the cluster refuses ${nodeName} a ${kind} certificate: ${refusal.message ?? refusal.reason ?? refusal.type}`,
       );
     }
     if (performance.now() > until) {
-      throw new CliError(
+      throw new UserError(
         `nobody has signed the ${kind} certificate of ${nodeName} within ${patienceMillis / 1000} s: see \`kubectl describe csr ${metadata.name}\`, and approve it with \`kubectl certificate approve ${metadata.name}\` if it is right`,
       );
     }

@@ -14,7 +14,7 @@ import type { Node } from '../api/types.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { nodes } from '../client/resources.ts';
 import { writeFileAtomically } from '../host/files/atomic-file.ts';
-import { CliError } from '../base/user-error.ts';
+import { UserError } from '../base/user-error.ts';
 import { readTextIfThere } from '../host/files/config-file.ts';
 
 const agentIdFile = 'agent-id';
@@ -23,7 +23,7 @@ const pollMillis = 50;
 /** A claim is repeated when another client has changed the Node in between. */
 const claimAttemptsMax = 10;
 
-export class NodeNameTakenError extends CliError {}
+export class NodeNameTakenError extends UserError {}
 
 export interface NodeClaim {
   readonly nodeName: string;
@@ -53,7 +53,7 @@ export function isLoopbackCidr(cidr: string | undefined): boolean {
  * Claims the Node and returns the pod CIDR that the agent must use, once the cluster has assigned one. Returns
  * undefined if `signal` aborts first.
  *
- * @throws NodeNameTakenError, or CliError if no pod CIDR is assigned. Rejects with ApiError or NetworkError
+ * @throws NodeNameTakenError, or UserError if no pod CIDR is assigned. Rejects with ApiError or NetworkError
  */
 export async function claimNode(
   client: ApiClient,
@@ -67,7 +67,7 @@ export async function claimNode(
     if (isLoopbackCidr(podCidr)) return podCidr;
     if (spec.podCIDR !== undefined || signal?.aborted === true) return spec.podCIDR;
     if (performance.now() > deadline) {
-      throw new CliError(
+      throw new UserError(
         `node ${nodeName} was not assigned a pod CIDR within ${podCidrTimeoutMillis / 1000} s: check with \`kubectl describe node ${nodeName}\` whether the cluster's --cluster-cidr is exhausted`,
       );
     }

@@ -4,7 +4,7 @@ import { DiskError } from '../platform/errors.ts';
 import type { DiskLock } from '../platform/disk.ts';
 import type { Platform } from '../platform/platform.ts';
 import { loadCertificate, watchCertificate } from './pki/certificates.ts';
-import { CliError } from '../base/user-error.ts';
+import { UserError } from '../base/user-error.ts';
 
 /** The Platform of one drydock process: its name, its certificate, its log on standard error. */
 export async function createComponentPlatform(hostname: string, pkiDirectory: string): Promise<Platform> {
@@ -15,7 +15,7 @@ export async function createComponentPlatform(hostname: string, pkiDirectory: st
 }
 
 /** The data directory belongs to another process that lives. */
-export class DirectoryInUseError extends CliError {}
+export class DirectoryInUseError extends UserError {}
 
 /** Keeps a second process off a data directory while `run` uses it. @throws DirectoryInUseError when one is there already */
 export async function withDirectoryLocked<T>(

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 import { style } from '../console/style.ts';
 import type { HttpResponse } from '../platform/http.ts';
-import { CliError } from '../base/user-error.ts';
+import { UserError } from '../base/user-error.ts';
 import { packageFolder } from './program.ts';
 
 export const consolePath = '/console/';
@@ -26,14 +26,14 @@ const page = `<!doctype html>
 </html>
 `;
 
-/** The console of `npm run build`, as an API server gives it to anybody: it holds nothing of the cluster. @throws CliError when it was not built */
+/** The console of `npm run build`, as an API server gives it to anybody: it holds nothing of the cluster. @throws UserError when it was not built */
 export function consoleFiles(): ReadonlyMap<string, HttpResponse> {
   const path = join(packageFolder, 'dist/console/page.js');
   let script: string;
   try {
     script = readFileSync(path, 'utf8');
   } catch (error) {
-    throw new CliError(`${path} is missing: run npm run build`, { cause: error });
+    throw new UserError(`${path} is missing: run npm run build`, { cause: error });
   }
   return new Map([
     [consolePath.slice(0, -1), { status: 301, headers: { location: consolePath }, body: new Uint8Array(0) }],

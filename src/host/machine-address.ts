@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { homedir, hostname, networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 
-import { CliError } from '../base/user-error.ts';
+import { UserError } from '../base/user-error.ts';
 
 /** Nobody is there, and nothing is sent: the system only says from which of its addresses it would be. */
 const farAway = '192.0.2.1';
 
-/** The address by which others reach this machine: the one from which it would speak to them. @throws CliError when it has none */
+/** The address by which others reach this machine: the one from which it would speak to them. @throws UserError when it has none */
 export async function machineAddress(): Promise<string> {
   const socket = createSocket('udp4');
   try {
@@ -21,7 +21,7 @@ export async function machineAddress(): Promise<string> {
       .flat()
       .find((one) => one !== undefined && !one.internal && one.family === 'IPv4');
     if (own !== undefined) return own.address;
-    throw new CliError(
+    throw new UserError(
       'this machine has no address but that of its loopback: name the one by which others reach it with --advertise-address',
     );
   } finally {

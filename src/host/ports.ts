@@ -3,18 +3,18 @@ import { createServer, type Server } from 'node:net';
 import { assert } from '../base/assert.ts';
 import type { Address } from '../platform/network.ts';
 import { formatAddress } from './address.ts';
-import { CliError } from '../base/user-error.ts';
+import { UserError } from '../base/user-error.ts';
 
 /**
  * Binds each address for a moment, so that a busy port is told before anything is started.
  *
- * @throws CliError naming the address and `remedy`
+ * @throws UserError naming the address and `remedy`
  */
 export async function checkPortsFree(addresses: readonly Address[], remedy: string): Promise<void> {
   for (const address of addresses) {
     const failure = await bindingFailure(address);
     if (failure === undefined) continue;
-    throw new CliError(
+    throw new UserError(
       failure === 'EADDRINUSE'
         ? `${formatAddress(address)} is in use: stop what listens there (another \`drydock up\`?), or ${remedy}`
         : `${formatAddress(address)} cannot be used (${failure}): ${remedy}`,
@@ -49,7 +49,7 @@ const holdPort = 16_439;
  * Keeps loopback blocks to this cluster until the returned function is called or the process ends: two clusters
  * on one block would give their pods the same addresses.
  *
- * @throws CliError naming the block and `remedy` when another cluster holds one
+ * @throws UserError naming the block and `remedy` when another cluster holds one
  */
 export async function holdLoopbackBlocks(first: number, count: number, remedy: string): Promise<() => void> {
   const held: Server[] = [];
@@ -60,7 +60,7 @@ export async function holdLoopbackBlocks(first: number, count: number, remedy: s
     if (failure !== undefined) {
       release();
       const why = failure === 'EADDRINUSE' ? 'is in use by another cluster' : `cannot be used (${failure})`;
-      throw new CliError(`the loopback block 127.${block}.0.0/16 ${why}: stop that one, or ${remedy}`);
+      throw new UserError(`the loopback block 127.${block}.0.0/16 ${why}: stop that one, or ${remedy}`);
     }
     // A refusal later on must end the process, not wait for these.
     held.push(server.unref());

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 
-import { CliError } from '../base/user-error.ts';
+import { UserError } from '../base/user-error.ts';
 import { writeFileAtomically } from './files/atomic-file.ts';
 import { scriptPath } from './program.ts';
 
@@ -14,7 +14,7 @@ export function unitName(command: 'server' | 'agent'): string {
  * Writes the unit that runs a server or an agent that has its configuration already, so that no token is in it. `flags` are those that no
  * configuration keeps.
  *
- * @throws CliError where there is no systemd
+ * @throws UserError where there is no systemd
  */
 export function writeUnit(
   command: 'server' | 'agent',
@@ -22,7 +22,7 @@ export function writeUnit(
   flags: readonly string[] = [],
 ): void {
   if (!existsSync(unitFolder)) {
-    throw new CliError(
+    throw new UserError(
       `this host has no ${unitFolder}: leave out --systemd, and let what starts programs here run \`drydock ${command}\``,
     );
   }
@@ -62,16 +62,16 @@ WantedBy=multi-user.target
  * Quotes one word of `ExecStart=` so that systemd passes it on unchanged (systemd.service(5), "Command
  * lines"). systemd expands `$` in arguments but not in the path of the program.
  *
- * @throws CliError for a control character, because a line break would start another directive
+ * @throws UserError for a control character, because a line break would start another directive
  */
 function quoteUnitWord(word: string, isProgram: boolean): string {
   if (/\p{Cc}/u.test(word)) {
-    throw new CliError(
+    throw new UserError(
       `cannot write ${JSON.stringify(word)} to a systemd unit: it contains a control character`,
     );
   }
   if (isProgram && /["'\\]/.test(word)) {
-    throw new CliError(
+    throw new UserError(
       `systemd does not run ${JSON.stringify(word)}: install Node.js at a path without quotes or backslashes`,
     );
   }

@@ -1,13 +1,13 @@
-import { CliError } from '../../../src/base/user-error.ts';
+import { UserError } from '../../../src/base/user-error.ts';
 import type { Node } from '../../../src/api/types.ts';
 import { traceNode } from './objects.ts';
 
-/** Equal nodes: `300x32c256g8gpu` is 300 of 32 cores, 256 GiB and 8 GPUs; several kinds with a plus between them. @throws CliError */
+/** Equal nodes: `300x32c256g8gpu` is 300 of 32 cores, 256 GiB and 8 GPUs; several kinds with a plus between them. @throws UserError */
 export function clusterOf(text: string): readonly Node[] {
   return text.split('+').flatMap((part, kind) => {
     const match = /^([1-9]\d*)x(\d+)c(\d+)g(?:(\d+)gpu)?$/.exec(part);
     if (match === null) {
-      throw new CliError(
+      throw new UserError(
         `${part} is no cluster: write COUNTxCORESc GIBg GPUSgpu without spaces, such as 300x32c256g8gpu`,
         {
           exitCode: 2,

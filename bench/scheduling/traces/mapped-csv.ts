@@ -1,4 +1,4 @@
-import { CliError } from '../../../src/base/user-error.ts';
+import { UserError } from '../../../src/base/user-error.ts';
 import type { Job } from '../replay/trace.ts';
 import { tracePod } from './objects.ts';
 import { readCsv, RowError, type Rows } from './rows.ts';
@@ -16,7 +16,7 @@ export function readMappedCsv(path: string, mapping: Readonly<Record<string, str
   const strange = Object.keys(mapping).find((name) => !meanings.includes(name as Meaning));
   if (strange !== undefined || known.submit === undefined || (known.run ?? known.end) === undefined) {
     const problem = strange === undefined ? 'it needs submit, and run or end' : `there is no ${strange}`;
-    throw new CliError(`the mapping of ${path}: ${problem}; of ${meanings.join(', ')} write NAME=COLUMN`, {
+    throw new UserError(`the mapping of ${path}: ${problem}; of ${meanings.join(', ')} write NAME=COLUMN`, {
       exitCode: 2,
     });
   }

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { CliError } from '../../../src/base/user-error.ts';
+import { UserError } from '../../../src/base/user-error.ts';
 import type { Node, Pod } from '../../../src/api/types.ts';
 import type { GpuRequest } from '../../../src/scheduler/gpus.ts';
 import type { Job } from '../replay/trace.ts';
@@ -15,12 +15,12 @@ import { readCsv, RowError, type CsvRow, type Rows } from './rows.ts';
 
 const podListName = /^openb_pod_list_(.+)\.csv$/;
 
-/** The names of the lists in a folder: `default`, `cpu050`. @throws CliError if it has none */
+/** The names of the lists in a folder: `default`, `cpu050`. @throws UserError if it has none */
 export function openbPodLists(folder: string): readonly string[] {
   const names = existsSync(folder) ? readdirSync(folder) : [];
   const lists = names.flatMap((name) => podListName.exec(name)?.[1] ?? []).toSorted();
   if (lists.length > 0) return lists;
-  throw new CliError(
+  throw new UserError(
     `${folder} has no openb_pod_list_*.csv: get the folder csv of cluster-trace-gpu-v2023 from github.com/alibaba/clusterdata`,
   );
 }

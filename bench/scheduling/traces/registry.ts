@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { CliError } from '../../../src/base/user-error.ts';
+import { UserError } from '../../../src/base/user-error.ts';
 import type { Node } from '../../../src/api/types.ts';
 import { Draw } from '../statistics/draw.ts';
 import type { Job, Trace } from '../replay/trace.ts';
@@ -90,7 +90,7 @@ const common = ['first', 'window', 'resample'] as const;
 /**
  * Reads or makes a trace. `seed` draws what is drawn: a synthetic one whole, of a log only with `window=N` (so many jobs in a row from
  * anywhere in it) or `resample=N` (so many jobs like its own, at its rate). `warn` hears of rows that are left out.
- * @throws CliError
+ * @throws UserError
  */
 export function readTraceSource(
   { text, cluster }: TraceSource,
@@ -104,7 +104,7 @@ export function readTraceSource(
   const format = traceFormats.find(({ name }) => name === head.slice(0, at));
   if (at < 0 || format === undefined) {
     const known = traceFormats.map(({ name }) => `${name}:PATH`).join(', ');
-    throw new CliError(`--trace ${text}: write synthetic, or one of ${known}`, { exitCode: 2 });
+    throw new UserError(`--trace ${text}: write synthetic, or one of ${known}`, { exitCode: 2 });
   }
   const path = head.slice(at + 1);
   const own = Object.fromEntries(
@@ -114,7 +114,7 @@ export function readTraceSource(
   if (bad.count > 0) warn(`${path}: ${bad.count} bad rows are left out: ${bad.examples.join('; ')}`);
   const nodes = cluster === undefined ? format.nodes?.(path, own) : clusterOf(cluster);
   if (nodes === undefined)
-    throw new CliError(`${head} does not say on what it ran: add --cluster, such as 300x32c256g8gpu`, {
+    throw new UserError(`${head} does not say on what it ran: add --cluster, such as 300x32c256g8gpu`, {
       exitCode: 2,
     });
   const hash = createHash('sha256');
@@ -125,7 +125,7 @@ export function readTraceSource(
 function optionOf(text: string): readonly [string, string] {
   const at = text.indexOf('=');
   if (at > 0) return [text.slice(0, at), text.slice(at + 1)];
-  throw new CliError(`--trace: ${text} is no option: write NAME=VALUE`, { exitCode: 2 });
+  throw new UserError(`--trace: ${text} is no option: write NAME=VALUE`, { exitCode: 2 });
 }
 
 function syntheticOf(options: Options, seed: number): Trace {
@@ -133,12 +133,12 @@ function syntheticOf(options: Options, seed: number): Trace {
   for (const [name, value] of Object.entries(options)) {
     const usual = made[name];
     if (usual === undefined)
-      throw new CliError(`--trace synthetic has no ${name}: choose from ${Object.keys(made).join(', ')}`, {
+      throw new UserError(`--trace synthetic has no ${name}: choose from ${Object.keys(made).join(', ')}`, {
         exitCode: 2,
       });
     made[name] = typeof usual === 'number' ? Number(value) : value;
     if (Number.isNaN(made[name]))
-      throw new CliError(`--trace synthetic: ${name}=${value} is no number`, { exitCode: 2 });
+      throw new UserError(`--trace synthetic: ${name}=${value} is no number`, { exitCode: 2 });
   }
   return syntheticTrace(made as unknown as SyntheticOptions, seed);
 }
@@ -148,7 +148,7 @@ function chosen(jobs: readonly Job[], options: Options, seed: number): readonly 
     const value = options[name];
     if (value === undefined) return undefined;
     if (/^[1-9]\d*$/.test(value)) return Number(value);
-    throw new CliError(`--trace: ${name}=${value} is no number of jobs`, { exitCode: 2 });
+    throw new UserError(`--trace: ${name}=${value} is no number of jobs`, { exitCode: 2 });
   };
   const first = count('first');
   const all = first === undefined ? jobs : jobs.slice(0, first);

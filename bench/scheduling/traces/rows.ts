@@ -3,7 +3,7 @@ import { gunzipSync } from 'node:zlib';
 
 import { parse } from 'csv-parse/sync';
 
-import { CliError } from '../../../src/base/user-error.ts';
+import { UserError } from '../../../src/base/user-error.ts';
 
 /** What makes one row of a trace useless. */
 export class RowError extends Error {
@@ -26,17 +26,17 @@ export interface BadRows {
 const badShareMax = 0.01;
 const examplesMax = 5;
 
-/** A file's text; unpacked if its name ends in .gz. @throws CliError if there is none */
+/** A file's text; unpacked if its name ends in .gz. @throws UserError if there is none */
 export function readTrace(path: string): string {
   try {
     const bytes = readFileSync(path);
     return (path.endsWith('.gz') ? gunzipSync(bytes) : bytes).toString('utf8');
   } catch (error) {
-    throw new CliError(`cannot read the trace ${path}: ${(error as Error).message}`, { cause: error });
+    throw new UserError(`cannot read the trace ${path}: ${(error as Error).message}`, { cause: error });
   }
 }
 
-/** Reads a table with a header, or with these `names` of its columns. @throws CliError if a column is missing, or too many rows are bad */
+/** Reads a table with a header, or with these `names` of its columns. @throws UserError if a column is missing, or too many rows are bad */
 export function readCsv<T>(
   path: string,
   columns: readonly string[],
@@ -52,7 +52,7 @@ export function readCsv<T>(
   }) as unknown as { info: { lines: number }; record: Record<string, string> }[];
   const missing = columns.filter((column) => records[0] !== undefined && !(column in records[0].record));
   if (missing.length > 0) {
-    throw new CliError(`${path} has no column ${missing.join(', ')}: is it the table that you mean?`);
+    throw new UserError(`${path} has no column ${missing.join(', ')}: is it the table that you mean?`);
   }
   return goodRows(
     path,
@@ -60,7 +60,7 @@ export function readCsv<T>(
   );
 }
 
-/** Sorts out the rows whose `read` throws a RowError. @throws CliError if they are too many, or none is left */
+/** Sorts out the rows whose `read` throws a RowError. @throws UserError if they are too many, or none is left */
 export function goodRows<T>(path: string, lines: readonly { line: number; read: () => T }[]): Rows<T> {
   const rows: T[] = [];
   const examples: string[] = [];
@@ -77,7 +77,7 @@ export function goodRows<T>(path: string, lines: readonly { line: number; read: 
   if (rows.length === 0 || count > badShareMax * lines.length) {
     const found =
       count === 0 ? 'it has no rows' : `${count} of ${lines.length} rows are bad, ${examples.join('; ')}`;
-    throw new CliError(`cannot use the trace ${path}: ${found}`);
+    throw new UserError(`cannot use the trace ${path}: ${found}`);
   }
   return { rows, bad: { count, examples } };
 }

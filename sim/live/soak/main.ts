@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 
-import { CliError } from '../../../src/base/user-error.ts';
+import { UserError } from '../../../src/base/user-error.ts';
 import { addMembersCommand } from './members-command.ts';
 import { addScenariosCommand } from './scenarios-command.ts';
 import { addWeekCommand } from './week-command.ts';
@@ -17,7 +17,7 @@ addWeekCommand(program);
 try {
   await program.parseAsync();
 } catch (error) {
-  if (!(error instanceof CliError)) throw error;
+  if (!(error instanceof UserError)) throw error;
   process.stderr.write(`soak: ${error.message}\n`);
   process.exit(error.exitCode);
 }

@@ -13,7 +13,7 @@ import type { Address } from '../../platform/network.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { rejectNodeServers } from '../../host/pki/certificates.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { readKubeconfig } from '../../host/files/kubeconfig-file.ts';
 import { apiUrl } from '../../host/files/kubeconfig.ts';
 import { parseServerUrl } from '../../cluster/join/cluster-introduction.ts';
@@ -41,12 +41,12 @@ export function addAdministratorOption(command: Command): Command {
   );
 }
 
-/** @throws CliError when there is no kubeconfig, or none that can be read */
+/** @throws UserError when there is no kubeconfig, or none that can be read */
 export function administrator(options: AdministratorOptions): Administrator {
   const own = join(defaultDataDirectory('server'), kubeconfigFile);
   const path = options.kubeconfig ?? (process.env['KUBECONFIG'] || own);
   if (!existsSync(path)) {
-    throw new CliError(
+    throw new UserError(
       `there is no ${path}: run this on a host with a \`drydock server\` as the user who started it, or name a --kubeconfig`,
     );
   }
@@ -65,7 +65,7 @@ export function administrator(options: AdministratorOptions): Administrator {
   return { platform, client, server: address, ca };
 }
 
-/** Asks one of drydock's own paths, and gives the answer as JSON says it. @throws CliError with the server's sentence, or NetworkError */
+/** Asks one of drydock's own paths, and gives the answer as JSON says it. @throws UserError with the server's sentence, or NetworkError */
 export async function askServer(
   who: Administrator,
   method: 'GET' | 'DELETE',
@@ -85,5 +85,5 @@ export async function openAnswer(
   if (response.status === 200) return response;
   const text = decodeUtf8(await readAll(response));
   const message = text.startsWith('{') ? textOf(mapOf(JSON.parse(text))['message']) : text.trim();
-  throw new CliError(`${apiUrl(server)} refuses: ${message}`);
+  throw new UserError(`${apiUrl(server)} refuses: ${message}`);
 }

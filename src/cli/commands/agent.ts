@@ -18,7 +18,7 @@ import type { ProxyMode } from '../../host/runtime/agent-network.ts';
 import { openContainerd } from '../../host/runtime/agent-runtime.ts';
 import type { RuntimeChoice } from '../../host/runtime/agent-runtime.ts';
 import { finishRenewals } from '../../host/pki/certificates.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { proxyComponent } from '../../host/supervisor/cluster-plan.ts';
 import type { AgentConfig } from '../../host/supervisor/cluster-plan.ts';
 import { createComponentPlatform, runUntilSignal, withDirectoryLocked } from '../../host/component.ts';
@@ -168,7 +168,7 @@ export async function runAgent(
     try {
       await runTogether(tasks, signal);
     } catch (error) {
-      throw error instanceof NetworkError ? new CliError(error.message, { cause: error }) : error;
+      throw error instanceof NetworkError ? new UserError(error.message, { cause: error }) : error;
     }
   });
 }

@@ -34,7 +34,7 @@ import {
   readServingTls,
 } from '../flags/apiserver/tls.ts';
 import { readTuning } from '../flags/apiserver/tuning.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { aborted, runUntilSignal } from '../../host/component.ts';
 import { consoleFiles } from '../../host/console-files.ts';
 import { withCors } from '../flags/cors.ts';
@@ -171,12 +171,12 @@ async function runApiServer(
       failure = await Promise.race([platform.clock.sleep(delayMillis).then(() => undefined), store.failed]);
     }
   } catch (error) {
-    throw error instanceof NetworkError ? new CliError(error.message, { cause: error }) : error;
+    throw error instanceof NetworkError ? new UserError(error.message, { cause: error }) : error;
   } finally {
     await server.stop();
     await store.stop();
   }
-  if (failure !== undefined) throw new CliError(`the API server stopped: ${failure}`);
+  if (failure !== undefined) throw new UserError(`the API server stopped: ${failure}`);
 }
 
 /** `30000-32767`, or `30000+2767`. */

@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 
 import { createApiClient } from '../../client/http-api-client.ts';
 import { loadAuthority } from '../../platform/os/pki.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { createComponentPlatform } from '../../host/component.ts';
 import { textTable } from '../output/tables.ts';
 import { defaultDataDirectory } from '../../host/machine-address.ts';
@@ -40,7 +40,7 @@ export function addCertsCommand(program: Command): void {
   ).action((options: CertsOptions & { readonly json?: boolean }) => {
     const found = foldersOf(options).flatMap((folder) => certificatesBelow(join(folder, 'pki')));
     if (found.length === 0)
-      throw new CliError('this host has no certificates: it runs neither a server nor an agent');
+      throw new UserError('this host has no certificates: it runs neither a server nor an agent');
     process.stdout.write(
       options.json === true
         ? `${JSON.stringify(found, null, 2)}\n`
@@ -51,7 +51,7 @@ export function addCertsCommand(program: Command): void {
     );
     const old = found.find(({ days }) => days < worryingDays);
     if (old !== undefined) {
-      throw new CliError(`${old.file} ends in ${old.days} days: \`drydock certs rotate\` renews it`);
+      throw new UserError(`${old.file} ends in ${old.days} days: \`drydock certs rotate\` renews it`);
     }
   });
 
@@ -64,7 +64,7 @@ export function addCertsCommand(program: Command): void {
     const server = readServerConfig(serverFolder);
     const agent = readAgentConfig(agentFolder);
     if (server === undefined && agent === undefined) {
-      throw new CliError('this host has no certificates: it runs neither a server nor an agent');
+      throw new UserError('this host has no certificates: it runs neither a server nor an agent');
     }
     if (server !== undefined) {
       await issueServerCertificates(await loadAuthority(server.pkiDirectory), serverFolder, server);

@@ -23,7 +23,7 @@ import type { IsolationProblems } from '../../kubelet/runtime/isolation/choose-i
 import { probeLayerCount } from '../../kubelet/runtime/isolation/isolation-probe.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { stdoutColors } from '../output/colors.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { apiUrl } from '../../host/files/kubeconfig.ts';
 import { bindingFailure } from '../../host/ports.ts';
 import { parseServerUrl } from '../../cluster/join/cluster-introduction.ts';
@@ -69,7 +69,7 @@ export function addCheckCommand(program: Command): void {
       );
       const failed = findings.filter(({ verdict }) => verdict === 'failed');
       if (failed.length > 0)
-        throw new CliError(`this host is not fit: ${failed.map(({ what }) => what).join(', ')}`);
+        throw new UserError(`this host is not fit: ${failed.map(({ what }) => what).join(', ')}`);
     });
 }
 

@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 import { podCidrProblem } from '../../kubelet/network/address-block.ts';
 import { quoteAll } from '../../kubelet/runtime/shell.ts';
 import { writeFileAtomically } from '../../host/files/atomic-file.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { packageFolder } from '../../host/program.ts';
 
 interface CniOptions {
@@ -37,11 +37,11 @@ Examples:
     });
 }
 
-/** Writes two plugins and a configuration, and returns their paths. @throws CliError when a block is none */
+/** Writes two plugins and a configuration, and returns their paths. @throws UserError when a block is none */
 function installCni({ podCidr, binDir, confDir }: CniOptions): readonly string[] {
   for (const cidr of podCidr) {
     const problem = podCidrProblem(cidr);
-    if (problem !== undefined) throw new CliError(`invalid --pod-cidr ${JSON.stringify(cidr)}: ${problem}`);
+    if (problem !== undefined) throw new UserError(`invalid --pod-cidr ${JSON.stringify(cidr)}: ${problem}`);
   }
   const plugin = join(resolve(binDir), 'drydock');
   const loopback = join(resolve(binDir), 'loopback');

@@ -7,7 +7,7 @@ import { serviceAccounts } from '../../client/resources.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { connect } from '../flags/api-connection.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { consolePath } from '../../host/console-files.ts';
 import { readKubeconfig, usualKubeconfig } from '../../host/files/kubeconfig-file.ts';
 import { integerOption } from '../flags/options.ts';
@@ -75,7 +75,7 @@ Examples:
         process.stdout.write(`${readKubeconfig('kubeconfig', kubeconfig).server}${consolePath}\n${token}\n`);
       } catch (error) {
         if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
-        throw new CliError(error.message, { cause: error });
+        throw new UserError(error.message, { cause: error });
       }
     });
 }

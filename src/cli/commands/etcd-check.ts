@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 import { formatReport, verifyDataDirectory } from '../../etcd/check.ts';
 import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 
 /** `drydock etcd check DIR`: looks at every record of a data directory on which nothing runs. Exit code 1 when it is damaged. */
 export function addEtcdCheckCommand(etcd: Command): void {
@@ -29,6 +29,6 @@ Examples:
       process.stdout.write(
         options.json === true ? `${JSON.stringify(report, null, 2)}\n` : formatReport(report),
       );
-      if (!report.sound) throw new CliError(`${directory} is damaged`);
+      if (!report.sound) throw new UserError(`${directory} is damaged`);
     });
 }

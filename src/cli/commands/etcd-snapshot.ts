@@ -9,7 +9,7 @@ import { restoreDataDirectory } from '../../etcd/restore.ts';
 import { hashBytes, SnapshotFileError } from '../../etcd/snapshot-file.ts';
 import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { readInitialCluster } from '../flags/etcd/flags.ts';
 import { usage } from '../flags/flag-set.ts';
 
@@ -46,7 +46,7 @@ Examples:
       await rejectEtcdDirectory(platform.disk, directory);
       const made = !existsSync(directory);
       if (!made && readdirSync(directory).length > 0) {
-        throw new CliError(`${directory} is not empty: name a --data-dir that is not there yet`);
+        throw new UserError(`${directory} is not empty: name a --data-dir that is not there yet`);
       }
       const cluster = options.initialCluster ?? `${options.name}=${options.initialAdvertisePeerUrls}`;
       const members = [...readInitialCluster(cluster)].map(([name, urls]) => ({
@@ -72,7 +72,7 @@ Examples:
         if (made) rmSync(directory, { recursive: true, force: true });
         else for (const entry of readdirSync(directory)) rmSync(join(directory, entry), { recursive: true });
         if (!(error instanceof SnapshotFileError)) throw error;
-        throw new CliError(`${file}: ${error.message}`, { cause: error });
+        throw new UserError(`${file}: ${error.message}`, { cause: error });
       }
     });
 }
@@ -86,17 +86,17 @@ interface RestoreOptions {
   readonly skipHashCheck?: boolean;
 }
 
-/** The file without its hash, which is checked. @throws CliError */
+/** The file without its hash, which is checked. @throws UserError */
 export function readSnapshotContent(path: string, skipHash: boolean): Uint8Array {
   let file: Buffer;
   try {
     file = readFileSync(path);
   } catch (error) {
-    throw new CliError(`cannot read ${path}: ${(error as Error).message}`, { cause: error });
+    throw new UserError(`cannot read ${path}: ${(error as Error).message}`, { cause: error });
   }
   // Before the hash, because a database copied from etcd's data directory has none and is not damaged.
   if (isEtcdDatabase(file)) {
-    throw new CliError(
+    throw new UserError(
       `cannot use ${path}: it is a snapshot or database file of etcd. ${etcdMigrationRemedy}`,
     );
   }
@@ -104,7 +104,7 @@ export function readSnapshotContent(path: string, skipHash: boolean): Uint8Array
   const content = file.subarray(0, Math.max(0, file.length - hashBytes));
   const hash = createHash('sha256').update(content).digest();
   if (!hash.equals(file.subarray(content.length))) {
-    throw new CliError(`${path} is damaged or cut: its SHA-256 does not fit; save it again`);
+    throw new UserError(`${path} is damaged or cut: its SHA-256 does not fit; save it again`);
   }
   return content;
 }

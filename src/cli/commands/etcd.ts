@@ -15,7 +15,7 @@ import { OsDisk, withoutSync } from '../../platform/os/os-disk.ts';
 import { processFacts } from '../../platform/os/process-facts.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { Wal } from '../../wal/wal.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { aborted, runUntilSignal } from '../../host/component.ts';
 import { addEtcdCheckCommand } from './etcd-check.ts';
 import {
@@ -218,7 +218,7 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
   if (service === undefined) return;
   const failure = await Promise.race([aborted(signal).then(() => undefined), service.failed]);
   await service.stop();
-  if (failure !== undefined) throw new CliError(`${name} stopped: ${failure.message}`);
+  if (failure !== undefined) throw new UserError(`${name} stopped: ${failure.message}`);
 }
 
 /** The `--initial-*` flags. They need not fit the member once it has data. */

@@ -10,7 +10,7 @@ import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import type { DecisionRecord } from '../../scheduler/decision-record.ts';
 import { lookAgain } from '../../scheduler/second-look.ts';
 import { connect } from '../flags/api-connection.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { decisionLogName, findDecision, type LoggedDecision } from '../../host/files/decision-log.ts';
 import { explanation } from '../output/explanation.ts';
 import { usualKubeconfig } from '../../host/files/kubeconfig-file.ts';
@@ -53,7 +53,7 @@ Examples:
     .action(async (kind: string, name: string | undefined, options: ExplainOptions) => {
       const [type = '', podName = name ?? ''] = kind.split('/');
       if (!['pod', 'pods', 'po'].includes(type) || podName === '') {
-        throw new CliError('only pods are explained: drydock explain pod NAME', { exitCode: 2 });
+        throw new UserError('only pods are explained: drydock explain pod NAME', { exitCode: 2 });
       }
       const record = await recordFor(podName, options);
       const text = options.json === true ? JSON.stringify(record, null, 2) : explanation(record);
@@ -68,7 +68,7 @@ async function recordFor(name: string, options: ExplainOptions): Promise<Decisio
   const found = findDecision(log === undefined ? logsOf(options.dataDir) : [log], `${namespace}/${name}`);
   if (found !== undefined) return found;
   if (log === undefined) return decideNow(name, options);
-  throw new CliError(`${log} says nothing about ${namespace}/${name}: try --now`);
+  throw new UserError(`${log} says nothing about ${namespace}/${name}: try --now`);
 }
 
 function logsOf(dataDirectory: string): readonly string[] {
@@ -95,6 +95,6 @@ async function decideNow(name: string, options: ExplainOptions): Promise<Decisio
     return await lookAgain(platform, client, pod, profile);
   } catch (error) {
     if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
-    throw new CliError(error.message, { cause: error });
+    throw new UserError(error.message, { cause: error });
   }
 }

@@ -8,7 +8,7 @@ import type { ImageStore } from '../../kubelet/runtime/images/image-store.ts';
 import { usualPath } from '../../kubelet/runtime/images/manifest.ts';
 import { RuntimeError } from '../../kubelet/runtime/runtime.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { parseWords, withBuiltLayout } from '../../host/runtime/image-build.ts';
 import { architecture } from '../../host/machine.ts';
 import { openImages } from '../../host/runtime/node-runtime.ts';
@@ -50,7 +50,7 @@ Examples:
     .action(async (folder: string, options: BuildOptions) => {
       const { tag, output, entrypoint, cmd, env, user, workdir, stopSignal } = options;
       const unnamed = env.find((variable) => !/^[^=]+=/.test(variable));
-      if (unnamed !== undefined) throw new CliError(`--env ${unnamed} has no value: write NAME=VALUE`);
+      if (unnamed !== undefined) throw new UserError(`--env ${unnamed} has no value: write NAME=VALUE`);
       const config = {
         // Without one, programs are not found by name.
         Env: [...(env.some((variable) => variable.startsWith('PATH=')) ? [] : [`PATH=${usualPath}`]), ...env],
@@ -114,7 +114,7 @@ async function importInto(dataDir: string, layout: string, name: string | undefi
 
 function writeOutput(layout: string, output: string): void {
   const isArchive = output.endsWith('.tar');
-  if (!isArchive && existsSync(output)) throw new CliError(`${output} is there already: remove it first`);
+  if (!isArchive && existsSync(output)) throw new UserError(`${output} is there already: remove it first`);
   if (isArchive) execFileSync('tar', ['-cf', output, '-C', layout, 'oci-layout', 'index.json', 'blobs']);
   else cpSync(layout, output, { recursive: true });
   process.stdout.write(`${output}\n`);
@@ -127,7 +127,7 @@ async function imagesBelow(dataDir: string): Promise<readonly (readonly [string,
   const below = existsSync(directory) ? readdirSync(directory).map((name) => join(directory, name)) : [];
   const agents = isAgent(directory) ? [directory] : below.filter(isAgent);
   if (agents.length === 0) {
-    throw new CliError(`there is no agent in ${directory}: name its folder with --data-dir`);
+    throw new UserError(`there is no agent in ${directory}: name its folder with --data-dir`);
   }
   const platform = createOsPlatform({ hostname: 'drydock-image' });
   return await Promise.all(
@@ -138,15 +138,15 @@ async function imagesBelow(dataDir: string): Promise<readonly (readonly [string,
 }
 
 async function withLayout(path: string, work: (layout: string) => Promise<void>): Promise<void> {
-  if (!existsSync(path)) throw new CliError(`${path} does not exist`);
+  if (!existsSync(path)) throw new UserError(`${path} does not exist`);
   if (statSync(path).isDirectory()) return await work(path);
   const layout = mkdtempSync(`${path}-`);
   try {
     execFileSync('tar', ['-xf', path, '-C', layout], { stdio: ['ignore', 'ignore', 'pipe'] });
     await work(layout);
   } catch (error) {
-    if (error instanceof CliError) throw error;
-    throw new CliError(`cannot read ${path}: ${error instanceof Error ? error.message : String(error)}`, {
+    if (error instanceof UserError) throw error;
+    throw new UserError(`cannot read ${path}: ${error instanceof Error ? error.message : String(error)}`, {
       cause: error,
     });
   } finally {
@@ -158,6 +158,6 @@ async function told<T>(work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (error) {
-    throw error instanceof RuntimeError ? new CliError(error.message, { cause: error }) : error;
+    throw error instanceof RuntimeError ? new UserError(error.message, { cause: error }) : error;
   }
 }

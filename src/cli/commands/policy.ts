@@ -3,7 +3,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 
 import { policies } from '../../scheduler/policies/registry.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { checkPolicy } from '../../../bench/scheduling/policy-check.ts';
 import { readPolicy } from '../flags/policy-option.ts';
 import { textTable } from '../output/tables.ts';
@@ -17,12 +17,13 @@ export function addPolicyCommand(program: Command): void {
     .argument('<name>', 'of the policy and its file: lower-case letters, digits and dashes')
     .action((name: string) => {
       if (!/^[a-z][a-z0-9-]*$/.test(name)) {
-        throw new CliError(`${name} is no name: use lower-case letters, digits and dashes, a letter first`, {
+        throw new UserError(`${name} is no name: use lower-case letters, digits and dashes, a letter first`, {
           exitCode: 2,
         });
       }
       const path = `${name}.ts`;
-      if (existsSync(path)) throw new CliError(`${path} is there already: choose another name, or remove it`);
+      if (existsSync(path))
+        throw new UserError(`${path} is there already: choose another name, or remove it`);
       writeFileSync(path, templateOf(name), { flag: 'wx' });
       process.stdout.write(
         `${path} is written. Next:\n  drydock policy check ./${path}\n  drydock bench compare --policies kube-default,./${path} --seeds 1..10\n`,
@@ -36,7 +37,7 @@ export function addPolicyCommand(program: Command): void {
       const own = await readPolicy(path);
       const problems = checkPolicy(own.policy, own.examples);
       for (const problem of problems) process.stdout.write(`✘ ${problem}\n`);
-      if (problems.length > 0) throw new CliError(`${path} does not keep what policies promise`);
+      if (problems.length > 0) throw new UserError(`${path} does not keep what policies promise`);
       process.stdout.write(`✔ ${path} keeps what policies promise\n`);
     });
   policy

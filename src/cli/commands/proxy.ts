@@ -24,7 +24,7 @@ import { ServiceProxy } from '../../proxy/service-proxy.ts';
 import { UserspaceBackend } from '../../proxy/userspace-backend.ts';
 import { nftablesProblem } from '../../host/runtime/agent-network.ts';
 import { connect } from '../flags/api-connection.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { FlagSet, listValue, usage, type FlagValues, type GivenFlags } from '../flags/flag-set.ts';
 import { actAsComponent, componentLogger } from '../flags/kube-command.ts';
 import { readProxyConfiguration } from '../flags/proxy-configuration-file.ts';
@@ -121,7 +121,7 @@ async function openBackend(
   const commands = new NetworkCommands(platform);
   const problem = wanted === 'userspace' ? undefined : await nftablesProblem(commands);
   if (wanted === 'nftables' && problem !== undefined)
-    throw new CliError(`--proxy-mode nftables: ${problem.message}`, { cause: problem });
+    throw new UserError(`--proxy-mode nftables: ${problem.message}`, { cause: problem });
   if (wanted === 'userspace' || problem !== undefined) {
     if (problem !== undefined)
       platform.logger.warn('no nftables: only ports of the node, and ClusterIPs that it has, are relayed', {
@@ -170,7 +170,7 @@ async function readServiceCidrs(
 
 type Page = readonly [status: number, text: string];
 
-/** Plain HTTP, as kube-proxy has it. @throws CliError */
+/** Plain HTTP, as kube-proxy has it. @throws UserError */
 async function serve(
   platform: Platform,
   flags: FlagValues<FlagName>,
@@ -191,7 +191,7 @@ async function serve(
     return await platform.network.http.serve({ host, port: Number(port) }, answer, { tls: 'none' });
   } catch (error) {
     if (!(error instanceof NetworkError)) throw error;
-    throw new CliError(`--${flag}: ${error.message}`, { cause: error });
+    throw new UserError(`--${flag}: ${error.message}`, { cause: error });
   }
 }
 

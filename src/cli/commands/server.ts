@@ -12,7 +12,7 @@ import type { Address } from '../../platform/network.ts';
 import { authorityKeyFile } from '../../platform/os/tls.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { finishRenewals } from '../../host/pki/certificates.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { tokenKeyFile, type ServerConfig } from '../../host/supervisor/cluster-plan.ts';
 import { aborted, createComponentPlatform, runUntilSignal } from '../../host/component.ts';
 import { writeFileAtomically } from '../../host/files/atomic-file.ts';
@@ -140,7 +140,7 @@ function refuseLostLog(directory: string, name: string): void {
   if (!existsSync(join(directory, 'pid')) || listIfThere(log).length > 0) return;
   // The store reports these more precisely: a file in place of its directory, and a real etcd's data.
   if (isFile(store) || existsSync(join(store, 'member'))) return;
-  throw new CliError(
+  throw new UserError(
     `cannot start the store: ${log} has no log, but this server has served before. Restore ${store} as it was, or replace this server: run \`drydock server remove ${name}\` on another server, then join again with a new --data-dir. If no other server is left, use \`drydock snapshot restore\``,
   );
 }
@@ -167,7 +167,7 @@ const releaseMillisMax = 500;
 /**
  * Runs a server until `signal` aborts. `etcdSocket`: where etcd's clients find its store.
  *
- * @throws CliError when it cannot start or its store fails
+ * @throws UserError when it cannot start or its store fails
  */
 export async function runServer(
   directory: string,
@@ -184,7 +184,7 @@ export async function runServer(
   ]);
   const self = config.members.find(({ name }) => name === config.name);
   if (self === undefined) {
-    throw new CliError(
+    throw new UserError(
       `${directory}/server.json names ${config.name}, which is not one of its members: correct the name`,
     );
   }
@@ -233,7 +233,7 @@ export async function runServer(
     if (reason !== undefined) {
       storeFailed.abort();
       await store.abandon();
-      throw new CliError(`${config.name} stopped: ${reason}`);
+      throw new UserError(`${config.name} stopped: ${reason}`);
     }
   }
   const clientOf = (own: Platform, requestTimeoutMillis?: number): ApiClient =>
@@ -280,7 +280,7 @@ export async function runServer(
     await apiServer.start();
   } catch (error) {
     await store.stop();
-    throw error instanceof NetworkError ? new CliError(error.message, { cause: error }) : error;
+    throw error instanceof NetworkError ? new UserError(error.message, { cause: error }) : error;
   }
   writeFileAtomically(join(directory, 'pid'), `${process.pid}\n`);
   platform.logger.info('ready to serve client requests', { port: config.apiListen.port });
@@ -324,5 +324,5 @@ export async function runServer(
     return;
   }
   await store.abandon();
-  throw new CliError(`${config.name} stopped: ${failure}`);
+  throw new UserError(`${config.name} stopped: ${failure}`);
 }

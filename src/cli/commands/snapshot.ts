@@ -10,7 +10,7 @@ import { SnapshotFileError } from '../../etcd/snapshot-file.ts';
 import { diskError } from '../../platform/os/system-errors.ts';
 import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import type { ServerConfig } from '../../host/supervisor/cluster-plan.ts';
 import { writeConfig } from '../../host/files/config-file.ts';
 import { readSnapshotContent } from './etcd-snapshot.ts';
@@ -37,7 +37,7 @@ export function addSnapshotCommand(program: Command): void {
       .description('write a snapshot, while everything runs; the file holds every Secret: keep it like one')
       .argument('<file>', 'where to; it must not be there yet'),
   ).action(async (file: string, options: AdministratorOptions) => {
-    if (existsSync(file)) throw new CliError(`${file} is there already: name another file`);
+    if (existsSync(file)) throw new UserError(`${file} is there already: name another file`);
     const { body } = await openAnswer(administrator(options), 'GET', snapshotPath);
     const temporary = `${file}.part`;
     const out = createWriteStream(temporary, { mode: 0o600 });
@@ -72,7 +72,7 @@ Agents find the cluster again by themselves. The data that were there stay besid
       const directory = resolve(options.dataDir ?? defaultDataDirectory('server'));
       const config = readServerConfig(directory);
       if (config === undefined) {
-        throw new CliError(
+        throw new UserError(
           `${directory} is not a server's (it has no ${serverConfigFile}): name its --data-dir`,
         );
       }
@@ -118,6 +118,6 @@ async function restore(
   } catch (error) {
     rmSync(fresh, { recursive: true, force: true });
     if (!(error instanceof SnapshotFileError)) throw error;
-    throw new CliError(`${file}: ${error.message}`, { cause: error });
+    throw new UserError(`${file}: ${error.message}`, { cause: error });
   }
 }

@@ -24,7 +24,7 @@ import { isProcessAlive } from '../../platform/os/process-stat.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { formatAddress } from '../../host/address.ts';
 import { loadCertificate } from '../../host/pki/certificates.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { readKeptPlan } from '../../host/supervisor/cluster-files.ts';
 import { readConfig, readTextIfThere } from '../../host/files/config-file.ts';
 import { serverConfigSchema } from '../../host/files/config-schemas.ts';
@@ -55,11 +55,11 @@ export function addStatusCommand(program: Command): void {
       const { dataDir = '.drydock' } = options;
       const { platform, places } = await findServers(options);
       const servers = await askServers(platform, places);
-      if (servers.every(({ role }) => role === 'silent')) throw new CliError(silence(dataDir, servers));
+      if (servers.every(({ role }) => role === 'silent')) throw new UserError(silence(dataDir, servers));
       if (options.leaderPid === true) {
         const leader = servers.find(({ role }) => role === 'leader');
         if (leader?.pid === undefined)
-          throw new CliError(
+          throw new UserError(
             `no server of ${dataDir} says that it leads: ask again when a majority of its servers is up`,
           );
         process.stdout.write(`${leader.pid}\n`);
@@ -114,7 +114,7 @@ async function findServers(options: StatusOptions): Promise<Servers> {
 async function ofThisMachine(directory: string): Promise<Servers> {
   const plan = readKeptPlan(directory);
   if (plan === undefined) {
-    throw new CliError(
+    throw new UserError(
       `${relative(process.cwd(), directory)} holds no cluster: start one with \`drydock up\`, or name its --data-dir`,
     );
   }
@@ -127,7 +127,7 @@ async function ofThisMachine(directory: string): Promise<Servers> {
     const remedy = 'run `drydock up` or `drydock init` again, which writes it anew';
     const file = join(folder, 'server.json');
     const config = readConfig(file, serverConfigSchema, remedy);
-    if (config === undefined) throw new CliError(`${file} does not exist: ${remedy}`);
+    if (config === undefined) throw new UserError(`${file} does not exist: ${remedy}`);
     return { name: config.name, apiListen: config.apiListen, folder };
   });
   return { platform, places };

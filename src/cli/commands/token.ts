@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { apiUrl } from '../../host/files/kubeconfig.ts';
 import { integerOption } from '../flags/options.ts';
 import { textTable } from '../output/tables.ts';
@@ -77,7 +77,7 @@ Examples:
     // Whoever has the whole token at hand need not cut it.
     const [id = given] = given.split('.');
     if (!(await deleteJoinToken(administrator(options).client, id))) {
-      throw new CliError(`there is no token ${id}: \`drydock token list\` shows those that there are`);
+      throw new UserError(`there is no token ${id}: \`drydock token list\` shows those that there are`);
     }
     process.stdout.write(`nobody joins by ${id} any more\n`);
   });

@@ -3,7 +3,7 @@ import { existsSync, rmSync } from 'node:fs';
 
 import type { Command } from 'commander';
 
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { endNode } from '../../host/runtime/end-node.ts';
 import { defaultDataDirectory } from '../../host/machine-address.ts';
 import { readAgentConfig } from '../../host/agent/open-agent.ts';
@@ -42,7 +42,7 @@ The program itself stays; so does a --data-dir that was named: remove that yours
         return;
       }
       if (options.yes !== true) {
-        throw new CliError(`would remove ${found.join(', ')} for good: say --yes to do it`);
+        throw new UserError(`would remove ${found.join(', ')} for good: say --yes to do it`);
       }
       for (const { command, unit, directory } of parts) {
         if (existsSync(unit)) stopUnit(unitName(command));
@@ -62,6 +62,6 @@ function stopUnit(unit: string): void {
   try {
     execFileSync('systemctl', ['disable', '--now', unit], { stdio: ['ignore', 'ignore', 'pipe'] });
   } catch (error) {
-    throw new CliError(`systemd does not stop ${unit}: ${(error as Error).message}`, { cause: error });
+    throw new UserError(`systemd does not stop ${unit}: ${(error as Error).message}`, { cause: error });
   }
 }

@@ -8,7 +8,7 @@ import { NetworkError } from '../../platform/errors.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Identity, Listener } from '../../platform/network.ts';
 import type { ApiConnection } from './api-connection.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import type { ServingFlag } from './component-flag-table.ts';
 import { listValue, usage, type FlagValues } from './flag-set.ts';
 import { integerOption } from './options.ts';
@@ -35,7 +35,7 @@ const reviews = (group: string, kind: string): ResourceRef<Review> => ({
 const tokenReviews = reviews('authentication', 'TokenReview');
 const accessReviews = reviews('authorization', 'SubjectAccessReview');
 
-/** Health for everybody, and `pages` for whom the API server lets read them; undefined for port 0. @throws CliError */
+/** Health for everybody, and `pages` for whom the API server lets read them; undefined for port 0. @throws UserError */
 export async function serveComponentPages(
   component: string,
   { platform, client }: Pick<ApiConnection, 'platform' | 'client'>,
@@ -60,7 +60,7 @@ export async function serveComponentPages(
     return await platform.network.http.serve({ host, port }, page, { tls });
   } catch (error) {
     if (!(error instanceof NetworkError)) throw error;
-    throw new CliError(`${error.message}: choose another --secure-port, or 0 for none`, { cause: error });
+    throw new UserError(`${error.message}: choose another --secure-port, or 0 for none`, { cause: error });
   }
 }
 

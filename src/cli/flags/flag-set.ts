@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander';
 
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import type { Flag } from './flag.ts';
 
 export interface FlagGroup<Name extends string> {
@@ -85,7 +85,7 @@ export class FlagSet<Name extends string> {
   /**
    * All values, given or by default. `warn` hears of each flag that was given and changes nothing.
    *
-   * @throws CliError for what makes no sense, or cannot be had here
+   * @throws UserError for what makes no sense, or cannot be had here
    */
   values(given: GivenFlags<Name>, warn: (warning: string) => void): FlagValues<Name> {
     const values: Record<string, string | boolean | undefined> = {};
@@ -117,8 +117,8 @@ export function switchValue(name: string, value: unknown): boolean {
   throw usage(`--${name} ${String(value)} is neither true nor false`);
 }
 
-export function usage(message: string): CliError {
-  return new CliError(message, { exitCode: 2 });
+export function usage(message: string): UserError {
+  return new UserError(message, { exitCode: 2 });
 }
 
 /** The parts of a value that is a list by commas. */

@@ -3,12 +3,12 @@ import { readFileSync } from 'node:fs';
 import type { Plugin, Profile } from '../../scheduler/framework.ts';
 import { scoredBy } from '../../scheduler/policies/policy.ts';
 import { policies } from '../../scheduler/policies/registry.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import type { PolicyExample } from '../../../bench/scheduling/policy-check.ts';
 
 export const policyNames = policies.map(({ name }) => name).join(', ');
 
-/** The policies of a comma-separated list. @throws CliError, exit code 2, for one that nobody knows */
+/** The policies of a comma-separated list. @throws UserError, exit code 2, for one that nobody knows */
 export function policiesNamed(names: string): readonly Profile[] {
   return names.split(',').map((each) => policyNamed(each.trim()));
 }
@@ -16,13 +16,13 @@ export function policiesNamed(names: string): readonly Profile[] {
 function policyNamed(name: string): Profile {
   const profile = policies.find((policy) => policy.name === name);
   if (profile !== undefined) return profile;
-  throw new CliError(
+  throw new UserError(
     `there is no scheduling policy ${JSON.stringify(name)}: choose from ${policyNames}, or write the path of your own, ./mine.ts`,
     { exitCode: 2 },
   );
 }
 
-/** One that has a name here, or that somebody wrote: `./mine.ts`. @throws CliError, exit code 2 */
+/** One that has a name here, or that somebody wrote: `./mine.ts`. @throws UserError, exit code 2 */
 export async function loadPolicy(name: string): Promise<Profile> {
   return isPath(name) ? scoredBy(nameOf(name), (await readPolicy(name)).policy) : policyNamed(name);
 }
@@ -41,10 +41,10 @@ export interface OwnPolicy {
   readonly examples: readonly PolicyExample[];
 }
 
-/** Reads a policy. Types are taken out; it is one file, without imports. @throws CliError, exit code 2 */
+/** Reads a policy. Types are taken out; it is one file, without imports. @throws UserError, exit code 2 */
 export async function readPolicy(path: string): Promise<OwnPolicy> {
   const refuse = (why: string): never => {
-    throw new CliError(`cannot use the policy ${path}: ${why}`, { exitCode: 2 });
+    throw new UserError(`cannot use the policy ${path}: ${why}`, { exitCode: 2 });
   };
   let code: string;
   try {

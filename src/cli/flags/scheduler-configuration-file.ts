@@ -8,13 +8,13 @@ import {
   type SchedulerConfiguration,
 } from '../../scheduler/configuration.ts';
 import { ConfigurationError } from '../../scheduler/framework.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { durationMillis, usage, type FlagValues, type GivenFlags } from './flag-set.ts';
 import { electionTiming } from './kube-command.ts';
 import type { FlagName } from './scheduler-flag-table.ts';
 import { readTextFile } from '../../host/pki/tls-files.ts';
 
-/** What a command's flags ask for, the file that they name included. @throws CliError */
+/** What a command's flags ask for, the file that they name included. @throws UserError */
 export function readSchedulerConfiguration(
   flags: FlagValues<FlagName>,
   given: GivenFlags<FlagName>,
@@ -23,7 +23,7 @@ export function readSchedulerConfiguration(
   return withFlags(readConfigurationOrPolicy(config, policy), flags, given);
 }
 
-/** A file, or the one profile `policy`, or kube-scheduler as it is by default. @throws CliError: `FILE: FIELD: what is wrong` */
+/** A file, or the one profile `policy`, or kube-scheduler as it is by default. @throws UserError: `FILE: FIELD: what is wrong` */
 export function readConfigurationOrPolicy(
   config: string | undefined,
   policy: string | undefined,
@@ -52,7 +52,7 @@ function configured(source: string, value: unknown): SchedulerConfiguration {
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
     const where = error.field === '' ? source : `${source}: ${error.field}`;
-    throw new CliError(`${where}: ${error.message}`, { exitCode: 2, cause: error });
+    throw new UserError(`${where}: ${error.message}`, { exitCode: 2, cause: error });
   }
 }
 

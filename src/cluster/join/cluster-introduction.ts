@@ -11,7 +11,7 @@ import type { Address } from '../../platform/network.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { rejectNodeServers } from '../../host/pki/certificates.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import type { FailoverProfile } from '../failover.ts';
 import { apiUrl } from '../../host/files/kubeconfig.ts';
 import { bearerOf, pinOf, type JoinToken } from './join-token.ts';
@@ -32,13 +32,13 @@ export interface Introduction {
   readonly failover: FailoverProfile;
 }
 
-/** `https://HOST:PORT`, where the port may be left out. @throws CliError naming the flag */
+/** `https://HOST:PORT`, where the port may be left out. @throws UserError naming the flag */
 export function parseServerUrl(flag: string, url: string): Address {
   const [, bracketed, plain, port = '6443'] =
     /^(?:https:\/\/)?(?:\[([0-9a-fA-F:.]+)\]|([^/:[\]]+))(?::(\d{1,5}))?\/?$/.exec(url) ?? [];
   const host = bracketed ?? plain;
   if (host === undefined || Number(port) > 65_535) {
-    throw new CliError(`${flag} ${url} is no address of a server: it looks like https://10.0.0.1:6443`, {
+    throw new UserError(`${flag} ${url} is no address of a server: it looks like https://10.0.0.1:6443`, {
       exitCode: 2,
     });
   }
@@ -48,7 +48,7 @@ export function parseServerUrl(flag: string, url: string): Address {
 /**
  * Asks a server who vouches for its cluster, and believes it only when that is whom the token names.
  *
- * @throws CliError when nobody answers, or somebody else
+ * @throws UserError when nobody answers, or somebody else
  */
 export async function meetCluster(server: Address, token: JoinToken): Promise<Introduction> {
   const stranger = createOsPlatform({ hostname: hostname(), tls: { ca: '', cert: '', key: '' } });
@@ -58,7 +58,7 @@ export async function meetCluster(server: Address, token: JoinToken): Promise<In
     server,
   );
   if (pinOf(ca) !== token.pin) {
-    throw new CliError(
+    throw new UserError(
       `${apiUrl(server)} is not of the cluster that the token is for (its authority is ${pinOf(ca).slice(0, 12)}…, the token names ${token.pin.slice(0, 12)}…): correct the address, or make a token there with \`drydock token create\``,
     );
   }
@@ -100,7 +100,7 @@ async function askForInfo(
       problem = error.message;
     }
     if (performance.now() > until) {
-      throw new CliError(
+      throw new UserError(
         `no server at ${apiUrl(server)} tells of its cluster (${problem}): is \`drydock server\` running there, and does a firewall let port ${server.port} through?`,
       );
     }
@@ -119,13 +119,13 @@ function authorityIn(info: JsonMap, server: Address): string {
   return ca;
 }
 
-function notOurs(server: Address, why: string): CliError {
-  return new CliError(`${apiUrl(server)} does not let machines join (${why}): is it a \`drydock server\`?`);
+function notOurs(server: Address, why: string): UserError {
+  return new UserError(`${apiUrl(server)} does not let machines join (${why}): is it a \`drydock server\`?`);
 }
 
 /** What the token's API user gets for a refusal. */
-export function tokenRefused(server: Address, { id }: JoinToken): CliError {
-  return new CliError(
+export function tokenRefused(server: Address, { id }: JoinToken): UserError {
+  return new UserError(
     `${apiUrl(server)} does not know the token ${id} (any more): tokens end after a day; make a new one with \`drydock token create\` on a server`,
   );
 }

@@ -2,7 +2,7 @@ import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { mapOf, textOf } from '../../api/json.ts';
 import { readAll } from '../../client/server-pool.ts';
 import { NetworkError } from '../../platform/errors.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { apiUrl } from '../../host/files/kubeconfig.ts';
 import { bearerHeader, tokenRefused, type Introduction } from './cluster-introduction.ts';
 import { joinPath, type JoinAnswer, type JoinRequest } from './join-service.ts';
@@ -12,7 +12,7 @@ import type { JoinToken } from './join-token.ts';
 const patienceMillis = 60_000;
 const retryMillis = 100;
 
-/** Announces this machine as a server of the cluster, and is told all that one must know. @throws CliError */
+/** Announces this machine as a server of the cluster, and is told all that one must know. @throws UserError */
 export async function askToJoin(
   { platform, server }: Introduction,
   token: JoinToken,
@@ -36,19 +36,19 @@ export async function askToJoin(
       if (response.status === 200) return JSON.parse(text) as JoinAnswer;
       if (response.status === 401) throw tokenRefused(server, token);
       if (response.status === 403) {
-        throw new CliError(
+        throw new UserError(
           `the token ${token.id} lets agents join, not servers: make one with \`drydock token create --server\` on a server`,
         );
       }
       problem = text.startsWith('{') ? textOf(mapOf(JSON.parse(text))['message']) : text;
       if (response.status !== 503)
-        throw new CliError(`${apiUrl(server)} does not let this server join: ${problem}`);
+        throw new UserError(`${apiUrl(server)} does not let this server join: ${problem}`);
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
       problem = error.message;
     }
     if (performance.now() > until) {
-      throw new CliError(
+      throw new UserError(
         `this server could not join within ${patienceMillis / 1000} s (${problem}): see with \`drydock status\` on a server whether all of them are up, and remove one that is gone for good with \`drydock server remove\``,
       );
     }

@@ -1,6 +1,6 @@
 import { createHash, randomInt, X509Certificate } from 'node:crypto';
 
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 
 /**
  * What a machine joins with: `ID.SECRET.PIN`. The first two parts are a bootstrap token of Kubernetes; the third is the SHA-256 of the
@@ -15,17 +15,17 @@ export interface JoinToken {
 
 const alphabet = 'abcdefghijklmnopqrstuvwxyz0123456789';
 
-/** @throws CliError that says which part is missing */
+/** @throws UserError that says which part is missing */
 export function parseJoinToken(text: string): JoinToken {
   const [, id, secret, pin] = /^([a-z0-9]{6})\.([a-z0-9]{16})(?:\.([0-9a-f]{64}))?$/.exec(text.trim()) ?? [];
   const remedy = '`drydock token create` on a server prints a whole one';
   if (id === undefined || secret === undefined) {
-    throw new CliError(`the token is none (it looks like abcdef.0123456789abcdef.5f3a…): ${remedy}`, {
+    throw new UserError(`the token is none (it looks like abcdef.0123456789abcdef.5f3a…): ${remedy}`, {
       exitCode: 2,
     });
   }
   if (pin === undefined) {
-    throw new CliError(
+    throw new UserError(
       `the token lacks its third part, by which the cluster is recognised; without it anybody could answer: ${remedy}`,
       { exitCode: 2 },
     );

@@ -9,7 +9,7 @@ import { createApiClient } from '../../client/http-api-client.ts';
 import { tlsFiles } from '../../platform/os/tls.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { finishRenewals, loadCertificate } from '../pki/certificates.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { proxyComponent } from '../supervisor/cluster-plan.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 import { createComponentPlatform } from '../component.ts';
@@ -26,7 +26,7 @@ import { claimNode, ensureAgentId, NodeNameTakenError, type NodeClaim } from '..
 /** In an agent's data directory. */
 export const agentConfigFile = 'agent.json';
 
-/** Who the agent in `directory` is; undefined: there is none yet. @throws CliError when its file is damaged */
+/** Who the agent in `directory` is; undefined: there is none yet. @throws UserError when its file is damaged */
 export function readAgentConfig(directory: string): AgentConfig | undefined {
   return readConfig(
     join(directory, agentConfigFile),
@@ -61,13 +61,13 @@ const podBlock = '127.112.0.0/24';
  * Who the agent in `directory` is: as it was written down, else a new node of the cluster that `server` and `token` name (H2): it asks for
  * its certificates, the others with the first.
  *
- * @throws CliError
+ * @throws UserError
  */
 export async function openAgent(directory: string, options: AgentOptions): Promise<AgentConfig> {
   const known = readAgentConfig(directory);
   if (known !== undefined) return known;
   if (options.server === undefined || options.token === undefined) {
-    throw new CliError(
+    throw new UserError(
       `${directory} is not an agent's yet (it has no ${agentConfigFile}): \`drydock token create\` on a server prints the command with which it joins; one of \`drydock up\` is started with its --data-dir, such as .drydock/agent-1`,
       { exitCode: 2 },
     );
@@ -137,7 +137,7 @@ async function hasClientCertificate(pkiDirectory: string, nodeName: string): Pro
       subject.split('\n').includes(`CN=system:node:${nodeName}`) && !isDue(pkiDirectory, 'client', Date.now())
     );
   } catch (error) {
-    if (error instanceof CliError) return false;
+    if (error instanceof UserError) return false;
     throw error;
   }
 }

@@ -2,9 +2,9 @@ import { closeSync, fsyncSync, mkdirSync, openSync, renameSync, statSync, writeF
 import { dirname } from 'node:path';
 
 import { diskError } from '../../platform/os/system-errors.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 
-/** Durable when it returns: keys and who a host is have to outlast a power cut. @throws CliError or DiskError naming the path */
+/** Durable when it returns: keys and who a host is have to outlast a power cut. @throws UserError or DiskError naming the path */
 export function writeFileAtomically(path: string, text: string): void {
   makeFolder(dirname(path));
   const temporary = `${path}.tmp`;
@@ -27,12 +27,12 @@ function sync(path: string): void {
   }
 }
 
-/** Makes a folder and its parents, for this user alone. @throws CliError that names the one that cannot be made */
+/** Makes a folder and its parents, for this user alone. @throws UserError that names the one that cannot be made */
 export function makeFolder(path: string): void {
   const found = statSync(path, { throwIfNoEntry: false });
   if (found?.isDirectory() === true) return;
   if (found !== undefined) {
-    throw new CliError(`${path} is a file, not a folder: choose another --data-dir`);
+    throw new UserError(`${path} is a file, not a folder: choose another --data-dir`);
   }
   // One by one: on some file systems (/proc) Node's recursive mkdir never returns.
   makeFolder(dirname(path));
@@ -40,6 +40,6 @@ export function makeFolder(path: string): void {
     mkdirSync(path, { mode: 0o700 });
   } catch (error) {
     const { message } = diskError(error, 'make the folder', path);
-    throw new CliError(`${message}; choose another --data-dir`, { cause: error });
+    throw new UserError(`${message}; choose another --data-dir`, { cause: error });
   }
 }

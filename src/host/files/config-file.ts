@@ -4,7 +4,7 @@ import { Ajv, type JSONSchemaType } from 'ajv';
 
 import { diskError, systemCode } from '../../platform/os/system-errors.ts';
 import { writeFileAtomically } from './atomic-file.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 
 /** The compiler has checked the schemas: to do so again would add 50 ms to every start. */
 const ajv = new Ajv({ meta: false, validateSchema: false });
@@ -22,7 +22,7 @@ export function readTextIfThere(path: string): string | undefined {
 /**
  * Reads a JSON file that drydock wrote, or undefined when there is none.
  *
- * @throws CliError naming the file, what is wrong with it and `remedy`
+ * @throws UserError naming the file, what is wrong with it and `remedy`
  */
 export function readConfig<T>(path: string, schema: JSONSchemaType<T>, remedy: string): T | undefined {
   const text = readTextIfThere(path);
@@ -32,13 +32,13 @@ export function readConfig<T>(path: string, schema: JSONSchemaType<T>, remedy: s
     value = JSON.parse(text);
   } catch (error) {
     const [what] = String((error as Error).message).split('\n');
-    throw new CliError(`${path} is damaged (${what}): ${remedy}`, { cause: error });
+    throw new UserError(`${path} is damaged (${what}): ${remedy}`, { cause: error });
   }
   const validate = ajv.compile(schema);
   if (validate(value)) return value;
   const [problem] = validate.errors ?? [];
   const where = problem?.instancePath === '' ? 'it' : problem?.instancePath.slice(1).replaceAll('/', '.');
-  throw new CliError(`${path} is damaged (${where} ${problem?.message}): ${remedy}`);
+  throw new UserError(`${path} is damaged (${where} ${problem?.message}): ${remedy}`);
 }
 
 /** Replaces a file at once, so that a crash leaves the old or the new one. Mode 0600. */

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
 import type { DecisionRecord } from '../../scheduler/decision-record.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { readInput } from './input-file.ts';
 import { backupsOf, RotatingFile } from './rotating-file.ts';
 
@@ -15,7 +15,7 @@ export interface LoggedDecision extends DecisionRecord {
   readonly time: string;
 }
 
-/** Writes each decision as one line of JSON. Full, the file is put aside, and the one before it goes. @throws CliError */
+/** Writes each decision as one line of JSON. Full, the file is put aside, and the one before it goes. @throws UserError */
 export function openDecisionLog(path: string, megabytesMax: number): (record: DecisionRecord) => void {
   const bounds = {
     bytesMax: megabytesMax * 1024 * 1024,
@@ -24,7 +24,7 @@ export function openDecisionLog(path: string, megabytesMax: number): (record: De
     compresses: false,
   };
   const fail = (error: Error): never => {
-    throw new CliError(`the decision log ${path} cannot be written: ${error.message}`, { cause: error });
+    throw new UserError(`the decision log ${path} cannot be written: ${error.message}`, { cause: error });
   };
   const log = new RotatingFile(path, bounds, fail);
   return (record) => {
@@ -33,13 +33,13 @@ export function openDecisionLog(path: string, megabytesMax: number): (record: De
   };
 }
 
-/** The same for a simulated cluster, whose time is its own: the file is written anew. @throws CliError */
+/** The same for a simulated cluster, whose time is its own: the file is written anew. @throws UserError */
 export function writeDecisions(path: string): (record: DecisionRecord) => void {
   const write = (text: string, flag: 'w' | 'a'): void => {
     try {
       writeFileSync(path, text, { flag });
     } catch (error) {
-      throw new CliError(`${path} cannot be written: ${(error as Error).message}`, {
+      throw new UserError(`${path} cannot be written: ${(error as Error).message}`, {
         exitCode: 2,
         cause: error,
       });

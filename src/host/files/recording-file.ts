@@ -3,16 +3,16 @@ import { createInterface } from 'node:readline';
 
 import type { Logger } from '../../platform/logger.ts';
 import type { RecordedLine } from '../../scheduler/recording.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 
-/** Writes what a scheduler hears, a JSON line for each, until the file is full. @throws CliError */
+/** Writes what a scheduler hears, a JSON line for each, until the file is full. @throws UserError */
 export function openRecording(
   path: string,
   megabytesMax: number,
   logger: Logger,
 ): (line: RecordedLine) => void {
   const fail = (error: Error): never => {
-    throw new CliError(`the recording ${path} cannot be written: ${error.message}`, { cause: error });
+    throw new UserError(`the recording ${path} cannot be written: ${error.message}`, { cause: error });
   };
   const open = (): number => {
     try {
@@ -33,7 +33,7 @@ export function openRecording(
   };
 }
 
-/** @throws CliError for what is no recording; a last line that was cut off is left out */
+/** @throws UserError for what is no recording; a last line that was cut off is left out */
 export async function* readRecording(path: string): AsyncGenerator<RecordedLine> {
   const lines = createInterface({ input: createReadStream(path), crlfDelay: Infinity });
   let number = 0;
@@ -47,11 +47,11 @@ export async function* readRecording(path: string): AsyncGenerator<RecordedLine>
       else yield line;
     }
   } catch (error) {
-    throw new CliError(`cannot read ${path}: ${(error as Error).message}`, { exitCode: 2, cause: error });
+    throw new UserError(`cannot read ${path}: ${(error as Error).message}`, { exitCode: 2, cause: error });
   }
   if (number === 0 || broken === 1 || (broken !== undefined && broken < number)) {
     const where = number === 0 ? 'is empty' : `has something else in line ${broken}`;
-    throw new CliError(`${path} ${where}: name a file that \`drydock scheduler --recording\` wrote`, {
+    throw new UserError(`${path} ${where}: name a file that \`drydock scheduler --recording\` wrote`, {
       exitCode: 2,
     });
   }

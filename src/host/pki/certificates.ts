@@ -6,7 +6,7 @@ import { DiskError } from '../../platform/errors.ts';
 import type { TlsPolicy } from '../../platform/network.ts';
 import { loadTlsMaterial, nextSuffix, tlsFiles, type TlsMaterial } from '../../platform/os/tls.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 
 /**
  * For connections to API servers and store members. Earlier releases signed kubelet serving certificates with
@@ -18,7 +18,7 @@ export const rejectNodeServers: TlsPolicy = { rejectedServerGroup: 'system:nodes
  * Reads a process's certificate and checks that its parts belong together: a handshake that fails later could
  * only say that it failed.
  *
- * @throws CliError naming the file, what is wrong and what to do
+ * @throws UserError naming the file, what is wrong and what to do
  */
 export async function loadCertificate(owner: string, directory: string): Promise<TlsMaterial> {
   const remedy = `remove ${directory} and run \`drydock up\` or \`drydock init\`, which makes a new one`;
@@ -27,25 +27,25 @@ export async function loadCertificate(owner: string, directory: string): Promise
     material = await loadTlsMaterial(directory);
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
-    throw new CliError(`${owner} has no certificate (${error.message}): ${remedy}`, { cause: error });
+    throw new UserError(`${owner} has no certificate (${error.message}): ${remedy}`, { cause: error });
   }
   const read = <T>(name: string, parse: () => T): T => {
     try {
       return parse();
     } catch (error) {
-      throw new CliError(`${directory}/${name} is damaged (it is no PEM text): ${remedy}`, { cause: error });
+      throw new UserError(`${directory}/${name} is damaged (it is no PEM text): ${remedy}`, { cause: error });
     }
   };
   const ca = read(tlsFiles.ca, () => new X509Certificate(material.ca));
   const certificate = read(tlsFiles.cert, () => new X509Certificate(material.cert));
   const key = read(tlsFiles.key, () => createPrivateKey(material.key));
   if (!certificate.checkPrivateKey(key)) {
-    throw new CliError(
+    throw new UserError(
       `${directory}/${tlsFiles.key} is not the key of ${tlsFiles.cert} beside it: ${remedy}`,
     );
   }
   if (!certificate.verify(ca.publicKey)) {
-    throw new CliError(
+    throw new UserError(
       `${directory}/${tlsFiles.cert} was not signed by the authority in ${tlsFiles.ca} beside it: ${remedy}`,
     );
   }
@@ -75,7 +75,7 @@ export function watchCertificate(
       logger.info('loaded a renewed certificate', { pkiDirectory: directory });
     } catch (error) {
       // The renewal may be half written. The previous certificate is still valid.
-      if (error instanceof CliError)
+      if (error instanceof UserError)
         logger.warn('failed to load a renewed certificate', { problem: error.message });
       else containment.contain('background-task', error, { task: 'watch-certificate' });
     }

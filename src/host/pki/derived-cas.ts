@@ -13,7 +13,7 @@ import { must } from '../../base/assert.ts';
 import type { Authority } from '../../platform/os/pki.ts';
 import { authorityKeyFile, tlsFiles } from '../../platform/os/tls.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { readTextIfThere } from '../files/config-file.ts';
 
 /** The cluster CA, as PEM. */
@@ -36,7 +36,7 @@ const curveOrder = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc6
 const seedBytes = 48;
 const coordinateBytes = 32;
 
-/** Reads the cluster CA of a server. Returns undefined if it has no key. @throws CliError if the key is damaged */
+/** Reads the cluster CA of a server. Returns undefined if it has no key. @throws UserError if the key is damaged */
 export function readClusterCa(pkiDirectory: string): ClusterCa | undefined {
   const path = join(pkiDirectory, authorityKeyFile);
   const [cert, key] = [readTextIfThere(join(pkiDirectory, tlsFiles.ca)), readTextIfThere(path)];
@@ -44,7 +44,7 @@ export function readClusterCa(pkiDirectory: string): ClusterCa | undefined {
   try {
     createPrivateKey(key);
   } catch (cause) {
-    throw new CliError(`${path} holds no private key: copy that of another server there`, { cause });
+    throw new UserError(`${path} holds no private key: copy that of another server there`, { cause });
   }
   return { cert, key };
 }

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { RequestHeaderOptions } from '../../apiserver/authentication/request-header.ts';
 import type { TlsMaterial } from '../../platform/network.ts';
 import { loadCertificate } from './certificates.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { deriveCa, derivedCas, ensureCaCertificate, type ClusterCa } from './derived-cas.ts';
 
 /** The name that kubeadm uses. */
@@ -52,7 +52,7 @@ export async function ensureFrontProxyCertificate(
   try {
     return await loadCertificate(clientName, frontProxyDirectoryOf(pkiDirectory));
   } catch (error) {
-    if (!(error instanceof CliError)) throw error;
+    if (!(error instanceof UserError)) throw error;
     return issueFrontProxyCertificate(pkiDirectory, cluster);
   }
 }

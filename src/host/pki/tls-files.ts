@@ -4,7 +4,7 @@ import { createSecureContext, type SecureContextOptions } from 'node:tls';
 
 import type { SelfSignedRequest } from '../../platform/os/pki.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { usage } from '../../cli/flags/flag-set.ts';
 import type { FlagValues } from '../../cli/flags/flag-set.ts';
 
@@ -29,7 +29,7 @@ const cipherSuites: Readonly<Record<string, string>> = {
 };
 const suitesOfTls13 = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'];
 
-/** OpenSSL's list of the suites that `--flag` names as Go does. @throws CliError for an unknown one */
+/** OpenSSL's list of the suites that `--flag` names as Go does. @throws UserError for an unknown one */
 export function ciphersOf(flag: string, suites: readonly string[]): string {
   const names = suites
     .filter((suite) => !suitesOfTls13.includes(suite))
@@ -41,26 +41,26 @@ export function ciphersOf(flag: string, suites: readonly string[]): string {
   return [...suitesOfTls13, ...names].join(':');
 }
 
-/** The text of the file that a flag names. @throws CliError */
+/** The text of the file that a flag names. @throws UserError */
 export function readTextFile(flag: string, path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch (error) {
-    throw new CliError(`--${flag}: cannot read ${path}: ${(error as Error).message}`, { cause: error });
+    throw new UserError(`--${flag}: cannot read ${path}: ${(error as Error).message}`, { cause: error });
   }
 }
 
 /**
  * Tries what will be used: a handshake that fails later could only say that it failed.
  *
- * @throws CliError naming the first flag whose file is no good
+ * @throws UserError naming the first flag whose file is no good
  */
 export function checkTlsParts(parts: readonly (readonly [string, SecureContextOptions])[]): void {
   for (const [flag, part] of parts) {
     try {
       createSecureContext(part);
     } catch (error) {
-      throw new CliError(`--${flag}: its file is no good for TLS: ${(error as Error).message}`, {
+      throw new UserError(`--${flag}: its file is no good for TLS: ${(error as Error).message}`, {
         cause: error,
       });
     }
@@ -88,7 +88,7 @@ export function certificateHosts(listened: readonly string[]): readonly string[]
   return [...new Set([...hosts, 'localhost', '127.0.0.1', '::1', hostname()])];
 }
 
-/** What is in the file that a flag names; undefined when the flag is not given. @throws CliError */
+/** What is in the file that a flag names; undefined when the flag is not given. @throws UserError */
 export function fileOf<Name extends string>(flags: FlagValues<Name>, flag: Name): string | undefined {
   return flags[flag] === undefined ? undefined : readTextFile(flag, String(flags[flag]));
 }

@@ -5,9 +5,9 @@ import type { KeyRing } from '../../platform/credentials.ts';
 import { openKeyRing } from '../../platform/os/os-key-ring.ts';
 import { diskError } from '../../platform/os/system-errors.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 
-/** The private key in `path` that signs service accounts' tokens, as PEM; made when there is none. @throws CliError, DiskError */
+/** The private key in `path` that signs service accounts' tokens, as PEM; made when there is none. @throws UserError, DiskError */
 export function keepTokenKey(path: string): string {
   if (!existsSync(path)) {
     const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
@@ -20,7 +20,7 @@ export function keepTokenKey(path: string): string {
   }
 }
 
-/** @throws CliError that names the file of the private key */
+/** @throws UserError that names the file of the private key */
 export async function keyRingOf(
   path: string,
   privatePem: string,
@@ -30,6 +30,6 @@ export async function keyRingOf(
     return await openKeyRing(publicPems, privatePem);
   } catch (error) {
     const why = (error as Error).message;
-    throw new CliError(`${path} holds no key that could sign tokens (${why})`, { cause: error });
+    throw new UserError(`${path} holds no key that could sign tokens (${why})`, { cause: error });
   }
 }

@@ -23,7 +23,7 @@ import { NftablesBackend } from '../../proxy/nftables-backend.ts';
 import { tableName as proxyTable } from '../../proxy/nftables-rules.ts';
 import type { ProxyBackend } from '../../proxy/proxy-backend.ts';
 import { UserspaceBackend } from '../../proxy/userspace-backend.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 
 export const proxyModes = ['auto', 'nftables', 'userspace'] as const;
 export type ProxyMode = (typeof proxyModes)[number];
@@ -120,13 +120,13 @@ async function usesNftables(
   const isLoopback = podCidr.startsWith('127.');
   if (proxy === 'userspace' || (proxy === 'auto' && isLoopback)) return false;
   if (isLoopback) {
-    throw new CliError(
+    throw new UserError(
       `--proxy nftables needs pods with addresses of their own, and this node's are on the loopback (${podCidr}): use --proxy userspace`,
     );
   }
   const problem = await nftablesProblem(commands);
   if (problem === undefined) return true;
-  if (proxy === 'nftables') throw new CliError(`--proxy nftables: ${problem.message}`, { cause: problem });
+  if (proxy === 'nftables') throw new UserError(`--proxy nftables: ${problem.message}`, { cause: problem });
   platform.logger.warn('no nftables: Services are relayed by the agent, and NetworkPolicies are not kept', {
     problem: problem.message,
     remedy: 'run the agent as root, with nftables installed',

@@ -4,7 +4,7 @@ import { CriRuntime } from '../../kubelet/runtime/cri/cri-runtime.ts';
 import { RuntimeError } from '../../kubelet/runtime/runtime.ts';
 import type { Runtime } from '../../kubelet/runtime/runtime.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import type { RuntimeName } from './runtime-name.ts';
 
 export interface RuntimeChoice {
@@ -27,7 +27,7 @@ export async function openContainerd(
   const socket = await findSocket(platform, choice.containerRuntimeEndpoint);
   if (socket === undefined) {
     if (isOptional) return undefined;
-    throw new CliError(
+    throw new UserError(
       `no containerd listens at ${usualSockets.join(' or ')}: start it, or say with --container-runtime-endpoint where it is`,
     );
   }
@@ -46,7 +46,7 @@ export async function openContainerd(
         ? '; Docker’s containerd has CRI turned off: see disabled_plugins in its config.toml'
         : '';
     const problem = `${socket} cannot run pods: ${error.message}${hint}`;
-    if (!isOptional) throw new CliError(problem, { cause: error });
+    if (!isOptional) throw new UserError(problem, { cause: error });
     platform.logger.warn('containerd is not used: the agent runs pods itself', { problem });
     return undefined;
   }
@@ -57,7 +57,7 @@ async function findSocket(platform: Platform, endpoint: string | undefined): Pro
   if (named !== undefined && named !== '') {
     const path = named.replace(/^unix:\/\//, '');
     if (path.startsWith('/')) return path;
-    throw new CliError(`"${named}" names no Unix socket: write unix:///run/containerd/containerd.sock`);
+    throw new UserError(`"${named}" names no Unix socket: write unix:///run/containerd/containerd.sock`);
   }
   for (const path of usualSockets) if (await platform.disk.exists(path)) return path;
   return undefined;

@@ -10,7 +10,7 @@ import type { PodNetwork } from '../../kubelet/runtime/pod-network.ts';
 import { ProcessError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { RuntimeName } from './runtime-name.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { architecture } from '../machine.ts';
 
 export interface NodeRuntime {
@@ -72,7 +72,7 @@ export async function openNodeRuntime(
       annotations: { 'drydock.dev/isolation': isolation.description },
     };
   } catch (error) {
-    throw error instanceof ProcessError ? new CliError(error.message, { cause: error }) : error;
+    throw error instanceof ProcessError ? new UserError(error.message, { cause: error }) : error;
   }
 }
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 import { AddressRange } from '../../apiserver/services/address-range.ts';
 import { randomBytes } from 'node:crypto';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { serverUser, type ServerConfig, type ServerMember } from '../supervisor/cluster-plan.ts';
 import { serverConfigSchema } from '../files/config-schemas.ts';
 import { readConfig } from '../files/config-file.ts';
@@ -16,7 +16,7 @@ import { parseJoinToken } from '../../cluster/join/join-token.ts';
 import { machineAddress, machineName } from '../machine-address.ts';
 import { foundCluster, keepJoinedServer, serverConfigFile } from './server-files.ts';
 
-/** Who the server in `directory` is; undefined: there is none yet. @throws CliError when its file is damaged */
+/** Who the server in `directory` is; undefined: there is none yet. @throws UserError when its file is damaged */
 export function readServerConfig(directory: string): ServerConfig | undefined {
   return readConfig(
     join(directory, serverConfigFile),
@@ -46,7 +46,7 @@ const clusterCidrDefault = '10.244.0.0/16';
  * Who the server in `directory` is: as it was written down; else the first of a new cluster, or, with `join`, one more of that which
  * is there (H2).
  *
- * @throws CliError
+ * @throws UserError
  */
 export async function openServer(
   directory: string,
@@ -58,7 +58,7 @@ export async function openServer(
     return { config: known, isNew: false };
   }
   if (existsSync(join(directory, 'etcd'))) {
-    throw new CliError(
+    throw new UserError(
       `${directory} has no ${serverConfigFile}, though it holds a server's store: restore that file from a backup, or name another --data-dir; for a server of \`drydock up\`, run that or \`drydock init\` again, which writes it anew`,
     );
   }
@@ -77,7 +77,7 @@ export async function openServer(
   if (options.join !== undefined)
     return { config: await joinCluster(directory, options, own, place), isNew: true };
   if (options.token !== undefined) {
-    throw new CliError(
+    throw new UserError(
       '--token is for a server that joins: name one that is there with --join https://HOST:6443',
       { exitCode: 2 },
     );
@@ -103,12 +103,12 @@ async function joinCluster(
   for (const flag of ['serviceCidr', 'clusterCidr', 'failover'] as const) {
     if (options[flag] === undefined) continue;
     const name = flag.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-    throw new CliError(`--${name} is the cluster's, and was chosen by its first server: leave it out`, {
+    throw new UserError(`--${name} is the cluster's, and was chosen by its first server: leave it out`, {
       exitCode: 2,
     });
   }
   if (options.token === undefined) {
-    throw new CliError(
+    throw new UserError(
       '--join needs a --token: `drydock token create --server` on a server that is there prints one',
       { exitCode: 2 },
     );
@@ -135,7 +135,7 @@ function refuseChanges(directory: string, known: ServerConfig, options: ServerOp
   ] as const;
   for (const [flag, wanted, is] of wishes) {
     if (wanted === undefined || wanted === is) continue;
-    throw new CliError(
+    throw new UserError(
       `${directory} is of a server whose ${flag} is ${is}, not ${wanted}: leave the flag out, or name another --data-dir`,
     );
   }
@@ -143,5 +143,5 @@ function refuseChanges(directory: string, known: ServerConfig, options: ServerOp
 
 function checkedCidr(flag: string, cidr: string): string {
   if (AddressRange.of(cidr) !== undefined) return cidr;
-  throw new CliError(`${flag} ${cidr} is no block of addresses such as 10.96.0.0/16`, { exitCode: 2 });
+  throw new UserError(`${flag} ${cidr} is no block of addresses such as 10.96.0.0/16`, { exitCode: 2 });
 }

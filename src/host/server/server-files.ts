@@ -8,7 +8,7 @@ import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { authorityKeyFile, tlsFiles } from '../../platform/os/tls.ts';
 import { makeFolder, writeFileAtomically } from '../files/atomic-file.ts';
 import { serverComponents, serverUser, tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { DirectoryInUseError, withDirectoryLocked } from '../component.ts';
 import { writeConfig } from '../files/config-file.ts';
 import { derivedCas, ensureCaCertificate, readClusterCa } from '../pki/derived-cas.ts';
@@ -92,7 +92,7 @@ export async function issueServerCertificates(
   await issue(pkiDirectory, serverUser(name), ['system:masters'], [...new Set(hosts)]);
 }
 
-/** @throws CliError when a process uses the folder, which only one may */
+/** @throws UserError when a process uses the folder, which only one may */
 export async function refuseRunning(directory: string, command: 'server' | 'agent'): Promise<void> {
   // A server's store locks its own folder.
   const locked = command === 'server' ? join(directory, 'etcd') : directory;
@@ -101,6 +101,6 @@ export async function refuseRunning(directory: string, command: 'server' | 'agen
     await withDirectoryLocked(createOsPlatform({ hostname: command }), locked, async () => {});
   } catch (error) {
     if (!(error instanceof DirectoryInUseError)) throw error;
-    throw new CliError(`the ${command} of ${directory} runs: stop it first`, { cause: error });
+    throw new UserError(`the ${command} of ${directory} runs: stop it first`, { cause: error });
   }
 }

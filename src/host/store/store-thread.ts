@@ -11,7 +11,7 @@ import type { LinkEvents } from '../../platform/links.ts';
 import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { linkOverPort } from '../../platform/os/port-links.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { isEnvironmentError } from '../environment-error.ts';
 import { createComponentPlatform } from '../component.ts';
 import { administrationOf, type StoreAdministration } from './store-administration.ts';
@@ -83,7 +83,7 @@ async function answer(
 
 main().catch((error: unknown) => {
   // A bug is not refused: it ends the thread, and the parent shows its stack.
-  if (!(error instanceof CliError) && !isEnvironmentError(error)) throw error;
+  if (!(error instanceof UserError) && !isEnvironmentError(error)) throw error;
   report({ type: 'refused', message: error.message });
   process.exit(1);
 });

@@ -5,7 +5,7 @@ import { EtcdError, type GrpcCode } from '../../etcd/errors.ts';
 import { LinkEtcdClient } from '../../etcd/link-client.ts';
 import type { MemberOptions } from '../../etcd/member-options.ts';
 import { linkOverPort } from '../../platform/os/port-links.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import { takeStoreThread } from './spare-thread.ts';
 import { administrationMethods, type StoreAdministration } from './store-administration.ts';
 
@@ -54,7 +54,7 @@ export interface StoreWorker {
   abandon(): Promise<void>;
 }
 
-/** Starts the store member on its own thread. @throws CliError with the member's sentence when it refuses */
+/** Starts the store member on its own thread. @throws UserError with the member's sentence when it refuses */
 export async function startStoreWorker(data: Omit<StoreThreadData, 'port'>): Promise<StoreWorker> {
   const { port1, port2 } = new MessageChannel();
   const worker = takeStoreThread();
@@ -70,7 +70,7 @@ export async function startStoreWorker(data: Omit<StoreThreadData, 'port'>): Pro
   await new Promise<void>((resolve, reject) => {
     worker.on('message', (report: StoreThreadReport) => {
       if (report.type === 'started') resolve();
-      else if (report.type === 'refused') reject(new CliError(report.message));
+      else if (report.type === 'refused') reject(new UserError(report.message));
       else if (report.type === 'answer') {
         const { id, value, error } = report;
         if (error === undefined) asked.get(id)?.resolve(value);

@@ -13,7 +13,7 @@ import { DiskError } from '../../platform/errors.ts';
 import { diskError } from '../../platform/os/system-errors.ts';
 import { authorityKeyFile, tlsFiles, type TlsMaterial } from '../../platform/os/tls.ts';
 import { loadCertificate } from '../pki/certificates.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import {
   proxyComponent,
   planCluster,
@@ -44,14 +44,14 @@ export interface PlanOptions {
  * The plan of the cluster in `dataDirectory`: the one that is kept, or a new one. Writes nothing, so that a
  * start that is refused leaves no trace.
  *
- * @throws CliError when the options contradict what is kept
+ * @throws UserError when the options contradict what is kept
  */
 export function loadOrPlan(dataDirectory: string, options: PlanOptions): ClusterPlan {
   const servers = integerOption('--servers', options.servers, 1, 5);
   const agents = integerOption('--agents', options.agents, 1, 16);
   const basePort = integerOption('--base-port', options.basePort, 1024, 65_000);
   if (servers % 2 === 0) {
-    throw new CliError(
+    throw new UserError(
       `--servers ${servers} tolerates no more failures than ${servers - 1}: choose 1, 3 or 5`,
       { exitCode: 2 },
     );
@@ -63,7 +63,7 @@ export function loadOrPlan(dataDirectory: string, options: PlanOptions): Cluster
     known === undefined ||
     (known.servers === servers && known.basePort === basePort && known.loopbackBlock === loopbackBlock);
   if (!same) {
-    throw new CliError(
+    throw new UserError(
       `${dataDirectory} holds a cluster of another shape: start it with --servers ${known.servers} --base-port ${known.basePort} --loopback-block ${known.loopbackBlock}, or choose another --data-dir`,
     );
   }
@@ -71,7 +71,7 @@ export function loadOrPlan(dataDirectory: string, options: PlanOptions): Cluster
   return planCluster({ dataDirectory, token, basePort, loopbackBlock, servers, agents });
 }
 
-/** Keeps a plan, for a second start to resume it, and writes each process its configuration. @throws CliError, DiskError */
+/** Keeps a plan, for a second start to resume it, and writes each process its configuration. @throws UserError, DiskError */
 export function keepPlan(dataDirectory: string, plan: ClusterPlan): void {
   if (readKeptPlan(dataDirectory) === undefined) {
     const { token, servers, basePort, loopbackBlock } = plan;
@@ -82,7 +82,7 @@ export function keepPlan(dataDirectory: string, plan: ClusterPlan): void {
   for (const agent of plan.agents) writeConfig(join(dataDirectory, agent.nodeName, 'agent.json'), agent);
 }
 
-/** What `drydock up` keeps of the cluster in `dataDirectory`, or undefined when it holds none. @throws CliError */
+/** What `drydock up` keeps of the cluster in `dataDirectory`, or undefined when it holds none. @throws UserError */
 export function readKeptPlan(dataDirectory: string): KeptPlan | undefined {
   return readConfig(
     join(dataDirectory, 'cluster.json'),
@@ -98,13 +98,13 @@ function refuseOrphans(dataDirectory: string): void {
   try {
     names = readdirSync(dataDirectory);
   } catch (error) {
-    throw new CliError(`${diskError(error, 'list', dataDirectory).message}; choose another --data-dir`, {
+    throw new UserError(`${diskError(error, 'list', dataDirectory).message}; choose another --data-dir`, {
       cause: error,
     });
   }
   const orphan = names.find((name) => existsSync(join(dataDirectory, name, 'server.json')));
   if (orphan === undefined) return;
-  throw new CliError(
+  throw new UserError(
     `${dataDirectory} has ${orphan} but no cluster.json: restore that file from a backup, or choose another --data-dir`,
   );
 }
@@ -112,7 +112,7 @@ function refuseOrphans(dataDirectory: string): void {
 /**
  * The cluster's authority and one certificate per process, made once. Returns the administrator's.
  *
- * @throws CliError when what is there is incomplete or does not belong together
+ * @throws UserError when what is there is incomplete or does not belong together
  */
 export async function prepareCertificates(dataDirectory: string, plan: ClusterPlan): Promise<TlsMaterial> {
   const authority = await prepareAuthority(join(dataDirectory, 'pki'));
@@ -132,7 +132,7 @@ export async function prepareCertificates(dataDirectory: string, plan: ClusterPl
     }
     const material = await loadCertificate(commonName, folder);
     if (material.ca !== authority.certificatePem) {
-      throw new CliError(
+      throw new UserError(
         `${folder} holds a certificate of another authority than ${dataDirectory}/pki: remove it, and \`drydock up\` makes a new one`,
       );
     }
@@ -183,13 +183,13 @@ async function prepareAuthority(directory: string): Promise<Authority> {
   );
   if (hasKey === false && hasCertificate === false) return createAuthority(directory);
   if (hasKey === false || hasCertificate === false) {
-    throw new CliError(`${directory} lacks ${hasKey === true ? tlsFiles.ca : 'ca.key'}: ${remedy}`);
+    throw new UserError(`${directory} lacks ${hasKey === true ? tlsFiles.ca : 'ca.key'}: ${remedy}`);
   }
   try {
     return await loadAuthority(directory);
   } catch (error) {
     if (error instanceof DiskError) throw error;
-    throw new CliError(
+    throw new UserError(
       `${directory} holds a damaged authority (ca.crt or ca.key cannot be parsed): ${remedy}`,
       {
         cause: error,

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 
 import { refusalOf, tailOf, type Children } from './children.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 
 const pollMillis = 50;
 
@@ -26,23 +26,23 @@ export class Deadline {
       try {
         if (await reached()) return;
       } catch (error) {
-        if (error instanceof CliError || !(error instanceof Error)) throw error;
+        if (error instanceof UserError || !(error instanceof Error)) throw error;
         if (error.name !== 'NetworkError' && error.name !== 'ApiError') throw error;
         latest = error.message;
         detail(latest);
       }
       if (this.#signal.aborted)
-        throw new CliError(`interrupted while waiting for ${what}`, { exitCode: 130 });
+        throw new UserError(`interrupted while waiting for ${what}`, { exitCode: 130 });
       const dead = this.#children.all.find((child) => child.ended !== undefined);
       if (dead !== undefined) {
         const refusal = refusalOf(dead);
-        if (refusal !== undefined) throw new CliError(`${dead.name} could not go on: ${refusal}`);
-        throw new CliError(
+        if (refusal !== undefined) throw new UserError(`${dead.name} could not go on: ${refusal}`);
+        throw new UserError(
           `${dead.name} ended (${dead.ended}) while waiting for ${what}; its log ${dead.logFile} ends:\n${tailOf(dead)}`,
         );
       }
       if (performance.now() > this.#endsAt) {
-        throw new CliError(
+        throw new UserError(
           `waited ${this.#seconds} s for ${what}${latest === '' ? '' : ` (last: ${latest})`}: see the logs in ${resolve(this.#children.all[0]?.logFile ?? '.', '..')}`,
         );
       }

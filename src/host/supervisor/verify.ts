@@ -12,7 +12,7 @@ import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { mapServiceAddress } from '../../proxy/service-address.ts';
 import { formatAddress } from '../address.ts';
-import { CliError } from '../../base/user-error.ts';
+import { UserError } from '../../base/user-error.ts';
 import type { ClusterPlan } from './cluster-plan.ts';
 import type { Deadline } from './deadline.ts';
 import { readInput } from '../files/input-file.ts';
@@ -22,12 +22,12 @@ import { httpGet, tryHttpGet } from '../http-get.ts';
  * Reads a manifest; its objects in order, each checked as the API server will check its fields: before anything
  * is started.
  *
- * @throws CliError naming the file, the object and what is wrong; exit code 2
+ * @throws UserError naming the file, the object and what is wrong; exit code 2
  */
 export function readManifest(file: string): readonly NewObject<ApiObject>[] {
   const shown = relative(process.cwd(), file);
   const refuse = (sentence: string): never => {
-    throw new CliError(sentence, { exitCode: 2 });
+    throw new UserError(sentence, { exitCode: 2 });
   };
   const text =
     readInput(file) ?? refuse(`--manifest ${shown} does not exist: name a YAML file with Kubernetes objects`);
@@ -73,7 +73,7 @@ export async function applyAll(
       await resource.create(object, object.metadata.namespace ?? 'default');
     } catch (error) {
       if (isApiError(error, 'Invalid') || isApiError(error, 'BadRequest')) {
-        throw new CliError(`the manifest was refused: ${error.message}`, { cause: error });
+        throw new UserError(`the manifest was refused: ${error.message}`, { cause: error });
       }
       if (!isApiError(error, 'AlreadyExists')) throw error;
     }

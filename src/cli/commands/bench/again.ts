@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { DecisionLog } from '../../../../bench/scheduling/replay/decision-log.ts';
 import { haveASay } from '../../../scheduler/extenders.ts';
 import { Rehearing, type Choice } from '../../../scheduler/recording.ts';
-import { CliError } from '../../../base/user-error.ts';
+import { UserError } from '../../../base/user-error.ts';
 import { readRecording } from '../../../host/files/recording-file.ts';
 import { readConfigurationOrPolicy } from '../../flags/scheduler-configuration-file.ts';
 
@@ -83,7 +83,7 @@ async function decideAgain(path: string, { config, policy }: AgainOptions): Prom
     if (examples.length < namedMax)
       examples.push({ decision: decisions, pod: first.pod, node: nameOf(first), nodeNow: nameOf(second) });
   }
-  if (decisions === 0) throw new CliError(`${path}: nothing was decided while it was recorded`);
+  if (decisions === 0) throw new UserError(`${path}: nothing was decided while it was recorded`);
   return { decisions, hash: logs[0].end(), hashNow: logs[1].end(), otherwise, examples };
 }
 

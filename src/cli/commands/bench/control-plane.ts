@@ -8,7 +8,7 @@ import { Scheduler } from '../../../scheduler/scheduler.ts';
 import { administratorFile } from '../../../host/pki/apiserver-administrator.ts';
 import { connect, type ApiConnection } from '../../flags/api-connection.ts';
 import { Children, tailOf, type Child } from '../../../host/supervisor/children.ts';
-import { CliError } from '../../../base/user-error.ts';
+import { UserError } from '../../../base/user-error.ts';
 import { freePorts } from '../../../host/ports.ts';
 
 const readyMillisMax = 30_000;
@@ -82,5 +82,5 @@ async function connected(server: Child, kubeconfig: string): Promise<ApiConnecti
     if ((await connection.client.read('/api/v1/namespaces/default').catch(() => undefined)) !== undefined)
       return connection;
   }
-  throw new CliError(`the API server is not ready:\n${tailOf(server)}`);
+  throw new UserError(`the API server is not ready:\n${tailOf(server)}`);
 }

@@ -23,7 +23,7 @@ import {
 } from '../../../../bench/scheduling/traces/openb.ts';
 import type { Rows } from '../../../../bench/scheduling/traces/rows.ts';
 import type { Profile } from '../../../scheduler/framework.ts';
-import { CliError } from '../../../base/user-error.ts';
+import { UserError } from '../../../base/user-error.ts';
 import { policiesNamed, policyNames } from '../../flags/policy-option.ts';
 import { countOf, parseSeeds, seedsIn } from '../../../../sim/node/seeds.ts';
 import { textTable } from '../../output/tables.ts';
@@ -100,7 +100,7 @@ function runAll({ trace: folder, ...options }: FgdOptions): readonly NamedRun[] 
   const lists = options.lists === 'all' ? known : options.lists.split(',').map((name) => name.trim());
   const missing = lists.find((name) => !known.includes(name));
   if (missing !== undefined) {
-    throw new CliError(
+    throw new UserError(
       `${folder} has no list of pods ${JSON.stringify(missing)}: choose from ${known.join(', ')}`,
       {
         exitCode: 2,

@@ -4,7 +4,7 @@ import { measureCluster } from '../../../../bench/scheduling/experiments/perf/cl
 import { measureCore } from '../../../../bench/scheduling/experiments/perf/core.ts';
 import type { Throughput } from '../../../../bench/scheduling/experiments/perf/throughput.ts';
 import { perfWorkloads, type PerfWorkload } from '../../../../bench/scheduling/experiments/perf/workloads.ts';
-import { CliError } from '../../../base/user-error.ts';
+import { UserError } from '../../../base/user-error.ts';
 import { textTable } from '../../output/tables.ts';
 import { withControlPlane } from './control-plane.ts';
 
@@ -73,7 +73,7 @@ function chosenOf<T extends string>(option: string, given: string, all: readonly
   return given.split(',').map((each) => {
     const known = all.find((name) => name === each.trim());
     if (known === undefined)
-      throw new CliError(`${option} ${each}: choose from ${all.join(', ')}`, { exitCode: 2 });
+      throw new UserError(`${option} ${each}: choose from ${all.join(', ')}`, { exitCode: 2 });
     return known;
   });
 }

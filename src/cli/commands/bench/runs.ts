@@ -10,7 +10,7 @@ import type { ReplayReport } from '../../../../bench/scheduling/replay/replay.ts
 import type { RunPlan } from '../../../../bench/scheduling/replay/run.ts';
 import { traceFormats } from '../../../../bench/scheduling/traces/registry.ts';
 import type { BenchAnswer, BenchWork } from '../../../../bench/scheduling/bench-worker.ts';
-import { CliError } from '../../../base/user-error.ts';
+import { UserError } from '../../../base/user-error.ts';
 import { integerOption } from '../../flags/options.ts';
 import { policyNames } from '../../flags/policy-option.ts';
 import { scriptPath } from '../../../host/program.ts';
@@ -64,7 +64,7 @@ Traces: synthetic[,nodes=100,jobs=3000,load=1.1,arrivals=poisson|diurnal,runs=ex
 ${traceFormats.map(({ name, about }) => `  ${`${name}:PATH`.padEnd(20)} ${about}`).join('\n')}
 With first=N its first jobs count, with window=N as many from anywhere in it, and resample=N makes as many like them, by the seed.`;
 
-/** All plans of some options: each policy with each seed. @throws CliError */
+/** All plans of some options: each policy with each seed. @throws UserError */
 export function plansOf(options: RunOptions, withFaults = options.faults === true): readonly RunPlan[] {
   const tieBreak = tieBreakNamed(options.tieBreak);
   const seeds = [...seedsIn(parseSeeds(options.seeds, undefined))];
@@ -77,7 +77,7 @@ export function plansOf(options: RunOptions, withFaults = options.faults === tru
     );
 }
 
-/** Plays them on `--jobs` threads; the order in which they end changes nothing. @throws CliError for what the user can mend */
+/** Plays them on `--jobs` threads; the order in which they end changes nothing. @throws UserError for what the user can mend */
 export async function runAll(plans: readonly RunPlan[], { jobs, out }: RunOptions): Promise<Runs> {
   const threads = Math.min(plans.length, integerOption('--jobs', jobs, 1, 256));
   if (out !== undefined) mkdirSync(out, { recursive: true });
@@ -97,7 +97,7 @@ export async function runAll(plans: readonly RunPlan[], { jobs, out }: RunOption
           plan: plans[index]!,
           decisionsFile: decisionsFileOf(plans[index]!, out),
         });
-        if ('problem' in answer) throw new CliError(answer.problem, { exitCode: answer.exitCode });
+        if ('problem' in answer) throw new UserError(answer.problem, { exitCode: answer.exitCode });
         for (const line of answer.warnings) {
           if (!told.has(line)) process.stderr.write(`${line}\n`);
           told.add(line);

@@ -1,5 +1,5 @@
 import { tieBreaks, type TieBreak } from '../../../scheduler/framework.ts';
-import { CliError } from '../../../base/user-error.ts';
+import { UserError } from '../../../base/user-error.ts';
 
 const rules = tieBreaks.join(', ');
 
@@ -9,9 +9,9 @@ export const tieBreakOption = [
   `of nodes that are equally good: ${rules}; else as the policy says`,
 ] as const;
 
-/** undefined when nobody says. @throws CliError, exit code 2, for a rule that there is not */
+/** undefined when nobody says. @throws UserError, exit code 2, for a rule that there is not */
 export function tieBreakNamed(rule: string | undefined): TieBreak | undefined {
   const tieBreak = tieBreaks.find((each) => each === rule);
   if (rule === undefined || tieBreak !== undefined) return tieBreak;
-  throw new CliError(`--tie-break ${rule}: choose from ${rules}`, { exitCode: 2 });
+  throw new UserError(`--tie-break ${rule}: choose from ${rules}`, { exitCode: 2 });
 }

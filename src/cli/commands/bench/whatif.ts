@@ -4,7 +4,7 @@ import { metrics } from '../../../../bench/scheduling/replay/metrics.ts';
 import { perform, type RunHooks } from '../../../../bench/scheduling/replay/run.ts';
 import { clusterOf } from '../../../../bench/scheduling/traces/cluster.ts';
 import type { News } from '../../../scheduler/core.ts';
-import { CliError } from '../../../base/user-error.ts';
+import { UserError } from '../../../base/user-error.ts';
 import { integerOption } from '../../flags/options.ts';
 import { loadPolicy } from '../../flags/policy-option.ts';
 import { textTable } from '../../output/tables.ts';
@@ -50,7 +50,7 @@ Examples:
       const profile = options.swap === undefined ? {} : { profile: await loadPolicy(options.swap) };
       const change = { atDecision, news: newsOf(options, nodes), ...profile };
       if (change.news.length === 0 && options.swap === undefined)
-        throw new CliError('nothing is to be changed: add --swap, --remove or --add', { exitCode: 2 });
+        throw new UserError('nothing is to be changed: add --swap, --remove or --add', { exitCode: 2 });
       process.stdout.write(`${render(before, await play({ change }))}\n`);
     });
 }
@@ -63,7 +63,7 @@ function newsOf({ remove, add }: WhatIfOptions, nodes: readonly string[]): reado
       pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern,
     );
     if (found.length === 0)
-      throw new CliError(`--remove ${pattern}: there is no such node; one is ${nodes[0]}`, { exitCode: 2 });
+      throw new UserError(`--remove ${pattern}: there is no such node; one is ${nodes[0]}`, { exitCode: 2 });
     return found;
   });
   const more = add === undefined ? [] : clusterOf(add);

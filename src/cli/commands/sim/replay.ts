@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 
 import { durationMillis, ScenarioError } from '../../../../sim/actions/action.ts';
-import { CliError } from '../../../base/user-error.ts';
+import { UserError } from '../../../base/user-error.ts';
 import { integerOption } from '../../flags/options.ts';
 import { renderRun } from '../../output/sim-report.ts';
 import { timedSimulation, type TimedReport } from '../../../../sim/node/scenario-run.ts';
@@ -64,13 +64,13 @@ Examples:
     });
 }
 
-/** @throws CliError, exit code 2 */
+/** @throws UserError, exit code 2 */
 function momentOption(flag: string, text: string): number {
   try {
     return durationMillis(text);
   } catch (error) {
     if (!(error instanceof ScenarioError)) throw error;
-    throw new CliError(`${flag} ${text} is no moment: write 8s or 9500ms, for example`, { exitCode: 2 });
+    throw new UserError(`${flag} ${text} is no moment: write 8s or 9500ms, for example`, { exitCode: 2 });
   }
 }
 

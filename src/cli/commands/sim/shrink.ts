@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 import type { RawScenario } from '../../../../sim/scenario/parse-scenario.ts';
 import { shrink } from '../../../../sim/shrink/shrink.ts';
 import { scenarioText } from '../../../../sim/swarm/draw-scenario.ts';
-import { CliError } from '../../../base/user-error.ts';
+import { UserError } from '../../../base/user-error.ts';
 import { stdoutColors } from '../../output/colors.ts';
 import { integerOption } from '../../flags/options.ts';
 import { brokenLines } from '../../output/sim-report.ts';
@@ -58,7 +58,7 @@ async function run(source: ScenarioSource, options: ShrinkOptions): Promise<void
   const first = await play(original);
   const wanted = first.violations[0]?.checker;
   if (wanted === undefined) {
-    throw new CliError(
+    throw new UserError(
       `seed ${seed} passes: there is nothing to make smaller; find one that fails with --seeds`,
     );
   }
@@ -70,7 +70,7 @@ async function run(source: ScenarioSource, options: ShrinkOptions): Promise<void
         return (await play(candidate)).violations[0]?.checker === wanted;
       } catch (error) {
         // What is left out may be what another part needs.
-        if (error instanceof CliError) return false;
+        if (error instanceof UserError) return false;
         throw error;
       }
     },

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 
 import type { Scenario } from '../../../../sim/scenario/scenario.ts';
 import { scenarioText } from '../../../../sim/swarm/draw-scenario.ts';
-import { CliError } from '../../../base/user-error.ts';
+import { UserError } from '../../../base/user-error.ts';
 import { writeDecisions } from '../../../host/files/decision-log.ts';
 import { integerOption } from '../../flags/options.ts';
 import { addHistoryCommand } from './history.ts';
@@ -103,7 +103,7 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
   const scenario = scenarioOf(source, seed);
   const mode = options.real === true ? 'real' : 'sim';
   if (!scenario.modes.includes(mode)) {
-    throw new CliError(
+    throw new UserError(
       mode === 'real'
         ? `${scenario.file} is for the simulator: add \`modes: [sim, real]\` to play it on real processes, and be told what of it they cannot do`
         : `${scenario.file} is for real processes: play it with --real, or add sim to its \`modes\``,
@@ -111,7 +111,7 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
     );
   }
   if (mode === 'real' && options.twice === true) {
-    throw new CliError(
+    throw new UserError(
       '--twice is for the simulator: real time never runs twice the same; leave it or --real out',
       {
         exitCode: 2,
@@ -154,7 +154,9 @@ async function runReal(scenario: Scenario, seed: number, options: SimOptions): P
 async function runMany(source: ScenarioSource, options: SimOptions): Promise<void> {
   for (const flag of ['seed', 'print', 'log', 'real'] as const) {
     if (options[flag] !== undefined)
-      throw new CliError(`--${flag} is for one run: leave it out, or --seeds and --minutes`, { exitCode: 2 });
+      throw new UserError(`--${flag} is for one run: leave it out, or --seeds and --minutes`, {
+        exitCode: 2,
+      });
   }
   const seeds = parseSeeds(options.seeds, options.shard);
   const minutes = options.minutes === undefined ? undefined : minutesOption(options.minutes);
@@ -177,5 +179,5 @@ async function runMany(source: ScenarioSource, options: SimOptions): Promise<voi
 function minutesOption(text: string): number {
   const minutes = /^\d+(\.\d+)?$/.test(text) ? Number(text) : Number.NaN;
   if (minutes > 0) return minutes;
-  throw new CliError(`--minutes ${text} is no time: write 10 or 0.5, for example`, { exitCode: 2 });
+  throw new UserError(`--minutes ${text} is no time: write 10 or 0.5, for example`, { exitCode: 2 });
 }

@@ -9,7 +9,7 @@ import type { PageData, Recording } from '../../../../sim/recording/recording.ts
 import { recordSimulation } from '../../../../sim/scenario/simulation.ts';
 import { scenarioText } from '../../../../sim/swarm/draw-scenario.ts';
 import { style } from '../../../../sim/view/style.ts';
-import { CliError } from '../../../base/user-error.ts';
+import { UserError } from '../../../base/user-error.ts';
 import { stdoutColors } from '../../output/colors.ts';
 import { readInput } from '../../../host/files/input-file.ts';
 import { nodeEngine } from '../../../../sim/node/node-engine.ts';
@@ -113,7 +113,7 @@ function script(name: 'page' | 'worker'): string {
   try {
     return readFileSync(path, 'utf8');
   } catch (error) {
-    throw new CliError(`${path} is missing: run npm run build`, { cause: error });
+    throw new UserError(`${path} is missing: run npm run build`, { cause: error });
   }
 }
 
@@ -125,7 +125,7 @@ async function serve(html: string, port: number): Promise<void> {
   await new Promise<void>((listening, failed) => {
     server.once('error', (error: NodeJS.ErrnoException) => {
       const remedy = error.code === 'EADDRINUSE' ? ': choose another with --port' : '';
-      failed(new CliError(`cannot listen on port ${port}: ${error.message}${remedy}`));
+      failed(new UserError(`cannot listen on port ${port}: ${error.message}${remedy}`));
     });
     server.listen(port, '127.0.0.1', listening);
   });

@@ -5,7 +5,7 @@ import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import type { AuditWebhookOptions } from '../../../apiserver/audit/audit-webhook.ts';
 import type { FlagName } from './flag-table.ts';
 import type { ApiServerFlags } from '../../commands/apiserver.ts';
-import { CliError } from '../../../base/user-error.ts';
+import { UserError } from '../../../base/user-error.ts';
 import { durationMillis, usage } from '../flag-set.ts';
 import { integerOption } from '../options.ts';
 import { RotatingFile } from '../../../host/files/rotating-file.ts';
@@ -19,7 +19,7 @@ type WebhookFlag =
 /** As kube-apiserver, which leaves it to its logger. */
 const defaultMegabytes = 100;
 
-/** What is written down of requests, and where to. As in kube-apiserver that takes a policy, and somebody who hears of it. @throws CliError */
+/** What is written down of requests, and where to. As in kube-apiserver that takes a policy, and somebody who hears of it. @throws UserError */
 export function readAudit(flags: ApiServerFlags): Pick<ApiServerOptions, 'audit'> {
   const [policyFile, path, webhook] = (
     ['audit-policy-file', 'audit-log-path', 'audit-webhook-config-file'] as const
@@ -46,8 +46,8 @@ function readPolicy(path: string): AuditPolicy {
   try {
     return new AuditPolicy(parse(readTextFile('audit-policy-file', path)));
   } catch (error) {
-    if (error instanceof CliError) throw error;
-    throw new CliError(`--audit-policy-file: ${path}: ${(error as Error).message}`, { cause: error });
+    if (error instanceof UserError) throw error;
+    throw new UserError(`--audit-policy-file: ${path}: ${(error as Error).message}`, { cause: error });
   }
 }
 
@@ -55,7 +55,7 @@ function logWriter(path: string, flags: ApiServerFlags): (line: string) => void 
   if (path === '-') return (line) => void process.stdout.write(`${line}\n`);
   const fail = (error: Error): never => {
     // Who cannot account for what is done must not go on doing it.
-    throw new CliError(`--audit-log-path: cannot write ${path}: ${error.message}`, { cause: error });
+    throw new UserError(`--audit-log-path: cannot write ${path}: ${error.message}`, { cause: error });
   };
   const log = new RotatingFile(path, rotationOf(flags), fail);
   return (line) => log.write(`${line}\n`);

@@ -6,7 +6,7 @@ import type { AuthenticationConfiguration } from '../../../apiserver/authenticat
 import type { OpenIdIssuer } from '../../../apiserver/authentication/openid/openid-tokens.ts';
 import { verifyToken } from '../../../platform/os/os-token-verifier.ts';
 import type { ApiServerFlags } from '../../commands/apiserver.ts';
-import { CliError } from '../../../base/user-error.ts';
+import { UserError } from '../../../base/user-error.ts';
 import { durationMillis, listValue, usage } from '../flag-set.ts';
 import { readTextFile } from '../../../host/pki/tls-files.ts';
 import { readWebhook } from '../webhook-config.ts';
@@ -25,7 +25,7 @@ const oidcFlags = [
 /**
  * Others who say whom tokens belong to (OpenID issuers and a webhook), and who needs none. `ownIssuers`: whose tokens service accounts have.
  *
- * @throws CliError
+ * @throws UserError
  */
 export function readOthersTokens(
   flags: ApiServerFlags,
@@ -61,7 +61,7 @@ function configurationOf(flags: ApiServerFlags, ownIssuers: readonly string[]): 
   try {
     return readAuthenticationConfiguration(parse(text), ownIssuers);
   } catch (error) {
-    throw new CliError(`--authentication-config: ${path}: ${(error as Error).message}`, { cause: error });
+    throw new UserError(`--authentication-config: ${path}: ${(error as Error).message}`, { cause: error });
   }
 }
 

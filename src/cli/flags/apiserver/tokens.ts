@@ -4,14 +4,14 @@ import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import { parseTokenTable } from '../../../apiserver/authentication/tokens/token-table.ts';
 import type { ServiceAccountOptions } from '../../../apiserver/authentication/tokens/service-account-tokens.ts';
 import type { ApiServerFlags } from '../../commands/apiserver.ts';
-import { CliError } from '../../../base/user-error.ts';
+import { UserError } from '../../../base/user-error.ts';
 import { durationMillis, listValue } from '../flag-set.ts';
 import { readTextFile } from '../../../host/pki/tls-files.ts';
 import { keepTokenKey, keyRingOf } from '../../../host/pki/token-key.ts';
 
 const defaultIssuer = 'https://kubernetes.default.svc.cluster.local';
 
-/** Who service accounts are, as the flags `--service-account-…` and `--api-audiences` say it. @throws CliError */
+/** Who service accounts are, as the flags `--service-account-…` and `--api-audiences` say it. @throws UserError */
 export async function readServiceAccounts(flags: ApiServerFlags): Promise<ServiceAccountOptions> {
   const signingFile = flags['service-account-signing-key-file'];
   const path = signingFile === undefined ? join(String(flags['cert-dir']), 'sa.key') : String(signingFile);
@@ -36,7 +36,7 @@ export async function readServiceAccounts(flags: ApiServerFlags): Promise<Servic
   };
 }
 
-/** The users of `--token-auth-file`. @throws CliError */
+/** The users of `--token-auth-file`. @throws UserError */
 export function readTokenTable(flags: ApiServerFlags): Pick<ApiServerOptions, 'tokenAuthFile'> {
   const path = flags['token-auth-file']?.toString();
   if (path === undefined) return {};
@@ -44,6 +44,6 @@ export function readTokenTable(flags: ApiServerFlags): Pick<ApiServerOptions, 't
   try {
     return { tokenAuthFile: parseTokenTable(text) };
   } catch (error) {
-    throw new CliError(`--token-auth-file: ${path}: ${(error as Error).message}`, { cause: error });
+    throw new UserError(`--token-auth-file: ${path}: ${(error as Error).message}`, { cause: error });
   }
 }

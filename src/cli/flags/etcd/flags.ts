@@ -5,7 +5,7 @@ import { Option, type Command } from 'commander';
 
 import type { AutoCompaction } from '../../../etcd/auto-compaction.ts';
 import type { Address } from '../../../platform/network.ts';
-import { CliError } from '../../../base/user-error.ts';
+import { UserError } from '../../../base/user-error.ts';
 import { featureGates, flagGroups, type FlagName } from './flag-table.ts';
 import {
   durationMillis,
@@ -46,7 +46,7 @@ export function withDoubleDashes(args: readonly string[]): string[] {
  * What was given, on the command line, in the environment or in the file that these name, under the flags' present names.
  * `warn` hears of each flag that was given and changes nothing.
  *
- * @throws CliError for what makes no sense, or cannot be had here
+ * @throws UserError for what makes no sense, or cannot be had here
  */
 export function readEtcdFlags(command: Command, warn: (warning: string) => void = () => {}): EtcdFlags {
   const file = command.getOptionValue('configFile') as string | undefined;
@@ -83,7 +83,7 @@ function givenIn(path: string): GivenFlags<FlagName> {
   try {
     text = readFileSync(path, 'utf8');
   } catch (error) {
-    throw new CliError(`--config-file: cannot read ${path}: ${(error as Error).message}`, { cause: error });
+    throw new UserError(`--config-file: cannot read ${path}: ${(error as Error).message}`, { cause: error });
   }
   // Few have such a file, and everyone waits for what is loaded at a start.
   const { parseDocument } = createRequire(import.meta.url)('yaml') as typeof import('yaml');

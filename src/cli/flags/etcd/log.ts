@@ -2,7 +2,7 @@ import { openSync, writeSync } from 'node:fs';
 
 import { ConsoleLogger, type LogLevel } from '../../../platform/os/console-logger.ts';
 import type { Logger } from '../../../platform/logger.ts';
-import { CliError } from '../../../base/user-error.ts';
+import { UserError } from '../../../base/user-error.ts';
 import type { EtcdFlags } from './flags.ts';
 import { usage } from '../flag-set.ts';
 
@@ -39,7 +39,7 @@ function writerOf(output: string): (line: string) => void {
       try {
         file = openSync(output, 'a', 0o600);
       } catch (error) {
-        throw new CliError(`--log-outputs: cannot open ${output}: ${(error as Error).message}`, {
+        throw new UserError(`--log-outputs: cannot open ${output}: ${(error as Error).message}`, {
           cause: error,
         });
       }
