@@ -6,7 +6,7 @@
  * incorrect usage.
  */
 export class UserError extends Error {
-  override readonly name = 'CliError';
+  override readonly name = 'UserError';
   readonly exitCode: number;
 
   constructor(message: string, options: ErrorOptions & { exitCode?: number } = {}) {

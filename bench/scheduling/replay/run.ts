@@ -24,7 +24,7 @@ export interface RunHooks extends Pick<ReplayOptions, 'write' | 'onProgress' | '
 /** A log is read once for all that are played of it. */
 let last: { readonly key: string; readonly trace: Trace } | undefined;
 
-/** Plays it. @throws CliError for a trace that cannot be had */
+/** Plays it. @throws UserError for a trace that cannot be had */
 export async function perform(
   { trace: source, policy, tieBreak, seed, withFaults, patienceMillis }: RunPlan,
   loadPolicy: (name: string) => Promise<Profile>,

@@ -97,7 +97,7 @@ async function runControllerManager(given: GivenFlags<FlagName>, signal: AbortSi
   }
 }
 
-/** What `--controllers` says. `tokencleaner` is `token-cleaner-controller`, as it was called once. @throws CliError */
+/** What `--controllers` says. `tokencleaner` is `token-cleaner-controller`, as it was called once. @throws UserError */
 export function chosenControllers(words: readonly string[]): readonly Controller[] {
   const plain = (name: string): string => name.replace(/-controller$/, '').replaceAll('-', '');
   const chosen = new Set(

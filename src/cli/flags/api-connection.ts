@@ -32,7 +32,7 @@ export interface ConnectionOptions {
   readonly logger: Logger;
 }
 
-/** A client of the cluster that a kubeconfig names, and a Platform that shows that user's certificate. @throws CliError */
+/** A client of the cluster that a kubeconfig names, and a Platform that shows that user's certificate. @throws UserError */
 export function connect(options: ConnectionOptions): ApiConnection {
   const { flag, kubeconfig, master = '', userAgent, logger } = options;
   const context = kubeconfig === '' ? inCluster(flag, master) : readKubeconfig(flag, kubeconfig);

@@ -13,7 +13,7 @@ const permissions = {
   'access-control-allow-credentials': 'true',
 } as const;
 
-/** Lets browsers hand on what is served to pages whose origin one of the expressions finds something in (CORS). @throws CliError */
+/** Lets browsers hand on what is served to pages whose origin one of the expressions finds something in (CORS). @throws UserError */
 export function withCors(platform: Platform, origins: readonly string[]): Platform {
   if (origins.length === 0) return platform;
   const allowed = origins.map(expressionOf);

@@ -36,7 +36,7 @@ function flagWithDashes(arg: string): string {
   return arg.replace(/^--[a-z][a-z0-9_-]*/, (name) => name.replaceAll('_', '-'));
 }
 
-/** @throws CliError */
+/** @throws UserError */
 export function componentLogger(flags: FlagValues<'v' | 'logging-format'>): Logger {
   return new ConsoleLogger({
     level: integerOption('--v', String(flags.v), 0, 100) >= 4 ? 'debug' : 'info',
@@ -44,7 +44,7 @@ export function componentLogger(flags: FlagValues<'v' | 'logging-format'>): Logg
   });
 }
 
-/** `millisOf` reads a flag, which stands for that field. @throws CliError */
+/** `millisOf` reads a flag, which stands for that field. @throws UserError */
 export function electionTiming(
   millisOf: (flag: ElectionFlag, field: keyof LeaderElectionTiming) => number,
 ): LeaderElectionTiming {

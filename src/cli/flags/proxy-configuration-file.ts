@@ -20,7 +20,7 @@ const flagOfField: Readonly<Record<string, FlagName>> = {
   detectLocalMode: 'detect-local-mode',
 };
 
-/** What a KubeProxyConfiguration says, as flags, and the fields that change nothing here. @throws CliError, exit code 2 */
+/** What a KubeProxyConfiguration says, as flags, and the fields that change nothing here. @throws UserError, exit code 2 */
 export function readProxyConfiguration(path: string): {
   readonly flags: GivenFlags<FlagName>;
   readonly moot: readonly string[];

@@ -2,7 +2,7 @@ import type { Webhook } from '../../apiserver/webhook.ts';
 import { usage } from './flag-set.ts';
 import { readKubeconfig } from '../../host/files/kubeconfig-file.ts';
 
-/** Reads a kubeconfig whose cluster is a webhook, and whose user is this server. @throws CliError */
+/** Reads a kubeconfig whose cluster is a webhook, and whose user is this server. @throws UserError */
 export function readWebhook(flag: string, path: string): Webhook {
   const { server: url, ca, token, client } = readKubeconfig(flag, path);
   if (!url.startsWith('https://')) throw usage(`--${flag}: ${path} names no server by https`);

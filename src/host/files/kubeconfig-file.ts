@@ -21,7 +21,7 @@ export interface KubeconfigContext {
   readonly token: string;
 }
 
-/** Reads the file that `--flag` names. @throws CliError */
+/** Reads the file that `--flag` names. @throws UserError */
 export function readKubeconfig(flag: string, path: string): KubeconfigContext {
   let config: JsonMap;
   try {

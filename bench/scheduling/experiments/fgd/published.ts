@@ -34,7 +34,7 @@ export interface PublishedRun {
 
 type Curves = Record<Figure, ReadonlyMap<number, number>>;
 
-/** @throws CliError when a table is missing or is another */
+/** @throws UserError when a table is missing or is another */
 export function readPublishedRuns(folder: string): readonly PublishedRun[] {
   const runs = new Map<string, PublishedRun & { readonly curves: Curves }>();
   for (const { file, field } of figures) {

@@ -16,7 +16,7 @@ import { readTextFile } from '../../../host/pki/tls-files.ts';
 const fileFlag = 'admission-control-config-file';
 const secondsMax = 2 ** 31 - 1;
 
-/** Which plugins there are, and what they are told. @throws CliError */
+/** Which plugins there are, and what they are told. @throws UserError */
 export function readAdmission(flags: ApiServerFlags): AdmissionOptions {
   return {
     ...pluginsOf(flags),

@@ -8,7 +8,7 @@ import { readWebhook } from '../webhook-config.ts';
 
 const configFlag = 'authorization-webhook-config-file';
 
-/** Who judges requests, as the flags `--authorization-…` say it. @throws CliError */
+/** Who judges requests, as the flags `--authorization-…` say it. @throws UserError */
 export function readAuthorization(flags: ApiServerFlags): Pick<ApiServerOptions, 'authorizationWebhook'> & {
   readonly authorizationMode: readonly AuthorizationMode[];
 } {

@@ -9,7 +9,7 @@ import { listValue, switchValue, usage } from '../flag-set.ts';
 const everything: ReadonlySet<string> = new Set(['api/all', 'api/ga']);
 const nothing: ReadonlySet<string> = new Set(['api/alpha', 'api/beta', 'api/legacy']);
 
-/** Which versions of groups `--runtime-config` leaves out. @throws CliError for those that there are not, or that cannot be left out */
+/** Which versions of groups `--runtime-config` leaves out. @throws UserError for those that there are not, or that cannot be left out */
 export function readServedApis(flags: ApiServerFlags): Pick<ApiServerOptions, 'switchedOff'> {
   const known = new Set([...builtinResources.map(apiVersionOf), 'metrics.k8s.io/v1beta1']);
   const switchedOff = new Set<string>();

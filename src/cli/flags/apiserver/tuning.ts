@@ -6,7 +6,7 @@ import { integerOption } from '../options.ts';
 
 const secondsMax = 2 ** 31 - 1;
 
-/** What flags say about times, names and ports that a server has defaults for. @throws CliError */
+/** What flags say about times, names and ports that a server has defaults for. @throws UserError */
 export function readTuning(
   flags: ApiServerFlags,
 ): Pick<

@@ -87,7 +87,7 @@ export async function readPeerTls(
   return material;
 }
 
-/** @throws CliError naming the flag whose file is no good */
+/** @throws UserError naming the flag whose file is no good */
 function checkMaterial({ ca, cert, key, policy }: TlsMaterial, side: '' | 'peer-'): void {
   const crl = policy?.crl;
   checkTlsParts([
