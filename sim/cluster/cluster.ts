@@ -10,7 +10,7 @@ import { connectEtcd } from '../../src/etcd/link-client.ts';
 import { serverCommitMillis } from '../../src/etcd/member-options.ts';
 import { Kubelet } from '../../src/kubelet/kubelet.ts';
 import { defaultKubeletTiming, fastKubeletTiming } from '../../src/kubelet/kubelet-options.ts';
-import type { MachineUsage } from '../../src/kubelet/node-usage.ts';
+import type { MachineUsage } from '../../src/kubelet/node/usage.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { mapServiceAddress } from '../../src/proxy/service-address.ts';

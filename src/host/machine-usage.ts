@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { cpus, freemem, totalmem } from 'node:os';
 
-import type { MachineUsage } from '../kubelet/node-usage.ts';
+import type { MachineUsage } from '../kubelet/node/usage.ts';
 
 const nanosPerMilli = 1e6;
 

@@ -1,13 +1,13 @@
 import type { ApiClient } from '../client/api-client.ts';
 import type { Address } from '../platform/network.ts';
-import type { Reserved } from './allocatable.ts';
+import type { Reserved } from './node/allocatable.ts';
 import type { EvictionPolicy } from './eviction/eviction.ts';
-import type { MachineUsage } from './node-usage.ts';
-import type { ClusterDns } from './pod-sandbox-config.ts';
-import { defaultRestartBackoff } from './restart-backoff.ts';
-import type { BackoffLimits } from './restart-backoff.ts';
+import type { MachineUsage } from './node/usage.ts';
+import type { ClusterDns } from './pod/sandbox-config.ts';
+import { defaultRestartBackoff } from './container/restart-backoff.ts';
+import type { BackoffLimits } from './container/restart-backoff.ts';
 import type { Runtime } from './runtime/runtime.ts';
-import type { StaticPodSource } from './static-pods.ts';
+import type { StaticPodSource } from './pod/static-pods.ts';
 
 export interface KubeletOptions {
   readonly nodeName: string;

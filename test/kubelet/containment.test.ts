@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { EmbeddedRuntime } from '../../src/kubelet/runtime/embedded-runtime.ts';
 import { ProcessIsolation } from '../../src/kubelet/runtime/isolation/process-isolation.ts';
 import { LineSplitter } from '../../src/kubelet/runtime/log-format.ts';
-import { StaticPods } from '../../src/kubelet/static-pods.ts';
+import { StaticPods } from '../../src/kubelet/pod/static-pods.ts';
 import { getText, isEmpty, withSimulatedKubelet } from './kubelet-fixture.ts';
 
 const runtime = EmbeddedRuntime.prototype;

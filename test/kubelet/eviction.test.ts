@@ -4,7 +4,7 @@ import { defaultEvictionThresholds, isEvictable } from '../../src/kubelet/evicti
 import { storageExcessOf } from '../../src/kubelet/eviction/local-storage.ts';
 import { rankForEviction } from '../../src/kubelet/eviction/ranking.ts';
 import { shortagesOf } from '../../src/kubelet/eviction/signals.ts';
-import type { MachineUsage } from '../../src/kubelet/node-usage.ts';
+import type { MachineUsage } from '../../src/kubelet/node/usage.ts';
 import { podOf } from './objects.ts';
 
 const consumer = (name: string, usedBytes: number, memory: string, priority = 0) => ({

@@ -3,7 +3,7 @@ import { concatBytes, decodeUtf8 } from '../../src/base/bytes.ts';
 import { Kubelet } from '../../src/kubelet/kubelet.ts';
 import { defaultKubeletTiming } from '../../src/kubelet/kubelet-options.ts';
 import type { KubeletOptions } from '../../src/kubelet/kubelet-options.ts';
-import { checkStaticPod } from '../../src/kubelet/static-pod-check.ts';
+import { checkStaticPod } from '../../src/kubelet/pod/static-pod-validation.ts';
 import type { Program } from '../platform/worlds.ts';
 import { FakeApiClient } from './fake-api-client.ts';
 import { podOf } from './objects.ts';

@@ -238,7 +238,8 @@ async function runNode(
     },
     staticPods: {
       directory: join(directory, 'manifests'),
-      check: async (manifest) => (await import('../../kubelet/static-pod-check.ts')).checkStaticPod(manifest),
+      check: async (manifest) =>
+        (await import('../../kubelet/pod/static-pod-validation.ts')).checkStaticPod(manifest),
     },
     ...memoryDirectoryFor(directory),
     timing: timingOf[config.failover].kubelet,

@@ -1,6 +1,6 @@
 import type { JSONSchemaType } from 'ajv';
 
-import type { Reserved } from '../../kubelet/allocatable.ts';
+import type { Reserved } from '../../kubelet/node/allocatable.ts';
 import type { EvictionPolicy, EvictionThresholds } from '../../kubelet/eviction/eviction.ts';
 import type { Address } from '../../platform/network.ts';
 import type { AgentConfig, KeptPlan, ServerConfig, ServerMember } from '../supervisor/cluster-plan.ts';

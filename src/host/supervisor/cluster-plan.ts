@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 
-import type { Reserved } from '../../kubelet/allocatable.ts';
+import type { Reserved } from '../../kubelet/node/allocatable.ts';
 import type { EvictionPolicy } from '../../kubelet/eviction/eviction.ts';
 import type { ConfiguredMember } from '../../etcd/cluster.ts';
 import type { Address } from '../../platform/network.ts';

@@ -3,8 +3,8 @@ import { allContainers } from '../../api/pods/all-containers.ts';
 import { podTotals } from '../../api/pods/totals.ts';
 import { formatQuantity, mustParseQuantity, quantityValue } from '../../api/quantity.ts';
 import type { Pod } from '../../api/types.ts';
-import { podStorageOf } from '../pod-storage.ts';
-import type { ContainerStorage, EmptyDirUsage } from '../pod-storage.ts';
+import { podStorageOf } from '../pod/storage.ts';
+import type { ContainerStorage, EmptyDirUsage } from '../pod/storage.ts';
 
 const resource = 'ephemeral-storage';
 

@@ -1,6 +1,6 @@
 import { mustParseQuantity, quantityValue } from '../../api/quantity.ts';
 import type { DiskRoom } from '../../platform/files.ts';
-import type { MachineUsage } from '../node-usage.ts';
+import type { MachineUsage } from '../node/usage.ts';
 import { bytesText } from './eviction.ts';
 import type { EvictionSignal, EvictionThresholds, Pressure } from './eviction.ts';
 

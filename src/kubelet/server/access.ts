@@ -4,7 +4,7 @@ import { subjectAccessReviews, tokenReviews } from '../../client/resources.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { problemOf } from '../failures.ts';
-import { textAnswer } from './answers.ts';
+import { textAnswer } from './responses.ts';
 
 /** The group of the API servers' certificates, and of administrators'. They are let in although no API server answers. */
 const administrators = 'system:masters';

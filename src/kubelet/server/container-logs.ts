@@ -5,7 +5,7 @@ import type { Lister } from '../../client/informer.ts';
 import type { HttpResponse } from '../../platform/http.ts';
 import { RuntimeError } from '../runtime/runtime.ts';
 import type { LogOptions, Runtime, RuntimeContainer } from '../runtime/runtime.ts';
-import { textAnswer } from './answers.ts';
+import { textAnswer } from './responses.ts';
 
 /** What a container wrote: `/containerLogs/NS/POD/CONTAINER`, with the query of pods/log. */
 export async function containerLogs(

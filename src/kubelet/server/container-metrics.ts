@@ -1,8 +1,8 @@
 import type { ResourceList } from '../../api/types.ts';
 import { allContainers } from '../../api/pods/all-containers.ts';
 import { mustParseQuantity, quantityValue } from '../../api/quantity.ts';
-import { cgroupParentOf, containerResourcesOf } from '../container-resources.ts';
-import type { PodUsage } from '../node-usage.ts';
+import { cgroupParentOf, containerResourcesOf } from '../container/resources.ts';
+import type { PodUsage } from '../node/usage.ts';
 import type { ContainerResources } from '../runtime/runtime.ts';
 import { familiesText } from './metric-families.ts';
 import type { Sample } from './metric-families.ts';

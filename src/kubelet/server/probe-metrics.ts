@@ -1,5 +1,5 @@
 import type { Pod } from '../../api/types.ts';
-import type { ProbeCount } from '../container-prober.ts';
+import type { ProbeCount } from '../container/prober.ts';
 import { familiesText, type Sample } from './metric-families.ts';
 
 export interface ProbedPod {

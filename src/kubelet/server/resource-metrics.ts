@@ -1,4 +1,4 @@
-import type { MachineUsage, PodUsage } from '../node-usage.ts';
+import type { MachineUsage, PodUsage } from '../node/usage.ts';
 import { familiesText } from './metric-families.ts';
 import type { Family, Sample } from './metric-families.ts';
 

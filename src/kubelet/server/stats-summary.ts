@@ -1,8 +1,8 @@
 import { formatTime } from '../../api/time.ts';
 import type { DiskRoom } from '../../platform/files.ts';
-import type { MachineUsage, PodUsage } from '../node-usage.ts';
-import { podStorageOf } from '../pod-storage.ts';
-import type { EmptyDirUsage } from '../pod-storage.ts';
+import type { MachineUsage, PodUsage } from '../node/usage.ts';
+import { podStorageOf } from '../pod/storage.ts';
+import type { EmptyDirUsage } from '../pod/storage.ts';
 import type { FilesystemUsage } from '../runtime/runtime.ts';
 
 /** What `/stats/summary` says, in the shape of stats/v1alpha1. */

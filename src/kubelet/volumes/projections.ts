@@ -7,7 +7,7 @@ import type {
 import { decodeBase64 } from '../../base/base64.ts';
 import { emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
 import { compareStrings } from '../../base/order.ts';
-import { fieldOf, resourceOf } from '../pod-fields.ts';
+import { fieldOf, resourceOf } from '../pod/fields.ts';
 import { VolumeError } from './volume.ts';
 import type { Payload, PayloadFile, VolumeSetting } from './volume.ts';
 

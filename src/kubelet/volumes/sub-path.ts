@@ -1,8 +1,8 @@
 import type { VolumeMount } from '../../api/types/volumes.ts';
 import { compareStrings } from '../../base/order.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { expandVariables, variablesIn } from '../pod-environment.ts';
-import { checkRelativePath } from '../pod-paths.ts';
+import { expandVariables, variablesIn } from '../pod/environment.ts';
+import { checkRelativePath } from '../pod/paths.ts';
 import { VolumeError } from './volume.ts';
 
 /** Returns the mount's `subPath` or expanded `subPathExpr`, or '' for the whole volume. Throws a VolumeError. */

@@ -1,6 +1,6 @@
 import { ProcessError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import { lastStepProgram } from '../seccomp/last-step.ts';
+import { lastStepProgram } from '../seccomp/loader.ts';
 import { kernelPaths } from './kernel-paths.ts';
 import { readKernelFile, runScript } from './host-access.ts';
 

@@ -7,7 +7,7 @@
  * of processes.
  */
 
-import { lastStepArguments } from '../seccomp/last-step.ts';
+import { lastStepArguments } from '../seccomp/loader.ts';
 import type { SeccompFilter } from '../seccomp/seccomp.ts';
 import { quoteAll } from '../shell.ts';
 

@@ -17,7 +17,7 @@ import { RuntimeError } from '../runtime.ts';
 import type { ContainerSecurity } from '../runtime.ts';
 import { defaultProfile } from './default-profile.ts';
 import { compileFilter } from './filter.ts';
-import { lastStepArguments } from './last-step.ts';
+import { lastStepArguments } from './loader.ts';
 import { parseProfile } from './profile.ts';
 import type { SeccompProfile } from './profile.ts';
 import { architectures } from './system-calls.ts';

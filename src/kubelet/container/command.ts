@@ -1,0 +1,37 @@
+import { concatBytes, decodeUtf8 } from '../../base/bytes.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { RuntimeError, type Runtime } from '../runtime/runtime.ts';
+
+/** Of what a command says the beginning is kept. */
+const outputBytesMax = 10 * 1024;
+
+/** Runs a program in a container; `exitCode` undefined: it took too long, and was killed. */
+export async function runInContainer(
+  clock: Clock,
+  runtime: Runtime,
+  containerId: string,
+  command: readonly [string, ...string[]],
+  timeoutMillis: number,
+): Promise<{ readonly exitCode: number | undefined; readonly output: string }> {
+  const chunks: Uint8Array[] = [];
+  let bytesLeft = outputBytesMax;
+  const output = (_stream: unknown, bytes: Uint8Array): void => {
+    const kept = bytes.subarray(0, bytesLeft);
+    bytesLeft -= kept.length;
+    if (kept.length > 0) chunks.push(kept);
+  };
+  try {
+    const options = { command, terminal: false, output, talks: { drained() {} } };
+    const child = await runtime.exec(containerId, options);
+    child.pipes?.end();
+    const over = new AbortController();
+    const late = clock.sleep(timeoutMillis, over.signal).then(() => undefined);
+    const status = await Promise.race([child.exited, late]);
+    over.abort();
+    if (status === undefined) child.signal('SIGKILL');
+    return { exitCode: status?.exitCode, output: decodeUtf8(concatBytes(chunks)) };
+  } catch (error) {
+    if (!(error instanceof RuntimeError)) throw error;
+    return { exitCode: 126, output: error.message };
+  }
+}

@@ -1,0 +1,44 @@
+import type { LifecycleHandler } from '../../api/types.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { containFailure } from '../failures.ts';
+import { getStatus } from './probe.ts';
+import type { ProbedContainer } from './probe.ts';
+
+/** Does what a container wants done after its start or before its end. Resolves with what went wrong, or undefined. */
+export async function runHook(
+  platform: Platform,
+  handler: LifecycleHandler,
+  hooked: ProbedContainer,
+  timeoutMillis: number,
+): Promise<string | undefined> {
+  try {
+    return await runHandler(platform, handler, hooked, timeoutMillis);
+  } catch (error) {
+    // The hook counts as failed, so that the container can still be stopped.
+    return containFailure(platform, 'pod-sync', error, { container: hooked.container.name });
+  }
+}
+
+async function runHandler(
+  platform: Platform,
+  { exec, httpGet, sleep }: LifecycleHandler,
+  hooked: ProbedContainer,
+  timeoutMillis: number,
+): Promise<string | undefined> {
+  if (sleep !== undefined) {
+    await platform.clock.sleep(Math.min(sleep.seconds * 1000, timeoutMillis));
+    return undefined;
+  }
+  if (httpGet !== undefined) {
+    // Any response counts as success, because the container has received the request.
+    const status = await getStatus(platform, httpGet, hooked, timeoutMillis);
+    return status === undefined ? `container has no port named ${httpGet.port}` : undefined;
+  }
+  const [program, ...args] = exec?.command ?? [];
+  if (program === undefined)
+    return 'a hook is exec, httpGet or sleep: the API takes others, and nobody does them';
+  const { exitCode, output } = await hooked.run([program, ...args], timeoutMillis);
+  if (exitCode === 0) return undefined;
+  const how = exitCode === undefined ? 'did not end in time' : `exited with ${exitCode}`;
+  return `command '${[program, ...args].join(' ')}' ${how}: ${output}`.trimEnd();
+}

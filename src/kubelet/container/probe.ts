@@ -1,0 +1,158 @@
+import type { Container, HttpGetAction, Probe } from '../../api/types.ts';
+import { NetworkError } from '../../platform/errors.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { askGrpcHealth } from './grpc-health.ts';
+
+/** What one probe found. `unknown` counts neither way. */
+export type ProbeOutcome = 'success' | 'failure' | 'unknown';
+
+/** Probe with the API's defaults filled in, in milliseconds. */
+export interface ProbeTiming {
+  readonly initialDelayMillis: number;
+  readonly periodMillis: number;
+  readonly timeoutMillis: number;
+}
+
+export function probeTiming(probe: Probe): ProbeTiming {
+  return {
+    initialDelayMillis: (probe.initialDelaySeconds ?? 0) * 1000,
+    periodMillis: (probe.periodSeconds ?? 10) * 1000,
+    timeoutMillis: (probe.timeoutSeconds ?? 1) * 1000,
+  };
+}
+
+/** Counts outcomes until they are enough to change the verdict. */
+export class ProbeVerdict {
+  readonly #successThreshold: number;
+  readonly #failureThreshold: number;
+  #last: 'success' | 'failure' | undefined;
+  #streak = 0;
+  #value: boolean;
+
+  /** `initial`: readiness starts false, liveness true. */
+  constructor(probe: Probe, initial: boolean) {
+    this.#successThreshold = probe.successThreshold ?? 1;
+    this.#failureThreshold = probe.failureThreshold ?? 3;
+    this.#value = initial;
+  }
+
+  get value(): boolean {
+    return this.#value;
+  }
+
+  /** True when the verdict changed. */
+  record(outcome: ProbeOutcome): boolean {
+    if (outcome === 'unknown') return false;
+    this.#streak = outcome === this.#last ? this.#streak + 1 : 1;
+    this.#last = outcome;
+    const threshold = outcome === 'success' ? this.#successThreshold : this.#failureThreshold;
+    const verdict = outcome === 'success';
+    if (this.#streak < threshold || this.#value === verdict) return false;
+    this.#value = verdict;
+    return true;
+  }
+}
+
+/** Where a container can be asked. */
+export interface ProbedContainer {
+  readonly container: Container;
+  readonly podIP: string;
+  /** Runs a program in it; `exitCode` undefined: it did not end in time. */
+  readonly run: (
+    command: readonly [string, ...string[]],
+    timeoutMillis: number,
+  ) => Promise<{ readonly exitCode: number | undefined; readonly output: string }>;
+}
+
+/** Asks once. Never rejects for what the container does. */
+export async function runProbe(
+  platform: Platform,
+  probe: Probe,
+  { container, podIP, run }: ProbedContainer,
+): Promise<{ readonly outcome: ProbeOutcome; readonly message: string }> {
+  const { timeoutMillis } = probeTiming(probe);
+  try {
+    if (probe.httpGet !== undefined) {
+      const status = await getStatus(platform, probe.httpGet, { container, podIP }, timeoutMillis);
+      if (status === undefined) return unknown(`container has no port named ${probe.httpGet.port}`);
+      const good = status >= 200 && status < 400;
+      return {
+        outcome: good ? 'success' : 'failure',
+        message: `HTTP probe answered with statuscode: ${status}`,
+      };
+    }
+    if (probe.tcpSocket !== undefined) {
+      const { host = podIP } = probe.tcpSocket;
+      const port = portOf(probe.tcpSocket.port, container);
+      if (port === undefined) return unknown(`container has no port named ${probe.tcpSocket.port}`);
+      const stream = await platform.network.streams.connect({ host, port }, ignoreStream, { timeoutMillis });
+      stream.destroy();
+      return { outcome: 'success', message: 'connected' };
+    }
+    if (probe.grpc !== undefined) {
+      const { port, service = '' } = probe.grpc;
+      const problem = await askGrpcHealth(platform, { host: podIP, port }, service, timeoutMillis);
+      return { outcome: problem === undefined ? 'success' : 'failure', message: problem ?? 'serving' };
+    }
+    const [program, ...args] = probe.exec?.command ?? [];
+    if (program !== undefined) {
+      const { exitCode, output } = await run([program, ...args], timeoutMillis);
+      const message = exitCode === undefined ? `command timed out after ${timeoutMillis / 1000}s` : output;
+      return { outcome: exitCode === 0 ? 'success' : 'failure', message };
+    }
+  } catch (error) {
+    if (!(error instanceof NetworkError)) throw error;
+    return { outcome: 'failure', message: error.message };
+  }
+  return unknown('a probe is httpGet, tcpSocket, grpc or exec');
+}
+
+/** The status that an HTTP GET is answered with; undefined where the container has no port of that name. */
+export async function getStatus(
+  platform: Platform,
+  action: HttpGetAction,
+  { container, podIP }: Pick<ProbedContainer, 'container' | 'podIP'>,
+  timeoutMillis: number,
+): Promise<number | undefined> {
+  const { path = '/', scheme = 'HTTP', httpHeaders = [] } = action;
+  const host = action.host === undefined || action.host === '' ? podIP : action.host;
+  const port = portOf(action.port, container);
+  if (port === undefined) return undefined;
+  const enough = new AbortController();
+  const headers = {
+    'user-agent': 'kube-probe/drydock',
+    accept: '*/*',
+    connection: 'close',
+    ...(Object.fromEntries(httpHeaders.map(({ name, value }) => [name.toLowerCase(), value])) as Record<
+      string,
+      string
+    >),
+  };
+  const request = {
+    method: 'GET',
+    path: path.startsWith('/') ? path : `/${path}`,
+    headers,
+    body: new Uint8Array(0),
+  };
+  const response = await platform.network.http.request({ host, port }, request, {
+    // Nobody's certificate is checked: the pod proves nothing by it.
+    tls: scheme === 'HTTPS' ? { ca: '', serverName: host, isUnchecked: true } : 'none',
+    timeoutMillis,
+    signal: enough.signal,
+  });
+  // The head is the answer; a body that streams on is not waited for.
+  enough.abort();
+  return response.status;
+}
+
+function portOf(port: number | string, container: Container): number | undefined {
+  if (typeof port === 'number') return port;
+  if (/^\d+$/.test(port)) return Number(port);
+  return container.ports?.find((candidate) => candidate.name === port)?.containerPort;
+}
+
+function unknown(message: string): { outcome: ProbeOutcome; message: string } {
+  return { outcome: 'unknown', message };
+}
+
+const ignoreStream = { data() {}, drained() {}, ended() {}, closed() {} };

@@ -1,0 +1,122 @@
+import type { Probe } from '../../api/types.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { containFailure } from '../failures.ts';
+import { probeTiming, ProbeVerdict, runProbe, type ProbedContainer, type ProbeOutcome } from './probe.ts';
+
+type ProbeKind = 'Startup' | 'Readiness' | 'Liveness';
+
+/** How often one of a container's probes has ended in one way. */
+export interface ProbeCount {
+  readonly container: string;
+  readonly kind: ProbeKind;
+  readonly outcome: ProbeOutcome;
+  count: number;
+}
+
+export interface ProbeNews {
+  /** The verdict of one of the probes changed. */
+  changed(): void;
+  /** A probe began to fail, or cannot be made. */
+  failed(kind: ProbeKind, message: string): void;
+}
+
+/** What is known of a container before it is probed: a restart of the agent must not take its pods out of their Services. */
+export interface ProbedPast {
+  readonly ageMillis: number;
+  readonly started: boolean;
+  readonly ready: boolean;
+}
+
+/** Probes one running container until it is stopped; readiness and liveness once it has started. */
+export class ContainerProber {
+  readonly counts: ProbeCount[] = [];
+  readonly #platform: Platform;
+  readonly #probed: ProbedContainer;
+  readonly #news: ProbeNews;
+  /** Monotonic. Initial delays count from here. */
+  readonly #bornAtMillis: number;
+  readonly #stopped = new AbortController();
+  readonly #readiness: ProbeVerdict | undefined;
+  readonly #liveness: ProbeVerdict | undefined;
+  /** Whether it has started, and whether it still may. */
+  readonly #startup: readonly [ProbeVerdict, ProbeVerdict] | undefined;
+
+  constructor(platform: Platform, probed: ProbedContainer, past: ProbedPast, news: ProbeNews) {
+    this.#bornAtMillis = platform.clock.monotonicMillis() - past.ageMillis;
+    this.#platform = platform;
+    this.#probed = probed;
+    this.#news = news;
+    const { readinessProbe, livenessProbe, startupProbe } = probed.container;
+    if (readinessProbe !== undefined) this.#readiness = new ProbeVerdict(readinessProbe, past.ready);
+    if (livenessProbe !== undefined) this.#liveness = new ProbeVerdict(livenessProbe, true);
+    if (startupProbe === undefined || past.started) {
+      this.#watch();
+    } else {
+      this.#startup = [new ProbeVerdict(startupProbe, false), new ProbeVerdict(startupProbe, true)];
+      void this.#loop('Startup', startupProbe, this.#startup);
+    }
+  }
+
+  get started(): boolean {
+    return this.#startup?.[0].value ?? true;
+  }
+
+  get ready(): boolean {
+    return this.started && (this.#readiness?.value ?? true);
+  }
+
+  get healthy(): boolean {
+    const mayStart = this.#startup?.[1].value ?? true;
+    return (this.started || mayStart) && (this.#liveness?.value ?? true);
+  }
+
+  stop(): void {
+    this.#stopped.abort();
+  }
+
+  #watch(): void {
+    const { readinessProbe, livenessProbe } = this.#probed.container;
+    if (readinessProbe !== undefined) void this.#loop('Readiness', readinessProbe, [this.#readiness!]);
+    if (livenessProbe !== undefined) void this.#loop('Liveness', livenessProbe, [this.#liveness!]);
+  }
+
+  #count(kind: ProbeKind, outcome: ProbeOutcome): void {
+    const known = this.counts.find((each) => each.kind === kind && each.outcome === outcome);
+    if (known === undefined)
+      this.counts.push({ container: this.#probed.container.name, kind, outcome, count: 1 });
+    else known.count++;
+  }
+
+  /** An exception makes the outcome unknown, so that a bug in the kubelet does not restart a healthy container. */
+  async #probe(kind: ProbeKind, probe: Probe): ReturnType<typeof runProbe> {
+    try {
+      return await runProbe(this.#platform, probe, this.#probed);
+    } catch (error) {
+      const fields = { task: `${kind} probe`, container: this.#probed.container.name };
+      return {
+        outcome: 'unknown',
+        message: containFailure(this.#platform, 'background-task', error, fields),
+      };
+    }
+  }
+
+  async #loop(kind: ProbeKind, probe: Probe, verdicts: readonly ProbeVerdict[]): Promise<void> {
+    const { clock } = this.#platform;
+    const { initialDelayMillis, periodMillis } = probeTiming(probe);
+    const { signal } = this.#stopped;
+    let before = 'success';
+    const delayMillis = Math.max(0, this.#bornAtMillis + initialDelayMillis - clock.monotonicMillis());
+    if (!(await clock.sleep(delayMillis, signal))) return;
+    do {
+      const { outcome, message } = await this.#probe(kind, probe);
+      if (signal.aborted) return;
+      if (outcome !== 'success' && outcome !== before) this.#news.failed(kind, message);
+      before = outcome;
+      this.#count(kind, outcome);
+      const isNews = verdicts.map((verdict) => verdict.record(outcome)).includes(true);
+      if (kind === 'Startup' && this.started) this.#watch();
+      if (isNews) this.#news.changed();
+      if (kind === 'Startup' && this.started) return;
+    } while (await clock.sleep(periodMillis, signal));
+  }
+}

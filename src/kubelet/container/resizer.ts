@@ -1,0 +1,111 @@
+import { allContainers, allContainerStatuses } from '../../api/pods/all-containers.ts';
+import { mustParseQuantity } from '../../api/quantity.ts';
+import type { Condition, Container, Pod, PodStatus, ResourceList } from '../../api/types.ts';
+import { containerResourcesOf } from './resources.ts';
+import { RuntimeError } from '../runtime/runtime.ts';
+import type { Runtime, RuntimeContainer } from '../runtime/runtime.ts';
+
+type Resources = NonNullable<Container['resources']>;
+
+/** What a container's limits are for, or why they are not others yet. */
+export interface Resizing {
+  /** By container name: what each has now. */
+  readonly actual: ReadonlyMap<string, Resources>;
+  readonly condition: Pick<Condition, 'type' | 'status' | 'reason' | 'message'> | undefined;
+}
+
+/** Gives running containers other limits when their pod has others (`kubectl patch pod … --subresource resize`), without a restart. */
+export class ContainerResizer {
+  /** Containers, by id, whose `resizePolicy` wants a restart instead. */
+  readonly outgrown = new Set<string>();
+  readonly #runtime: Runtime;
+  readonly #capacity: ResourceList;
+  /** By container id. */
+  readonly #actual = new Map<string, Resources>();
+
+  constructor(runtime: Runtime, capacity: ResourceList) {
+    this.#runtime = runtime;
+    this.#capacity = capacity;
+  }
+
+  /** `told`: what the API knows; an agent that was restarted has no other memory. `lack`: why the node has no room for it yet. */
+  async resize(
+    pod: Pod,
+    running: readonly RuntimeContainer[],
+    told: PodStatus | undefined,
+    lack?: string,
+  ): Promise<Resizing> {
+    const actual = new Map<string, Resources>();
+    let condition: Resizing['condition'];
+    for (const { id, name } of running) {
+      const container = allContainers(pod.spec).find((each) => each.name === name);
+      if (container === undefined) continue;
+      const wanted = container.resources ?? {};
+      const now = this.#actual.get(id) ?? toldOf(id, told) ?? wanted;
+      const changed = changedBetween(now, wanted);
+      if (changed.length > 0)
+        condition = (await this.#change(pod, container, id, changed, lack)) ?? condition;
+      else this.#actual.set(id, wanted);
+      actual.set(name, this.#actual.get(id) ?? now);
+    }
+    return { actual, condition };
+  }
+
+  /** Records what a container was created with, so that a resize during its start is not missed. */
+  created(containerId: string, { resources = {} }: Container): void {
+    this.#actual.set(containerId, resources);
+  }
+
+  forget(containerId: string): void {
+    this.#actual.delete(containerId);
+    this.outgrown.delete(containerId);
+  }
+
+  async #change(
+    pod: Pod,
+    container: Container,
+    id: string,
+    changed: readonly string[],
+    lack: string | undefined,
+  ): Promise<Resizing['condition']> {
+    const { resources = {}, resizePolicy = [] } = container;
+    for (const name of ['cpu', 'memory']) {
+      const [request = '0', capacity = '0'] = [resources.requests?.[name], this.#capacity[name]];
+      if (mustParseQuantity(request).nanos <= mustParseQuantity(capacity).nanos) continue;
+      const message = `Node didn't have enough capacity: ${name}, requested: ${request}, capacity: ${capacity}`;
+      return { type: 'PodResizePending', status: 'True', reason: 'Infeasible', message };
+    }
+    if (lack !== undefined)
+      return { type: 'PodResizePending', status: 'True', reason: 'Deferred', message: lack };
+    if (
+      resizePolicy.some(
+        ({ resourceName, restartPolicy }) =>
+          restartPolicy === 'RestartContainer' && changed.includes(resourceName),
+      )
+    ) {
+      this.outgrown.add(id);
+      return { type: 'PodResizeInProgress', status: 'True' };
+    }
+    try {
+      await this.#runtime.updateContainerResources(id, containerResourcesOf(pod, container, this.#capacity));
+      this.#actual.set(id, resources);
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof RuntimeError)) throw error;
+      return { type: 'PodResizeInProgress', status: 'True', reason: 'Error', message: error.message };
+    }
+  }
+}
+
+/** The resources of which one asks for, or is limited to, another amount than the other. */
+function changedBetween(one: Resources, other: Resources): readonly string[] {
+  const amount = (list: ResourceList | undefined, name: string): bigint =>
+    mustParseQuantity(list?.[name] ?? '0').nanos;
+  return ['cpu', 'memory'].filter((name) =>
+    (['requests', 'limits'] as const).some((part) => amount(one[part], name) !== amount(other[part], name)),
+  );
+}
+
+function toldOf(id: string, status: PodStatus | undefined): Resources | undefined {
+  return allContainerStatuses(status).find(({ containerID }) => containerID?.endsWith(`//${id}`))?.resources;
+}

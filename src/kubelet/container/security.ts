@@ -1,0 +1,43 @@
+import type { Container, Pod } from '../../api/types.ts';
+import { err, ok } from '../../base/result.ts';
+import type { Result } from '../../base/result.ts';
+import type { ContainerSecurity } from '../runtime/runtime.ts';
+
+/** The container's securityContext over its pod's, or the message of its CreateContainerConfigError. */
+export function containerSecurityOf(
+  { spec, metadata }: Pod,
+  { name, securityContext = {} }: Container,
+): Result<ContainerSecurity, string> {
+  const ofPod = spec.securityContext ?? {};
+  const user = securityContext.runAsUser ?? ofPod.runAsUser;
+  const group = securityContext.runAsGroup ?? ofPod.runAsGroup;
+  const mustNotBeRoot = securityContext.runAsNonRoot ?? ofPod.runAsNonRoot ?? false;
+  const { supplementalGroups = [], fsGroup } = ofPod;
+  if (mustNotBeRoot && user === 0) {
+    const place = `pod: "${metadata.name}_${metadata.namespace ?? ''}(${metadata.uid})", container: ${name}`;
+    return err(`container's runAsUser breaks non-root policy (${place})`);
+  }
+  const groups = [...supplementalGroups, ...(fsGroup === undefined ? [] : [fsGroup])];
+  const { add = [], drop = [] } = securityContext.capabilities ?? {};
+  const seccomp = securityContext.seccompProfile ?? ofPod.seccompProfile;
+  return ok({
+    ...(securityContext.privileged === true && { privileged: true }),
+    ...(user !== undefined && { user }),
+    ...(group !== undefined && { group }),
+    ...(groups.length > 0 && { supplementalGroups: groups }),
+    ...(securityContext.readOnlyRootFilesystem === true && { readOnlyRoot: true }),
+    ...(securityContext.allowPrivilegeEscalation === false && { noNewPrivileges: true }),
+    ...(add.length > 0 && { addCapabilities: add.map(capabilityName) }),
+    ...(drop.length > 0 && { dropCapabilities: drop.map(capabilityName) }),
+    ...(mustNotBeRoot && { mustNotBeRoot }),
+    ...(seccomp !== undefined &&
+      seccomp.type !== 'Unconfined' && {
+        seccompProfile:
+          seccomp.type === 'Localhost' ? `Localhost/${seccomp.localhostProfile ?? ''}` : seccomp.type,
+      }),
+  });
+}
+
+function capabilityName(name: string): string {
+  return name.toUpperCase().replace(/^CAP_/, '');
+}

@@ -1,0 +1,255 @@
+import type { Container, Pod, Secret } from '../../api/types.ts';
+import { runInContainer } from './command.ts';
+import { runHook } from './hooks.ts';
+import type { ContainerResizer } from './resizer.ts';
+import { containerResourcesOf } from './resources.ts';
+import { containerSecurityOf } from './security.ts';
+import type { ContainerStarts } from './start-tracker.ts';
+import { containFailure, problemOf } from '../failures.ts';
+import { ImagePuller, pullSecretsOf } from './image-puller.ts';
+import type { ImageRequest } from './image-puller.ts';
+import { latestAttempts } from '../pod/actions.ts';
+import { expandVariables, resolveEnvironment, serviceEnvironment, sourcesOf } from '../pod/environment.ts';
+import type { PodEvents } from '../pod/events.ts';
+import type { PodFiles } from '../pod/files.ts';
+import type { PodObjects } from '../pod/objects.ts';
+import type { PodWorkerContext } from '../pod/worker.ts';
+import { RuntimeError } from '../runtime/runtime.ts';
+import type { ContainerConfig, PodSandbox, RuntimeContainer } from '../runtime/runtime.ts';
+import { unsupportedBy } from '../pod/unsupported.ts';
+import type { PodVolumes } from '../volumes/pod-volumes.ts';
+import type { VolumeImages } from '../volumes/volume-images.ts';
+
+/** Parts of one pod that its containers are made of. */
+export interface StarterParts {
+  readonly starts: ContainerStarts;
+  readonly objects: PodObjects;
+  readonly volumes: PodVolumes;
+  readonly volumeImages: VolumeImages;
+  readonly resizer: ContainerResizer;
+  readonly files: PodFiles;
+  readonly events: PodEvents;
+  /** A container that was beginning has begun, or failed to. */
+  readonly changed: () => void;
+}
+
+/** Where a pod is. */
+export interface PodPlace {
+  readonly sandbox: PodSandbox;
+  /** The main one first. */
+  readonly podIPs: readonly string[];
+}
+
+/** No hook may take longer. */
+const hookMillisMax = 24 * 3_600_000;
+
+/** Starts containers of one pod, or says why not now. */
+export class ContainerStarter {
+  readonly #context: PodWorkerContext;
+  readonly #parts: StarterParts;
+  readonly #puller: ImagePuller;
+  readonly #beginning = new Set<string>();
+
+  constructor(context: PodWorkerContext, parts: StarterParts) {
+    this.#context = context;
+    this.#parts = parts;
+    this.#puller = new ImagePuller(context.runtime, context.timing);
+  }
+
+  /** Containers, by id, whose postStart hook has not ended: to everybody else they do not run yet. */
+  get beginning(): ReadonlySet<string> {
+    return this.#beginning;
+  }
+
+  /** `before`: the attempts so far. */
+  async start(
+    pod: Pod,
+    container: Container,
+    attempt: number,
+    place: PodPlace,
+    before: readonly RuntimeContainer[],
+  ): Promise<void> {
+    const { runtime } = this.#context;
+    const { starts, events } = this.#parts;
+    const { name } = container;
+    const imageRefs = await this.#pullImages(pod, container);
+    if (imageRefs === undefined) return;
+    const config = await this.#configOf(pod, container, attempt, place, imageRefs);
+    if (typeof config === 'string') return this.#refuse(name, 'CreateContainerConfigError', config);
+    let id: string;
+    try {
+      id = await runtime.createContainer(place.sandbox.id, config);
+    } catch (error) {
+      if (!(error instanceof RuntimeError)) throw error;
+      return this.#refuse(name, 'CreateContainerError', error.message);
+    }
+    this.#parts.resizer.created(id, container);
+    starts.release(name);
+    const last = latestAttempts(before).get(name);
+    if (last?.state === 'Exited') starts.restarted(last);
+    const hook = container.lifecycle?.postStart;
+    if (hook !== undefined) this.#beginning.add(id);
+    try {
+      await runtime.startContainer(id);
+      events.tell('Normal', 'Started', `Container ${name} started`);
+    } catch (error) {
+      this.#beginning.delete(id);
+      if (!(error instanceof RuntimeError)) throw error;
+      // The runtime shows it as ended; the restart policy and the back-off say what follows.
+      events.tell('Warning', 'Failed', `Error: ${error.message}`);
+      return;
+    }
+    // Not awaited: a pod whose hook takes long can be deleted.
+    if (hook !== undefined) void this.#begin(pod, container, id, place);
+  }
+
+  async #begin(pod: Pod, container: Container, id: string, { podIPs }: PodPlace): Promise<void> {
+    const { platform, runtime } = this.#context;
+    const { clock, logger } = platform;
+    const run = (
+      command: readonly [string, ...string[]],
+      timeoutMillis: number,
+    ): ReturnType<typeof runInContainer> => runInContainer(clock, runtime, id, command, timeoutMillis);
+    const hooked = { container, podIP: podIPs[0] ?? '', run };
+    const problem = await runHook(platform, container.lifecycle!.postStart!, hooked, hookMillisMax);
+    if (problem !== undefined) {
+      this.#parts.events.tell('Warning', 'FailedPostStartHook', `PostStartHook failed: ${problem}`);
+      try {
+        await runtime.stopContainer(id, (pod.spec.terminationGracePeriodSeconds ?? 30) * 1000);
+      } catch (error) {
+        logger.warn('container without its postStart hook not stopped', {
+          problem: containFailure(platform, 'pod-sync', error, { container: container.name }),
+        });
+      }
+    }
+    this.#beginning.delete(id);
+    this.#parts.changed();
+  }
+
+  #refuse(name: string, reason: string, message: string): void {
+    this.#parts.events.tell('Warning', 'Failed', `Error: ${message}`);
+    this.#parts.starts.hold(name, reason, message, this.#context.timing.podSyncRetryMillis);
+  }
+
+  /**
+   * Pulls the container's image and those of its image volumes. Returns the references of the latter by volume
+   * name, or undefined if the container has to wait.
+   */
+  async #pullImages(pod: Pod, container: Container): Promise<ReadonlyMap<string, string> | undefined> {
+    const { objects, events, volumes, volumeImages } = this.#parts;
+    const secrets: Secret[] = [];
+    for (const name of pullSecretsOf(pod)) {
+      const secret = await objects.secret(name);
+      if (secret !== undefined) secrets.push(secret);
+      else events.tell('Warning', 'FailedToRetrieveImagePullSecret', `secret "${name}" not found`);
+    }
+    if ((await this.#pull(container, container, secrets)) === undefined) return undefined;
+    const imageRefs = new Map<string, string>();
+    for (const [volume, { reference, pullPolicy }] of volumes.imagesOf(container)) {
+      const name = `${container.name}.${volume}`;
+      const request = {
+        name,
+        image: reference,
+        ...(pullPolicy !== undefined && { imagePullPolicy: pullPolicy }),
+      };
+      const imageRef = await this.#pull(container, request, secrets);
+      if (imageRef === undefined) return undefined;
+      await volumeImages.record(name, imageRef);
+      imageRefs.set(volume, imageRef);
+    }
+    return imageRefs;
+  }
+
+  /** Returns the image's reference, or holds `container` back and returns undefined. */
+  async #pull(
+    container: Container,
+    request: ImageRequest,
+    secrets: readonly Secret[],
+  ): Promise<string | undefined> {
+    const { starts, events } = this.#parts;
+    const pulled = await this.#puller.pull(request, secrets);
+    if (pulled.ok) return pulled.value;
+    const { reason, message, delayMillis } = pulled.error;
+    const isFirst = reason !== 'ImagePullBackOff';
+    events.tell(
+      'Warning',
+      isFirst ? 'Failed' : 'BackOff',
+      isFirst ? `Error: ${reason}: ${message}` : message,
+    );
+    starts.hold(container.name, reason, message, delayMillis);
+    return undefined;
+  }
+
+  /** All that the runtime needs to know, or why the container cannot be made. */
+  async #configOf(
+    pod: Pod,
+    container: Container,
+    attempt: number,
+    { podIPs }: PodPlace,
+    imageRefs: ReadonlyMap<string, string>,
+  ): Promise<ContainerConfig | string> {
+    const { volumes, files } = this.#parts;
+    const refused = unsupportedBy(pod);
+    if (refused !== undefined) return refused;
+    const environment = await this.#environment(pod, container, podIPs);
+    if (!environment.ok) return environment.error;
+    const security = containerSecurityOf(pod, container);
+    if (!security.ok) return security.error;
+    const expand = (words: readonly string[] = []): readonly string[] =>
+      words.map((word) => expandVariables(word, environment.value));
+    let mounts: ContainerConfig['mounts'];
+    try {
+      const own = await volumes.mountsOf(container, environment.value, imageRefs);
+      mounts = [...own, ...(await files.mountsFor(pod, container, attempt, podIPs))];
+    } catch (error) {
+      return `failed to prepare mounts for container "${container.name}": ${problemOf(error)}`;
+    }
+    return {
+      name: container.name,
+      attempt,
+      image: container.image,
+      command: expand(container.command),
+      args: expand(container.args),
+      environment: environment.value,
+      ...(container.workingDir !== undefined && { workingDirectory: container.workingDir }),
+      ...(container.lifecycle?.stopSignal !== undefined && { stopSignal: container.lifecycle.stopSignal }),
+      ...(container.stdin === true && { input: container.stdinOnce === true ? 'once' : 'always' }),
+      ...(container.tty === true && { terminal: true }),
+      mounts,
+      resources: containerResourcesOf(pod, container, this.#context.capacity),
+      security: security.value,
+    };
+  }
+
+  async #environment(
+    pod: Pod,
+    container: Container,
+    podIPs: readonly string[],
+  ): Promise<ReturnType<typeof resolveEnvironment>> {
+    const { services, serviceAddress, hostIP, capacity } = this.#context;
+    const { objects } = this.#parts;
+    const names = sourcesOf(container);
+    return resolveEnvironment(container, {
+      pod,
+      podIPs,
+      hostIP,
+      configMaps: await found(names.configMaps, (name) => objects.configMap(name)),
+      secrets: await found(names.secrets, (name) => objects.secret(name)),
+      capacity,
+      services: serviceEnvironment(pod, services.list(), serviceAddress),
+    });
+  }
+}
+
+/** Those that there are, by name. */
+async function found<T>(
+  names: readonly string[],
+  find: (name: string) => Promise<T | undefined>,
+): Promise<ReadonlyMap<string, T>> {
+  const all = new Map<string, T>();
+  for (const name of names) {
+    const object = await find(name);
+    if (object !== undefined) all.set(name, object);
+  }
+  return all;
+}

@@ -1,0 +1,128 @@
+import { allContainers } from '../../api/pods/all-containers.ts';
+import type { Pod } from '../../api/types.ts';
+import type { Timer } from '../../platform/clock.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { runInContainer } from './command.ts';
+import { runHook } from './hooks.ts';
+import { containFailure } from '../failures.ts';
+import type { PodAction } from '../pod/actions.ts';
+import type { PodEvents } from '../pod/events.ts';
+import type { Runtime } from '../runtime/runtime.ts';
+
+/** What is left of the grace for SIGTERM, however long the hook took. */
+const graceMillisMin = 2_000;
+
+interface Stopping {
+  graceMillis: number;
+  /** Monotonic. */
+  killAtMillis: number;
+  /** Ends the wait for the hook. */
+  timer?: Timer;
+  hurry: () => void;
+}
+
+/** Ends containers of one pod: first what they want to do before, then SIGTERM, then SIGKILL. */
+export class ContainerStopper {
+  readonly #platform: Platform;
+  readonly #runtime: Runtime;
+  readonly #events: PodEvents;
+  readonly #stopping = new Map<string, Stopping>();
+  /** The grace is the pod's: sidecars get what the others have left of it. */
+  #podEndsAtMillis = Infinity;
+
+  constructor(platform: Platform, runtime: Runtime, events: PodEvents) {
+    this.#platform = platform;
+    this.#runtime = runtime;
+    this.#events = events;
+  }
+
+  /** Returns at once: a deletion that comes later may shorten the grace. */
+  stop(pod: Pod, podIP: string, action: Extract<PodAction, { type: 'stopContainer' }>): void {
+    const { id, name, graceMillis, why } = action;
+    let killAtMillis = this.#platform.clock.monotonicMillis() + graceMillis;
+    if (why === 'terminating')
+      killAtMillis = this.#podEndsAtMillis = Math.min(this.#podEndsAtMillis, killAtMillis);
+    const before = this.#stopping.get(id);
+    if (before !== undefined) {
+      if (before.graceMillis <= graceMillis) return;
+      before.graceMillis = graceMillis;
+      before.killAtMillis = killAtMillis;
+      before.hurry();
+      return;
+    }
+    const message = {
+      terminating: `Stopping container ${name}`,
+      unhealthy: `Container ${name} failed liveness probe, will be restarted`,
+      outdated: `Container ${name} definition changed, will be restarted`,
+    }[why];
+    this.#events.tell('Normal', 'Killing', message);
+    const stopping: Stopping = { graceMillis, killAtMillis, hurry: () => {} };
+    this.#stopping.set(id, stopping);
+    void this.#stop(pod, podIP, action, stopping);
+  }
+
+  forget(containerId: string): void {
+    this.#stopping.delete(containerId);
+  }
+
+  async #stop(
+    pod: Pod,
+    podIP: string,
+    { id, name }: Extract<PodAction, { type: 'stopContainer' }>,
+    stopping: Stopping,
+  ): Promise<void> {
+    const { clock, logger } = this.#platform;
+    try {
+      const container = allContainers(pod.spec).find((each) => each.name === name);
+      const hook = container?.lifecycle?.preStop;
+      if (container !== undefined && hook !== undefined) {
+        const hooked = {
+          container,
+          podIP,
+          run: (command: readonly [string, ...string[]], timeoutMillis: number) =>
+            runInContainer(clock, this.#runtime, id, command, timeoutMillis),
+        };
+        const problem = await Promise.race([
+          runHook(this.#platform, hook, hooked, stopping.graceMillis),
+          this.#untilKill(stopping),
+        ]);
+        stopping.timer?.cancel();
+        if (problem !== undefined)
+          this.#events.tell('Warning', 'FailedPreStopHook', `PreStopHook failed: ${problem}`);
+      }
+      const leftMillis = (): number => {
+        const leastMillis =
+          hook === undefined ? Math.min(graceMillisMin, stopping.graceMillis) : graceMillisMin;
+        return Math.max(leastMillis, stopping.killAtMillis - clock.monotonicMillis());
+      };
+      stopping.hurry = () => void this.#signal(id, leftMillis());
+      await this.#runtime.stopContainer(id, leftMillis());
+    } catch (error) {
+      const problem = containFailure(this.#platform, 'pod-sync', error, { container: name });
+      logger.warn('container not stopped, will try again', { container: name, problem });
+      this.#stopping.delete(id);
+    }
+  }
+
+  async #signal(id: string, graceMillis: number): Promise<void> {
+    try {
+      await this.#runtime.stopContainer(id, graceMillis);
+    } catch (error) {
+      const problem = containFailure(this.#platform, 'pod-sync', error, { containerId: id });
+      this.#platform.logger.warn('grace not shortened', { problem });
+    }
+  }
+
+  /** Resolves when the grace is over, however it is shortened meanwhile. */
+  #untilKill(stopping: Stopping): Promise<string> {
+    const { clock } = this.#platform;
+    return new Promise((resolve) => {
+      stopping.hurry = () => {
+        stopping.timer?.cancel();
+        const leftMillis = Math.max(0, stopping.killAtMillis - clock.monotonicMillis());
+        stopping.timer = clock.setTimer(leftMillis, () => resolve('it took longer than the grace period'));
+      };
+      stopping.hurry();
+    });
+  }
+}

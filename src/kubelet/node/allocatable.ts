@@ -1,0 +1,34 @@
+import { formatQuantity, mustParseQuantity, quantityValue } from '../../api/quantity.ts';
+import type { ResourceList } from '../../api/types.ts';
+import { thresholdAmount } from '../eviction/signals.ts';
+import type { KubeletOptions } from '../kubelet-options.ts';
+
+/** What the host keeps for itself and its agent: the real kubelet's `systemReserved` and `kubeReserved` in one. */
+export interface Reserved {
+  readonly cpu?: string;
+  readonly memory?: string;
+  readonly 'ephemeral-storage'?: string;
+}
+
+const nanosPerUnit = 1_000_000_000n;
+
+/** What pods may ask for: the capacity, less what is reserved and what must be left lest pods are evicted. Never below 0. */
+export function allocatableOf({
+  capacity,
+  reserved,
+  eviction,
+}: Pick<KubeletOptions, 'capacity' | 'reserved' | 'eviction'>): ResourceList {
+  const allocatable: Record<string, string> = { ...capacity };
+  for (const [name, threshold = '0'] of [
+    ['cpu', undefined],
+    ['memory', eviction?.hard['memory.available']],
+    ['ephemeral-storage', eviction?.hard['nodefs.available']],
+  ] as const) {
+    if (capacity[name] === undefined) continue;
+    const all = mustParseQuantity(capacity[name]);
+    const margin = BigInt(Math.ceil(thresholdAmount(threshold, quantityValue(all)))) * nanosPerUnit;
+    const left = all.nanos - margin - mustParseQuantity(reserved?.[name] ?? '0').nanos;
+    allocatable[name] = formatQuantity({ nanos: left > 0n ? left : 0n, format: all.format });
+  }
+  return allocatable;
+}

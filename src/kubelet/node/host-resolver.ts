@@ -1,0 +1,28 @@
+import { decodeUtf8 } from '../../base/bytes.ts';
+import type { Disk } from '../../platform/disk.ts';
+import { parseResolverFile } from '../pod/sandbox-config.ts';
+import type { HostResolver } from '../pod/sandbox-config.ts';
+import { readWhole } from '../runtime/files.ts';
+
+const hostFile = '/etc/resolv.conf';
+/** Lists the servers that systemd-resolved forwards to. */
+const upstreamFile = '/run/systemd/resolve/resolv.conf';
+
+/**
+ * Reads the node's DNS settings. A pod with its own network cannot reach a resolver on the host's loopback
+ * interface, such as systemd-resolved's stub, so this also finds the servers behind that stub.
+ */
+export async function readHostResolver(disk: Disk): Promise<HostResolver> {
+  const read = async (path: string): Promise<HostResolver['hostDns']> => {
+    const bytes = await readWhole(disk, path);
+    return parseResolverFile(bytes === undefined ? '' : decodeUtf8(bytes));
+  };
+  const hostDns = await read(hostFile);
+  if (hostDns.servers.length === 0 || !hostDns.servers.every(isLoopback)) return { hostDns };
+  const upstreamDns = await read(upstreamFile);
+  return upstreamDns.servers.every(isLoopback) ? { hostDns } : { hostDns, upstreamDns };
+}
+
+function isLoopback(server: string): boolean {
+  return server.startsWith('127.') || server === '::1';
+}

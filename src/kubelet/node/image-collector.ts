@@ -1,0 +1,84 @@
+import type { Platform } from '../../platform/platform.ts';
+import { containFailure } from '../failures.ts';
+import type { Runtime, RuntimeImage } from '../runtime/runtime.ts';
+
+/** The real kubelet's: above `high` of the disk, images go until `low` is reached; none that came in the last two minutes. */
+const highPart = 0.85;
+const lowPart = 0.8;
+const ageMillisMin = 120_000;
+const imageCheckMillis = 300_000;
+
+/** Removes images that no container or image volume uses when their disk fills up, the longest unused first. */
+export class ImageCollector {
+  readonly #platform: Platform;
+  readonly #runtime: Runtime;
+  readonly #volumeImages: () => Promise<readonly string[]>;
+  /** Monotonic time at which each was used last, or seen first, by id. */
+  readonly #usedAtMillis = new Map<string, number>();
+
+  /** `volumeImages` returns the references of the images that pods use as volumes. */
+  constructor(
+    platform: Platform,
+    runtime: Runtime,
+    volumeImages = (): Promise<readonly string[]> => Promise.resolve([]),
+  ) {
+    this.#volumeImages = volumeImages;
+    this.#platform = platform;
+    this.#runtime = runtime;
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock, logger } = this.#platform;
+    do {
+      try {
+        await this.collect();
+      } catch (error) {
+        const problem = containFailure(this.#platform, 'background-task', error, {
+          task: 'image collection',
+        });
+        logger.warn('unused images not removed, will try again', { problem });
+      }
+    } while (await clock.sleep(imageCheckMillis, signal));
+  }
+
+  async collect(): Promise<void> {
+    const { clock, files, logger } = this.#platform;
+    const place = await this.#runtime.imageFsInfo();
+    if (place === undefined) return;
+    const unused = await this.#unused();
+    const { totalBytes, freeBytes } = await files.room(place.path);
+    if (totalBytes - freeBytes <= totalBytes * highPart) return;
+    let excessBytes = totalBytes - freeBytes - totalBytes * lowPart;
+    for (const { id, tags, sizeBytes } of unused) {
+      if (excessBytes <= 0) return;
+      if (clock.monotonicMillis() - (this.#usedAtMillis.get(id) ?? 0) < ageMillisMin) continue;
+      await this.#runtime.removeImage(id);
+      this.#usedAtMillis.delete(id);
+      excessBytes -= sizeBytes;
+      logger.info('unused image removed: its disk is nearly full', { image: tags[0] ?? id, sizeBytes });
+    }
+    if (excessBytes > 0)
+      logger.warn('the disk of the images is nearly full of what is in use', { path: place.path });
+  }
+
+  /** The longest unused first. */
+  async #unused(): Promise<readonly RuntimeImage[]> {
+    const nowMillis = this.#platform.clock.monotonicMillis();
+    const containers = await this.#runtime.listContainers();
+    const used = new Set([
+      ...containers.flatMap(({ image, imageRef }) => [image, imageRef]),
+      ...(await this.#volumeImages()),
+    ]);
+    const images = await this.#runtime.listImages();
+    const unused = images.filter(({ id, tags, digests, pinned }) => {
+      const isUsed = pinned || [id, ...tags, ...digests].some((name) => used.has(name));
+      if (isUsed || !this.#usedAtMillis.has(id)) this.#usedAtMillis.set(id, nowMillis);
+      return !isUsed;
+    });
+    const ids = new Set(images.map(({ id }) => id));
+    for (const id of this.#usedAtMillis.keys()) if (!ids.has(id)) this.#usedAtMillis.delete(id);
+    return unused.toSorted(
+      (a, b) => (this.#usedAtMillis.get(a.id) ?? 0) - (this.#usedAtMillis.get(b.id) ?? 0),
+    );
+  }
+}

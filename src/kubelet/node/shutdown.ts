@@ -1,0 +1,35 @@
+import type { Platform } from '../../platform/platform.ts';
+import { disruptionBy, isEvictable } from '../eviction/eviction.ts';
+import type { NodeVerdict } from './status.ts';
+import type { PodWorkers } from '../pod/workers.ts';
+
+/** What pods may take to end when the machine goes down; the last part of it is for those that the node itself needs. */
+const graceMillis = 30_000;
+const criticalMillis = 10_000;
+const pollMillis = 100;
+
+const message = 'Pod was terminated in response to imminent node shutdown.';
+
+/** Tells that no pod shall come. */
+export const shuttingDown: NodeVerdict = {
+  type: 'Ready',
+  status: 'False',
+  reason: 'KubeletNotReady',
+  message: 'node is shutting down',
+};
+
+/** Ends all pods in good order before the machine goes down: those that others need last. Resolves when the API knows, or time is over. */
+export async function endAllPods({ clock, logger }: Platform, workers: PodWorkers): Promise<void> {
+  logger.info('the machine goes down: its pods are ended');
+  const untilMillis = clock.monotonicMillis() + graceMillis;
+  for (const isLast of [false, true]) {
+    const chosen = workers.list().filter(({ pod }) => isEvictable(pod) !== isLast);
+    const leftMillis = Math.max(criticalMillis, untilMillis - clock.monotonicMillis());
+    const limitMillis = isLast ? leftMillis : leftMillis - criticalMillis;
+    const failure = { reason: 'Terminated', message, condition: disruptionBy(message) };
+    for (const worker of chosen) worker.end(failure, limitMillis);
+    const endMillis = clock.monotonicMillis() + limitMillis;
+    while (chosen.some(({ isOver }) => !isOver) && clock.monotonicMillis() < endMillis)
+      await clock.sleep(pollMillis);
+  }
+}

@@ -1,0 +1,104 @@
+import { equalJson } from '../../api/json.ts';
+import { formatTime } from '../../api/time.ts';
+import type { Condition, Node } from '../../api/types.ts';
+import { compareStrings } from '../../base/order.ts';
+import { allocatableOf } from './allocatable.ts';
+import type { KubeletOptions } from '../kubelet-options.ts';
+import type { RuntimeImage } from '../runtime/runtime.ts';
+
+type NodeStatus = NonNullable<Node['status']>;
+
+/** Labels that the kubelet gives its node; those of the options come on top. */
+export function nodeLabels(options: KubeletOptions): Record<string, string> {
+  const { nodeInfo } = options;
+  return {
+    'kubernetes.io/hostname': options.nodeName,
+    ...(nodeInfo['operatingSystem'] === undefined ? {} : { 'kubernetes.io/os': nodeInfo['operatingSystem'] }),
+    ...(nodeInfo['architecture'] === undefined ? {} : { 'kubernetes.io/arch': nodeInfo['architecture'] }),
+    'drydock.dev/isolation': 'process',
+    ...options.labels,
+  };
+}
+
+/** A condition without its times. */
+export type NodeVerdict = Pick<Condition, 'type' | 'status' | 'reason' | 'message'>;
+
+const ready: NodeVerdict = {
+  type: 'Ready',
+  status: 'True',
+  reason: 'KubeletReady',
+  message: 'kubelet is posting ready status',
+};
+
+/** The status to report. `verdicts`: what was measured; a condition that nobody looks after would be a lie. */
+export function nodeStatus(
+  options: KubeletOptions,
+  runtimeVersion: string,
+  previous: NodeStatus | undefined,
+  nowMillis: number,
+  verdicts: readonly NodeVerdict[] = [],
+): NodeStatus {
+  const { advertise, capacity } = options;
+  const now = formatTime(nowMillis);
+  const conditions = (verdicts.some(({ type }) => type === ready.type) ? verdicts : [...verdicts, ready]).map(
+    (verdict): Condition => {
+      const before = previous?.conditions?.find(({ type }) => type === verdict.type);
+      const unchanged = before?.status === verdict.status ? before.lastTransitionTime : undefined;
+      return { ...verdict, lastHeartbeatTime: now, lastTransitionTime: unchanged ?? now };
+    },
+  );
+  return {
+    capacity,
+    allocatable: allocatableOf(options),
+    conditions,
+    addresses: [
+      { type: 'InternalIP', address: advertise.host },
+      { type: 'Hostname', address: options.nodeName },
+    ],
+    daemonEndpoints: { kubeletEndpoint: { Port: advertise.port } },
+    nodeInfo: { ...options.nodeInfo, containerRuntimeVersion: runtimeVersion },
+  };
+}
+
+/** The kubelet's nodeStatusMaxImages. */
+const imagesMax = 50;
+
+/** The largest images, for the scheduler to send pods where theirs is. */
+export function nodeImages(images: readonly RuntimeImage[]): NonNullable<NodeStatus['images']> {
+  return images
+    .toSorted((a, b) => b.sizeBytes - a.sizeBytes || compareStrings(a.id, b.id))
+    .map(({ digests, tags, sizeBytes }) => ({ names: [...digests, ...tags], sizeBytes }))
+    .filter(({ names, sizeBytes }) => names.length > 0 && sizeBytes > 0)
+    .slice(0, imagesMax);
+}
+
+/** Whether the API's status says what this one does, heartbeats and foreign conditions aside. */
+export function sameNodeStatus(own: NodeStatus, stored: NodeStatus | undefined): boolean {
+  if (stored === undefined) return false;
+  const conditions = (own.conditions ?? []).every((condition) => {
+    const other = stored.conditions?.find((candidate) => candidate.type === condition.type);
+    return other?.status === condition.status && other.reason === condition.reason;
+  });
+  return (
+    conditions &&
+    equalJson(own.images ?? [], stored.images ?? []) &&
+    sameEntries(own.capacity, stored.capacity) &&
+    sameEntries(own.allocatable, stored.allocatable) &&
+    sameEntries(own.nodeInfo, stored.nodeInfo) &&
+    own.daemonEndpoints?.kubeletEndpoint?.Port === stored.daemonEndpoints?.kubeletEndpoint?.Port &&
+    own.addresses?.length === stored.addresses?.length &&
+    (own.addresses ?? []).every(
+      (address, index) =>
+        stored.addresses?.[index]?.type === address.type &&
+        stored.addresses[index].address === address.address,
+    )
+  );
+}
+
+/** Whether every entry of `own` is in `stored`, which may have more. */
+export function sameEntries(
+  own: Readonly<Record<string, string>> | undefined,
+  stored: Readonly<Record<string, string>> | undefined,
+): boolean {
+  return Object.entries(own ?? {}).every(([name, value]) => stored?.[name] === value);
+}

@@ -1,0 +1,66 @@
+import type { Pod } from '../../api/types.ts';
+import type { Lister } from '../../client/informer.ts';
+import type { ContainerStats, Runtime, RuntimeContainer } from '../runtime/runtime.ts';
+
+/** What the whole machine uses. */
+export interface MachineUsage {
+  /** CPU time of all processors since the machine booted. */
+  readonly cpuUsageNanos: number;
+  readonly memoryTotalBytes: number;
+  /** What new programs can have without swapping. */
+  readonly memoryAvailableBytes: number;
+  /** With all their threads, and how many there can be. Absent where the system does not tell. */
+  readonly processes?: { readonly running: number; readonly max: number };
+}
+
+export interface ContainerUsage extends ContainerStats {
+  readonly name: string;
+  readonly startedAtMillis: number;
+}
+
+/** What the running containers of a pod use, in order of name. */
+export interface PodUsage {
+  readonly pod: Pod;
+  readonly containers: readonly ContainerUsage[];
+  readonly cpuUsageNanos: number;
+  readonly workingSetBytes: number;
+  /** Absent where the runtime does not count them. */
+  readonly processCount?: number;
+  readonly atMillis: number;
+}
+
+/** Of all pods that use anything, in order of namespace and name. */
+export async function podUsages(runtime: Runtime, pods: Lister<Pod>): Promise<readonly PodUsage[]> {
+  const stats = new Map((await runtime.containerStats()).map((each) => [each.containerId, each]));
+  const uids = new Map((await runtime.listPodSandbox()).map(({ id, config }) => [id, config.uid]));
+  const byPod = new Map<string, ContainerUsage[]>();
+  for (const container of await runtime.listContainers()) {
+    const used = stats.get(container.id);
+    const uid = uids.get(container.sandboxId);
+    if (used === undefined || uid === undefined) continue;
+    const usages = byPod.get(uid) ?? [];
+    byPod.set(uid, usages);
+    usages.push(usageOf(container, used));
+  }
+  return pods.list().flatMap((pod) => {
+    const containers = byPod.get(pod.metadata.uid) ?? [];
+    if (containers.length === 0) return [];
+    const sum = (of: (usage: ContainerUsage) => number): number =>
+      containers.reduce((total, each) => total + of(each), 0);
+    return {
+      pod,
+      containers,
+      cpuUsageNanos: sum(({ cpuUsageNanos }) => cpuUsageNanos),
+      workingSetBytes: sum(({ workingSetBytes }) => workingSetBytes),
+      ...(containers.some(({ processCount }) => processCount !== undefined) && {
+        processCount: sum(({ processCount = 0 }) => processCount),
+      }),
+      atMillis: Math.max(...containers.map(({ atMillis }) => atMillis)),
+    };
+  });
+}
+
+function usageOf(container: RuntimeContainer, used: ContainerStats): ContainerUsage {
+  const startedAtMillis = container.startedAtMillis ?? container.createdAtMillis;
+  return { ...used, name: container.name, startedAtMillis };
+}

@@ -1,0 +1,67 @@
+import type { Container, Pod } from '../../api/types.ts';
+import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { hostsFileOf } from './hosts-file.ts';
+import { openEmpty, readWhole } from '../runtime/files.ts';
+import type { Mount } from '../runtime/runtime.ts';
+import type { TerminationMessages } from '../container/termination-messages.ts';
+
+const hostsPath = '/etc/hosts';
+const hostsMode = 0o644;
+
+/** The files that every container gets without asking. */
+export class PodFiles {
+  readonly #platform: Platform;
+  readonly #directory: string;
+  readonly #domain: string | undefined;
+  readonly #messages: TerminationMessages;
+
+  /** `domain`: of the cluster's name service. */
+  constructor(
+    platform: Platform,
+    directory: string,
+    domain: string | undefined,
+    messages: TerminationMessages,
+  ) {
+    this.#platform = platform;
+    this.#directory = directory;
+    this.#domain = domain;
+    this.#messages = messages;
+  }
+
+  async mountsFor(
+    pod: Pod,
+    container: Container,
+    attempt: number,
+    podIPs: readonly string[],
+  ): Promise<readonly Mount[]> {
+    const message = await this.#messages.mountFor(container, attempt);
+    const hasOwn = (container.volumeMounts ?? []).some(({ mountPath }) => mountPath === hostsPath);
+    return hasOwn ? [message] : [message, await this.#hosts(pod, podIPs)];
+  }
+
+  async #hosts(pod: Pod, podIPs: readonly string[]): Promise<Mount> {
+    const { disk, files } = this.#platform;
+    const isNodes = pod.spec.hostNetwork === true;
+    const nodesFile = isNodes ? await readWhole(disk, hostsPath) : undefined;
+    const text = hostsFileOf(pod, podIPs, this.#domain, nodesFile === undefined ? '' : decodeUtf8(nodesFile));
+    // Volumes share this directory, and their names have no dots.
+    const hostPath = `${this.#directory}/etc.hosts`;
+    await disk.makeDirectory(this.#directory);
+    const file = await openEmpty(disk, hostPath);
+    try {
+      await file.write(0, encodeUtf8(text));
+    } finally {
+      await file.close();
+    }
+    await files.setAccess(hostPath, { mode: hostsMode });
+    const isNeeded = (pod.spec.hostAliases ?? []).length > 0;
+    return {
+      hostPath,
+      containerPath: hostsPath,
+      readOnly: false,
+      // Where nothing can be mounted the node's own file does, unless the pod wants more in it.
+      ...(!isNeeded && { insteadVariable: 'DRYDOCK_HOSTS' }),
+    };
+  }
+}

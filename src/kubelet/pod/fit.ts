@@ -1,0 +1,62 @@
+import { mapOf } from '../../api/json.ts';
+import { isRequired, isSelected } from '../../api/node-selector.ts';
+import { hostPortsOf, isSamePort } from '../../api/pods/host-ports.ts';
+import { podTotals } from '../../api/pods/totals.ts';
+import { mustParseQuantity, quantityMilliValue, quantityValue } from '../../api/quantity.ts';
+import type { Quantity } from '../../api/quantity.ts';
+import { isTolerated } from '../../api/toleration.ts';
+import type { Node, PodSpec } from '../../api/types.ts';
+import type { PodFailure } from './status.ts';
+
+/**
+ * Why a pod cannot run on `node` beside `others`, in the real kubelet's words (lifecycle/predicate.go); undefined: it can. A scheduler has
+ * asked the same, but a pod may name its node itself, and two schedulers do not know of each other.
+ */
+export function misfitOf(spec: PodSpec, node: Node, others: readonly PodSpec[]): PodFailure | undefined {
+  const identity = { name: node.metadata.name, labels: node.metadata.labels ?? {} };
+  if (spec.os !== undefined && spec.os.name !== node.status?.nodeInfo?.['operatingSystem']) {
+    const message = "Failed to admit pod as the OS field doesn't match node OS";
+    return { reason: 'PodOSNotSupported', message };
+  }
+  const shortfall = shortfallOf(spec, node, others);
+  if (shortfall !== undefined) return shortfall;
+  if (!isSelected(spec.nodeSelector ?? {}, identity) || !isRequired(spec.affinity?.nodeAffinity, identity))
+    return failed('NodeAffinity', "node(s) didn't match Pod's node affinity/selector");
+  if (hostPortsOf(spec).some((port) => others.flatMap(hostPortsOf).some((taken) => isSamePort(port, taken))))
+    return failed('NodePorts', "node(s) didn't have free ports for the requested pod ports");
+  const { taints = [] } = node.spec;
+  if (taints.some((taint) => taint.effect === 'NoExecute' && !isTolerated(taint, spec.tolerations ?? [])))
+    return failed('TaintToleration', "node(s) had taints that the pod didn't tolerate");
+  return undefined;
+}
+
+/** The first resource of which `others` leave too little. One that the node does not count is somebody else's to hand out. */
+export function shortfallOf(spec: PodSpec, node: Node, others: readonly PodSpec[]): PodFailure | undefined {
+  const allocatable = new Map(Object.entries(node.status?.allocatable ?? {}));
+  const taken = others.map(requestsOf);
+  for (const [name, requested] of requestsOf(spec)) {
+    const all = allocatable.get(name);
+    if (all === undefined || requested === 0) continue;
+    const capacity = amountOf(name, mustParseQuantity(all));
+    const used = taken.reduce((sum, requests) => sum + (requests.get(name) ?? 0), 0);
+    if (used + requested <= capacity) continue;
+    const message = `Node didn't have enough resource: ${name}, requested: ${requested}, used: ${used}, capacity: ${capacity}`;
+    return { reason: `OutOf${name}`, message };
+  }
+  return undefined;
+}
+
+function requestsOf(spec: PodSpec): ReadonlyMap<string, number> {
+  const requests = new Map([['pods', 1]]);
+  for (const [name, quantity] of podTotals(mapOf(spec), 'requests'))
+    requests.set(name, amountOf(name, quantity));
+  return requests;
+}
+
+function amountOf(name: string, quantity: Quantity): number {
+  return name === 'cpu' ? quantityMilliValue(quantity) : quantityValue(quantity);
+}
+
+function failed(predicate: string, why: string): PodFailure {
+  return { reason: predicate, message: `Predicate ${predicate} failed: ${why}` };
+}

@@ -1,0 +1,32 @@
+import type { Pod } from '../../api/types.ts';
+import { fullNameOf, hostnameOf } from './sandbox-config.ts';
+
+const head = '# Kubernetes-managed hosts file';
+const loopback = [
+  '127.0.0.1\tlocalhost',
+  '::1\tlocalhost ip6-localhost ip6-loopback',
+  'fe00::0\tip6-localnet',
+  'fe00::0\tip6-mcastprefix',
+  'fe00::1\tip6-allnodes',
+  'fe00::2\tip6-allrouters',
+];
+
+/** A pod's /etc/hosts: itself and its hostAliases. On the host's network: the node's own (`nodesFile`), and the aliases. */
+export function hostsFileOf(
+  pod: Pod,
+  podIPs: readonly string[],
+  domain: string | undefined,
+  nodesFile: string,
+): string {
+  const hostname = hostnameOf({ ...pod, spec: { ...pod.spec, setHostnameAsFQDN: false } });
+  const names = [fullNameOf(pod, hostname, domain), hostname].filter((name) => name !== undefined).join('\t');
+  const lines =
+    pod.spec.hostNetwork === true
+      ? [`${head} (host network).`, nodesFile.trimEnd()]
+      : [`${head}.`, ...loopback, ...podIPs.map((ip) => `${ip}\t${names}`)];
+  const aliases = (pod.spec.hostAliases ?? []).map(
+    ({ ip, hostnames = [] }) => `${ip}\t${hostnames.join('\t')}`,
+  );
+  const more = aliases.length === 0 ? [] : ['', '# Entries added by HostAliases.', ...aliases];
+  return `${[...lines, ...more].join('\n')}\n`;
+}

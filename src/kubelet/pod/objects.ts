@@ -1,0 +1,175 @@
+import { isApiError } from '../../api/status.ts';
+import type { ApiObject, ConfigMap, Pod, Secret } from '../../api/types.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../api/types/storage.ts';
+import type { TokenProjection } from '../../api/types/volumes.ts';
+import type { ApiClient, ResourceRef } from '../../client/api-client.ts';
+import type { Informer } from '../../client/informer.ts';
+import * as resources from '../../client/resources.ts';
+import { createInformer } from '../../client/shared-informer.ts';
+import { NetworkError } from '../../platform/errors.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { PodTokens } from './tokens.ts';
+import type { TaskScope } from '../task-scope.ts';
+import type { VolumeObjects } from '../volumes/volume.ts';
+
+/** So long a pod waits for the first word about an object; then it tries again later. */
+const firstWordMillis = 1_000;
+
+interface Watched {
+  readonly informer: Informer<ApiObject>;
+  readonly users: Set<PodObjects>;
+  readonly left: AbortController;
+}
+
+/**
+ * What the pods of this node refer to. ConfigMaps and Secrets are watched one by one, as long as a pod needs them: a kubelet may see
+ * no others, a change is known at once, and an API server that is gone delays no restart (K4).
+ */
+export class NodeObjects {
+  readonly #platform: Platform;
+  readonly #client: ApiClient;
+  readonly #scope: TaskScope;
+  /** By resource, namespace and name: as many as pods of this node name. */
+  readonly #watched = new Map<string, Watched>();
+
+  constructor(platform: Platform, client: ApiClient, scope: TaskScope) {
+    this.#platform = platform;
+    this.#client = client;
+    this.#scope = scope;
+  }
+
+  /** `changed` is called when one of the objects has changed that the pod has asked for. */
+  of(pod: Pod, changed: () => void): PodObjects {
+    return new PodObjects(this.#platform, this.#client, pod, {
+      changed,
+      watch: (ref, name, user) => this.#watch(ref, pod.metadata.namespace ?? 'default', name, user),
+      release: (user) => this.#release(user),
+    });
+  }
+
+  #watch(
+    ref: ResourceRef<ApiObject>,
+    namespace: string,
+    name: string,
+    user: PodObjects,
+  ): Informer<ApiObject> {
+    const key = `${ref.resource} ${namespace}/${name}`;
+    let watched = this.#watched.get(key);
+    if (watched === undefined) {
+      const informer = createInformer(this.#client, this.#platform, ref, {
+        namespace,
+        fieldSelector: `metadata.name=${name}`,
+      });
+      const users = new Set<PodObjects>();
+      const tell = (): void => users.forEach((each) => each.changed());
+      informer.addHandler({ added: tell, updated: tell, deleted: tell });
+      const left = new AbortController();
+      this.#scope.add(async (ended) => {
+        const stop = (): void => left.abort();
+        ended.addEventListener('abort', stop, { once: true });
+        if (ended.aborted) stop();
+        await informer.run(left.signal);
+        ended.removeEventListener('abort', stop);
+      });
+      watched = { informer, users, left };
+      this.#watched.set(key, watched);
+    }
+    watched.users.add(user);
+    return watched.informer;
+  }
+
+  #release(user: PodObjects): void {
+    for (const [key, { users, left }] of this.#watched) {
+      if (!users.delete(user) || users.size > 0) continue;
+      left.abort();
+      this.#watched.delete(key);
+    }
+  }
+}
+
+/** What one pod refers to, in its namespace; undefined where there is no such object. Methods reject with ApiError or NetworkError. */
+export class PodObjects implements VolumeObjects {
+  readonly #platform: Platform;
+  readonly #client: ApiClient;
+  readonly #namespace: string | undefined;
+  readonly #tokens: PodTokens;
+  readonly #node: {
+    readonly changed: () => void;
+    readonly watch: (ref: ResourceRef<ApiObject>, name: string, user: PodObjects) => Informer<ApiObject>;
+    readonly release: (user: PodObjects) => void;
+  };
+
+  /** Made by NodeObjects. */
+  constructor(
+    platform: Platform,
+    client: ApiClient,
+    pod: Pod,
+    node: {
+      readonly changed: () => void;
+      readonly watch: (ref: ResourceRef<ApiObject>, name: string, user: PodObjects) => Informer<ApiObject>;
+      readonly release: (user: PodObjects) => void;
+    },
+  ) {
+    this.#platform = platform;
+    this.#client = client;
+    this.#namespace = pod.metadata.namespace;
+    this.#tokens = new PodTokens(platform, client.resource(resources.serviceAccounts), pod);
+    this.#node = node;
+  }
+
+  changed(): void {
+    this.#node.changed();
+  }
+
+  configMap(name: string): Promise<ConfigMap | undefined> {
+    return this.#watched(resources.configMaps, name);
+  }
+
+  secret(name: string): Promise<Secret | undefined> {
+    return this.#watched(resources.secrets, name);
+  }
+
+  claim(name: string): Promise<PersistentVolumeClaim | undefined> {
+    return this.#get(resources.persistentVolumeClaims, name, this.#namespace);
+  }
+
+  persistentVolume(name: string): Promise<PersistentVolume | undefined> {
+    return this.#get(resources.persistentVolumes, name, undefined);
+  }
+
+  token(request: TokenProjection): Promise<string> {
+    return this.#tokens.get(request);
+  }
+
+  /** The pod needs none of them any more. */
+  release(): void {
+    this.#node.release(this);
+  }
+
+  async #watched<T extends ApiObject>(ref: ResourceRef<T>, name: string): Promise<T | undefined> {
+    const informer = this.#node.watch(ref, name, this);
+    if (!informer.synced) {
+      const over = new AbortController();
+      const timer = this.#platform.clock.setTimer(firstWordMillis, () => over.abort());
+      const isSynced = await informer.waitForSync(over.signal);
+      timer.cancel();
+      if (!isSynced)
+        throw new NetworkError('ETIMEDOUT', `the API server has not told of ${ref.resource} "${name}" yet`);
+    }
+    // The reference names the resource, and the resource names T.
+    return informer.lister.get(`${this.#namespace ?? 'default'}/${name}`) as T | undefined;
+  }
+
+  async #get<T extends ApiObject>(
+    ref: ResourceRef<T>,
+    name: string,
+    namespace: string | undefined,
+  ): Promise<T | undefined> {
+    try {
+      return await this.#client.resource(ref).get(name, namespace);
+    } catch (error) {
+      if (isApiError(error, 'NotFound')) return undefined;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,69 @@
+import { allContainers, allContainerStatuses } from '../../api/pods/all-containers.ts';
+import type { Pod } from '../../api/types.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { runInContainer } from '../container/command.ts';
+import { ContainerProber } from '../container/prober.ts';
+import type { ProbeCount, ProbeNews } from '../container/prober.ts';
+import type { ProbedContainer } from '../container/probe.ts';
+import type { Runtime, RuntimeContainer } from '../runtime/runtime.ts';
+
+/** The probers of one pod: one for each container that runs. */
+export class PodProbers {
+  readonly #platform: Platform;
+  readonly #runtime: Runtime;
+  readonly #news: ProbeNews;
+  readonly #probers = new Map<string, ContainerProber>();
+
+  constructor(platform: Platform, runtime: Runtime, news: ProbeNews) {
+    this.#platform = platform;
+    this.#runtime = runtime;
+    this.#news = news;
+  }
+
+  /** Begins with those that run now, and ends with those that do not. */
+  match(pod: Pod, podIP: string, running: readonly RuntimeContainer[]): void {
+    const ids = new Set(running.map(({ id }) => id));
+    for (const [id, prober] of this.#probers) {
+      if (ids.has(id)) continue;
+      prober.stop();
+      this.#probers.delete(id);
+    }
+    for (const { id, name, startedAtMillis = Infinity } of running) {
+      const container = allContainers(pod.spec).find((candidate) => candidate.name === name);
+      if (container === undefined || this.#probers.has(id)) continue;
+      const run: ProbedContainer['run'] = (command, timeoutMillis) =>
+        runInContainer(this.#platform.clock, this.#runtime, id, command, timeoutMillis);
+      const told = allContainerStatuses(pod.status).find(({ containerID }) =>
+        containerID?.endsWith(`//${id}`),
+      );
+      const ageMillis = Math.max(0, this.#platform.clock.wallMillis() - startedAtMillis);
+      const past = { ageMillis, started: told?.started === true, ready: told?.ready === true };
+      this.#probers.set(id, new ContainerProber(this.#platform, { container, podIP, run }, past, this.#news));
+    }
+  }
+
+  /** By container id. */
+  get ready(): ReadonlySet<string> {
+    return this.#idsOf((prober) => prober.ready);
+  }
+
+  get started(): ReadonlySet<string> {
+    return this.#idsOf((prober) => prober.started);
+  }
+
+  get unhealthy(): ReadonlySet<string> {
+    return this.#idsOf((prober) => !prober.healthy);
+  }
+
+  get counts(): readonly ProbeCount[] {
+    return [...this.#probers.values()].flatMap(({ counts }) => counts);
+  }
+
+  stop(): void {
+    for (const prober of this.#probers.values()) prober.stop();
+  }
+
+  #idsOf(isMeant: (prober: ContainerProber) => boolean): ReadonlySet<string> {
+    return new Set([...this.#probers].filter(([, prober]) => isMeant(prober)).map(([id]) => id));
+  }
+}

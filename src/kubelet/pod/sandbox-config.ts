@@ -1,0 +1,121 @@
+import type { Pod } from '../../api/types.ts';
+import { cgroupParentOf } from '../container/resources.ts';
+import type { HostPort, PodSandboxConfig } from '../runtime/runtime.ts';
+import { sysctlsOf } from './sysctls.ts';
+
+/** A host name is no longer (RFC 1123). */
+const hostnameLengthMax = 63;
+
+/** The cluster's own name service. */
+export interface ClusterDns {
+  readonly servers: readonly string[];
+  /** `cluster.local`. */
+  readonly domain: string;
+}
+
+/** What a resolver is told; the shape of PodSandboxConfig.dns. */
+type Dns = NonNullable<PodSandboxConfig['dns']>;
+
+export interface HostResolver {
+  /** The settings in the node's /etc/resolv.conf. */
+  readonly hostDns: Dns;
+  /** The settings for pods with their own network. Present only if they cannot reach the servers in `hostDns`. */
+  readonly upstreamDns?: Dns;
+}
+
+type DnsOptions = HostResolver & { readonly clusterDns?: ClusterDns | undefined };
+
+/** The pod's place on the node. */
+export function podSandboxConfigOf(pod: Pod, options: DnsOptions): PodSandboxConfig {
+  const { metadata, spec } = pod;
+  const { name, namespace = 'default', uid } = metadata;
+  const network = spec.hostNetwork === true;
+  const host = {
+    ...(network && { network }),
+    ...(spec.hostPID === true && { pid: true }),
+    ...(spec.hostIPC === true && { ipc: true }),
+  };
+  const dns = dnsOf(pod, options);
+  const hostPorts = network ? [] : hostPortsOf(pod);
+  const sysctls = sysctlsOf(spec);
+  return {
+    namespace,
+    name,
+    uid,
+    ...(!network && { hostname: hostnameOf(pod, options.clusterDns?.domain) }),
+    ...(Object.keys(host).length > 0 && { host }),
+    ...(dns !== undefined && { dns }),
+    ...(hostPorts.length > 0 && { hostPorts }),
+    cgroupParent: cgroupParentOf(pod),
+    ...(Object.keys(sysctls).length > 0 && { sysctls }),
+  };
+}
+
+/** What the pod calls itself. */
+export function hostnameOf({ metadata, spec }: Pod, domain = ''): string {
+  if (spec.hostnameOverride !== undefined) return spec.hostnameOverride;
+  const hostname = (spec.hostname ?? metadata.name).slice(0, hostnameLengthMax).replace(/[-.]+$/, '');
+  if (spec.setHostnameAsFQDN !== true) return hostname;
+  return fullNameOf({ metadata, spec } as Pod, hostname, domain) ?? hostname;
+}
+
+/** Its name in the cluster's name service, if it has one: pods of a headless Service do. */
+export function fullNameOf({ metadata, spec }: Pod, hostname: string, domain = ''): string | undefined {
+  if (spec.subdomain === undefined || spec.subdomain === '' || domain === '') return undefined;
+  return `${hostname}.${spec.subdomain}.${metadata.namespace ?? 'default'}.svc.${domain}`;
+}
+
+function hostPortsOf({ spec }: Pod): readonly HostPort[] {
+  return [...(spec.initContainers ?? []), ...spec.containers].flatMap(({ ports = [] }) =>
+    ports.flatMap(({ hostPort, containerPort, hostIP, protocol = 'TCP' }) =>
+      hostPort === undefined || hostPort === 0
+        ? []
+        : {
+            protocol: protocol as HostPort['protocol'],
+            hostPort,
+            containerPort,
+            ...(hostIP !== undefined && hostIP !== '' && { hostIP }),
+          },
+    ),
+  );
+}
+
+/** undefined: as the node's own programs. */
+function dnsOf({ spec, metadata }: Pod, { clusterDns, ...host }: DnsOptions): Dns | undefined {
+  const { dnsPolicy = 'ClusterFirst', dnsConfig, hostNetwork = false } = spec;
+  const isCluster = dnsPolicy === 'ClusterFirstWithHostNet' || (dnsPolicy === 'ClusterFirst' && !hostNetwork);
+  const none: Dns = { servers: [], searches: [], options: [] };
+  let base = hostNetwork ? undefined : host.upstreamDns;
+  const hostDns = base ?? host.hostDns;
+  if (dnsPolicy === 'None') {
+    base = none;
+  } else if (isCluster && clusterDns !== undefined) {
+    const { servers, domain } = clusterDns;
+    const searches = [`${metadata.namespace ?? 'default'}.svc.${domain}`, `svc.${domain}`, domain];
+    base = { servers, searches: [...searches, ...hostDns.searches], options: ['ndots:5'] };
+  }
+  if (dnsConfig === undefined) return base;
+  const { servers, searches, options } = base ?? hostDns;
+  const more = (dnsConfig.options ?? []).map(({ name = '', value }) =>
+    value === undefined ? name : `${name}:${value}`,
+  );
+  const nameOf = (option: string): string => option.split(':', 1)[0]!;
+  const replaced = new Set(more.map(nameOf));
+  return {
+    servers: [...new Set([...servers, ...(dnsConfig.nameservers ?? [])])],
+    searches: [...new Set([...searches, ...(dnsConfig.searches ?? [])])],
+    options: [...options.filter((option) => !replaced.has(nameOf(option))), ...more],
+  };
+}
+
+/** What resolv.conf(5) says. */
+export function parseResolverFile(text: string): Dns {
+  const lines = text.split('\n').map((line) => line.trim().split(/\s+/));
+  const valuesOf = (keyword: string): string[][] =>
+    lines.filter(([first]) => first === keyword).map((line) => line.slice(1));
+  return {
+    servers: valuesOf('nameserver').flatMap((values) => values.slice(0, 1)),
+    searches: valuesOf('search').at(-1) ?? [],
+    options: valuesOf('options').flat(),
+  };
+}

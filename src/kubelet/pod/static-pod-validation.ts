@@ -1,0 +1,19 @@
+import { fieldErrorText } from '../../api/field-error.ts';
+import { pods } from '../../api/kinds/pods.ts';
+import { canonicalize } from '../../api/schema/canonical.ts';
+import type { ApiObject, Pod } from '../../api/types.ts';
+import { err, ok } from '../../base/result.ts';
+import type { Result } from '../../base/result.ts';
+
+/** What an API server would make of a manifest: the pod with its defaults, or why it refuses. Workers count on both. */
+export function checkStaticPod(manifest: object): Result<Pod, string> {
+  const canonical = canonicalize(manifest, pods.schema);
+  if (!canonical.ok) return canonical;
+  const given = canonical.value.value as unknown as ApiObject;
+  const pod = pods.strategy.applyDefaults({
+    ...given,
+    metadata: { namespace: 'default', ...given.metadata },
+  });
+  const problems = pods.strategy.validate(pod);
+  return problems.length === 0 ? ok(pod as Pod) : err(problems.map(fieldErrorText).join('; '));
+}

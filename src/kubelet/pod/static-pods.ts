@@ -1,0 +1,265 @@
+import { parseManifests } from '../../api/manifest.ts';
+import { isMirror, mirrorAnnotation } from '../../api/pods/annotations.ts';
+import { isApiError } from '../../api/status.ts';
+import { formatTime } from '../../api/time.ts';
+import type { ApiObject, NewObject, Node, Pod } from '../../api/types.ts';
+import { decodeUtf8 } from '../../base/bytes.ts';
+import { fnv1a64 } from '../../base/hash.ts';
+import type { Result } from '../../base/result.ts';
+import type { ResourceClient } from '../../client/api-client.ts';
+import { keyOf } from '../../client/informer.ts';
+import type { Lister } from '../../client/informer.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { Wakeup } from '../../platform/wakeup.ts';
+import { containFailure } from '../failures.ts';
+import { listIfThere, readWhole } from '../runtime/files.ts';
+
+const hashAnnotation = 'kubernetes.io/config.hash';
+
+export interface StaticPodSource {
+  /** Manifests of pods, one or more a file: YAML or JSON. */
+  readonly directory: string;
+  /** static-pod-check.ts, which most nodes never need to load. */
+  readonly check: (manifest: object) => Promise<Result<Pod, string>>;
+}
+
+export interface StaticPodsOptions extends StaticPodSource {
+  readonly nodeName: string;
+  readonly checkMillis: number;
+  readonly pods: ResourceClient<Pod>;
+  /** This node's, by its name. */
+  readonly nodes: Lister<Node>;
+  /** What the API has on this node, mirrors too. */
+  readonly known: Lister<Pod>;
+}
+
+export interface StaticPodNews {
+  added(pod: Pod): void;
+  removed(pod: Pod): void;
+  /** The API shows it as `mirror`; undefined = not yet, or not any more. */
+  mirrored(pod: Pod, mirror: Pod | undefined): void;
+}
+
+/** Whether it is of a file of this node. */
+export function isStatic({ metadata }: Pod): boolean {
+  return metadata.annotations?.[hashAnnotation] !== undefined && !isMirror({ metadata });
+}
+
+/**
+ * Pods that are files on the node: they run without an API server, and before there is one. The API is shown a mirror of each, which says how it is;
+ * deleting the mirror ends nothing, taking the file away does.
+ */
+export class StaticPods implements Lister<Pod> {
+  readonly #platform: Platform;
+  readonly #options: StaticPodsOptions;
+  readonly #wakeup: Wakeup;
+  /** By namespace and name. */
+  #pods = new Map<string, Pod>();
+  /** The same pods, by the path of their manifest. */
+  #byFile = new Map<string, readonly Pod[]>();
+  /** What was said of a file, so that it is said once. */
+  readonly #complaints = new Map<string, string>();
+  /** By uid of the pod. */
+  readonly #shown = new Map<string, string | undefined>();
+
+  constructor(platform: Platform, options: StaticPodsOptions) {
+    this.#platform = platform;
+    this.#options = options;
+    this.#wakeup = new Wakeup(platform.clock);
+  }
+
+  get(key: string): Pod | undefined {
+    return this.#pods.get(key);
+  }
+
+  list(): readonly Pod[] {
+    return [...this.#pods.values()];
+  }
+
+  /** The API has changed a mirror. */
+  mirrorChanged(): void {
+    this.#wakeup.notify();
+  }
+
+  /** Follows the folder and the mirrors until `signal` aborts. */
+  async run(news: StaticPodNews, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      const before = this.#pods;
+      try {
+        await this.read();
+      } catch (error) {
+        const problem = containFailure(this.#platform, 'background-task', error, { task: 'static pods' });
+        this.#platform.logger.warn('failed to list static pod manifests, retrying', { problem });
+      }
+      for (const [key, pod] of before) {
+        if (this.#pods.get(key)?.metadata.uid === pod.metadata.uid) continue;
+        this.#shown.delete(pod.metadata.uid);
+        news.removed(pod);
+      }
+      for (const pod of this.#pods.values()) news.added(pod);
+      await this.#mirror(news);
+      await this.#wakeup.wait(this.#options.checkMillis, signal);
+    }
+  }
+
+  /** What is in the folder now. */
+  async read(): Promise<void> {
+    const { directory } = this.#options;
+    const byFile = new Map<string, readonly Pod[]>();
+    for (const name of await listIfThere(this.#platform.disk, directory)) {
+      if (name.startsWith('.')) continue;
+      const path = `${directory}/${name}`;
+      try {
+        byFile.set(path, await this.#readFile(path));
+      } catch (error) {
+        this.#complain(path, containFailure(this.#platform, 'background-task', error, { path }));
+        // The file may be unchanged, so its pods keep running.
+        byFile.set(path, this.#byFile.get(path) ?? []);
+      }
+    }
+    this.#byFile = byFile;
+    this.#pods = new Map([...byFile.values()].flat().map((pod) => [keyOf(pod), pod]));
+  }
+
+  async #readFile(path: string): Promise<readonly Pod[]> {
+    const { disk, files } = this.#platform;
+    if ((await files.describe(path))?.type !== 'file') return [];
+    const bytes = await readWhole(disk, path);
+    if (bytes === undefined) return [];
+    const text = decodeUtf8(bytes);
+    const parsed = parseManifests(text, path);
+    if (!parsed.ok) {
+      this.#complain(path, parsed.error);
+      return [];
+    }
+    const pods: Pod[] = [];
+    for (const object of parsed.value) {
+      if (object.kind !== 'Pod') {
+        this.#complain(path, `${path}: holds a ${object.kind}; only pods run from files`);
+        continue;
+      }
+      const checked = await this.#options.check(object);
+      if (!checked.ok) {
+        this.#complain(path, `${path}: ${checked.error}`);
+        continue;
+      }
+      const pod = this.#podOf(checked.value, `${path}\n${text}`);
+      const before = this.#pods.get(keyOf(pod));
+      pods.push(before?.metadata.uid === pod.metadata.uid ? before : pod);
+    }
+    return pods;
+  }
+
+  #complain(path: string, problem: string): void {
+    if (this.#complaints.get(path) === problem) return;
+    this.#complaints.set(path, problem);
+    this.#platform.logger.warn('static pod not run', { problem });
+  }
+
+  /** A changed file is another pod. */
+  #podOf({ metadata, spec }: Pod, source: string): Pod {
+    const { nodeName } = this.#options;
+    const hashOf = (text: string): string => fnv1a64(text).toString(16).padStart(16, '0');
+    const name = `${metadata.name}-${nodeName}`;
+    const hash = hashOf(`${name}\n${source}`) + hashOf(`${source}\n${name}`);
+    const now = formatTime(this.#platform.clock.wallMillis());
+    return {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: {
+        ...metadata,
+        name,
+        uid: hash,
+        resourceVersion: '',
+        creationTimestamp: now,
+        annotations: {
+          ...metadata.annotations,
+          [hashAnnotation]: hash,
+          'kubernetes.io/config.seen': now,
+          'kubernetes.io/config.source': 'file',
+        },
+      },
+      spec: {
+        ...spec,
+        nodeName,
+        // No taint drives out what no scheduler has placed.
+        tolerations: [...(spec.tolerations ?? []), { operator: 'Exists', effect: 'NoExecute' }],
+      },
+    };
+  }
+
+  /** Makes the API show each pod as it is, and none that is gone. */
+  async #mirror(news: StaticPodNews): Promise<void> {
+    const { known, pods } = this.#options;
+    try {
+      for (const mirror of known.list().filter(isMirror)) {
+        const pod = this.#pods.get(keyOf(mirror));
+        const { name, namespace, uid, annotations, deletionTimestamp } = mirror.metadata;
+        const isRight =
+          annotations?.[mirrorAnnotation] === pod?.metadata.uid && deletionTimestamp === undefined;
+        if (isRight) continue;
+        await pods.delete(name, {
+          ...(namespace !== undefined && { namespace }),
+          gracePeriodSeconds: 0,
+          uid,
+        });
+      }
+      for (const pod of this.#pods.values()) {
+        const mirror = known.get(keyOf(pod));
+        const isShown = mirror?.metadata.annotations?.[mirrorAnnotation] === pod.metadata.uid;
+        if (mirror === undefined) await this.#show(pod);
+        if (this.#shown.get(pod.metadata.uid) === (isShown ? mirror.metadata.uid : undefined)) continue;
+        this.#shown.set(pod.metadata.uid, isShown ? mirror.metadata.uid : undefined);
+        news.mirrored(pod, isShown ? mirror : undefined);
+      }
+    } catch (error) {
+      if (isApiError(error, 'NotFound') || isApiError(error, 'Conflict')) return;
+      this.#platform.logger.warn('static pods not shown to the API, will try again', {
+        problem: containFailure(this.#platform, 'background-task', error, { task: 'mirror pods' }),
+      });
+    }
+  }
+
+  async #show(pod: Pod): Promise<void> {
+    const { nodeName, nodes, pods } = this.#options;
+    const node = nodes.get(nodeName);
+    // Its mirrors go with it: without it there can be none.
+    if (node === undefined) return;
+    const { uid, name, namespace, labels, annotations } = pod.metadata;
+    const owner = {
+      apiVersion: 'v1',
+      kind: 'Node',
+      name: nodeName,
+      uid: node.metadata.uid,
+      controller: true,
+    };
+    const mirror: NewObject<Pod> = {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: {
+        name,
+        ...(namespace !== undefined && { namespace }),
+        ...(labels !== undefined && { labels }),
+        annotations: { ...annotations, [mirrorAnnotation]: uid },
+        ownerReferences: [owner],
+      },
+      spec: pod.spec,
+    };
+    try {
+      await pods.create(mirror, namespace);
+    } catch (error) {
+      if (!isApiError(error, 'AlreadyExists')) throw error;
+    }
+  }
+}
+
+/** What two listers have; the first one's counts where both have something of a name. */
+export function joinedLister<T extends ApiObject>(first: Lister<T>, second: Lister<T>): Lister<T> {
+  return {
+    get: (key) => first.get(key) ?? second.get(key),
+    list: () => [
+      ...first.list(),
+      ...second.list().filter((object) => first.get(keyOf(object)) === undefined),
+    ],
+  };
+}

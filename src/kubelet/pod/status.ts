@@ -1,0 +1,308 @@
+import { isIpV4, isIpV6 } from '../../api/ip.ts';
+import { allContainers, allContainerStatuses, isSidecar } from '../../api/pods/all-containers.ts';
+import type { JsonMap } from '../../api/json.ts';
+import { qosClassOf as qosClassOfSpec } from '../../api/pods/qos-class.ts';
+import { formatTime } from '../../api/time.ts';
+import type {
+  Condition,
+  Container,
+  ContainerState,
+  ContainerStatus,
+  Pod,
+  PodSpec,
+  PodStatus,
+} from '../../api/types.ts';
+import type { Resizing } from '../container/resizer.ts';
+import { isInitialized, latestAttempts, wantsRestart } from './actions.ts';
+import type { PodSandbox, RuntimeContainer } from '../runtime/runtime.ts';
+
+/** Why a container does not run although it should. */
+export interface Waiting {
+  readonly reason: string;
+  readonly message: string;
+}
+
+/** Why a pod failed although no container of it did. */
+export interface PodFailure {
+  readonly reason: string;
+  readonly message: string;
+  /** Tells that it was not the pod's fault. */
+  readonly condition?: Pick<Condition, 'type' | 'status' | 'reason' | 'message'>;
+}
+
+export interface PodStatusInput {
+  readonly pod: Pod;
+  readonly hostIP: string;
+  /** `containerd`. */
+  readonly runtimeName: string;
+  /** The main one first; none while it has no sandbox. */
+  readonly podIPs: readonly string[];
+  readonly sandbox: PodSandbox | undefined;
+  /** Of this sandbox, every attempt. */
+  readonly containers: readonly RuntimeContainer[];
+  /** By container name. */
+  readonly waiting: ReadonlyMap<string, Waiting>;
+  /** Ids of running containers whose readiness probe, if any, has succeeded. */
+  readonly ready: ReadonlySet<string>;
+  /** Ids of those whose startup probe, if any, has succeeded. */
+  readonly started: ReadonlySet<string>;
+  /** What running containers may use, by name, and whether that is about to change. */
+  readonly resizing: Resizing;
+  /** The pod's spec with the resources that the node has granted. Absent if the pod was not admitted. */
+  readonly allocated?: PodSpec | undefined;
+  /** The pod is being deleted, and nothing of it runs any more. */
+  readonly terminated: boolean;
+  /** The node has ended it. */
+  readonly failure: PodFailure | undefined;
+  /** The status written last; transition times are carried over from it. */
+  readonly previous: PodStatus | undefined;
+  /** Wall clock. */
+  readonly nowMillis: number;
+}
+
+export function isTerminal(status: PodStatus | undefined): boolean {
+  return status?.phase === 'Succeeded' || status?.phase === 'Failed';
+}
+
+/** The container's resources in `spec`. */
+export function resourcesIn(spec: PodSpec | undefined, name: string): Container['resources'] {
+  return spec && allContainers(spec).find((container) => container.name === name)?.resources;
+}
+
+/** The status to report, as the kubelet shapes it. */
+export function buildPodStatus(input: PodStatusInput): PodStatus {
+  const { pod, previous, hostIP } = input;
+  const latest = latestAttempts(input.containers);
+  const { initContainers = [], containers, ephemeralContainers = [] } = pod.spec;
+  const isBegun = isInitialized(pod, latest, input.started);
+  const initStatuses = initContainers.map((container) => {
+    const status = containerStatusOf(input, container, latest.get(container.name), 'PodInitializing');
+    return isSidecar(container) ? status : { ...status, ready: status.state?.terminated?.exitCode === 0 };
+  });
+  const begins = isBegun ? 'ContainerCreating' : 'PodInitializing';
+  const containerStatuses = containers
+    .map((container) => containerStatusOf(input, container, latest.get(container.name), begins))
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  const ephemeralContainerStatuses = ephemeralContainers.map((container) => ({
+    ...containerStatusOf(input, container, latest.get(container.name), begins),
+    ready: false,
+  }));
+  const failure = isTerminal(previous) ? undefined : input.failure;
+  const phase = failure
+    ? 'Failed'
+    : phaseOf(pod, containerStatuses, input.terminated, previous?.phase, initStatuses);
+  const why = failure ?? { reason: previous?.reason, message: previous?.message };
+  const known = previous?.podIPs?.map(({ ip }) => ip) ?? [];
+  const podIPs = input.podIPs.length > 0 ? input.podIPs : known;
+  return {
+    phase,
+    conditions: conditionsOf(input, { initStatuses, containerStatuses, phase, isBegun }),
+    ...(phase === 'Failed' && why.reason !== undefined && { reason: why.reason }),
+    ...(phase === 'Failed' && why.message !== undefined && { message: why.message }),
+    // A machine that is known by its name only has none to tell.
+    ...((isIpV4(hostIP) || isIpV6(hostIP)) && { hostIP, hostIPs: [{ ip: hostIP }] }),
+    ...(podIPs.length > 0 && { podIP: podIPs[0]!, podIPs: podIPs.map((ip) => ({ ip })) }),
+    startTime: previous?.startTime ?? formatTime(input.nowMillis),
+    ...(initStatuses.length > 0 && { initContainerStatuses: initStatuses }),
+    containerStatuses,
+    ...(ephemeralContainers.length > 0 && { ephemeralContainerStatuses }),
+    qosClass: qosClassOf(pod),
+    ...(pod.metadata.generation === undefined ? {} : { observedGeneration: pod.metadata.generation }),
+  };
+}
+
+function containerStatusOf(
+  input: PodStatusInput,
+  container: Pod['spec']['containers'][number],
+  current: RuntimeContainer | undefined,
+  begins: 'ContainerCreating' | 'PodInitializing',
+): ContainerStatus {
+  const waiting = input.waiting.get(container.name);
+  const before =
+    current &&
+    input.containers.find(
+      (candidate) => candidate.name === container.name && candidate.attempt === current.attempt - 1,
+    );
+  const running = current?.state === 'Running';
+  const resources = input.resizing.actual.get(container.name);
+  // Attempts go with their sandbox; what was told of them stands.
+  const told = allContainerStatuses(input.previous).find(({ name }) => name === container.name);
+  // The containers of an evicted pod are removed, and their final status stays.
+  const hasEnded = told?.containerID !== undefined && told.state?.running === undefined;
+  if (current === undefined && hasEnded && isTerminal(input.previous)) return told;
+  const allocatedResources = resourcesIn(input.allocated, container.name)?.requests;
+  const containerID = current === undefined ? told?.containerID : containerIdOf(input, current);
+  const toldEnd =
+    current === undefined && told?.state?.terminated !== undefined ? told.state : told?.lastState;
+  let state: ContainerState;
+  let lastState: ContainerState =
+    before?.state === 'Exited'
+      ? { terminated: terminatedState(input, before) }
+      : current?.attempt === 0
+        ? {}
+        : (toldEnd ?? {});
+  if (running) {
+    state = { running: { startedAt: formatTime(current.startedAtMillis ?? current.createdAtMillis) } };
+  } else if (waiting !== undefined && !input.terminated) {
+    state = { waiting };
+    if (current?.state === 'Exited') lastState = { terminated: terminatedState(input, current) };
+  } else if (current?.state === 'Exited') {
+    state = { terminated: terminatedState(input, current) };
+  } else {
+    state = { waiting: { reason: begins } };
+  }
+  return {
+    name: container.name,
+    state,
+    lastState,
+    ready: running && input.ready.has(current.id),
+    started: running && input.started.has(current.id),
+    restartCount: current?.attempt ?? told?.restartCount ?? 0,
+    image: container.image,
+    imageID: current?.imageRef ?? '',
+    ...(containerID !== undefined && { containerID }),
+    ...(allocatedResources !== undefined && { allocatedResources }),
+    // Present even if empty, because the API server allows a resize only where the node reports this field.
+    ...(running && resources !== undefined && { resources }),
+  };
+}
+
+/** As the API shows it: the runtime's name and its id. */
+function containerIdOf({ runtimeName }: PodStatusInput, container: RuntimeContainer): string {
+  return `${runtimeName}://${container.id}`;
+}
+
+function terminatedState(
+  input: PodStatusInput,
+  container: RuntimeContainer,
+): NonNullable<ContainerState['terminated']> {
+  const { startedAtMillis, finishedAtMillis, message, reason } = container;
+  return {
+    exitCode: container.exitCode ?? 0,
+    ...(reason === undefined ? {} : { reason }),
+    ...(message === undefined ? {} : { message }),
+    ...(startedAtMillis === undefined ? {} : { startedAt: formatTime(startedAtMillis) }),
+    ...(finishedAtMillis === undefined ? {} : { finishedAt: formatTime(finishedAtMillis) }),
+    containerID: containerIdOf(input, container),
+  };
+}
+
+/** The kubelet's getPhase. Succeeded and Failed are never left. */
+export function phaseOf(
+  pod: Pod,
+  statuses: readonly ContainerStatus[],
+  terminated: boolean,
+  previous: PodStatus['phase'],
+  initStatuses: readonly ContainerStatus[] = [],
+): NonNullable<PodStatus['phase']> {
+  if (previous === 'Succeeded' || previous === 'Failed') return previous;
+  const hasFailed = initStatuses.some(({ name, state }) => {
+    const exitCode = state?.terminated?.exitCode ?? 0;
+    return exitCode !== 0 && !wantsRestart(pod, name, exitCode);
+  });
+  if (hasFailed) return 'Failed';
+  let waiting = 0;
+  let running = 0;
+  let stopped = 0;
+  let succeeded = 0;
+  let restartable = 0;
+  for (const { name, state, lastState } of statuses) {
+    const end = state?.terminated ?? (state?.waiting === undefined ? undefined : lastState?.terminated);
+    if (state?.running !== undefined) {
+      running++;
+    } else if (end !== undefined) {
+      stopped++;
+      if (end.exitCode === 0) succeeded++;
+      if (wantsRestart(pod, name, end.exitCode)) restartable++;
+    } else {
+      waiting++;
+    }
+  }
+  if (terminated) return stopped > 0 && succeeded === statuses.length ? 'Succeeded' : 'Failed';
+  if (waiting > 0) return 'Pending';
+  // What runs beside the others ends after them, and then the pod.
+  const hasCompany = initStatuses.some(({ state }) => state?.running !== undefined);
+  if (running > 0 || restartable > 0 || hasCompany) return 'Running';
+  return succeeded === stopped ? 'Succeeded' : 'Failed';
+}
+
+interface Progress {
+  readonly initStatuses: readonly ContainerStatus[];
+  readonly containerStatuses: readonly ContainerStatus[];
+  readonly phase: NonNullable<PodStatus['phase']>;
+  readonly isBegun: boolean;
+}
+
+/** They are there only while something is to be said. */
+export const resizeConditions = 'PodResize';
+
+/** Only the kubelet's own. The patch leaves the others as they are; a copy from here could undo what their owner has just written. */
+function conditionsOf(input: PodStatusInput, progress: Progress): Condition[] {
+  const { pod, previous, sandbox } = input;
+  const known = previous?.conditions ?? pod.status?.conditions ?? [];
+  const sandboxReady = sandbox?.state === 'Ready' && !input.terminated;
+  const containersReady = readiness(pod, progress);
+  const own: Condition[] = [
+    { type: 'PodReadyToStartContainers', status: sandboxReady ? 'True' : 'False' },
+    { type: 'Initialized', ...initialization(progress) },
+    { type: 'Ready', ...(containersReady.status === 'True' ? gates(pod) : containersReady) },
+    { type: 'ContainersReady', ...containersReady },
+    { type: 'PodScheduled', status: 'True' },
+    ...[input.failure?.condition, input.resizing.condition].filter((each) => each !== undefined),
+  ];
+  const { generation } = pod.metadata;
+  return own.map((condition): Condition => {
+    const before = known.find((candidate) => candidate.type === condition.type);
+    const unchanged = before?.status === condition.status ? before.lastTransitionTime : undefined;
+    return {
+      ...condition,
+      ...(generation === undefined ? {} : { observedGeneration: generation }),
+      lastTransitionTime: unchanged ?? formatTime(input.nowMillis),
+    };
+  });
+}
+
+type Verdict = Pick<Condition, 'status' | 'reason' | 'message'>;
+
+function initialization({ initStatuses, isBegun, phase }: Progress): Verdict {
+  if (isBegun || phase === 'Succeeded') return { status: 'True' };
+  const incomplete = initStatuses.filter(({ ready }) => !ready).map(({ name }) => name);
+  return {
+    status: 'False',
+    reason: 'ContainersNotInitialized',
+    message: `containers with incomplete status: [${incomplete.join(' ')}]`,
+  };
+}
+
+/** Of the containers that go on running. */
+function readiness({ spec }: Pod, { initStatuses, containerStatuses, phase }: Progress): Verdict {
+  if (phase === 'Succeeded') return { status: 'False', reason: 'PodCompleted' };
+  if (phase === 'Failed') return { status: 'False', reason: 'PodFailed' };
+  const sidecars = new Set((spec.initContainers ?? []).filter(isSidecar).map(({ name }) => name));
+  const lasting = [...initStatuses.filter(({ name }) => sidecars.has(name)), ...containerStatuses];
+  const unready = lasting.filter((status) => !status.ready).map((status) => status.name);
+  if (unready.length === 0) return { status: 'True' };
+  return {
+    status: 'False',
+    reason: 'ContainersNotReady',
+    message: `containers with unready status: [${unready.join(' ')}]`,
+  };
+}
+
+/** What others have to say before the pod is ready (KEP 580). */
+function gates({ spec, status }: Pod): Verdict {
+  const messages = (spec.readinessGates ?? []).flatMap(({ conditionType }) => {
+    const condition = status?.conditions?.find(({ type }) => type === conditionType);
+    if (condition?.status === 'True') return [];
+    return condition === undefined
+      ? `corresponding condition of pod readiness gate "${conditionType}" does not exist.`
+      : `the status of pod readiness gate "${conditionType}" is not "True", but ${condition.status}`;
+  });
+  if (messages.length === 0) return { status: 'True' };
+  return { status: 'False', reason: 'ReadinessGatesNotReady', message: messages.join(', ') };
+}
+
+/** Set once: a class that the API has is kept. */
+export function qosClassOf({ spec, status }: Pod): NonNullable<PodStatus['qosClass']> {
+  return status?.qosClass ?? qosClassOfSpec(spec as unknown as JsonMap);
+}

@@ -1,0 +1,83 @@
+import type { Pod, ServiceAccount } from '../../api/types.ts';
+import type { TokenProjection } from '../../api/types/volumes.ts';
+import type { ResourceClient } from '../../client/api-client.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { problemOf } from '../failures.ts';
+
+/** Used for this part of its life, and never longer than a day: the kubelet's own numbers. */
+const usedPart = 0.8;
+const usedMillisMax = 24 * 3_600_000;
+const defaultSeconds = 3600;
+
+interface Token {
+  readonly text: string;
+  /** Monotonic. */
+  readonly madeAtMillis: number;
+  readonly lifeMillis: number;
+}
+
+interface TokenRequest {
+  readonly spec: { readonly expirationSeconds?: number };
+  readonly status: { readonly token: string };
+}
+
+/** Tokens of a pod's service account, which end with the pod. A new one is asked for in time. */
+export class PodTokens {
+  readonly #platform: Platform;
+  readonly #accounts: ResourceClient<ServiceAccount>;
+  readonly #pod: Pod;
+  /** By audience and life: as many as the pod has volumes with tokens. */
+  readonly #tokens = new Map<string, Token>();
+
+  constructor(platform: Platform, accounts: ResourceClient<ServiceAccount>, pod: Pod) {
+    this.#platform = platform;
+    this.#accounts = accounts;
+    this.#pod = pod;
+  }
+
+  /** Rejects with ApiError or NetworkError when there is none that still holds. */
+  async get({ audience, expirationSeconds = defaultSeconds }: TokenProjection): Promise<string> {
+    const { clock, logger } = this.#platform;
+    const key = JSON.stringify([audience, expirationSeconds]);
+    const known = this.#tokens.get(key);
+    const ageMillis = clock.monotonicMillis() - (known?.madeAtMillis ?? -Infinity);
+    if (known !== undefined && ageMillis < Math.min(known.lifeMillis * usedPart, usedMillisMax))
+      return known.text;
+    try {
+      const token = await this.#request(audience, expirationSeconds);
+      this.#tokens.set(key, token);
+      return token.text;
+    } catch (error) {
+      if (known === undefined || ageMillis >= known.lifeMillis) throw error;
+      const { namespace, name } = this.#pod.metadata;
+      logger.warn('token not renewed, the old one still holds', {
+        pod: `${namespace ?? ''}/${name}`,
+        problem: problemOf(error),
+      });
+      return known.text;
+    }
+  }
+
+  async #request(audience: string | undefined, expirationSeconds: number): Promise<Token> {
+    const { metadata, spec } = this.#pod;
+    const madeAtMillis = this.#platform.clock.monotonicMillis();
+    const body = {
+      apiVersion: 'authentication.k8s.io/v1',
+      kind: 'TokenRequest',
+      metadata: {},
+      spec: {
+        audiences: audience === undefined || audience === '' ? [] : [audience],
+        expirationSeconds,
+        boundObjectRef: { apiVersion: 'v1', kind: 'Pod', name: metadata.name, uid: metadata.uid },
+      },
+    };
+    const answer = await this.#accounts.subresource<TokenRequest>(
+      'POST',
+      spec.serviceAccountName ?? 'default',
+      'token',
+      { ...(metadata.namespace !== undefined && { namespace: metadata.namespace }), body },
+    );
+    const lifeMillis = (answer.spec.expirationSeconds ?? expirationSeconds) * 1000;
+    return { text: answer.status.token, madeAtMillis, lifeMillis };
+  }
+}

@@ -1,0 +1,441 @@
+import { parseTime } from '../../api/time.ts';
+import type { Pod, PodStatus, ResourceList, Service } from '../../api/types.ts';
+import { must } from '../../base/assert.ts';
+import type { ResourceClient } from '../../client/api-client.ts';
+import type { EventRecorder } from '../../client/event-recorder.ts';
+import type { Lister } from '../../client/informer.ts';
+import type { Logger } from '../../platform/logger.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { Wakeup } from '../../platform/wakeup.ts';
+import { ContainerResizer } from '../container/resizer.ts';
+import type { Resizing } from '../container/resizer.ts';
+import { ContainerStarter } from '../container/starter.ts';
+import { ContainerStarts, sandboxHold, volumesHold } from '../container/start-tracker.ts';
+import { ContainerStopper } from '../container/stopper.ts';
+import { containFailure, isExpectedFailure, problemOf } from '../failures.ts';
+import { readHostResolver } from '../node/host-resolver.ts';
+import type { KubeletTiming } from '../kubelet-options.ts';
+import { planPod, replacesImage } from './actions.ts';
+import type { PodAction, PodPlan } from './actions.ts';
+import { checkPodSafety } from './admission.ts';
+import type { PodAdmission } from './admission.ts';
+import { removePodCgroups } from './cgroups.ts';
+import type { PodEvents } from './events.ts';
+import { PodFiles } from './files.ts';
+import type { NodeObjects, PodObjects } from './objects.ts';
+import { uidSegmentOf } from './paths.ts';
+import { PodProbers } from './probers.ts';
+import { podSandboxConfigOf } from './sandbox-config.ts';
+import type { ClusterDns } from './sandbox-config.ts';
+import { buildPodStatus, isTerminal, resourcesIn } from './status.ts';
+import type { PodFailure } from './status.ts';
+import { PodStatusWriter } from './status-writer.ts';
+import type { PodSandbox, Runtime, RuntimeContainer } from '../runtime/runtime.ts';
+import { messagesDirectoryOf, TerminationMessages } from '../container/termination-messages.ts';
+import { PodVolumes } from '../volumes/pod-volumes.ts';
+import { VolumeImages } from '../volumes/volume-images.ts';
+
+/** What all pod workers of a node share. */
+export interface PodWorkerContext {
+  readonly platform: Platform;
+  readonly pods: ResourceClient<Pod>;
+  readonly objects: NodeObjects;
+  /** Of the node. */
+  readonly capacity: ResourceList;
+  readonly admission: PodAdmission;
+  readonly services: Lister<Service>;
+  readonly events: EventRecorder;
+  readonly runtime: Runtime;
+  readonly runtimeName: string;
+  readonly hostIP: string;
+  readonly clusterDns: ClusterDns | undefined;
+  readonly serviceAddress: (clusterIP: string) => string;
+  /** Files of pods, in a folder for each uid; `memory` where they never reach a disk. */
+  readonly directories: { readonly disk: string; readonly memory: string };
+  readonly timing: KubeletTiming;
+}
+
+/** The pod as the runtime has it. */
+interface Observation {
+  /** The version of the pod that `resizing` was computed for. */
+  readonly pod: Pod;
+  readonly sandbox: PodSandbox | undefined;
+  /** Every attempt. */
+  readonly containers: readonly RuntimeContainer[];
+  readonly podIPs: readonly string[];
+  readonly resizing: Resizing;
+}
+
+/**
+ * Brings one pod of this node from what it is to what it should be, one step at a time: reads the
+ * runtime, asks `planPod`, acts, reports, sleeps until something changes.
+ */
+export class PodWorker {
+  readonly #context: PodWorkerContext;
+  readonly #logger: Logger;
+  readonly #wakeup: Wakeup;
+  readonly #writer: PodStatusWriter;
+  readonly #starts: ContainerStarts;
+  readonly #probers: PodProbers;
+  readonly #objects: PodObjects;
+  readonly #volumes: PodVolumes;
+  readonly #messages: TerminationMessages;
+  readonly #starter: ContainerStarter;
+  readonly #stopper: ContainerStopper;
+  readonly #resizer: ContainerResizer;
+  readonly #events: PodEvents;
+  #pod: Pod;
+  #status: PodStatus | undefined;
+  #vanished = false;
+  #isRunning = false;
+  /** Why the node has ended it, and how quickly. */
+  #failure: (PodFailure & { readonly graceMillis?: number }) | undefined;
+
+  constructor(context: PodWorkerContext, pod: Pod) {
+    const { platform, pods, timing, runtime, directories, clusterDns } = context;
+    const uid = uidSegmentOf(pod);
+    this.#context = context;
+    this.#pod = pod;
+    this.#status = pod.status;
+    this.#logger = platform.logger.with({ pod: `${pod.metadata.namespace ?? ''}/${pod.metadata.name}` });
+    this.#wakeup = new Wakeup(platform.clock);
+    this.#writer = new PodStatusWriter(platform, pods, timing, pod);
+    this.#starts = new ContainerStarts(platform.clock, timing.restartBackoff);
+    const changed = (): void => this.wake();
+    const events: PodEvents = {
+      tell: (type, reason, message) => context.events.record(this.#pod, type, reason, message),
+    };
+    this.#events = events;
+    this.#probers = new PodProbers(platform, runtime, {
+      changed,
+      failed: (kind, message) => events.tell('Warning', 'Unhealthy', `${kind} probe failed: ${message}`),
+    });
+    const objects = context.objects.of(pod, changed);
+    const directory = `${directories.disk}/${uid}`;
+    const volumes = new PodVolumes(platform, {
+      directory,
+      memoryDirectory: `${directories.memory}/${uid}`,
+      objects,
+      capacity: context.capacity,
+    });
+    this.#objects = objects;
+    this.#volumes = volumes;
+    this.#messages = new TerminationMessages(platform, runtime, messagesDirectoryOf(directory, pod));
+    const files = new PodFiles(platform, directory, clusterDns?.domain, this.#messages);
+    this.#resizer = new ContainerResizer(runtime, context.capacity);
+    this.#starter = new ContainerStarter(context, {
+      starts: this.#starts,
+      objects,
+      volumes,
+      volumeImages: new VolumeImages(platform.disk, directory),
+      resizer: this.#resizer,
+      files,
+      events,
+      changed,
+    });
+    this.#stopper = new ContainerStopper(platform, runtime, events);
+    if (pod.status?.startTime !== undefined) context.admission.keep(this);
+  }
+
+  /** The API has a newer version. */
+  update(pod: Pod): void {
+    this.#pod = pod;
+    // A terminal phase is final, whichever client has set it.
+    if (isTerminal(pod.status) && pod.status?.phase !== this.#status?.phase) this.#status = pod.status;
+    this.#writer.observe(pod.status);
+    this.#wakeup.notify();
+  }
+
+  /** The API has it no more; `last` is what it was. */
+  vanish(last: Pod): void {
+    this.#pod = last;
+    this.#vanished = true;
+    this.#wakeup.notify();
+  }
+
+  /** The API shows this static pod as `mirror`, or not any more. */
+  mirrored(mirror: Pod | undefined): void {
+    this.#writer.mirrored(mirror);
+  }
+
+  /** The node ends it: it has failed, and is not deleted. */
+  end(failure: PodFailure, graceMillis: number): void {
+    if (this.isEnding) return;
+    this.#failure = { ...failure, graceMillis };
+    this.#events.tell('Warning', failure.reason, failure.message);
+    this.#wakeup.notify();
+  }
+
+  /** Whether nothing of it is to run any more. */
+  get isEnding(): boolean {
+    return isTerminal(this.#status) || this.#vanished || this.#failure !== undefined || this.#isDeleted;
+  }
+
+  /** Whether nothing of it runs any more, and the API knows. */
+  get isOver(): boolean {
+    return !this.#isRunning && this.isEnding && this.#writer.isDone;
+  }
+
+  get pod(): Pod {
+    return this.#pod;
+  }
+
+  get probeCounts(): PodProbers['counts'] {
+    return this.#probers.counts;
+  }
+
+  /** Where its emptyDirs are. */
+  scratch(): ReturnType<PodVolumes['scratchOf']> {
+    return this.#volumes.scratchOf(this.#pod);
+  }
+
+  /** The next container waits for the postStart hook of the one before: a mesh's proxy holds its application back so. */
+  get #isHookRunning(): boolean {
+    return this.#starter.beginning.size > 0;
+  }
+
+  get #isDeleted(): boolean {
+    return this.#pod.metadata.deletionTimestamp !== undefined;
+  }
+
+  /** Something happened to its containers, or to what they refer to. */
+  wake(): void {
+    this.#wakeup.notify();
+  }
+
+  /** Ends when nothing of the pod is left on this node, or `signal` aborts. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { platform, timing } = this.#context;
+    const ended = new AbortController();
+    const onAbort = (): void => ended.abort();
+    signal.addEventListener('abort', onAbort, { once: true });
+    const writing = this.#writer.run(ended.signal);
+    let bugsInARow = 0;
+    try {
+      while (!signal.aborted) {
+        let wakeAtMillis: number;
+        try {
+          const next = await this.#sync();
+          if (next === 'gone') return;
+          wakeAtMillis = next;
+          bugsInARow = 0;
+        } catch (error) {
+          const { namespace = '', name } = this.#pod.metadata;
+          const problem = containFailure(platform, 'pod-sync', error, { pod: `${namespace}/${name}` });
+          this.#logger.warn('pod not brought forward, will try again', { problem });
+          // A bug is likely to recur, so its delay doubles, up to `syncMillis`.
+          const factor = isExpectedFailure(error) ? 1 : 2 ** bugsInARow++;
+          wakeAtMillis = platform.clock.monotonicMillis() + timing.podSyncRetryMillis * factor;
+        }
+        const delayMillis = Math.min(wakeAtMillis - platform.clock.monotonicMillis(), timing.syncMillis);
+        await this.#wakeup.wait(delayMillis, signal);
+      }
+    } finally {
+      this.#probers.stop();
+      this.#objects.release();
+      this.#context.admission.release(this);
+      signal.removeEventListener('abort', onAbort);
+      ended.abort();
+      await writing;
+    }
+  }
+
+  /** One pass; returns when the next is due. */
+  async #sync(): Promise<number | 'gone'> {
+    const { clock } = this.#context.platform;
+    for (let pass = 0; ; pass++) {
+      const now = await this.#observe();
+      const { sandbox, containers } = now;
+      if (!this.isEnding) await this.#admit(now);
+      const leftMillis = this.#millisToDeadline();
+      if (leftMillis <= 0) this.#failure ??= deadlineExceeded;
+      const finished = this.#failure !== undefined || isTerminal(this.#status);
+      const isEnding = this.#vanished || this.#isDeleted;
+      if (!finished && !isEnding) await this.#setUpVolumes();
+      const nowMillis = clock.monotonicMillis();
+      const plan = planPod({
+        pod: this.#pod,
+        vanished: this.#vanished,
+        finished,
+        graceMillis: this.#failure?.graceMillis,
+        sandbox,
+        containers,
+        outgrown: this.#resizer.outgrown,
+        unhealthy: this.#probers.unhealthy,
+        started: this.#probers.started,
+        startableAtMillis: (name) =>
+          this.#isHookRunning ? Infinity : this.#starts.startableAtMillis(name, containers),
+        nowMillis,
+      });
+      const isRunning = containers.some(({ state }) => state === 'Running');
+      if ((finished || isEnding) && !isRunning) await this.#volumes.tearDown();
+      if (plan.gone) {
+        await removePodCgroups(this.#context.platform, this.#pod);
+        return 'gone';
+      }
+      for (const name of this.#starts.newBackoffs(this.#pod, containers))
+        this.#events.tell('Warning', 'BackOff', `Back-off restarting failed container ${name}`);
+      await this.#apply(plan, now, isRunning);
+      // Whatever was changed here is looked at again, but a pod never keeps its worker from waiting.
+      const changed = plan.actions.some((action) => action.type !== 'stopContainer');
+      const retryAtMillis = nowMillis + this.#context.timing.podSyncRetryMillis;
+      const resizeAtMillis = now.resizing.condition?.reason === 'Deferred' ? retryAtMillis : Infinity;
+      if (!changed)
+        return Math.min(plan.wakeAtMillis, resizeAtMillis, finished ? Infinity : nowMillis + leftMillis);
+      if (pass === passesMax) return retryAtMillis;
+    }
+  }
+
+  /** Reports the observed state, and then carries out the plan. */
+  async #apply(plan: PodPlan, now: Observation, isRunning: boolean): Promise<void> {
+    const status = this.#statusOf(now, plan.terminated);
+    const report = (): void => {
+      // An update that ended the pod may have arrived since `status` was built.
+      if (this.#vanished || (isTerminal(this.#status) && !isTerminal(status))) return;
+      this.#status = status;
+      this.#writer.report(status, plan.terminated);
+    };
+    const isDeferred = replacesImage(plan, now.containers);
+    const timer = isDeferred
+      ? this.#context.platform.clock.setTimer(replacementMillisMax, report)
+      : undefined;
+    if (!isDeferred) report();
+    // Not before its end is reported: who waits for it waits for the API to know.
+    this.#isRunning = isRunning;
+    try {
+      for (const action of plan.actions) await this.#act(action, now);
+    } catch (error) {
+      if (isDeferred) report();
+      throw error;
+    } finally {
+      timer?.cancel();
+    }
+  }
+
+  async #admit({ sandbox }: Observation): Promise<void> {
+    const { admission } = this.#context;
+    const unsafe = checkPodSafety(this.#pod);
+    if (unsafe !== undefined) return this.end(unsafe, 0);
+    if (sandbox !== undefined) return admission.keep(this);
+    const refusal = await admission.admit(this);
+    if (refusal !== undefined) this.end(refusal, 0);
+  }
+
+  /** How long the pod may still run; Infinity: as long as it likes. */
+  #millisToDeadline(): number {
+    const { activeDeadlineSeconds } = this.#pod.spec;
+    const startedAtMillis = parseTime(this.#status?.startTime ?? '');
+    if (activeDeadlineSeconds === undefined || startedAtMillis === undefined) return Infinity;
+    return startedAtMillis + activeDeadlineSeconds * 1000 - this.#context.platform.clock.wallMillis();
+  }
+
+  async #observe(): Promise<Observation> {
+    const { runtime, hostIP, admission } = this.#context;
+    const { uid } = this.#pod.metadata;
+    const sandbox = (await runtime.listPodSandbox()).find((candidate) => candidate.config.uid === uid);
+    const all = sandbox === undefined ? [] : await runtime.listContainers();
+    const own = all.filter((container) => container.sandboxId === sandbox?.id);
+    const containers = await this.#messages.addTo(own, this.#pod, this.#status);
+    this.#starts.observe(containers);
+    const ip = this.#pod.spec.hostNetwork === true ? hostIP : sandbox?.ip;
+    // A sandbox that is not Ready may have none.
+    const podIPs = sandbox === undefined || ip === undefined || ip === '' ? [] : [ip];
+    const begun = containers.filter(
+      ({ id, state }) => state === 'Running' && !this.#starter.beginning.has(id),
+    );
+    this.#probers.match(this.#pod, podIPs[0] ?? '', begun);
+    const pod = this.#pod;
+    const resizing = await this.#resizer.resize(pod, begun, this.#status, admission.reallocate(this));
+    return { pod, sandbox, containers, podIPs, resizing };
+  }
+
+  async #setUpVolumes(): Promise<void> {
+    const { timing } = this.#context;
+    const missing = await this.#volumes.setUp(this.#pod);
+    if (missing === undefined) return this.#starts.release(volumesHold);
+    if (this.#starts.hold(volumesHold, 'ContainerCreating', missing, timing.podSyncRetryMillis))
+      this.#events.tell('Warning', 'FailedMount', missing);
+  }
+
+  #statusOf({ pod, sandbox, containers, podIPs, resizing }: Observation, terminated: boolean): PodStatus {
+    const { beginning } = this.#starter;
+    return buildPodStatus({
+      pod,
+      allocated: this.#context.admission.allocationOf(this),
+      hostIP: this.#context.hostIP,
+      runtimeName: this.#context.runtimeName,
+      podIPs,
+      sandbox,
+      containers: containers.map((each) => (beginning.has(each.id) ? { ...each, state: 'Created' } : each)),
+      waiting: this.#starts.waiting(this.#pod, containers),
+      resizing,
+      ready: this.#probers.ready,
+      started: this.#probers.started,
+      terminated,
+      failure: this.#failure,
+      previous: this.#status,
+      nowMillis: this.#context.platform.clock.wallMillis(),
+    });
+  }
+
+  async #act(action: PodAction, { sandbox, containers, podIPs }: Observation): Promise<void> {
+    const { runtime } = this.#context;
+    switch (action.type) {
+      case 'runSandbox':
+        return await this.#runSandbox();
+      case 'removeSandbox':
+        return await runtime.removePodSandbox(must(sandbox).id);
+      case 'stopSandbox':
+        return await runtime.stopPodSandbox(must(sandbox).id);
+      case 'startContainer': {
+        if (this.#isHookRunning) return;
+        const { attempt } = action;
+        // While a resize is pending, the container starts with the resources that it was granted.
+        const resources = resourcesIn(this.#context.admission.allocationOf(this), action.container.name);
+        const container = resources === undefined ? action.container : { ...action.container, resources };
+        const place = { sandbox: must(sandbox), podIPs };
+        await this.#starter.start(this.#pod, container, attempt, place, containers);
+        return await this.#forgetOld(
+          containers.filter(({ name, attempt: old }) => name === container.name && old < attempt - 1),
+        );
+      }
+      case 'stopContainer':
+        return this.#stopper.stop(this.#pod, podIPs[0] ?? '', action);
+    }
+  }
+
+  async #runSandbox(): Promise<void> {
+    const { runtime, clusterDns, timing, platform } = this.#context;
+    try {
+      const resolver = await readHostResolver(platform.disk);
+      await runtime.runPodSandbox(podSandboxConfigOf(this.#pod, { clusterDns, ...resolver }));
+      this.#starts.release(sandboxHold);
+    } catch (error) {
+      const message = `Failed to create pod sandbox: ${problemOf(error)}`;
+      this.#events.tell('Warning', 'FailedCreatePodSandBox', message);
+      this.#starts.hold(sandboxHold, 'ContainerCreating', message, timing.podSyncRetryMillis);
+    }
+  }
+
+  /** Keeps the container before the current one, for its log and its last state. */
+  async #forgetOld(containers: readonly RuntimeContainer[]): Promise<void> {
+    for (const { id } of containers) {
+      await this.#context.runtime.removeContainer(id);
+      for (const part of [this.#starts, this.#stopper, this.#messages, this.#resizer]) part.forget(id);
+    }
+  }
+}
+
+const deadlineExceeded: PodFailure = {
+  reason: 'DeadlineExceeded',
+  message: 'Pod was active on the node longer than the specified deadline',
+};
+
+/**
+ * How long the gap between a container and its replacement with another image goes unreported. Kubernetes replaces
+ * the container within one sync, so a pod without a readiness probe stays Ready. A slow pull is still reported.
+ */
+const replacementMillisMax = 2_000;
+
+/** Steps that one sync may take before it waits: sandbox away, sandbox, containers, and some to spare. */
+const passesMax = 8;

@@ -1,0 +1,43 @@
+import { expect, it } from 'vitest';
+
+import type { Container, Pod, PodStatus } from '../../../src/api/types.ts';
+import { ContainerResizer } from '../../../src/kubelet/container/resizer.ts';
+import { RuntimeError } from '../../../src/kubelet/runtime/runtime.ts';
+import type { ContainerResources, Runtime } from '../../../src/kubelet/runtime/runtime.ts';
+import { podOf, running } from '../objects.ts';
+
+const podWith = (cpu: string): Pod => {
+  const resources: Container['resources'] = { requests: { cpu }, limits: { cpu } };
+  return podOf({ container: { resources } });
+};
+
+it('gives running containers other limits, once, and says what it cannot give', async () => {
+  const changes: (readonly [string, ContainerResources])[] = [];
+  let failure: RuntimeError | undefined;
+  const updateContainerResources = async (id: string, resources: ContainerResources): Promise<void> => {
+    if (failure !== undefined) throw failure;
+    changes.push([id, resources]);
+  };
+  const runtime = { updateContainerResources } as unknown as Runtime;
+  const resizer = new ContainerResizer(runtime, { cpu: '4', memory: '8Gi' });
+  const resize = (cpu: string, told?: PodStatus) => resizer.resize(podWith(cpu), [running()], told);
+  expect((await resize('1')).actual.get('main')?.limits).toEqual({ cpu: '1' });
+  expect(changes).toEqual([]);
+  await resize('2');
+  expect((await resize('2000m')).actual.get('main')?.limits).toEqual({ cpu: '2000m' });
+  expect(changes).toMatchObject([['c0', { cpuShares: 2048, cpuQuotaMicros: 200_000 }]]);
+
+  const tooMuch = await resize('5');
+  expect(tooMuch.condition).toMatchObject({ type: 'PodResizePending', reason: 'Infeasible' });
+  expect(tooMuch.actual.get('main')?.limits).toEqual({ cpu: '2000m' });
+  failure = new RuntimeError('Unsupported', 'nothing is limited here');
+  expect((await resize('3')).condition).toMatchObject({ type: 'PodResizeInProgress', reason: 'Error' });
+
+  // An agent that was restarted knows from the API what the container had.
+  failure = undefined;
+  const next = new ContainerResizer(runtime, { cpu: '4', memory: '8Gi' });
+  const status = { name: 'main', containerID: 'process://c0', resources: { limits: { cpu: '2' } } };
+  const told = { containerStatuses: [status] } as unknown as PodStatus;
+  await next.resize(podWith('1'), [running()], told);
+  expect(changes.at(-1)).toMatchObject(['c0', { cpuShares: 1024 }]);
+});

@@ -1,0 +1,22 @@
+import { expect, it } from 'vitest';
+
+import { nodeImages, sameNodeStatus } from '../../../src/kubelet/node/status.ts';
+
+const images = Array.from({ length: 60 }, (_, n) => ({
+  id: `sha256:${n}`,
+  tags: [`app:${n}`],
+  digests: [`app@sha256:${n}`],
+  sizeBytes: n,
+  pinned: false,
+}));
+
+it('names the fifty largest images, by digest and by tag', () => {
+  const told = nodeImages(images);
+  expect(told).toHaveLength(50);
+  expect(told[0]).toEqual({ names: ['app@sha256:59', 'app:59'], sizeBytes: 59 });
+});
+
+it('has news when an image comes, and none for having none', () => {
+  expect(sameNodeStatus({ images: nodeImages(images) }, {})).toBe(false);
+  expect(sameNodeStatus({ images: [] }, {})).toBe(true);
+});

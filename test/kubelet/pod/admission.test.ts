@@ -1,0 +1,82 @@
+import { expect, it } from 'vitest';
+
+import type { Container, Node, PodSpec } from '../../../src/api/types.ts';
+import type { ResourceClient } from '../../../src/client/api-client.ts';
+import type { Lister } from '../../../src/client/informer.ts';
+import { allocatableOf } from '../../../src/kubelet/node/allocatable.ts';
+import { PodAdmission } from '../../../src/kubelet/pod/admission.ts';
+import { podOf } from '../objects.ts';
+
+const nodeWith = (zone: string, spec: Node['spec'] = {}): Node =>
+  ({
+    metadata: { name: 'node-1', labels: { zone } },
+    spec,
+    status: {
+      allocatable: { pods: '2', memory: '1Gi', 'example.com/gpu': '1' },
+      nodeInfo: { operatingSystem: 'linux' },
+    },
+  }) as unknown as Node;
+
+const specWith = (container: Partial<Container>): PodSpec => podOf({ container }).spec;
+const asking = (name: string, amount: string) => specWith({ resources: { requests: { [name]: amount } } });
+const listening = (more: object = {}) => specWith({ ports: [{ containerPort: 80, hostPort: 80, ...more }] });
+
+/** Why each is refused, when all come at once. */
+function reasons(specs: readonly Partial<PodSpec>[], node = nodeWith('a'), cached = node) {
+  const admission = new PodAdmission(
+    'node-1',
+    { get: () => cached } as unknown as Lister<Node>,
+    { get: async () => node } as unknown as ResourceClient<Node>,
+  );
+  const tenants = specs.map((spec) => ({ pod: podOf({ spec }), isEnding: false }));
+  return Promise.all(tenants.map(async (tenant) => (await admission.admit(tenant))?.reason ?? 'taken'));
+}
+
+it.each<[string, string, Partial<PodSpec>[]]>([
+  ['a third pod', 'OutOfpods', [{}, {}, {}]],
+  ['a third of a system priority', 'taken', [{}, {}, { priority: 2_000_000_000 }]],
+  ['a byte too much', 'OutOfmemory', [asking('memory', '1Gi'), asking('memory', '1')]],
+  ['a second GPU', 'OutOfexample.com/gpu', [asking('example.com/gpu', '2')]],
+  ['what the node does not count', 'taken', [asking('example.com/licence', '2')]],
+  ['another zone', 'NodeAffinity', [{ nodeSelector: { zone: 'b' } }]],
+  ['another system', 'PodOSNotSupported', [{ os: { name: 'linux' } }, { os: { name: 'windows' } }]],
+  ['a port that is taken', 'NodePorts', [listening(), listening({ hostIP: '10.0.0.1' })]],
+  ['that port of UDP', 'taken', [listening(), listening({ protocol: 'UDP' })]],
+  [
+    'that of another address',
+    'taken',
+    [listening({ hostIP: '10.0.0.2' }), listening({ hostIP: '10.0.0.1' })],
+  ],
+])('%s: %s', async (_what, reason, specs) => {
+  expect(await reasons(specs)).toEqual([...specs.slice(1).map(() => 'taken'), reason]);
+});
+
+it('minds the taints that drive pods away, and no others', async () => {
+  const node = nodeWith('a', {
+    taints: [
+      { key: 'go', effect: 'NoExecute' },
+      { key: 'full', effect: 'NoSchedule' },
+    ],
+  });
+  const tolerant = { tolerations: [{ key: 'go', operator: 'Exists' as const }] };
+  expect(await reasons([{}, tolerant], node)).toEqual(['TaintToleration', 'taken']);
+});
+
+it('refuses nothing on the word of its cache, and gives no room twice while it asks', async () => {
+  const spec = { nodeSelector: { zone: 'b' } };
+  expect(await reasons([spec, spec, spec], nodeWith('b'), nodeWith('a'))).toEqual([
+    'taken',
+    'taken',
+    'OutOfpods',
+  ]);
+});
+
+it('leaves pods what is neither reserved nor a threshold', () => {
+  expect(
+    allocatableOf({
+      capacity: { cpu: '2', memory: '1Gi', pods: '10', 'ephemeral-storage': '10Gi' },
+      reserved: { memory: '2Gi' },
+      eviction: { hard: { 'nodefs.available': '10%' } },
+    }),
+  ).toEqual({ cpu: '2', memory: '0', pods: '10', 'ephemeral-storage': '9Gi' });
+});

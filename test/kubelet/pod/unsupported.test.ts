@@ -1,0 +1,29 @@
+import { expect, it } from 'vitest';
+
+import type { Container, PodSpec } from '../../../src/api/types.ts';
+import { unsupportedBy } from '../../../src/kubelet/pod/unsupported.ts';
+import { podOf } from '../objects.ts';
+
+it.each([
+  [{}, {}, undefined],
+  [
+    { volumes: [{ name: 'v' }], hostNetwork: true },
+    { volumeMounts: [{ name: 'v' }], lifecycle: {} },
+    undefined,
+  ],
+  [{ shareProcessNamespace: true }, {}, 'this kubelet does not support shareProcessNamespace'],
+  [
+    { securityContext: { sysctls: [{ name: 'a', value: 'b' }] } },
+    { volumeDevices: [{ name: 'v' }], volumeMounts: [{ name: 'v', mountPropagation: 'Bidirectional' }] },
+    'this kubelet does not support volumeDevices',
+  ],
+  [
+    { securityContext: { appArmorProfile: { type: 'RuntimeDefault' } } },
+    { securityContext: { appArmorProfile: { type: 'Localhost', localhostProfile: 'mine' } } },
+    'this kubelet does not support container securityContext.appArmorProfile',
+  ],
+])('%j with %j: %s', (spec, container, expected) => {
+  // Fields that the types leave out come from the API all the same.
+  const main = { name: 'main', image: 'host', ...container } as Container;
+  expect(unsupportedBy(podOf({ spec: { containers: [main], ...spec } as Partial<PodSpec> }))).toBe(expected);
+});
