@@ -1,4 +1,4 @@
-import { isApiError } from '../../src/api/status.ts';
+import { isApiError } from '../../src/api/meta/status.ts';
 import { nodes, pods } from '../../src/client/resources.ts';
 import { hostsOf, onHosts, rolesOf, rolesSchema, type GroundAction, type OperatedStage } from './action.ts';
 import { retry } from './retry.ts';

@@ -1,5 +1,5 @@
-import type { ApiObject, NewObject, Pod } from '../../src/api/types.ts';
-import { isApiError } from '../../src/api/status.ts';
+import type { ApiObject, NewObject, Pod } from '../../src/api/types/core.ts';
+import { isApiError } from '../../src/api/meta/status.ts';
 import { must } from '../../src/base/assert.ts';
 import { pods } from '../../src/client/resources.ts';
 import type { Action, Stage } from './action.ts';

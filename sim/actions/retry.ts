@@ -1,4 +1,4 @@
-import { ApiError } from '../../src/api/status.ts';
+import { ApiError } from '../../src/api/meta/status.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import { ScenarioError } from './action.ts';
 

@@ -1,4 +1,4 @@
-import type { ReplicationController, Scale } from '../../src/api/types.ts';
+import type { ReplicationController, Scale } from '../../src/api/types/core.ts';
 import { suggestion } from '../../src/base/nearest.ts';
 import { replicationControllers } from '../../src/client/resources.ts';
 import { onHosts, type GroundAction } from './action.ts';

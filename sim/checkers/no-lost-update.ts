@@ -1,4 +1,4 @@
-import type { ConfigMap } from '../../src/api/types.ts';
+import type { ConfigMap } from '../../src/api/types/core.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /** What people count in config maps goes up by one each time: nobody overwrites what he has not read (optimistic locking). */

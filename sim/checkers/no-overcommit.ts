@@ -1,5 +1,5 @@
-import { mustParseQuantity } from '../../src/api/quantity.ts';
-import type { Node, Pod } from '../../src/api/types.ts';
+import { mustParseQuantity } from '../../src/api/formats/quantity.ts';
+import type { Node, Pod } from '../../src/api/types/core.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /** In nanos of their units: exact. */

@@ -1,14 +1,14 @@
-import type { JsonMap } from '../../src/api/json.ts';
+import type { JsonMap } from '../../src/api/formats/json.ts';
 import {
   compareQuantities,
   formatQuantity,
   mustParseQuantity,
   type Quantity,
-} from '../../src/api/quantity.ts';
-import { addQuantities, subtractQuantities } from '../../src/api/quantity.ts';
+} from '../../src/api/formats/quantity.ts';
+import { addQuantities, subtractQuantities } from '../../src/api/formats/quantity.ts';
 import { evaluatorOf } from '../../src/api/quota/evaluators.ts';
-import { builtinResources } from '../../src/api/resources.ts';
-import type { ApiObject, ResourceQuota } from '../../src/api/types.ts';
+import { builtinResources } from '../../src/api/meta/resources.ts';
+import type { ApiObject, ResourceQuota } from '../../src/api/types/core.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 const zero = mustParseQuantity('0');

@@ -1,5 +1,5 @@
 import { must } from '../../src/base/assert.ts';
-import type { ApiObject } from '../../src/api/types.ts';
+import type { ApiObject } from '../../src/api/types/core.ts';
 import { decodeUtf8 } from '../../src/base/bytes.ts';
 import type { MemberObserver } from '../../src/etcd/observer.ts';
 import { decodeProposal } from '../../src/etcd/proposal-codec.ts';

@@ -1,4 +1,4 @@
-import type { ApiObject, WatchEvent } from '../../src/api/types.ts';
+import type { ApiObject, WatchEvent } from '../../src/api/types/core.ts';
 import type { ObservedOpening } from '../../src/etcd/observer.ts';
 import type { Request, RequestAuth } from '../../src/etcd/request.ts';
 import type { Event, KeyRange, LeaseId } from '../../src/mvcc/types.ts';

@@ -1,6 +1,6 @@
-import type { ApiObject, NewObject } from '../../src/api/types.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/core.ts';
 import { must } from '../../src/base/assert.ts';
-import { isApiError } from '../../src/api/status.ts';
+import { isApiError } from '../../src/api/meta/status.ts';
 import type { ApiClient, ResourceRef } from '../../src/client/api-client.ts';
 import * as resources from '../../src/client/resources.ts';
 import { retry, type Sleeper } from '../actions/retry.ts';

@@ -1,7 +1,7 @@
 import { Ajv, type ValidateFunction } from 'ajv';
 import { LineCounter, parseDocument } from 'yaml';
 
-import { lineOf, toPlain, yamlSentence, type YamlPath } from '../../src/api/yaml-places.ts';
+import { lineOf, toPlain, yamlSentence, type YamlPath } from '../../src/api/manifests/yaml-positions.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
 import { durationMillis } from '../actions/action.ts';
 import type { Bounds } from '../checkers/bounds.ts';

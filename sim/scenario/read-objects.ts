@@ -1,7 +1,7 @@
-import { findManifestMistake } from '../../src/api/manifest-check.ts';
-import { manifestsIn, parseManifests, type ManifestMistake } from '../../src/api/manifest.ts';
-import type { YamlPath } from '../../src/api/yaml-places.ts';
-import type { ApiObject, NewObject } from '../../src/api/types.ts';
+import { findManifestMistake } from '../../src/api/manifests/manifest-check.ts';
+import { manifestsIn, parseManifests, type ManifestMistake } from '../../src/api/manifests/manifest.ts';
+import type { YamlPath } from '../../src/api/manifests/yaml-positions.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/core.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
 import { creatableKinds } from './create-objects.ts';
 

@@ -1,4 +1,4 @@
-import type { YamlPath } from '../../src/api/yaml-places.ts';
+import type { YamlPath } from '../../src/api/manifests/yaml-positions.ts';
 import { durationMillis, type Action } from '../actions/action.ts';
 import { actions } from '../actions/registry.ts';
 import type { PodsRunningOptions } from '../checkers/pods-running.ts';

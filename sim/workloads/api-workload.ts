@@ -1,5 +1,5 @@
-import { ApiError, isApiError } from '../../src/api/status.ts';
-import type { ConfigMap } from '../../src/api/types.ts';
+import { ApiError, isApiError } from '../../src/api/meta/status.ts';
+import type { ConfigMap } from '../../src/api/types/core.ts';
 import { must } from '../../src/base/assert.ts';
 import type { ResourceClient } from '../../src/client/api-client.ts';
 import { configMaps } from '../../src/client/resources.ts';

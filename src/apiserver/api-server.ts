@@ -4,11 +4,11 @@ import {
   requestEntityTooLarge,
   timeout,
   unknownResource,
-} from '../api/errors.ts';
-import { ApiError } from '../api/status.ts';
-import { storeMembers } from '../api/store-members.ts';
-import type { MemberAnswer } from '../api/store-members.ts';
-import type { Node } from '../api/types.ts';
+} from '../api/meta/errors.ts';
+import { ApiError } from '../api/meta/status.ts';
+import { storeMembers } from '../api/meta/store-members.ts';
+import type { MemberAnswer } from '../api/meta/store-members.ts';
+import type { Node } from '../api/types/core.ts';
 import { emptyBytes } from '../base/bytes.ts';
 import type { ProcessFacts } from '../base/process-metrics.ts';
 import type { EtcdClient } from '../etcd/client.ts';

@@ -1,4 +1,4 @@
-import type { Resource } from '../api/resource.ts';
+import type { Resource } from '../api/meta/resource.ts';
 import { dictionary } from '../base/dictionary.ts';
 import { Histogram, HistogramFamily, Metrics } from '../base/metrics.ts';
 import type { Counter, CounterFamily } from '../base/metrics.ts';

@@ -1,5 +1,5 @@
-import { mapOf } from '../api/json.ts';
-import type { JsonMap } from '../api/json.ts';
+import { mapOf } from '../api/formats/json.ts';
+import type { JsonMap } from '../api/formats/json.ts';
 import { encodeUtf8 } from '../base/bytes.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { ForeignTls } from '../platform/http.ts';

@@ -1,5 +1,5 @@
-import type { ApiObject } from '../api/types.ts';
-import type { LeaseTurn } from '../api/lease-turn.ts';
+import type { ApiObject } from '../api/types/core.ts';
+import type { LeaseTurn } from '../api/meta/fencing-token.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { ApiClient, ResourceClient, ResourceRef } from './api-client.ts';
 

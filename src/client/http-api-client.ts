@@ -1,11 +1,11 @@
 import { assert } from '../base/assert.ts';
 import { decodeUtf8, emptyBytes, encodeUtf8 } from '../base/bytes.ts';
 import { urlComponent } from '../base/percent.ts';
-import { leaseTurnHeader } from '../api/lease-turn.ts';
-import { apiVersionOf } from '../api/resource.ts';
-import { ApiError } from '../api/status.ts';
-import type { Status, StatusReason } from '../api/status.ts';
-import type { ApiList, ApiObject, NewObject, WatchEvent } from '../api/types.ts';
+import { leaseTurnHeader } from '../api/meta/fencing-token.ts';
+import { apiVersionOf } from '../api/meta/resource.ts';
+import { ApiError } from '../api/meta/status.ts';
+import type { Status, StatusReason } from '../api/meta/status.ts';
+import type { ApiList, ApiObject, NewObject, WatchEvent } from '../api/types/core.ts';
 import type { HttpRequest, HttpRequestOptions } from '../platform/http.ts';
 import type { Address } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';

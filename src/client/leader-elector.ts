@@ -1,10 +1,10 @@
-import { leaseTurnOf } from '../api/lease-turn.ts';
-import type { LeaseTurn } from '../api/lease-turn.ts';
+import { leaseTurnOf } from '../api/meta/fencing-token.ts';
+import type { LeaseTurn } from '../api/meta/fencing-token.ts';
 import { assert, must } from '../base/assert.ts';
 import { deferred } from '../base/deferred.ts';
-import { ApiError, isApiError } from '../api/status.ts';
-import { formatMicroTime } from '../api/time.ts';
-import type { Lease } from '../api/types.ts';
+import { ApiError, isApiError } from '../api/meta/status.ts';
+import { formatMicroTime } from '../api/formats/time.ts';
+import type { Lease } from '../api/types/core.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ApiClient, ResourceClient } from './api-client.ts';

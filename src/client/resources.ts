@@ -1,4 +1,4 @@
-import type * as api from '../api/types.ts';
+import type * as api from '../api/types/core.ts';
 import type * as apps from '../api/types/apps.ts';
 import type * as autoscaling from '../api/types/autoscaling.ts';
 import type * as batch from '../api/types/batch.ts';

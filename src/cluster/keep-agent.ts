@@ -1,4 +1,4 @@
-import { ApiError } from '../api/status.ts';
+import { ApiError } from '../api/meta/status.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { DiskError, NetworkError } from '../platform/errors.ts';
 import type { Address } from '../platform/network.ts';

@@ -1,7 +1,7 @@
 /** Runs a node's kubelet and network for as long as the agent owns its Node, with the pod CIDR that the API assigns. */
 
 import { agentIdAnnotation } from '../controllers/nodes/node-ownership.ts';
-import { ApiError } from '../api/status.ts';
+import { ApiError } from '../api/meta/status.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { nodes } from '../client/resources.ts';
 import { runTogether } from '../client/run-together.ts';

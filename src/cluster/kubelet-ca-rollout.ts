@@ -6,9 +6,9 @@
  * From then on, servers sign with the new CA and agents replace their certificates. Nodes can write neither object.
  */
 
-import { ApiError, isApiError } from '../api/status.ts';
-import { parseTime } from '../api/time.ts';
-import type { Lease } from '../api/types.ts';
+import { ApiError, isApiError } from '../api/meta/status.ts';
+import { parseTime } from '../api/formats/time.ts';
+import type { Lease } from '../api/types/core.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { configMaps, leases } from '../client/resources.ts';
 import { NetworkError } from '../platform/errors.ts';

@@ -1,7 +1,12 @@
-import type { JsonMap } from '../api/json.ts';
+import type { JsonMap } from '../api/formats/json.ts';
 import { podTotals } from '../api/pods/totals.ts';
-import { addQuantities, mustParseQuantity, quantityMilliValue, type Quantity } from '../api/quantity.ts';
-import type { Pod, ResourceList } from '../api/types.ts';
+import {
+  addQuantities,
+  mustParseQuantity,
+  quantityMilliValue,
+  type Quantity,
+} from '../api/formats/quantity.ts';
+import type { Pod, ResourceList } from '../api/types/core.ts';
 
 const told = ['cpu', 'memory'];
 

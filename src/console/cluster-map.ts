@@ -1,5 +1,5 @@
-import { isNodeReady } from '../api/node-state.ts';
-import type { Node, Pod } from '../api/types.ts';
+import { isNodeReady } from '../api/nodes/node-state.ts';
+import type { Node, Pod } from '../api/types/core.ts';
 import { keyOf } from '../client/informer.ts';
 import { element } from '../page/element.ts';
 import { lookOf, podLooks, type PodLook } from './looks.ts';

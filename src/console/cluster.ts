@@ -1,6 +1,6 @@
-import type { StoreMember } from '../api/store-members.ts';
-import { isApiError } from '../api/status.ts';
-import type { ApiObject, CoreEvent, Node, Pod } from '../api/types.ts';
+import type { StoreMember } from '../api/meta/store-members.ts';
+import { isApiError } from '../api/meta/status.ts';
+import type { ApiObject, CoreEvent, Node, Pod } from '../api/types/core.ts';
 import type { ApiClient, ResourceRef } from '../client/api-client.ts';
 import type { Informer } from '../client/informer.ts';
 import * as resources from '../client/resources.ts';

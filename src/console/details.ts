@@ -1,10 +1,10 @@
-import { isNodeReady } from '../api/node-state.ts';
-import { humanDuration } from '../api/duration.ts';
-import type { JsonMap } from '../api/json.ts';
+import { isNodeReady } from '../api/nodes/node-state.ts';
+import { humanDuration } from '../api/formats/duration.ts';
+import type { JsonMap } from '../api/formats/json.ts';
 import { podCells } from '../api/kinds/pod-cells.ts';
-import { ApiError } from '../api/status.ts';
+import { ApiError } from '../api/meta/status.ts';
 import type { ReplicaSet } from '../api/types/apps.ts';
-import type { ApiObject, Node, Pod } from '../api/types.ts';
+import type { ApiObject, Node, Pod } from '../api/types/core.ts';
 import * as resources from '../client/resources.ts';
 import { element, table, type Child } from '../page/element.ts';
 import { NetworkError } from '../platform/errors.ts';

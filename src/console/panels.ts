@@ -1,7 +1,7 @@
-import { isNodeReady } from '../api/node-state.ts';
-import type { StoreMember } from '../api/store-members.ts';
-import { humanDuration } from '../api/duration.ts';
-import type { CoreEvent, Node, Pod } from '../api/types.ts';
+import { isNodeReady } from '../api/nodes/node-state.ts';
+import type { StoreMember } from '../api/meta/store-members.ts';
+import { humanDuration } from '../api/formats/duration.ts';
+import type { CoreEvent, Node, Pod } from '../api/types/core.ts';
 import { keyOf } from '../client/informer.ts';
 import { element, type Child } from '../page/element.ts';
 import { timeOf } from './cluster.ts';

@@ -1,4 +1,4 @@
-import type { LeaseTurn } from '../api/lease-turn.ts';
+import type { LeaseTurn } from '../api/meta/fencing-token.ts';
 import { toHex } from '../base/bytes.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { EventRecorder } from '../client/event-recorder.ts';

@@ -1,4 +1,4 @@
-import { ApiError } from '../api/status.ts';
+import { ApiError } from '../api/meta/status.ts';
 import { inParallel } from '../base/parallel.ts';
 import type { ObjectKey } from '../client/informer.ts';
 import { WorkQueue } from '../client/work-queue.ts';

@@ -1,6 +1,6 @@
-import { isApiError } from '../api/status.ts';
-import { parseTime } from '../api/time.ts';
-import type { ServiceAccount } from '../api/types.ts';
+import { isApiError } from '../api/meta/status.ts';
+import { parseTime } from '../api/formats/time.ts';
+import type { ServiceAccount } from '../api/types/core.ts';
 import { must } from '../base/assert.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { serviceAccounts } from '../client/resources.ts';

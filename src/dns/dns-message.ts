@@ -1,5 +1,5 @@
 import { decodeUtf8, encodeUtf8 } from '../base/bytes.ts';
-import { ipOf } from '../api/ip.ts';
+import { ipOf } from '../api/formats/ip.ts';
 
 /** Types of records by their number on the wire (RFC 1035, 2782, 3596). */
 export const recordTypes = { A: 1, NS: 2, CNAME: 5, SOA: 6, PTR: 12, TXT: 16, AAAA: 28, SRV: 33 } as const;

@@ -1,4 +1,4 @@
-import { ApiError } from '../api/status.ts';
+import { ApiError } from '../api/meta/status.ts';
 import { DataDirectoryError } from '../etcd/data-directory.ts';
 import { DiskError, NetworkError, ProcessError } from '../platform/errors.ts';
 import { WalError } from '../wal/errors.ts';

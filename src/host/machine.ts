@@ -1,7 +1,7 @@
 import { accessSync, constants, readFileSync, statfsSync } from 'node:fs';
 import { arch, cpus, release, totalmem, type } from 'node:os';
 
-import { canonicalQuantity } from '../api/quantity.ts';
+import { canonicalQuantity } from '../api/formats/quantity.ts';
 import { fnv1a64 } from '../base/hash.ts';
 import type { KubeletOptions } from '../kubelet/kubelet-options.ts';
 

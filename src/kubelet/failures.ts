@@ -1,4 +1,4 @@
-import { ApiError } from '../api/status.ts';
+import { ApiError } from '../api/meta/status.ts';
 import type { ContainmentSite } from '../platform/containment.ts';
 import { DiskError, NetworkError, ProcessError } from '../platform/errors.ts';
 import type { LogFields } from '../platform/logger.ts';

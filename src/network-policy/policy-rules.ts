@@ -1,5 +1,5 @@
-import { matchesLabelSelector } from '../api/selector.ts';
-import type { Namespace, Pod } from '../api/types.ts';
+import { matchesLabelSelector } from '../api/meta/selector.ts';
+import type { Namespace, Pod } from '../api/types/core.ts';
 import type { NetworkPolicy, PolicyPeer, PolicyPort } from '../api/types/networking.ts';
 import { compareStrings } from '../base/order.ts';
 import { addressInName, cmd, joinValues, protocolKeywords } from '../linux/command-text.ts';

@@ -1,5 +1,5 @@
-import type { EndpointSlice, Service } from '../api/types.ts';
-import { groupByService } from '../api/endpoint-slices.ts';
+import type { EndpointSlice, Service } from '../api/types/core.ts';
+import { groupByService } from '../api/services/endpoint-slices.ts';
 import { encodeUtf8 } from '../base/bytes.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Listener } from '../platform/network.ts';

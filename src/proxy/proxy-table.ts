@@ -1,6 +1,6 @@
 import { compareStrings } from '../base/order.ts';
-import type { EndpointSlice, Service, ServicePort } from '../api/types.ts';
-import { groupByService } from '../api/endpoint-slices.ts';
+import type { EndpointSlice, Service, ServicePort } from '../api/types/core.ts';
+import { groupByService } from '../api/services/endpoint-slices.ts';
 import { isIpv6, parseIpAddress, parseIpPrefix, parsePort, parseProtocol } from '../linux/command-values.ts';
 import type { IpAddress, IpPrefix, Port, Protocol } from '../linux/command-values.ts';
 import { skipInto } from '../linux/skipped-values.ts';

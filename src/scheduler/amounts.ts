@@ -1,6 +1,11 @@
 import type { Totals } from '../api/pods/totals.ts';
-import { mustParseQuantity, quantityMilliValue, quantityValue, type Quantity } from '../api/quantity.ts';
-import type { ResourceList } from '../api/types.ts';
+import {
+  mustParseQuantity,
+  quantityMilliValue,
+  quantityValue,
+  type Quantity,
+} from '../api/formats/quantity.ts';
+import type { ResourceList } from '../api/types/core.ts';
 
 /** The two resources that every pod uses, and so the two that scores look at. */
 export interface CpuAndMemory {

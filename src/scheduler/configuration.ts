@@ -1,7 +1,7 @@
 import { decodeBase64 } from '../base/base64.ts';
 import { decodeUtf8 } from '../base/bytes.ts';
-import { isMap, listOf, type JsonMap } from '../api/json.ts';
-import { parseUrl } from '../api/url.ts';
+import { isMap, listOf, type JsonMap } from '../api/formats/json.ts';
+import { parseUrl } from '../api/formats/url.ts';
 import type { LeaderElectionTiming } from '../client/leader-elector.ts';
 import { fields, integer, list, oneOf, text, truth, type Decoded, type Decoder } from './decoders.ts';
 import { ConfigurationError, type Plugin, type Profile, type Sampling, tieBreaks } from './framework.ts';

@@ -1,6 +1,6 @@
-import { fieldErrorText } from '../api/field-error.ts';
-import { FieldErrors } from '../api/field-errors.ts';
-import { isMap, type JsonMap } from '../api/json.ts';
+import { fieldErrorText } from '../api/validation/field-error.ts';
+import { FieldErrors } from '../api/validation/field-errors.ts';
+import { isMap, type JsonMap } from '../api/formats/json.ts';
 import { findMistake } from '../api/schema/canonical.ts';
 import { ConfigurationError } from './framework.ts';
 

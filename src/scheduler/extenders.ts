@@ -1,6 +1,6 @@
 import { decodeUtf8, encodeUtf8, gatherBytes } from '../base/bytes.ts';
-import { isMap, listOf, mapOf, textOf, type JsonMap } from '../api/json.ts';
-import type { Node, Pod } from '../api/types.ts';
+import { isMap, listOf, mapOf, textOf, type JsonMap } from '../api/formats/json.ts';
+import type { Node, Pod } from '../api/types/core.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { ForeignTls } from '../platform/http.ts';
 import type { Address } from '../platform/network.ts';

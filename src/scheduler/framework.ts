@@ -1,4 +1,4 @@
-import type { JsonMap } from '../api/json.ts';
+import type { JsonMap } from '../api/formats/json.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { ObjectKinds } from './cluster-objects.ts';
 import type { NodeSnapshot, NodeView } from './node-view.ts';

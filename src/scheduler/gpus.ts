@@ -1,4 +1,4 @@
-import type { ObjectMeta, ResourceList } from '../api/types.ts';
+import type { ObjectMeta, ResourceList } from '../api/types/core.ts';
 import { amountNamed, type Amounts } from './amounts.ts';
 
 /**

@@ -1,9 +1,9 @@
-import type { JsonMap } from '../api/json.ts';
+import type { JsonMap } from '../api/formats/json.ts';
 import { hostPortsOf, type HostPort } from '../api/pods/host-ports.ts';
 import { podTotals, type Totals } from '../api/pods/totals.ts';
-import { mustParseQuantity } from '../api/quantity.ts';
+import { mustParseQuantity } from '../api/formats/quantity.ts';
 import { claimsOf } from '../api/storage/binding.ts';
-import type { Affinity, Pod, PodSpec, Toleration, TopologySpreadConstraint } from '../api/types.ts';
+import type { Affinity, Pod, PodSpec, Toleration, TopologySpreadConstraint } from '../api/types/core.ts';
 import { amountsOf, type Amounts, type CpuAndMemory } from './amounts.ts';
 import { disksOf, type Disk } from './disks.ts';
 import { assignedDevices, gpuRequestOf, type GpuRequest } from './gpus.ts';

@@ -22,10 +22,10 @@
 
 import { must } from '../base/assert.ts';
 import { toHex } from '../base/bytes.ts';
-import { equalJson } from '../api/json.ts';
-import type { LeaseTurn } from '../api/lease-turn.ts';
-import { ApiError } from '../api/status.ts';
-import type { Node, Pod } from '../api/types.ts';
+import { equalJson } from '../api/formats/json.ts';
+import type { LeaseTurn } from '../api/meta/fencing-token.ts';
+import { ApiError } from '../api/meta/status.ts';
+import type { Node, Pod } from '../api/types/core.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { EventRecorder } from '../client/event-recorder.ts';
 import { createFencedClient } from '../client/fenced-client.ts';

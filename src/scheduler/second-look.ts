@@ -1,7 +1,7 @@
-import { timeout } from '../api/errors.ts';
+import { timeout } from '../api/meta/errors.ts';
 import { isPodTerminal } from '../api/pods/state.ts';
-import { isApiError } from '../api/status.ts';
-import type { ApiObject, Node, Pod } from '../api/types.ts';
+import { isApiError } from '../api/meta/status.ts';
+import type { ApiObject, Node, Pod } from '../api/types/core.ts';
 import type { ApiClient, ListOptions, ResourceRef } from '../client/api-client.ts';
 import { listAllPages } from '../client/reflector.ts';
 import * as resources from '../client/resources.ts';

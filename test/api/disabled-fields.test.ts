@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { withoutDisabledFields } from '../../src/api/disabled-fields.ts';
+import { withoutDisabledFields } from '../../src/api/kinds/disabled-fields.ts';
 import { structNamed } from '../../src/api/schema/library.ts';
 
 const deployment = structNamed('apps/v1.Deployment');

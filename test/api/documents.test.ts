@@ -6,13 +6,13 @@ import {
   apiGroupList,
   apiResourceList,
   apiVersions,
-} from '../../src/api/discovery.ts';
+} from '../../src/api/meta/discovery.ts';
 import { describedPaths, descriptionOf } from '../../src/api/openapi/descriptions.ts';
 import { groupVersionPath } from '../../src/api/openapi/names.ts';
 import { openApiV2, openApiV3Document, openApiV3Paths } from '../../src/api/openapi/openapi.ts';
-import type { Resource } from '../../src/api/resource.ts';
+import type { Resource } from '../../src/api/meta/resource.ts';
 import { allStructs } from '../../src/api/schema/library.ts';
-import { builtinResources } from '../../src/api/resources.ts';
+import { builtinResources } from '../../src/api/meta/resources.ts';
 import { describeRecorded, recordedJson } from './recorded.ts';
 
 interface Served {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { cidrProblems, ipProblems, isIpV4, isIpV6, specialIpProblems } from '../../src/api/ip.ts';
+import { cidrProblems, ipProblems, isIpV4, isIpV6, specialIpProblems } from '../../src/api/formats/ip.ts';
 
 describe('addresses', () => {
   it.each([

@@ -4,7 +4,7 @@ import { decodeUtf8 } from '../../src/base/bytes.ts';
 import { ProtoReader, wire } from '../../src/base/protobuf.ts';
 import { openApiV2 } from '../../src/api/openapi/openapi.ts';
 import { encodeOpenApiV2 } from '../../src/api/openapi/protobuf.ts';
-import { builtinResources } from '../../src/api/resources.ts';
+import { builtinResources } from '../../src/api/meta/resources.ts';
 
 /** The fields of a message: number → values, runs as bytes. */
 function fieldsOf(bytes: Uint8Array): Map<number, (Uint8Array | bigint)[]> {

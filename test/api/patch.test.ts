@@ -1,11 +1,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { JsonMap } from '../../src/api/json.ts';
-import { applyOperations } from '../../src/api/json-patch.ts';
-import { applyMergePatch } from '../../src/api/merge-patch.ts';
+import type { JsonMap } from '../../src/api/formats/json.ts';
+import { applyOperations } from '../../src/api/patch/json-patch.ts';
+import { applyMergePatch } from '../../src/api/patch/merge-patch.ts';
 import { structNamed } from '../../src/api/schema/library.ts';
-import { strategicMerge } from '../../src/api/strategic-merge-patch.ts';
+import { strategicMerge } from '../../src/api/patch/strategic-merge-patch.ts';
 
 describe('merge patch', () => {
   // RFC 7386, appendix A.

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { pemBlocks } from '../../src/api/pem.ts';
+import { pemBlocks } from '../../src/api/formats/pem.ts';
 
 it('finds a block behind any number of beginnings without an end', () => {
   const text = `${'-----BEGIN A-----\n'.repeat(100_000)}-----BEGIN B-----\nAQ==\n-----END B-----\n`;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { decodeProtobuf } from '../../src/api/protobuf.ts';
+import { decodeProtobuf } from '../../src/api/formats/protobuf.ts';
 import { describeRecorded, recordedBytes, recordedJson, recordedText } from './recorded.ts';
 
 describeRecorded('protobuf bodies', () => {

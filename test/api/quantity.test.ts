@@ -11,7 +11,7 @@ import {
   quantityMilliValue,
   quantityValue,
   subtractQuantities,
-} from '../../src/api/quantity.ts';
+} from '../../src/api/formats/quantity.ts';
 
 describe('quantities', () => {
   it.each([

@@ -6,8 +6,8 @@ import { configMaps } from '../../src/api/kinds/configmaps.ts';
 import { jobs } from '../../src/api/kinds/jobs.ts';
 import { priorityClasses } from '../../src/api/kinds/priorityclasses.ts';
 import { nodes } from '../../src/api/kinds/nodes.ts';
-import { matchesLabelSelector, parseFieldSelector, parseLabelSelector } from '../../src/api/selector.ts';
-import type { ApiObject } from '../../src/api/types.ts';
+import { matchesLabelSelector, parseFieldSelector, parseLabelSelector } from '../../src/api/meta/selector.ts';
+import type { ApiObject } from '../../src/api/types/core.ts';
 
 function selects(text: string, labels: Record<string, string>): boolean | string {
   const matcher = parseLabelSelector(text);

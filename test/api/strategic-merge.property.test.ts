@@ -1,11 +1,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { isMap } from '../../src/api/json.ts';
-import type { JsonMap } from '../../src/api/json.ts';
-import { applyMergePatch } from '../../src/api/merge-patch.ts';
+import { isMap } from '../../src/api/formats/json.ts';
+import type { JsonMap } from '../../src/api/formats/json.ts';
+import { applyMergePatch } from '../../src/api/patch/merge-patch.ts';
 import { structNamed } from '../../src/api/schema/library.ts';
-import { strategicMerge } from '../../src/api/strategic-merge-patch.ts';
+import { strategicMerge } from '../../src/api/patch/strategic-merge-patch.ts';
 
 type Item = Readonly<{ name: string; image?: string; args?: readonly string[] }>;
 

@@ -8,11 +8,11 @@ import { replicationControllers } from '../../src/api/kinds/replicationcontrolle
 import { secrets } from '../../src/api/kinds/secrets.ts';
 import { services } from '../../src/api/kinds/services.ts';
 import { configMaps } from '../../src/api/kinds/configmaps.ts';
-import { fieldErrorText } from '../../src/api/field-error.ts';
-import type { Resource } from '../../src/api/resource.ts';
-import { storageKey } from '../../src/api/resource.ts';
-import { builtinResources } from '../../src/api/resources.ts';
-import type { ApiObject, Pod, ReplicationController, Service } from '../../src/api/types.ts';
+import { fieldErrorText } from '../../src/api/validation/field-error.ts';
+import type { Resource } from '../../src/api/meta/resource.ts';
+import { storageKey } from '../../src/api/meta/resource.ts';
+import { builtinResources } from '../../src/api/meta/resources.ts';
+import type { ApiObject, Pod, ReplicationController, Service } from '../../src/api/types/core.ts';
 import { describeRecorded, recordedJson } from './recorded.ts';
 
 function make<T extends ApiObject>(resource: Resource, object: object): T {

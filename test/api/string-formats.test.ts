@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { hasStringFormat } from '../../src/api/string-formats.ts';
+import { hasStringFormat } from '../../src/api/formats/string-formats.ts';
 
 /** As a real server judged them. */
 const cases: readonly (readonly [format: string, good: readonly string[], bad: readonly string[]])[] = [

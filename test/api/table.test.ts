@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 
-import { humanDuration } from '../../src/api/duration.ts';
+import { humanDuration } from '../../src/api/formats/duration.ts';
 import { pods } from '../../src/api/kinds/pods.ts';
-import { builtinResources } from '../../src/api/resources.ts';
-import { toTable } from '../../src/api/table.ts';
-import { parseTime } from '../../src/api/time.ts';
-import type { ApiObject } from '../../src/api/types.ts';
+import { builtinResources } from '../../src/api/meta/resources.ts';
+import { toTable } from '../../src/api/meta/table.ts';
+import { parseTime } from '../../src/api/formats/time.ts';
+import type { ApiObject } from '../../src/api/types/core.ts';
 import { describeRecorded, recordedJson } from './recorded.ts';
 
 describeRecorded('tables of recorded lists', () => {

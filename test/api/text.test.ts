@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 
 import { encodeUtf8 } from '../../src/base/bytes.ts';
-import { base64Length, base64Problem } from '../../src/api/base64.ts';
+import { base64Length, base64Problem } from '../../src/api/formats/base64.ts';
 import { encodeBase64 } from '../../src/base/base64.ts';
-import * as errors from '../../src/api/errors.ts';
-import { fieldErrorText } from '../../src/api/field-error.ts';
-import { parseManifests } from '../../src/api/manifest.ts';
+import * as errors from '../../src/api/meta/errors.ts';
+import { fieldErrorText } from '../../src/api/validation/field-error.ts';
+import { parseManifests } from '../../src/api/manifests/manifest.ts';
 import {
   dns1035LabelProblems,
   dnsLabelProblems,
@@ -14,8 +14,8 @@ import {
   portNameProblems,
   qualifiedNameProblems,
   suffixAlphabet,
-} from '../../src/api/names.ts';
-import { formatMicroTime, formatTime, parseTime } from '../../src/api/time.ts';
+} from '../../src/api/validation/names.ts';
+import { formatMicroTime, formatTime, parseTime } from '../../src/api/formats/time.ts';
 import { describeRecorded, recordedJson } from './recorded.ts';
 
 const pods = { group: '', resource: 'pods' };

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 
 import { encodeUtf8 } from '../../src/base/bytes.ts';
-import { invalid } from '../../src/api/errors.ts';
-import type { Resource } from '../../src/api/resource.ts';
-import { builtinResources } from '../../src/api/resources.ts';
+import { invalid } from '../../src/api/meta/errors.ts';
+import type { Resource } from '../../src/api/meta/resource.ts';
+import { builtinResources } from '../../src/api/meta/resources.ts';
 import { typeName } from '../../src/api/schema/schema.ts';
 import { decodeJson, decodeYaml } from '../../src/api/schema/walker.ts';
 import type { FieldValidation } from '../../src/api/schema/walker.ts';
-import type { ApiObject } from '../../src/api/types.ts';
+import type { ApiObject } from '../../src/api/types/core.ts';
 import { describeRecorded, recordedText } from './recorded.ts';
 
 interface Case {

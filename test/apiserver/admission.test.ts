@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import type { Pod, Toleration } from '../../src/api/types.ts';
+import type { Pod, Toleration } from '../../src/api/types/core.ts';
 import type { AdmissionContext, ObjectRequest } from '../../src/apiserver/admission/admission.ts';
 import { defaultTolerationSeconds } from '../../src/apiserver/admission/default-toleration-seconds.ts';
 

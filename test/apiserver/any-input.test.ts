@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { beforeAll, expect, it } from 'vitest';
 
-import type { JsonMap } from '../../src/api/json.ts';
-import { encodeProtobuf, schemaTypeOfObject } from '../../src/api/protobuf.ts';
-import { apiVersionOf } from '../../src/api/resource.ts';
-import { builtinResources } from '../../src/api/resources.ts';
+import type { JsonMap } from '../../src/api/formats/json.ts';
+import { encodeProtobuf, schemaTypeOfObject } from '../../src/api/formats/protobuf.ts';
+import { apiVersionOf } from '../../src/api/meta/resource.ts';
+import { builtinResources } from '../../src/api/meta/resources.ts';
 import { concatBytes, encodeUtf8 } from '../../src/base/bytes.ts';
 import { arbitraryObject } from '../api/schema/arbitrary-object.ts';
 import type { HttpResponse } from '../../src/platform/http.ts';

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 
-import { nestingMax } from '../../src/api/nesting.ts';
+import { nestingMax } from '../../src/api/formats/nesting.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { Harness } from './harness.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { leaseTurnHeader, leaseTurnOf } from '../../src/api/lease-turn.ts';
-import type { Lease } from '../../src/api/types.ts';
+import { leaseTurnHeader, leaseTurnOf } from '../../src/api/meta/fencing-token.ts';
+import type { Lease } from '../../src/api/types/core.ts';
 import { Harness } from './harness.ts';
 import type { Json } from './harness.ts';
 

@@ -2,9 +2,9 @@ import * as fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 
 import { jsonOfValue, valueOfJson } from '../../src/api/cel/json-values.ts';
-import { stringifyJson } from '../../src/api/large-integers.ts';
-import { parseManifests } from '../../src/api/manifest.ts';
-import { decodeProtobuf, decodeProtobufObject, encodeProtobuf } from '../../src/api/protobuf.ts';
+import { stringifyJson } from '../../src/api/formats/large-integers.ts';
+import { parseManifests } from '../../src/api/manifests/manifest.ts';
+import { decodeProtobuf, decodeProtobufObject, encodeProtobuf } from '../../src/api/formats/protobuf.ts';
 import { parseExactJson } from '../../src/api/schema/json-reader.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
 import { Harness, pod, pods } from './harness.ts';

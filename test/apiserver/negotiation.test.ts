@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 
-import { decodeProtobuf, decodeProtobufObject } from '../../src/api/protobuf.ts';
+import { decodeProtobuf, decodeProtobufObject } from '../../src/api/formats/protobuf.ts';
 import { readUnknown } from '../../src/api/schema/protobuf-envelope.ts';
 import { ProtoReader } from '../../src/base/protobuf.ts';
 import { configMap, configMaps, Harness, pod, pods } from './harness.ts';

@@ -1,7 +1,7 @@
 import { beforeAll, expect, it } from 'vitest';
 
-import { applyOperations } from '../../src/api/json-patch.ts';
-import { applyMergePatch } from '../../src/api/merge-patch.ts';
+import { applyOperations } from '../../src/api/patch/json-patch.ts';
+import { applyMergePatch } from '../../src/api/patch/merge-patch.ts';
 import { configMap, configMaps, Harness } from './harness.ts';
 
 let h: Harness;

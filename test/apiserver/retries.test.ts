@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { timeout } from '../../src/api/errors.ts';
+import { timeout } from '../../src/api/meta/errors.ts';
 import { Retries } from '../../src/apiserver/registry/retries.ts';
 import { createFakePlatform } from '../client/fake-platform.ts';
 import { recordingContainment } from '../recording-containment.ts';

@@ -1,8 +1,8 @@
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
 import { deferred } from '../../src/base/deferred.ts';
 import { compareStrings } from '../../src/base/order.ts';
-import type { Status, StatusReason } from '../../src/api/status.ts';
-import type { ApiObject, ObjectMeta, WatchEvent } from '../../src/api/types.ts';
+import type { Status, StatusReason } from '../../src/api/meta/status.ts';
+import type { ApiObject, ObjectMeta, WatchEvent } from '../../src/api/types/core.ts';
 import type { HttpHandler, HttpResponse, HttpServerRequest } from '../../src/platform/http.ts';
 
 type Json = Record<string, unknown>;

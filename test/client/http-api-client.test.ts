@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { ApiError } from '../../src/api/status.ts';
-import type { ConfigMap } from '../../src/api/types.ts';
+import { ApiError } from '../../src/api/meta/status.ts';
+import type { ConfigMap } from '../../src/api/types/core.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import { configMaps, leases, nodes, pods } from '../../src/client/resources.ts';
 import { NetworkError } from '../../src/platform/errors.ts';

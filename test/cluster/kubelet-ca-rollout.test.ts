@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { formatMicroTime } from '../../src/api/time.ts';
+import { formatMicroTime } from '../../src/api/formats/time.ts';
 import { isKubeletCaPublished, KubeletCaRollout } from '../../src/cluster/kubelet-ca-rollout.ts';
 import { fakeCluster } from './fake-cluster.ts';
 

@@ -5,7 +5,7 @@ import type {
   PodStatus,
   ReplicationController,
   Service,
-} from '../../src/api/types.ts';
+} from '../../src/api/types/core.ts';
 
 /** Objects as the server would hold them, with only what a test wants to say. */
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import type { EndpointSlice, Lease, Node, Pod } from '../../src/api/types.ts';
+import type { EndpointSlice, Lease, Node, Pod } from '../../src/api/types/core.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import { ControllerManager } from '../../src/controllers/controller-manager.ts';
 import { fastControllerTiming } from '../../src/controllers/timing.ts';

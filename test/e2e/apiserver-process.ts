@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { mapOf, type JsonMap } from '../../src/api/json.ts';
+import { mapOf, type JsonMap } from '../../src/api/formats/json.ts';
 import { must } from '../../src/base/assert.ts';
 import { createAuthority, issueCertificate, type Authority } from '../../src/platform/os/pki.ts';
 import { EtcdProcess, freePorts } from './etcd-process.ts';

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { chromium, type Browser, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import type { Condition, Node, Pod } from '../../src/api/types.ts';
+import type { Condition, Node, Pod } from '../../src/api/types/core.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import * as resources from '../../src/client/resources.ts';

@@ -4,9 +4,9 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { apiVersionOf } from '../../src/api/resource.ts';
-import { builtinResources } from '../../src/api/resources.ts';
-import type { Node, Pod, ReplicationController } from '../../src/api/types.ts';
+import { apiVersionOf } from '../../src/api/meta/resource.ts';
+import { builtinResources } from '../../src/api/meta/resources.ts';
+import type { Node, Pod, ReplicationController } from '../../src/api/types/core.ts';
 import { certificateRequest } from '../controllers/certificates/requests.ts';
 import { drydock, eventually, findKubectl, LiveCluster, runCommand, type Summary } from './live-cluster.ts';
 

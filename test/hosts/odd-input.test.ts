@@ -2,8 +2,8 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 
-import { isApiError } from '../../src/api/status.ts';
-import type { Pod } from '../../src/api/types.ts';
+import { isApiError } from '../../src/api/meta/status.ts';
+import type { Pod } from '../../src/api/types/core.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { inParallel } from '../../src/base/parallel.ts';
 import { readKubeconfig } from '../../src/host/files/kubeconfig-file.ts';

@@ -1,9 +1,9 @@
 import { must } from '../../src/base/assert.ts';
 import { deferred } from '../../src/base/deferred.ts';
 import { compareStrings } from '../../src/base/order.ts';
-import { ApiError } from '../../src/api/status.ts';
-import type { StatusReason } from '../../src/api/status.ts';
-import type { ApiObject, NewObject, Pod, WatchEvent } from '../../src/api/types.ts';
+import { ApiError } from '../../src/api/meta/status.ts';
+import type { StatusReason } from '../../src/api/meta/status.ts';
+import type { ApiObject, NewObject, Pod, WatchEvent } from '../../src/api/types/core.ts';
 import type { ApiClient, ResourceClient, ResourceRef, WatchOptions } from '../../src/client/api-client.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 

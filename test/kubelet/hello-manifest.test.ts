@@ -5,7 +5,13 @@ import { parseAllDocuments } from 'yaml';
 
 import { must } from '../../src/base/assert.ts';
 import { concatBytes, decodeUtf8 } from '../../src/base/bytes.ts';
-import type { EndpointSlice, NewObject, Pod, ReplicationController, Service } from '../../src/api/types.ts';
+import type {
+  EndpointSlice,
+  NewObject,
+  Pod,
+  ReplicationController,
+  Service,
+} from '../../src/api/types/core.ts';
 import { Kubelet } from '../../src/kubelet/kubelet.ts';
 import { fastKubeletTiming } from '../../src/kubelet/kubelet-options.ts';
 import type { Platform } from '../../src/platform/platform.ts';

@@ -1,4 +1,4 @@
-import type { ContainerStatus, NewObject, Pod, PodStatus } from '../../src/api/types.ts';
+import type { ContainerStatus, NewObject, Pod, PodStatus } from '../../src/api/types/core.ts';
 import { concatBytes, decodeUtf8 } from '../../src/base/bytes.ts';
 import { Kubelet } from '../../src/kubelet/kubelet.ts';
 import { defaultKubeletTiming } from '../../src/kubelet/kubelet-options.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
-import type { ConfigMap, CoreEvent, Lease, Node, Pod } from '../../src/api/types.ts';
+import type { ConfigMap, CoreEvent, Lease, Node, Pod } from '../../src/api/types/core.ts';
 import { readWhole, replaceWhole } from '../../src/kubelet/runtime/files.ts';
 import type { Program } from '../platform/worlds.ts';
 import { getText, isEmpty, withKubelet } from './kubelet-fixture.ts';

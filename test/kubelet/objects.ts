@@ -1,4 +1,4 @@
-import type { Container, ObjectMeta, Pod, PodSpec } from '../../src/api/types.ts';
+import type { Container, ObjectMeta, Pod, PodSpec } from '../../src/api/types/core.ts';
 import type { PodSandbox, RuntimeContainer } from '../../src/kubelet/runtime/runtime.ts';
 
 /** A pod bound to node-1 with one container `main`, for tests to vary. */

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import type { JsonMap } from '../../src/api/json.ts';
+import type { JsonMap } from '../../src/api/formats/json.ts';
 import { specimenOf, specimens, type Specimen } from '../api/specimens/specimens.ts';
 import { ApiServerProcess, type ApiServerOptions, type Flavour } from '../e2e/apiserver-process.ts';
 import { eventually } from '../e2e/live-cluster.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import type { EndpointSlice, NewObject, Service } from '../../src/api/types.ts';
+import type { EndpointSlice, NewObject, Service } from '../../src/api/types/core.ts';
 import type { ProxyBackend } from '../../src/proxy/proxy-backend.ts';
 import { ServiceProxy } from '../../src/proxy/service-proxy.ts';
 import { FakeApiClient } from '../kubelet/fake-api-client.ts';

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 
-import type { Node, Pod, Taint } from '../../src/api/types.ts';
+import type { Node, Pod, Taint } from '../../src/api/types/core.ts';
 import type { GpuRequest } from '../../src/scheduler/gpus.ts';
 import { node, pod } from './objects.ts';
 import { unnamedNode, unnamedPod } from './worlds.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import type { Affinity, Node, Pod, TopologySpreadConstraint } from '../../src/api/types.ts';
+import type { Affinity, Node, Pod, TopologySpreadConstraint } from '../../src/api/types/core.ts';
 import { SchedulerCache } from '../../src/scheduler/cache.ts';
 import type { Plugin } from '../../src/scheduler/framework.ts';
 import type { NodeSnapshot } from '../../src/scheduler/node-view.ts';

@@ -9,7 +9,7 @@ import type {
   SelectorRequirement,
   Taint,
   TopologySpreadConstraint,
-} from '../../src/api/types.ts';
+} from '../../src/api/types/core.ts';
 
 /**
  * What kube-scheduler's default plugins say, a second time: from the documented formulas, on the objects as the API

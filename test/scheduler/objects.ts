@@ -1,4 +1,4 @@
-import type { Node, Pod, PodSpec, ResourceList, Taint } from '../../src/api/types.ts';
+import type { Node, Pod, PodSpec, ResourceList, Taint } from '../../src/api/types/core.ts';
 import { SchedulerCache } from '../../src/scheduler/cache.ts';
 import { gpuAnnotations, nodeWithGpus, type GpuRequest } from '../../src/scheduler/gpus.ts';
 import { NodeInfo, type NodeSnapshot } from '../../src/scheduler/node-view.ts';

@@ -8,7 +8,7 @@ import type {
   PodAffinityTerm,
   Taint,
   TopologySpreadConstraint,
-} from '../../src/api/types.ts';
+} from '../../src/api/types/core.ts';
 import type { World } from './kube.ts';
 
 /** Small clusters and pods that use everything that the default plugins look at, often at once. */

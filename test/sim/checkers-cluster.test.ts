@@ -10,7 +10,7 @@ import { NoZombieWrites } from '../../sim/checkers/no-zombie-writes.ts';
 import { QuotaKept } from '../../sim/checkers/quota-kept.ts';
 import { observeApiClient } from '../../sim/cluster/cluster-observations.ts';
 import { ObservationBus, type Checker } from '../../sim/cluster/observations.ts';
-import type { ApiObject, Lease, Node, Pod } from '../../src/api/types.ts';
+import type { ApiObject, Lease, Node, Pod } from '../../src/api/types/core.ts';
 import type { ApiClient, ResourceClient } from '../../src/client/api-client.ts';
 import { leases, pods } from '../../src/client/resources.ts';
 import { verdict, type Fact } from './checkers-stories.ts';

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import Table from 'cli-table3';
 import { Command, Option } from 'commander';
 
-import { ApiError } from '../../../src/api/status.ts';
+import { ApiError } from '../../../src/api/meta/status.ts';
 import type { FailoverProfile } from '../../../src/cluster/failover.ts';
 import { apiPort, HostedCluster } from '../../../sim/live/test-hosts/hosted-cluster.ts';
 import type { TestHost } from '../../../sim/live/test-hosts/test-host.ts';

@@ -1,4 +1,4 @@
-import type { Node, Pod } from '../../../src/api/types.ts';
+import type { Node, Pod } from '../../../src/api/types/core.ts';
 
 /**
  * What comes to a cluster, and when: read from the log of a real one (bench/traces), or made. Every policy gets the same, so that

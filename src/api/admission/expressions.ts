@@ -13,9 +13,9 @@ import {
   typeText,
 } from '../cel/types.ts';
 import type { ObjectType, Type } from '../cel/types.ts';
-import type { FieldErrors } from '../field-errors.ts';
-import { listOf, textOf } from '../json.ts';
-import { qualifiedNameProblems } from '../names.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { listOf, textOf } from '../formats/json.ts';
+import { qualifiedNameProblems } from '../validation/names.ts';
 import { eachAt } from '../pods/each.ts';
 import { mutationAdditions } from './mutation-types.ts';
 

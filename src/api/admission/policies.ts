@@ -1,8 +1,8 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { checkLabelSelector } from '../label-selector.ts';
-import { dns1035LabelProblems, dnsSubdomainProblems, pathSegmentProblems } from '../names.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { checkLabelSelector } from '../meta/label-selector.ts';
+import { dns1035LabelProblems, dnsSubdomainProblems, pathSegmentProblems } from '../validation/names.ts';
 import { checkMatchResources, failurePolicies, withMatchDefaults } from './rules.ts';
 
 /** What policies that judge and policies that change have in common, and their bindings. */

@@ -1,10 +1,10 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { checkLabelSelector } from '../label-selector.ts';
-import { pathSegmentProblems } from '../names.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { checkLabelSelector } from '../meta/label-selector.ts';
+import { pathSegmentProblems } from '../validation/names.ts';
 import { eachAt } from '../pods/each.ts';
-import { isRepeatedAt } from '../repeats.ts';
+import { isRepeatedAt } from '../validation/duplicates.ts';
 
 /**
  * admission/: what webhook configurations and admission policies have in common: which requests they are about, and the

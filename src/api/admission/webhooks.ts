@@ -1,11 +1,11 @@
-import { checkClientConfig, withServicePort } from '../client-config.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { checkLabelSelector } from '../label-selector.ts';
-import { dns1035LabelProblems, dnsSubdomainProblems } from '../names.ts';
+import { checkClientConfig, withServicePort } from './client-config.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { checkLabelSelector } from '../meta/label-selector.ts';
+import { dns1035LabelProblems, dnsSubdomainProblems } from '../validation/names.ts';
 import { eachAt } from '../pods/each.ts';
-import { isRepeatedAt } from '../repeats.ts';
+import { isRepeatedAt } from '../validation/duplicates.ts';
 import { ExpressionRules } from './expressions.ts';
 import { checkRule, failurePolicies, matchPolicies, withScopes } from './rules.ts';
 

@@ -1,8 +1,8 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { eachAt } from '../pods/each.ts';
-import { mustParseQuantity, quantityMilliValue } from '../quantity.ts';
+import { mustParseQuantity, quantityMilliValue } from '../formats/quantity.ts';
 
 /** How fast a HorizontalPodAutoscaler may scale, either way. */
 

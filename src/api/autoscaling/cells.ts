@@ -1,5 +1,5 @@
-import { listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { none } from '../kinds/cells.ts';
 import { sourceFields } from './metrics.ts';
 

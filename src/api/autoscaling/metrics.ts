@@ -1,10 +1,10 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsLabelProblems, pathSegmentProblems } from '../names.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsLabelProblems, pathSegmentProblems } from '../validation/names.ts';
 import { eachAt } from '../pods/each.ts';
 import { checkContainerResource } from '../pods/resources.ts';
-import { mustParseQuantity, quantityMilliValue } from '../quantity.ts';
+import { mustParseQuantity, quantityMilliValue } from '../formats/quantity.ts';
 import { checkTarget } from './target.ts';
 
 /** What a HorizontalPodAutoscaler looks at: each metric has a type, and one source of that type. */

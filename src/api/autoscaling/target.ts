@@ -1,6 +1,6 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { mapOf, textOf } from '../json.ts';
-import { pathSegmentProblems } from '../names.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { mapOf, textOf } from '../formats/json.ts';
+import { pathSegmentProblems } from '../validation/names.ts';
 
 /**
  * `reference` to an object of any kind, by its apiVersion, kind and name. `grouped` ones must say a group: what scales is

@@ -1,10 +1,10 @@
-import { isMap, listOf, mapOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { isMap, listOf, mapOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import type { Conversion } from '../kinds/define-version.ts';
-import { embeddedJson } from '../nesting.ts';
+import { embeddedJson } from '../formats/nesting.ts';
 import { canonicalize } from '../schema/canonical.ts';
 import { fromInternalForm, internalForm } from '../schema/internal-form.ts';
-import { fromOldMetric, fromOldState, toOldMetric, toOldState } from './old-metrics.ts';
+import { fromOldMetric, fromOldState, toOldMetric, toOldState } from './v1-metrics.ts';
 
 /**
  * HorizontalPodAutoscalers as autoscaling/v1 has them: of all metrics they know the use of CPU. What else there is travels

@@ -1,7 +1,7 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
-import { isTooDeep } from '../nesting.ts';
-import { charge } from '../work-budget.ts';
+import { isTooDeep } from '../formats/nesting.ts';
+import { charge } from '../validation/work-budget.ts';
 import { check } from './checker.ts';
 import type { Checked } from './checker.ts';
 import { constantProblem } from './constant-problem.ts';

@@ -1,4 +1,4 @@
-import { charge } from '../work-budget.ts';
+import { charge } from '../validation/work-budget.ts';
 import { operators, qualifiedName } from './ast.ts';
 import type {
   Call,

@@ -1,6 +1,6 @@
-import { isMap, listOf as jsonListOf, mapOf as jsonMapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { charge } from '../work-budget.ts';
+import { isMap, listOf as jsonListOf, mapOf as jsonMapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { charge } from '../validation/work-budget.ts';
 import type { Declaration } from './environment.ts';
 import { bool, bytes, double, duration, dyn, int, listOf, mapOf, string, timestamp } from './types.ts';
 import type { Type } from './types.ts';

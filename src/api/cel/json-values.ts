@@ -1,8 +1,8 @@
 import { decodeBase64 } from '../../base/base64.ts';
-import { isMap, setOwn, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { exactNumber, isJsonNumber } from '../large-integers.ts';
-import { parseSchemaDuration } from '../schema-duration.ts';
+import { isMap, setOwn, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { exactNumber, isJsonNumber } from '../formats/large-integers.ts';
+import { parseSchemaDuration } from '../formats/schema-duration.ts';
 import { escapeName, unescapeName } from './declarations.ts';
 import { spend, spendOn } from './effort.ts';
 import type { Declaration } from './environment.ts';

@@ -1,6 +1,6 @@
 import type { RE2Set } from 're2js';
 
-import { charge } from '../work-budget.ts';
+import { charge } from '../validation/work-budget.ts';
 import { spend } from './effort.ts';
 
 /**

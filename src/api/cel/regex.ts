@@ -1,6 +1,6 @@
 import { RE2JS, RE2JSException, RE2Set } from 're2js';
 
-import { chargeOnce } from '../work-budget.ts';
+import { chargeOnce } from '../validation/work-budget.ts';
 import { spend } from './effort.ts';
 import { EvaluationError } from './failure.ts';
 import { RegexSearch } from './regex-search.ts';

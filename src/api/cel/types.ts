@@ -1,4 +1,4 @@
-import { charge } from '../work-budget.ts';
+import { charge } from '../validation/work-budget.ts';
 import { tooComplex } from './issues.ts';
 import type { Duration, List, Mapping, Optional, Timestamp, TypeValue, Uint, Value } from './values.ts';
 

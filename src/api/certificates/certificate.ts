@@ -1,8 +1,8 @@
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import { derValues } from '../../base/der.ts';
-import { pemBlocks } from '../pem.ts';
-import { parseTime } from '../time.ts';
+import { pemBlocks } from '../formats/pem.ts';
+import { parseTime } from '../formats/time.ts';
 
 const versionTag = 0xa0;
 const shortTimeTag = 0x17;

@@ -2,8 +2,8 @@ import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, emptyBytes, toHex } from '../../base/bytes.ts';
 import { derValues } from '../../base/der.ts';
 import type { DerValue } from '../../base/der.ts';
-import { ipText } from '../ip.ts';
-import { pemBlocks } from '../pem.ts';
+import { ipText } from '../formats/ip.ts';
+import { pemBlocks } from '../formats/pem.ts';
 
 /** Whom and what a certificate is asked for (PKCS #10, RFC 2986), as far as signers have rules for it. */
 export interface RequestedCertificate {

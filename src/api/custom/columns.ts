@@ -1,9 +1,9 @@
-import { humanDuration } from '../duration.ts';
-import { escapedAsByGo, sortedJson, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { isJsonNumber } from '../large-integers.ts';
-import type { Column } from '../resource.ts';
-import { parseTime } from '../time.ts';
+import { humanDuration } from '../formats/duration.ts';
+import { escapedAsByGo, sortedJson, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { isJsonNumber } from '../formats/large-integers.ts';
+import type { Column } from '../meta/resource.ts';
+import { parseTime } from '../formats/time.ts';
 import { parseJsonPath } from './json-path.ts';
 import type { JsonPath } from './json-path.ts';
 

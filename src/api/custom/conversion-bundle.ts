@@ -1,8 +1,8 @@
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
-import { mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { isDerSequence, pemBlocks } from '../pem.ts';
+import { mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { isDerSequence, pemBlocks } from '../formats/pem.ts';
 
 /** The `caBundle` of a definition's conversion webhook, in base64; '' = none. */
 export function conversionBundleOf(definition: JsonMap): string {

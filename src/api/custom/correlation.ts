@@ -1,6 +1,6 @@
-import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { stringifyJson } from '../large-integers.ts';
+import { equalJson, isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { stringifyJson } from '../formats/large-integers.ts';
 
 /**
  * Finds what the items of a list were before an update: only lists of type `map` say which is which, by their keys. The

@@ -1,7 +1,7 @@
 import { must } from '../../base/assert.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import type { Resource, Subresource, Verb } from '../resource.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import type { Resource, Subresource, Verb } from '../meta/resource.ts';
 import { columnsOf } from './columns.ts';
 import { CustomStrategy } from './custom-strategy.ts';
 import { parseJsonPath } from './json-path.ts';

@@ -1,7 +1,7 @@
-import { withCondition } from '../conditions.ts';
-import type { Condition } from '../conditions.ts';
-import { equalJson, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { withCondition } from '../meta/conditions.ts';
+import type { Condition } from '../meta/conditions.ts';
+import { equalJson, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { bundleProblem, conversionBundleOf } from './conversion-bundle.ts';
 import { approvalOf } from './definition-validation.ts';
 

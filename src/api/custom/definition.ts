@@ -1,5 +1,5 @@
-import { equalJson, listOf, mapOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { equalJson, listOf, mapOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 
 /** The parts of a version that stand at the top in older forms of a definition, and where. */
 const sharedParts = {

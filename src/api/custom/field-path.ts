@@ -1,7 +1,7 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
-import { isMap, mapOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { isMap, mapOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 
 /** A path of fields and map keys in an object, checked against its schema. */
 export interface FieldPath {

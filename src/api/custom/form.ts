@@ -1,4 +1,4 @@
-import type { JsonMap } from '../json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { withDefaults } from '../schema/defaults.ts';
 import { prune } from '../schema/prune.ts';
 import type { Struct } from '../schema/schema.ts';

@@ -1,6 +1,6 @@
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { hasStringFormat } from '../string-formats.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { hasStringFormat } from '../formats/string-formats.ts';
 
 /** One for each format of a string in a definition's schemas that checks nothing, unless `old` named it already. */
 export function formatWarnings(definition: JsonMap, old: JsonMap | undefined): readonly string[] {

@@ -1,6 +1,6 @@
-import { isMap, mapOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { stringifyJson } from '../large-integers.ts';
+import { isMap, mapOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { stringifyJson } from '../formats/large-integers.ts';
 
 /** As much as a request may have. Each `{},` of a list may get kilobytes of defaults. */
 export const growthMax = 3 * 1024 * 1024;

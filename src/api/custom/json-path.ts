@@ -1,5 +1,5 @@
-import { equalJson, isMap, listOf } from '../json.ts';
-import { exactNumber, isJsonNumber } from '../large-integers.ts';
+import { equalJson, isMap, listOf } from '../formats/json.ts';
+import { exactNumber, isJsonNumber } from '../formats/large-integers.ts';
 
 /** Finds values in an object: what `.spec.containers[*].name` or `.status.conditions[?(@.type=="Ready")].status` leads to. */
 export type JsonPath = (object: unknown) => readonly unknown[];

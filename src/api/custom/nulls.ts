@@ -1,5 +1,5 @@
-import { isMap, mapOf, setOwn } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { isMap, mapOf, setOwn } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 
 /** What is null and may not be is as good as absent: it gets its default, and a field without one goes. What has none is not copied. */
 export function withoutNulls(object: JsonMap, schema: JsonMap): JsonMap {

@@ -2,8 +2,8 @@ import { compile, environmentOf } from '../cel/cel.ts';
 import type { Program } from '../cel/cel.ts';
 import type { Declaration, Environment } from '../cel/environment.ts';
 import { optionalOf } from '../cel/types.ts';
-import { textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { parseFieldPath } from './field-path.ts';
 
 /** One entry of x-kubernetes-validations, ready to run. */

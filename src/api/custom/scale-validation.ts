@@ -1,9 +1,9 @@
-import type { FieldError } from '../field-error.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { isMap, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import type { FieldError } from '../validation/field-error.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { goTypeOf } from '../schema/conversion-problem.ts';
-import { goText } from '../strategic-merge-patch.ts';
+import { goText } from '../patch/strategic-merge-patch.ts';
 
 const replicasMax = 2 ** 31 - 1;
 

@@ -1,10 +1,10 @@
 import { callCostMax } from '../cel/cel.ts';
 import { declarationOf, maxCountOf } from '../cel/declarations.ts';
-import type { FieldError } from '../field-error.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { isRepeatedAt } from '../repeats.ts';
+import type { FieldError } from '../validation/field-error.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { isRepeatedAt } from '../validation/duplicates.ts';
 import { validateDefaults } from './default-validation.ts';
 import { parseFieldPath } from './field-path.ts';
 import { compileRule } from './rule.ts';

@@ -1,8 +1,8 @@
 import { must } from '../../base/assert.ts';
-import { mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import type { Resource } from '../resource.ts';
-import type { ApiObject } from '../types.ts';
+import { mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import type { Resource } from '../meta/resource.ts';
+import type { ApiObject } from '../types/core.ts';
 import { Form } from './form.ts';
 
 /** The forms of a kind's versions by their apiVersion, each made when it is first asked for; undefined for one that is gone. */

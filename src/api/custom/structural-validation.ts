@@ -1,10 +1,10 @@
 import { compareStrings } from '../../base/order.ts';
 import { regexProblem } from '../cel/regex.ts';
-import { fieldErrorText } from '../field-error.ts';
-import type { FieldError } from '../field-error.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { fieldErrorText } from '../validation/field-error.ts';
+import type { FieldError } from '../validation/field-error.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { equalJson, isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 
 /** Where a schema stands: it is that of the whole resource, of the items of a list, or of a field. */
 type Level = 'root' | 'item' | 'field';

@@ -1,9 +1,9 @@
-import { FieldErrors } from '../field-errors.ts';
-import type { FieldError } from '../field-error.ts';
-import { isMap, listOf, mapOf, sortedJson, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dns1035LabelProblems, dnsLabelProblems, pathSegmentProblems } from '../names.ts';
-import { validateObjectMeta } from '../object-meta.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import type { FieldError } from '../validation/field-error.ts';
+import { isMap, listOf, mapOf, sortedJson, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dns1035LabelProblems, dnsLabelProblems, pathSegmentProblems } from '../validation/names.ts';
+import { validateObjectMeta } from '../meta/object-meta.ts';
 
 /** What the extensions of a schema ask of an object: embedded resources say what they are, sets and maps repeat nothing. */
 

@@ -1,12 +1,12 @@
 import { compileRegex } from '../cel/regex.ts';
 import { characterCount } from '../cel/values.ts';
-import type { FieldError } from '../field-error.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { isJsonNumber, stringifyJson } from '../large-integers.ts';
-import { hasStringFormat } from '../string-formats.ts';
-import { charge } from '../work-budget.ts';
+import type { FieldError } from '../validation/field-error.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { equalJson, isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { isJsonNumber, stringifyJson } from '../formats/large-integers.ts';
+import { hasStringFormat } from '../formats/string-formats.ts';
+import { charge } from '../validation/work-budget.ts';
 import { isAsBefore, oldItems } from './correlation.ts';
 
 /** Stands for an old value that there is none of, or that nothing says is the same as the new one. */

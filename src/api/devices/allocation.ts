@@ -1,10 +1,10 @@
-import { checkConditions } from '../conditions.ts';
-import type { FieldErrors } from '../field-errors.ts';
-import { parseCidr } from '../ip.ts';
-import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsLabelProblems } from '../names.ts';
-import { utf8Length } from '../object-meta.ts';
+import { checkConditions } from '../meta/conditions.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { parseCidr } from '../formats/ip.ts';
+import { equalJson, isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsLabelProblems } from '../validation/names.ts';
+import { utf8Length } from '../meta/object-meta.ts';
 import { checkNodeSelector } from '../pods/affinity.ts';
 import { eachAt } from '../pods/each.ts';
 import { checkDriverName } from '../pods/volume-sources.ts';

@@ -2,17 +2,17 @@ import { compile, environmentOf } from '../cel/cel.ts';
 import { quantityType } from '../cel/library/quantity.ts';
 import { bool, dyn, mapOf as mapType, string, typeText } from '../cel/types.ts';
 import type { ObjectType } from '../cel/types.ts';
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import {
   dnsLabelProblems,
   dnsSubdomainProblems,
   labelValueProblems,
   qualifiedNameProblems,
-} from '../names.ts';
-import { stringifyJson } from '../large-integers.ts';
-import { utf8Length } from '../object-meta.ts';
+} from '../validation/names.ts';
+import { stringifyJson } from '../formats/large-integers.ts';
+import { utf8Length } from '../meta/object-meta.ts';
 import { eachAt } from '../pods/each.ts';
 import { checkDriverName } from '../pods/volume-sources.ts';
 import { checkEach, checkFullName, checkUnique } from './names.ts';

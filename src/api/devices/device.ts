@@ -1,12 +1,12 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import {
   dnsLabelProblems,
   dnsSubdomainProblems,
   labelValueProblems,
   qualifiedNameProblems,
-} from '../names.ts';
+} from '../validation/names.ts';
 import { checkNodeSelector } from '../pods/affinity.ts';
 import { taintEffects } from './claim.ts';
 import { checkEach, checkQualifiedName, checkUnique } from './names.ts';

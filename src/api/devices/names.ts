@@ -1,7 +1,7 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { listOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems } from '../names.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { listOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
 import { eachAt } from '../pods/each.ts';
 import { checkDriverName } from '../pods/volume-sources.ts';
 

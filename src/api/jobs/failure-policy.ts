@@ -1,9 +1,9 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { qualifiedNameProblems } from '../names.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { qualifiedNameProblems } from '../validation/names.ts';
 import { eachAt } from '../pods/each.ts';
-import { isRepeatedAt } from '../repeats.ts';
+import { isRepeatedAt } from '../validation/duplicates.ts';
 
 /** What a Job makes of pods that fail: rules by their exit codes and conditions. */
 

@@ -1,7 +1,7 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems } from '../names.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
 import { checkTemplate } from '../pods/template.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { checkFailurePolicy } from './failure-policy.ts';

@@ -1,6 +1,6 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { equalJson, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { equalJson, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { countIndexes, sharedIndex } from './indexes.ts';
 

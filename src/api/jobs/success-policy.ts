@@ -1,6 +1,6 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { eachAt } from '../pods/each.ts';
 import { countIndexes } from './indexes.ts';
 

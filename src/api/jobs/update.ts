@@ -1,6 +1,6 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { equalJson, isMap, listOf, mapOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { equalJson, isMap, listOf, mapOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { hasCondition } from './status.ts';
 

@@ -1,5 +1,5 @@
-import { mapOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { mapOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { podWarnings } from '../pods/warnings.ts';
 
 const manyCompletions = 100_000;

@@ -1,11 +1,11 @@
 import { checkBindingSpec, paramRefText, withBindingDefaults } from '../admission/policies.ts';
 import { checkMutableOperations } from '../admission/rules.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems } from '../names.ts';
-import { isRepeatedAt } from '../repeats.ts';
-import type { Resource } from '../resource.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
+import { isRepeatedAt } from '../validation/duplicates.ts';
+import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
 

@@ -1,11 +1,11 @@
-import { withCondition } from '../conditions.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dns1035LabelProblems, dnsSubdomainProblems, pathSegmentProblems } from '../names.ts';
-import { withMetadataOf } from '../object-meta.ts';
-import type { Resource } from '../resource.ts';
-import { formatTime } from '../time.ts';
+import { withCondition } from '../meta/conditions.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dns1035LabelProblems, dnsSubdomainProblems, pathSegmentProblems } from '../validation/names.ts';
+import { withMetadataOf } from '../meta/object-meta.ts';
+import type { Resource } from '../meta/resource.ts';
+import { formatTime } from '../formats/time.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define, textAt } from './define.ts';
 

@@ -1,8 +1,8 @@
 import { compareStrings } from '../../base/order.ts';
-import { humanDuration } from '../duration.ts';
-import { listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { parseTime } from '../time.ts';
+import { humanDuration } from '../formats/duration.ts';
+import { listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { parseTime } from '../formats/time.ts';
 
 /** The words of table cells, as kubectl's users know them (printers/internalversion). */
 

@@ -1,15 +1,15 @@
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
-import { humanDuration } from '../duration.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { equalJson, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsLabelProblems, dnsSubdomainProblems, pathSegmentProblems } from '../names.ts';
+import { humanDuration } from '../formats/duration.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { equalJson, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsLabelProblems, dnsSubdomainProblems, pathSegmentProblems } from '../validation/names.ts';
 import { eachAt } from '../pods/each.ts';
-import { isDerSequence, pemBlocks } from '../pem.ts';
-import { isRepeatedAt } from '../repeats.ts';
-import type { Resource, WriteContext } from '../resource.ts';
-import { formatTime } from '../time.ts';
+import { isDerSequence, pemBlocks } from '../formats/pem.ts';
+import { isRepeatedAt } from '../validation/duplicates.ts';
+import type { Resource, WriteContext } from '../meta/resource.ts';
+import { formatTime } from '../formats/time.ts';
 import { ageOf, nameOf, none } from './cells.ts';
 import { define, withParts } from './define.ts';
 

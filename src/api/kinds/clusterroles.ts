@@ -1,8 +1,8 @@
-import { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf } from '../json.ts';
-import { checkLabelSelector, selects } from '../label-selector.ts';
-import { pathSegmentProblems } from '../names.ts';
-import type { Resource } from '../resource.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf } from '../formats/json.ts';
+import { checkLabelSelector, selects } from '../meta/label-selector.ts';
+import { pathSegmentProblems } from '../validation/names.ts';
+import type { Resource } from '../meta/resource.ts';
 import { define } from './define.ts';
 import { checkPolicyRules } from './roles.ts';
 

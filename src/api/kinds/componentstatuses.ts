@@ -1,4 +1,4 @@
-import { listOf, mapOf, textOf } from '../json.ts';
+import { listOf, mapOf, textOf } from '../formats/json.ts';
 import { nameOf } from './cells.ts';
 import { defineView } from './define.ts';
 import type { View } from './define.ts';

@@ -1,9 +1,9 @@
-import type { FieldError } from '../field-error.ts';
-import { equalJson, mapOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { configKeyProblems, dnsSubdomainProblems } from '../names.ts';
-import { dataLength } from '../object-meta.ts';
-import type { Resource } from '../resource.ts';
+import type { FieldError } from '../validation/field-error.ts';
+import { equalJson, mapOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { configKeyProblems, dnsSubdomainProblems } from '../validation/names.ts';
+import { dataLength } from '../meta/object-meta.ts';
+import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
 

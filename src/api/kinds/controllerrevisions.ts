@@ -1,9 +1,9 @@
-import type { FieldError } from '../field-error.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems } from '../names.ts';
-import type { Resource } from '../resource.ts';
+import type { FieldError } from '../validation/field-error.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
+import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf, none } from './cells.ts';
 import { define } from './define.ts';
 

@@ -1,15 +1,15 @@
-import type { FieldError } from '../field-error.ts';
-import { FieldErrors } from '../field-errors.ts';
+import type { FieldError } from '../validation/field-error.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
 import { scheduleProblem } from '../jobs/schedule.ts';
 import { checkJobSpec } from '../jobs/spec.ts';
 import { isTimeZone } from '../jobs/time-zones.ts';
 import { jobWarnings } from '../jobs/warnings.ts';
-import { listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { selectorText } from '../label-selector.ts';
-import { dnsSubdomainProblems } from '../names.ts';
+import { listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { selectorText } from '../meta/label-selector.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
 import { defaultTemplate, nameWarnings } from '../pods/template.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../meta/resource.ts';
 import { ageOf, containersTexts, nameOf, none, sinceText } from './cells.ts';
 import { define, withParts } from './define.ts';
 

@@ -1,9 +1,9 @@
-import { FieldErrors } from '../field-errors.ts';
-import { equalJson, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems } from '../names.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { equalJson, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
 import { eachAt } from '../pods/each.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf, none } from './cells.ts';
 import { define, withParts } from './define.ts';
 

@@ -1,11 +1,11 @@
-import { FieldErrors } from '../field-errors.ts';
-import { equalJson, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems, qualifiedNameProblems } from '../names.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { equalJson, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems, qualifiedNameProblems } from '../validation/names.ts';
 import { eachAt } from '../pods/each.ts';
 import { checkDriverName } from '../pods/volume-sources.ts';
-import { isRepeatedAt } from '../repeats.ts';
-import type { Resource } from '../resource.ts';
+import { isRepeatedAt } from '../validation/duplicates.ts';
+import type { Resource } from '../meta/resource.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';

@@ -1,10 +1,10 @@
-import { FieldErrors } from '../field-errors.ts';
-import { mapOf, textOf } from '../json.ts';
-import { checkLabelSelector } from '../label-selector.ts';
-import { dnsSubdomainProblems } from '../names.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { mapOf, textOf } from '../formats/json.ts';
+import { checkLabelSelector } from '../meta/label-selector.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
 import { eachAt } from '../pods/each.ts';
 import { oldNodeLabels } from '../pods/warnings.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../meta/resource.ts';
 import { define } from './define.ts';
 
 /** How much room a class of storage has for the nodes of a topology. */

@@ -1,14 +1,14 @@
-import { withServicePort } from '../client-config.ts';
+import { withServicePort } from '../admission/client-config.ts';
 import { markedForDeletion } from '../custom/definition-status.ts';
 import { validateDefinition, validateDefinitionStatus } from '../custom/definition-validation.ts';
 import { formatWarnings } from '../custom/format-warnings.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems } from '../names.ts';
-import type { Resource } from '../resource.ts';
-import { formatTime } from '../time.ts';
-import type { ApiObject } from '../types.ts';
-import { budgeted } from '../work-budget.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
+import type { Resource } from '../meta/resource.ts';
+import { formatTime } from '../formats/time.ts';
+import type { ApiObject } from '../types/core.ts';
+import { budgeted } from '../validation/work-budget.ts';
 import { define } from './define.ts';
 
 export const customResourceDefinitions: Resource = define(

@@ -1,12 +1,12 @@
 import { canonicalize } from '../schema/canonical.ts';
 import { must } from '../../base/assert.ts';
-import type { JsonMap } from '../json.ts';
-import { apiVersionOf } from '../resource.ts';
-import type { Resource, Strategy, WriteContext } from '../resource.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { apiVersionOf } from '../meta/resource.ts';
+import type { Resource, Strategy, WriteContext } from '../meta/resource.ts';
 import { structNamed } from '../schema/library.ts';
-import { resourceFacts } from '../schema/resource-facts.ts';
+import { resourceFacts } from '../schema/resource-info.ts';
 import { typeName } from '../schema/schema.ts';
-import type { ApiObject } from '../types.ts';
+import type { ApiObject } from '../types/core.ts';
 
 /** How objects of another version say what those of the stored version say; kind and apiVersion are not its business. */
 export interface Conversion {

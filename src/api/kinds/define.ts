@@ -1,21 +1,21 @@
 import { must } from '../../base/assert.ts';
-import { withoutDisabledFields } from '../disabled-fields.ts';
-import type { FieldError } from '../field-error.ts';
-import { equalJson, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { isJsonNumber } from '../large-integers.ts';
+import { withoutDisabledFields } from './disabled-fields.ts';
+import type { FieldError } from '../validation/field-error.ts';
+import { equalJson, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { isJsonNumber } from '../formats/large-integers.ts';
 import { isEmptyValue } from '../managed/shape.ts';
-import { validateObjectMeta, validateObjectMetaUpdate } from '../object-meta.ts';
-import { selectorText } from '../label-selector.ts';
-import type { Resource, Scaling, Strategy, WriteContext } from '../resource.ts';
+import { validateObjectMeta, validateObjectMetaUpdate } from '../meta/object-meta.ts';
+import { selectorText } from '../meta/label-selector.ts';
+import type { Resource, Scaling, Strategy, WriteContext } from '../meta/resource.ts';
 import { canonicalize } from '../schema/canonical.ts';
 import { withDefaults } from '../schema/defaults.ts';
 import { structNamed } from '../schema/library.ts';
-import { resourceFacts } from '../schema/resource-facts.ts';
-import type { ResourceFacts } from '../schema/resource-facts.ts';
+import { resourceFacts } from '../schema/resource-info.ts';
+import type { ResourceFacts } from '../schema/resource-info.ts';
 import { typeName } from '../schema/schema.ts';
 import type { Struct } from '../schema/schema.ts';
-import type { ApiObject } from '../types.ts';
+import type { ApiObject } from '../types/core.ts';
 
 /**
  * What a file in kinds/ says about its kind, beyond the facts that Kubernetes publishes of it (names, verbs, columns,

@@ -1,10 +1,10 @@
-import type { FieldError } from '../field-error.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { checkAtMostAll, checkIntOrPercent, numberIn } from '../int-or-percent.ts';
-import { isMap, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { selectorText } from '../label-selector.ts';
-import { dnsSubdomainProblems } from '../names.ts';
+import type { FieldError } from '../validation/field-error.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { checkAtMostAll, checkIntOrPercent, numberIn } from '../validation/int-or-percent.ts';
+import { isMap, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { selectorText } from '../meta/label-selector.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
 import {
   checkOwnSelector,
   checkRunsForever,
@@ -14,7 +14,7 @@ import {
   templateWarnings,
   validateSameSelector,
 } from '../pods/template.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../meta/resource.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { ageOf, containersTexts, nameOf, none } from './cells.ts';
 import { define, withParts } from './define.ts';

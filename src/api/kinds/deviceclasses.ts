@@ -1,11 +1,11 @@
 import { checkConfiguration, checkSelectors } from '../devices/claim.ts';
 import { checkEach } from '../devices/names.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { mapOf, textOf } from '../json.ts';
-import { dnsSubdomainProblems } from '../names.ts';
-import type { Resource } from '../resource.ts';
-import { isExtendedResource } from '../resource-names.ts';
-import { budgeted } from '../work-budget.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { mapOf, textOf } from '../formats/json.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
+import type { Resource } from '../meta/resource.ts';
+import { isExtendedResource } from '../validation/resource-names.ts';
+import { budgeted } from '../validation/work-budget.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
 

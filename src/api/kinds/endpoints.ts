@@ -1,12 +1,12 @@
 import { compareStrings } from '../../base/order.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { ipWarnings, legacyIpProblems, specialIpProblems } from '../ip.ts';
-import { listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsLabelProblems, dnsSubdomainProblems, qualifiedNameProblems } from '../names.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { ipWarnings, legacyIpProblems, specialIpProblems } from '../formats/ip.ts';
+import { listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsLabelProblems, dnsSubdomainProblems, qualifiedNameProblems } from '../validation/names.ts';
 import { eachAt } from '../pods/each.ts';
 import { checkPort } from '../pods/ports.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf, none } from './cells.ts';
 import { define, withParts } from './define.ts';
 

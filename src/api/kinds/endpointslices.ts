@@ -1,16 +1,16 @@
-import { FieldErrors } from '../field-errors.ts';
-import { isIpV4, isIpV6, legacyIpProblems, specialIpProblems } from '../ip.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { checkLabels } from '../label-selector.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { isIpV4, isIpV6, legacyIpProblems, specialIpProblems } from '../formats/ip.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { checkLabels } from '../meta/label-selector.ts';
 import {
   dnsLabelProblems,
   dnsSubdomainProblems,
   labelValueProblems,
   qualifiedNameProblems,
-} from '../names.ts';
+} from '../validation/names.ts';
 import { eachAt } from '../pods/each.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define, withParts } from './define.ts';
 

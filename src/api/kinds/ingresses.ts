@@ -1,16 +1,16 @@
-import { FieldErrors } from '../field-errors.ts';
-import { isIpV4, isIpV6 } from '../ip.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { isIpV4, isIpV6 } from '../formats/ip.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import {
   dnsLabelProblems,
   dnsSubdomainProblems,
   portNameProblems,
   wildcardDomainProblems,
-} from '../names.ts';
+} from '../validation/names.ts';
 import { eachAt } from '../pods/each.ts';
 import { checkPort } from '../pods/ports.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf, none } from './cells.ts';
 import { define } from './define.ts';
 import { checkLocalReference } from './ingressclasses.ts';

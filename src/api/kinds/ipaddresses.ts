@@ -1,9 +1,9 @@
-import { FieldErrors } from '../field-errors.ts';
-import { ipProblems } from '../ip.ts';
-import { isMap, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems, pathSegmentProblems } from '../names.ts';
-import type { Resource } from '../resource.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { ipProblems } from '../formats/ip.ts';
+import { isMap, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems, pathSegmentProblems } from '../validation/names.ts';
+import type { Resource } from '../meta/resource.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { ageOf, nameOf, none } from './cells.ts';
 import { define } from './define.ts';

@@ -1,17 +1,17 @@
-import type { FieldError } from '../field-error.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { humanDuration } from '../duration.ts';
+import type { FieldError } from '../validation/field-error.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { humanDuration } from '../formats/duration.ts';
 import { checkJobSpec } from '../jobs/spec.ts';
 import { checkJobStatus, hasCondition } from '../jobs/status.ts';
 import { checkJobUpdate } from '../jobs/update.ts';
 import { jobWarnings } from '../jobs/warnings.ts';
-import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { checkLabelSelector, selectorText, selects } from '../label-selector.ts';
-import { dnsLabelProblems, dnsSubdomainProblems } from '../names.ts';
+import { equalJson, isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { checkLabelSelector, selectorText, selects } from '../meta/label-selector.ts';
+import { dnsLabelProblems, dnsSubdomainProblems } from '../validation/names.ts';
 import { checkSelected, defaultTemplate, nameWarnings } from '../pods/template.ts';
-import type { Resource } from '../resource.ts';
-import { parseTime } from '../time.ts';
+import type { Resource } from '../meta/resource.ts';
+import { parseTime } from '../formats/time.ts';
 import { ageOf, containersTexts, nameOf, none } from './cells.ts';
 import { define, withParts } from './define.ts';
 

@@ -1,7 +1,7 @@
-import { FieldErrors } from '../field-errors.ts';
-import { mapOf, textOf } from '../json.ts';
-import { dnsSubdomainProblems, qualifiedNameProblems } from '../names.ts';
-import type { Resource } from '../resource.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { mapOf, textOf } from '../formats/json.ts';
+import { dnsSubdomainProblems, qualifiedNameProblems } from '../validation/names.ts';
+import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
 

@@ -1,11 +1,11 @@
-import { FieldErrors } from '../field-errors.ts';
-import { listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems, qualifiedNameProblems } from '../names.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems, qualifiedNameProblems } from '../validation/names.ts';
 import { checkContainerResource } from '../pods/resources.ts';
-import { compareQuantities, mustParseQuantity } from '../quantity.ts';
-import type { Resource } from '../resource.ts';
-import { amountsOf, checkResourceName, isExtendedResource } from '../resource-names.ts';
+import { compareQuantities, mustParseQuantity } from '../formats/quantity.ts';
+import type { Resource } from '../meta/resource.ts';
+import { amountsOf, checkResourceName, isExtendedResource } from '../validation/resource-names.ts';
 import { define, withParts } from './define.ts';
 
 const types: ReadonlySet<string> = new Set(['Pod', 'Container', 'PersistentVolumeClaim']);

@@ -1,10 +1,10 @@
-import type { FieldError } from '../field-error.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsLabelProblems, qualifiedNameProblems } from '../names.ts';
-import { standardFinalizers } from '../object-meta.ts';
-import type { Resource } from '../resource.ts';
+import type { FieldError } from '../validation/field-error.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsLabelProblems, qualifiedNameProblems } from '../validation/names.ts';
+import { standardFinalizers } from '../meta/object-meta.ts';
+import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define, withParts } from './define.ts';
 

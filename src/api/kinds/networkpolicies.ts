@@ -1,12 +1,12 @@
-import { FieldErrors } from '../field-errors.ts';
-import { cidrWarnings, isSmallerCidr, legacyCidrProblems, parseCidr } from '../ip.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { checkLabelSelector, selectorText } from '../label-selector.ts';
-import { dnsSubdomainProblems } from '../names.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { cidrWarnings, isSmallerCidr, legacyCidrProblems, parseCidr } from '../formats/ip.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { checkLabelSelector, selectorText } from '../meta/label-selector.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
 import { eachAt } from '../pods/each.ts';
 import { checkPort } from '../pods/ports.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf, none } from './cells.ts';
 import { define, withParts } from './define.ts';
 

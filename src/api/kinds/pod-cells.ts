@@ -1,9 +1,9 @@
-import { humanDuration } from '../duration.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import type { RowCondition } from '../resource.ts';
-import { parseTime } from '../time.ts';
-import type { ApiObject, Pod } from '../types.ts';
+import { humanDuration } from '../formats/duration.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import type { RowCondition } from '../meta/resource.ts';
+import { parseTime } from '../formats/time.ts';
+import type { ApiObject, Pod } from '../types/core.ts';
 import { isSidecar } from '../pods/all-containers.ts';
 import { ageOf, nameOf, none } from './cells.ts';
 

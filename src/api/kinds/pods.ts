@@ -1,9 +1,9 @@
-import { withCondition } from '../conditions.ts';
-import type { FieldError } from '../field-error.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems } from '../names.ts';
+import { withCondition } from '../meta/conditions.ts';
+import type { FieldError } from '../validation/field-error.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
 import { checkAnnotationUpdate, checkPodAnnotations } from '../pods/annotations.ts';
 import { checkImageSpace } from '../pods/containers.ts';
 import { defaultPodSpec } from '../pods/defaults.ts';
@@ -17,9 +17,9 @@ import { ephemeralContainers } from '../pods/ephemeral.ts';
 import { qosClassOf } from '../pods/qos-class.ts';
 import { resize } from '../pods/resize.ts';
 import { podWarnings } from '../pods/warnings.ts';
-import type { Resource, WriteContext } from '../resource.ts';
-import { formatTime } from '../time.ts';
-import type { ApiObject, Pod } from '../types.ts';
+import type { Resource, WriteContext } from '../meta/resource.ts';
+import { formatTime } from '../formats/time.ts';
+import type { ApiObject, Pod } from '../types/core.ts';
 import { define, withParts } from './define.ts';
 import { podCells, podRowConditions } from './pod-cells.ts';
 

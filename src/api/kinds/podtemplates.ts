@@ -1,9 +1,9 @@
-import { FieldErrors } from '../field-errors.ts';
-import { mapOf } from '../json.ts';
-import { dnsSubdomainProblems } from '../names.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { mapOf } from '../formats/json.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
 import { checkTemplate, defaultTemplate } from '../pods/template.ts';
 import { podWarnings } from '../pods/warnings.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../meta/resource.ts';
 import { containersTexts, labelsText, nameOf } from './cells.ts';
 import { define, withParts } from './define.ts';
 

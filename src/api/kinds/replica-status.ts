@@ -1,7 +1,7 @@
-import type { FieldError } from '../field-error.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { mapOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import type { FieldError } from '../validation/field-error.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { mapOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 
 /** What controllers report of the pods that they keep. */
 export interface ReplicaStatusRules {

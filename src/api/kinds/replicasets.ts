@@ -1,9 +1,9 @@
-import { FieldErrors } from '../field-errors.ts';
-import { mapOf } from '../json.ts';
-import { selectorText } from '../label-selector.ts';
-import { dnsSubdomainProblems } from '../names.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { mapOf } from '../formats/json.ts';
+import { selectorText } from '../meta/label-selector.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
 import { defaultTemplate, templateWarnings, validateSameSelector } from '../pods/template.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../meta/resource.ts';
 import { ageOf, containersTexts, nameOf, none } from './cells.ts';
 import { define, withParts } from './define.ts';
 import { checkReplicaTemplate } from './deployments.ts';

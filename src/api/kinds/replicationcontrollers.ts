@@ -1,8 +1,8 @@
-import type { FieldError } from '../field-error.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { isMap, mapOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems } from '../names.ts';
+import type { FieldError } from '../validation/field-error.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, mapOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
 import {
   checkRunsForever,
   checkSelected,
@@ -10,7 +10,7 @@ import {
   defaultTemplate,
   templateWarnings,
 } from '../pods/template.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../meta/resource.ts';
 import { ageOf, containersTexts, labelsText, nameOf, none } from './cells.ts';
 import { define, withParts } from './define.ts';
 import { validateReplicaStatus } from './replica-status.ts';

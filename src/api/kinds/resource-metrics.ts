@@ -1,8 +1,8 @@
-import { addQuantities, formatQuantity, mustParseQuantity } from '../quantity.ts';
-import type { Quantity } from '../quantity.ts';
-import type { Column } from '../resource.ts';
-import { listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { addQuantities, formatQuantity, mustParseQuantity } from '../formats/quantity.ts';
+import type { Quantity } from '../formats/quantity.ts';
+import type { Column } from '../meta/resource.ts';
+import { listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { nameOf } from './cells.ts';
 import { viewOf } from './define.ts';
 import type { View } from './define.ts';

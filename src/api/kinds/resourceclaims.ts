@@ -1,13 +1,13 @@
 import { checkClaimStatus } from '../devices/allocation.ts';
 import { checkDeviceClaim, withClaimDefaults } from '../devices/claim.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems } from '../names.ts';
-import { checkTemplateMeta, withMetadataOf } from '../object-meta.ts';
-import type { Resource } from '../resource.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, mapOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
+import { checkTemplateMeta, withMetadataOf } from '../meta/object-meta.ts';
+import type { Resource } from '../meta/resource.ts';
 import { internalForm } from '../schema/internal-form.ts';
-import { budgeted } from '../work-budget.ts';
+import { budgeted } from '../validation/work-budget.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define, withParts } from './define.ts';
 

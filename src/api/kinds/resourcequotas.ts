@@ -1,11 +1,16 @@
 import { dictionary } from '../../base/dictionary.ts';
 import { compareStrings } from '../../base/order.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems } from '../names.ts';
-import type { Resource } from '../resource.ts';
-import { amountsOf, checkResourceAmount, checkResourceName, isQuotaResource } from '../resource-names.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { equalJson, isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
+import type { Resource } from '../meta/resource.ts';
+import {
+  amountsOf,
+  checkResourceAmount,
+  checkResourceName,
+  isQuotaResource,
+} from '../validation/resource-names.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';

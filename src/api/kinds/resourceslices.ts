@@ -1,12 +1,12 @@
 import { checkCounters, checkDevice, checkNodes } from '../devices/device.ts';
 import { checkEach, checkPoolName, checkUnique } from '../devices/names.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems } from '../names.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
 import { checkDriverName } from '../pods/volume-sources.ts';
-import type { Resource } from '../resource.ts';
-import { formatTime } from '../time.ts';
+import type { Resource } from '../meta/resource.ts';
+import { formatTime } from '../formats/time.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define, withParts } from './define.ts';
 

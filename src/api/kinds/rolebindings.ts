@@ -1,8 +1,8 @@
-import { FieldErrors } from '../field-errors.ts';
-import { equalJson, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems, pathSegmentProblems } from '../names.ts';
-import type { Resource } from '../resource.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { equalJson, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems, pathSegmentProblems } from '../validation/names.ts';
+import type { Resource } from '../meta/resource.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define, withParts } from './define.ts';

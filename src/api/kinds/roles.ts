@@ -1,8 +1,8 @@
-import { FieldErrors } from '../field-errors.ts';
-import { listOf, mapOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { pathSegmentProblems } from '../names.ts';
-import type { Resource } from '../resource.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { listOf, mapOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { pathSegmentProblems } from '../validation/names.ts';
+import type { Resource } from '../meta/resource.ts';
 import { define } from './define.ts';
 
 /** What may be done in one namespace. */

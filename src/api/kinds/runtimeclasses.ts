@@ -1,11 +1,11 @@
-import { FieldErrors } from '../field-errors.ts';
-import { isMap, mapOf, textOf } from '../json.ts';
-import { checkLabels } from '../label-selector.ts';
-import { dnsLabelProblems, dnsSubdomainProblems } from '../names.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, mapOf, textOf } from '../formats/json.ts';
+import { checkLabels } from '../meta/label-selector.ts';
+import { dnsLabelProblems, dnsSubdomainProblems } from '../validation/names.ts';
 import { checkResources } from '../pods/resources.ts';
 import { checkTolerations } from '../pods/scheduling.ts';
 import { oldNodeLabels } from '../pods/warnings.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
 

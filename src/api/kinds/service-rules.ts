@@ -1,13 +1,13 @@
-import { FieldErrors } from '../field-errors.ts';
-import { isIpV6, legacyCidrProblems, legacyIpProblems, specialIpProblems } from '../ip.ts';
-import type { IpFamily } from '../ip.ts';
-import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { checkLabels } from '../label-selector.ts';
-import { dnsLabelProblems, dnsSubdomainProblems, qualifiedNameProblems } from '../names.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { isIpV6, legacyCidrProblems, legacyIpProblems, specialIpProblems } from '../formats/ip.ts';
+import type { IpFamily } from '../formats/ip.ts';
+import { equalJson, isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { checkLabels } from '../meta/label-selector.ts';
+import { dnsLabelProblems, dnsSubdomainProblems, qualifiedNameProblems } from '../validation/names.ts';
 import { eachAt } from '../pods/each.ts';
 import { checkPort } from '../pods/ports.ts';
-import { isRepeatedAt } from '../repeats.ts';
+import { isRepeatedAt } from '../validation/duplicates.ts';
 import { internalForm } from '../schema/internal-form.ts';
 
 /** The rules for services. */

@@ -1,10 +1,10 @@
-import { FieldErrors } from '../field-errors.ts';
-import { cidrProblems, isIpV6 } from '../ip.ts';
-import { listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems } from '../names.ts';
-import { withMetadataOf } from '../object-meta.ts';
-import type { Resource } from '../resource.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { cidrProblems, isIpV6 } from '../formats/ip.ts';
+import { listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
+import { withMetadataOf } from '../meta/object-meta.ts';
+import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
 

@@ -1,8 +1,8 @@
-import { ipOf, type IpFamily } from '../ip.ts';
-import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsLabelProblems } from '../names.ts';
-import type { Resource } from '../resource.ts';
+import { ipOf, type IpFamily } from '../formats/ip.ts';
+import { equalJson, isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsLabelProblems } from '../validation/names.ts';
+import type { Resource } from '../meta/resource.ts';
 import { ageOf, labelsText, nameOf, none } from './cells.ts';
 import { define, withParts } from './define.ts';
 import {

@@ -1,10 +1,10 @@
-import { checkClaimSpec, claimWarnings } from '../claim-spec.ts';
-import type { FieldError } from '../field-error.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { checkAtMostAll, checkIntOrPercent, numberIn } from '../int-or-percent.ts';
-import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsLabelProblems } from '../names.ts';
+import { checkClaimSpec, claimWarnings } from '../storage/claim-spec.ts';
+import type { FieldError } from '../validation/field-error.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { checkAtMostAll, checkIntOrPercent, numberIn } from '../validation/int-or-percent.ts';
+import { equalJson, isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsLabelProblems } from '../validation/names.ts';
 import { eachAt } from '../pods/each.ts';
 import {
   checkOwnSelector,
@@ -14,7 +14,7 @@ import {
   defaultTemplate,
   templateWarnings,
 } from '../pods/template.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../meta/resource.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { ageOf, containersTexts, nameOf } from './cells.ts';
 import { define, withParts } from './define.ts';

@@ -1,13 +1,13 @@
 import { compareStrings } from '../../base/order.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { equalJson, isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems, qualifiedNameProblems } from '../names.ts';
-import { utf8Length } from '../object-meta.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { equalJson, isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems, qualifiedNameProblems } from '../validation/names.ts';
+import { utf8Length } from '../meta/object-meta.ts';
 import { eachAt } from '../pods/each.ts';
 import { oldNodeLabels } from '../pods/warnings.ts';
-import { isRepeatedAt } from '../repeats.ts';
-import type { Resource } from '../resource.ts';
+import { isRepeatedAt } from '../validation/duplicates.ts';
+import type { Resource } from '../meta/resource.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define, withParts } from './define.ts';
 

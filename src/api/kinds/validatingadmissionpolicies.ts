@@ -1,15 +1,15 @@
 import { ExpressionRules } from '../admission/expressions.ts';
 import { checkPolicySpec, paramKindText, withPolicyDefaults } from '../admission/policies.ts';
 import { nullType, bool, string } from '../cel/types.ts';
-import { checkConditions } from '../conditions.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems, qualifiedNameProblems } from '../names.ts';
-import { withMetadataOf } from '../object-meta.ts';
+import { checkConditions } from '../meta/conditions.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems, qualifiedNameProblems } from '../validation/names.ts';
+import { withMetadataOf } from '../meta/object-meta.ts';
 import { eachAt } from '../pods/each.ts';
-import type { Resource } from '../resource.ts';
-import { budgeted } from '../work-budget.ts';
+import type { Resource } from '../meta/resource.ts';
+import { budgeted } from '../validation/work-budget.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
 

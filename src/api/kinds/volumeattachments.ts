@@ -1,10 +1,10 @@
-import { FieldErrors } from '../field-errors.ts';
-import { equalJson, isMap, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems } from '../names.ts';
-import { utf8Length, withMetadataOf } from '../object-meta.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { equalJson, isMap, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
+import { utf8Length, withMetadataOf } from '../meta/object-meta.ts';
 import { checkDriverName } from '../pods/volume-sources.ts';
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../meta/resource.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';

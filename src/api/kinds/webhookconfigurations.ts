@@ -1,9 +1,9 @@
 import { checkChoice, webhookProblems, withWebhookDefaults } from '../admission/webhooks.ts';
-import { listOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems } from '../names.ts';
-import type { Resource } from '../resource.ts';
-import { budgeted } from '../work-budget.ts';
+import { listOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
+import type { Resource } from '../meta/resource.ts';
+import { budgeted } from '../validation/work-budget.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { define } from './define.ts';
 

@@ -1,5 +1,5 @@
-import { equalJson, isMap, mapOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { equalJson, isMap, mapOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import type { FieldType, Struct } from '../schema/schema.ts';
 import { FieldSet } from './field-set.ts';
 import { Namesakes, at, isEmptyValue, itemsByStep, shapeOf, structShape } from './shape.ts';

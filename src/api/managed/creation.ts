@@ -1,7 +1,7 @@
 import { memoized } from '../../base/memo.ts';
 import { sortTexts } from '../../base/order.ts';
-import { equalJson, isMap } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { equalJson, isMap } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import type { FieldType, Struct } from '../schema/schema.ts';
 import type { FieldSet } from './field-set.ts';
 import { at, isEmptyValue, itemsByStep, shapeOf, structShape } from './shape.ts';

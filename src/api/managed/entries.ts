@@ -1,6 +1,6 @@
 import { compareStrings } from '../../base/order.ts';
-import { equalJson, isMap, listOf, mapOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { equalJson, isMap, listOf, mapOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { FieldSet, fieldSetFromV1 } from './field-set.ts';
 
 /** One of metadata.managedFields: what one manager owns. */

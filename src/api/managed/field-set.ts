@@ -1,7 +1,7 @@
 import { compareStrings } from '../../base/order.ts';
-import { isMap } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { stringifyJson } from '../large-integers.ts';
+import { isMap } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { stringifyJson } from '../formats/large-integers.ts';
 import { parseExactJson, readJson } from '../schema/json-reader.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
-import type { JsonMap } from '../json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import type { Struct } from '../schema/schema.ts';
 import { compareObjects, fieldSetOf, withNamedFields } from './comparison.ts';
 import { FieldSet } from './field-set.ts';

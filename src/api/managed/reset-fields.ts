@@ -1,4 +1,4 @@
-import type { Resource } from '../resource.ts';
+import type { Resource } from '../meta/resource.ts';
 import { FieldSet } from './field-set.ts';
 
 /**

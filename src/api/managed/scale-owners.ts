@@ -1,4 +1,4 @@
-import type { JsonMap } from '../json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { fieldsOf, identityOf, sorted } from './entries.ts';
 import type { ManagedFieldsEntry } from './entries.ts';
 import { FieldSet } from './field-set.ts';

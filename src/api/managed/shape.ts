@@ -1,6 +1,6 @@
-import { isMap } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { stringifyJson } from '../large-integers.ts';
+import { isMap } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { stringifyJson } from '../formats/large-integers.ts';
 import type { FieldType, ListType, Struct } from '../schema/schema.ts';
 import { publishedDefault } from '../schema/zero.ts';
 

@@ -1,6 +1,6 @@
 import { must } from '../../base/assert.ts';
-import { mapOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { mapOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { canonicalize } from '../schema/canonical.ts';
 import type { Struct } from '../schema/schema.ts';
 import { compareObjects } from './comparison.ts';

@@ -1,5 +1,5 @@
-import { isMap, listOf, mapOf, setOwn } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { isMap, listOf, mapOf, setOwn } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import type { FieldType, Struct } from '../schema/schema.ts';
 import type { FieldSet } from './field-set.ts';
 import { Namesakes, at, isEmptyValue, itemsByStep, shapeOf, structShape } from './shape.ts';

@@ -1,10 +1,10 @@
-import { Complaints } from '../complaints.ts';
-import { isMap } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { isJsonNumber, stringifyJson } from '../large-integers.ts';
+import { Complaints } from '../validation/bounded-error-list.ts';
+import { isMap } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { isJsonNumber, stringifyJson } from '../formats/large-integers.ts';
 import { goTypeOf } from '../schema/conversion-problem.ts';
 import type { FieldType, ListType, ScalarType, Struct } from '../schema/schema.ts';
-import { goText } from '../strategic-merge-patch.ts';
+import { goText } from '../patch/strategic-merge-patch.ts';
 import { pathText } from './field-set.ts';
 import { defaultKey, shapeOf } from './shape.ts';
 

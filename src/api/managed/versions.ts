@@ -1,4 +1,4 @@
-import type { JsonMap } from '../json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import type { Struct } from '../schema/schema.ts';
 
 /** An object as one version of its kind has it: managers own fields by the names of the version in which they wrote. */

@@ -1,11 +1,11 @@
-import { equalJson, isMap, listOf, mapOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { listKindOf } from '../resource.ts';
-import type { ServedResource } from '../resource.ts';
+import { equalJson, isMap, listOf, mapOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { listKindOf } from '../meta/resource.ts';
+import type { ServedResource } from '../meta/resource.ts';
 import { typeName } from '../schema/schema.ts';
 import { descriptionOf } from './descriptions.ts';
-import { refTo } from './dialect.ts';
-import type { Dialect } from './dialect.ts';
+import { refTo } from './spec-version.ts';
+import type { Dialect } from './spec-version.ts';
 import { componentName } from './names.ts';
 
 /** The components of a custom resource and of its list, by name: what the definition says, with what every object has. */

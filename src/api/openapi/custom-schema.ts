@@ -1,5 +1,5 @@
-import { isMap, listOf, mapOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { isMap, listOf, mapOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 
 /** What OpenAPI v2 cannot say. And defaults: one that kubectl cannot read as YAML would spoil the whole document for it. */
 const onlyInV3: ReadonlySet<string> = new Set(['allOf', 'anyOf', 'default', 'not', 'nullable', 'oneOf']);

@@ -1,5 +1,5 @@
-import { apiVersionOf } from '../resource.ts';
-import type { ServedResource } from '../resource.ts';
+import { apiVersionOf } from '../meta/resource.ts';
+import type { ServedResource } from '../meta/resource.ts';
 import { isKnownGroupVersion } from '../schema/library.ts';
 
 /**

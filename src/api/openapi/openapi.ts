@@ -1,7 +1,7 @@
 import { compareStrings } from '../../base/order.ts';
-import type { Json } from '../discovery.ts';
-import type { ServedResource } from '../resource.ts';
-import { v2, v3 } from './dialect.ts';
+import type { Json } from '../meta/discovery.ts';
+import type { ServedResource } from '../meta/resource.ts';
+import { v2, v3 } from './spec-version.ts';
 import { withForeignSchemas } from './foreign-schemas.ts';
 import type { ForeignSchemas } from './foreign-schemas.ts';
 import { groupVersionPath } from './names.ts';

@@ -1,10 +1,10 @@
 import { compareStrings } from '../../base/order.ts';
-import type { Json } from '../discovery.ts';
-import { listKindOf } from '../resource.ts';
-import type { ServedResource, Subresource, Verb } from '../resource.ts';
+import type { Json } from '../meta/discovery.ts';
+import { listKindOf } from '../meta/resource.ts';
+import type { ServedResource, Subresource, Verb } from '../meta/resource.ts';
 import { typeName } from '../schema/schema.ts';
-import { refTo } from './dialect.ts';
-import type { Dialect } from './dialect.ts';
+import { refTo } from './spec-version.ts';
+import type { Dialect } from './spec-version.ts';
 import { capitalized, groupVersionPath, methodGroup, tagOf } from './names.ts';
 
 interface Operation {

@@ -1,8 +1,8 @@
 import { concatBytes, encodeUtf8 } from '../../base/bytes.ts';
 import { dictionary } from '../../base/dictionary.ts';
-import type { Json } from '../discovery.ts';
-import { isMap } from '../json.ts';
-import { stringifyJson } from '../large-integers.ts';
+import type { Json } from '../meta/discovery.ts';
+import { isMap } from '../formats/json.ts';
+import { stringifyJson } from '../formats/large-integers.ts';
 
 /** What a client sends to get `GET /openapi/v2` in protobuf, and what it is called in the answer. */
 export const openApiV2ProtobufRange = 'application/com.github.proto-openapi.spec.v2@v1.0+protobuf';

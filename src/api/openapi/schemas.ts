@@ -1,14 +1,14 @@
 import { compareStrings } from '../../base/order.ts';
-import type { Json } from '../discovery.ts';
-import type { ServedResource } from '../resource.ts';
+import type { Json } from '../meta/discovery.ts';
+import type { ServedResource } from '../meta/resource.ts';
 import { reachableStructs } from '../schema/library.ts';
 import { typeName } from '../schema/schema.ts';
 import type { Field, FieldType, Scalar, Struct } from '../schema/schema.ts';
 import { publishedDefault, publishedZero } from '../schema/zero.ts';
 import { customKinds } from './custom-kinds.ts';
 import { descriptionOf } from './descriptions.ts';
-import { refTo } from './dialect.ts';
-import type { Dialect } from './dialect.ts';
+import { refTo } from './spec-version.ts';
+import type { Dialect } from './spec-version.ts';
 import { componentName } from './names.ts';
 
 /** What every group-version's document needs besides its kinds. */

@@ -1,8 +1,8 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
-import type { FieldError } from '../field-error.ts';
-import { textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import type { FieldError } from '../validation/field-error.ts';
+import { textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { baselineChecks } from './baseline.ts';
 import { restrictedChecks } from './restricted.ts';
 import type { JudgedPod, Violation } from './violations.ts';

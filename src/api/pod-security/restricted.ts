@@ -1,5 +1,5 @@
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import type { JudgedPod, SecurityCheck } from './violations.ts';
 import {
   containersOf,

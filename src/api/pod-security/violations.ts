@@ -1,5 +1,5 @@
-import { listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 
 /** A pod, or the template of one. */
 export interface JudgedPod {

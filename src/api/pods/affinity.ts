@@ -1,13 +1,13 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { checkLabelSelector } from '../label-selector.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { checkLabelSelector } from '../meta/label-selector.ts';
 import {
   dnsLabelProblems,
   dnsSubdomainProblems,
   labelValueProblems,
   qualifiedNameProblems,
-} from '../names.ts';
+} from '../validation/names.ts';
 import { eachAt } from './each.ts';
 import { checkKeysOnce } from './label-keys.ts';
 

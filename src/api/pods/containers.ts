@@ -1,7 +1,7 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsLabelProblems } from '../names.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsLabelProblems } from '../validation/names.ts';
 import { isSidecar } from './all-containers.ts';
 import { eachAt } from './each.ts';
 import { checkEnvironment } from './environment.ts';
@@ -10,7 +10,7 @@ import { checkMounts } from './mounts.ts';
 import { checkHostPortConflicts, checkPorts } from './ports.ts';
 import { checkResources } from './resources.ts';
 import { checkSecurityContext } from './security.ts';
-import type { PodSurroundings } from './surroundings.ts';
+import type { PodSurroundings } from './pod-context.ts';
 
 /** The rules for containers, init containers and ephemeral containers. */
 

@@ -1,6 +1,6 @@
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { formatQuantity } from '../quantity.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { formatQuantity } from '../formats/quantity.ts';
 import { containerTotals } from './totals.ts';
 
 /** What Kubernetes documents as defaults for pods and pod templates (pkg/apis/core/v1 `SetDefaults_*`). */

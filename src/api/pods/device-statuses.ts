@@ -1,7 +1,7 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsLabelProblems, dnsSubdomainProblems } from '../names.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsLabelProblems, dnsSubdomainProblems } from '../validation/names.ts';
 import { eachAt } from './each.ts';
 
 const healths = ['Healthy', 'Unhealthy', 'Unknown'];

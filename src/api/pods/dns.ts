@@ -1,8 +1,8 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { legacyIpProblems } from '../ip.ts';
-import { dnsSubdomainProblems, searchDomainProblems } from '../names.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { legacyIpProblems } from '../formats/ip.ts';
+import { dnsSubdomainProblems, searchDomainProblems } from '../validation/names.ts';
 import { eachAt } from './each.ts';
 
 /** The rules for how a pod resolves names. The bounds are those of resolvers in libc. */

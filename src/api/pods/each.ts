@@ -1,5 +1,5 @@
-import { mapOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { mapOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 
 /** Calls `check` with each object of a list, if it is one, and the object's path. */
 export function eachAt(

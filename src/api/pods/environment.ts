@@ -1,11 +1,11 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { configKeyProblems, dnsLabelProblems, dnsSubdomainProblems } from '../names.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { configKeyProblems, dnsLabelProblems, dnsSubdomainProblems } from '../validation/names.ts';
 import { eachAt } from './each.ts';
 import { checkFieldRef, checkResourceRef, environmentFields } from './field-refs.ts';
 import { checkPathInside } from './paths.ts';
-import type { PodSurroundings } from './surroundings.ts';
+import type { PodSurroundings } from './pod-context.ts';
 
 /** The rules for environment variables and where they come from. */
 

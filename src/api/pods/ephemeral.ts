@@ -1,7 +1,7 @@
-import { FieldErrors } from '../field-errors.ts';
-import { equalJson, listOf, mapOf, textOf } from '../json.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { equalJson, listOf, mapOf, textOf } from '../formats/json.ts';
 import type { KindPart } from '../kinds/define.ts';
-import { withMetadataOf } from '../object-meta.ts';
+import { withMetadataOf } from '../meta/object-meta.ts';
 import { isMirror } from './annotations.ts';
 
 /** `pods/ephemeralcontainers`: what is started in a running pod to look at it. Such containers come, and stay as they are. */

@@ -1,7 +1,7 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { qualifiedNameProblems } from '../names.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { qualifiedNameProblems } from '../validation/names.ts';
 
 /** The rules for what a container may learn of its pod (the downward API). */
 

@@ -1,9 +1,9 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { eachAt } from './each.ts';
 import { checkPort } from './ports.ts';
-import type { PodSurroundings } from './surroundings.ts';
+import type { PodSurroundings } from './pod-context.ts';
 
 /** The rules for probes and for what runs at a container's beginning and end. */
 

@@ -1,4 +1,4 @@
-import type { PodSpec } from '../types.ts';
+import type { PodSpec } from '../types/core.ts';
 
 export interface HostPort {
   readonly protocol: string;

@@ -1,8 +1,8 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import type { Labels } from '../selector.ts';
-import type { LabelSelector, PodAffinityTerm, SelectorRequirement } from '../types.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import type { Labels } from '../meta/selector.ts';
+import type { LabelSelector, PodAffinityTerm, SelectorRequirement } from '../types/core.ts';
 
 /** `matchLabelKeys` and `mismatchLabelKeys`: a term selects pods that have the same value as its own pod, or another (KEP-3243, KEP-3633). */
 

@@ -1,4 +1,4 @@
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
 
 /** Warns of files in one volume that are in each other's way: the last one wins, or none. */
 

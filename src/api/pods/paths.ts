@@ -1,4 +1,4 @@
-import type { FieldErrors } from '../field-errors.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
 
 /** The rules for paths of files. */
 

@@ -1,9 +1,9 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { listOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { portNameProblems } from '../names.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { listOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { portNameProblems } from '../validation/names.ts';
 import { eachAt } from './each.ts';
-import type { SpecOwner } from './surroundings.ts';
+import type { SpecOwner } from './pod-context.ts';
 
 /** The rules for ports, of containers and of the host. */
 

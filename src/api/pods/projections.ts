@@ -1,8 +1,8 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { checkLabelSelector } from '../label-selector.ts';
-import { dnsSubdomainProblems } from '../names.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { checkLabelSelector } from '../meta/label-selector.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { eachAt } from './each.ts';
 import { checkPathInside } from './paths.ts';

@@ -1,6 +1,6 @@
-import { listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { parseQuantity } from '../quantity.ts';
+import { listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { parseQuantity } from '../formats/quantity.ts';
 import { hasBudget } from './totals.ts';
 
 /**

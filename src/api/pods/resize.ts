@@ -1,8 +1,8 @@
-import { FieldErrors } from '../field-errors.ts';
-import { equalJson, isMap, listOf, mapOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { equalJson, isMap, listOf, mapOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import type { KindPart } from '../kinds/define.ts';
-import { withMetadataOf } from '../object-meta.ts';
+import { withMetadataOf } from '../meta/object-meta.ts';
 import { isSidecar } from './all-containers.ts';
 import { isMirror } from './annotations.ts';
 import { qosClassOf } from './qos-class.ts';

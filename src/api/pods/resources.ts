@@ -1,9 +1,9 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsLabelProblems, qualifiedNameProblems } from '../names.ts';
-import { compareQuantities, formatQuantity, mustParseQuantity, parseQuantity } from '../quantity.ts';
-import { checkResourceName, isExtendedResource, isStandardResource } from '../resource-names.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsLabelProblems, qualifiedNameProblems } from '../validation/names.ts';
+import { compareQuantities, formatQuantity, mustParseQuantity, parseQuantity } from '../formats/quantity.ts';
+import { checkResourceName, isExtendedResource, isStandardResource } from '../validation/resource-names.ts';
 import { eachAt } from './each.ts';
 import { containerTotals } from './totals.ts';
 

@@ -1,7 +1,7 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import { checkLabelSelector } from '../label-selector.ts';
-import { labelValueProblems, qualifiedNameProblems } from '../names.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import { checkLabelSelector } from '../meta/label-selector.ts';
+import { labelValueProblems, qualifiedNameProblems } from '../validation/names.ts';
 import { eachAt } from './each.ts';
 import { checkKeysOnce } from './label-keys.ts';
 

@@ -1,8 +1,8 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { checkLabels } from '../label-selector.ts';
-import { dnsLabelProblems, dnsSubdomainProblems } from '../names.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { checkLabels } from '../meta/label-selector.ts';
+import { dnsLabelProblems, dnsSubdomainProblems } from '../validation/names.ts';
 import { checkAffinity } from './affinity.ts';
 import { checkContainers, checkEphemeralContainers, checkInitContainers } from './containers.ts';
 import { checkDns, checkHostAliases } from './dns.ts';
@@ -16,7 +16,7 @@ import {
   checkTolerations,
 } from './scheduling.ts';
 import { checkHostUsers, checkPodSecurityContext } from './security.ts';
-import type { PodSurroundings, SpecOwner } from './surroundings.ts';
+import type { PodSurroundings, SpecOwner } from './pod-context.ts';
 import { checkResourceClaims, checkVolumes } from './volumes.ts';
 import { checkHostProcess, checkOperatingSystem } from './windows.ts';
 

@@ -1,5 +1,5 @@
-import { parseTime } from '../time.ts';
-import type { Condition, Pod } from '../types.ts';
+import { parseTime } from '../formats/time.ts';
+import type { Condition, Pod } from '../types/core.ts';
 
 export function readyCondition(pod: Pod): Condition | undefined {
   return pod.status?.conditions?.find(({ type }) => type === 'Ready');

@@ -1,9 +1,9 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { isIpV4, legacyIpProblems } from '../ip.ts';
-import { dnsSubdomainProblems, qualifiedNameProblems } from '../names.ts';
-import { isRepeatedAt } from '../repeats.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { isIpV4, legacyIpProblems } from '../formats/ip.ts';
+import { dnsSubdomainProblems, qualifiedNameProblems } from '../validation/names.ts';
+import { isRepeatedAt } from '../validation/duplicates.ts';
 import { checkDeviceStatuses } from './device-statuses.ts';
 import { eachAt } from './each.ts';
 import { restartsAfter } from './restarts.ts';

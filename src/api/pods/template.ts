@@ -1,10 +1,10 @@
-import type { FieldError } from '../field-error.ts';
-import { FieldErrors } from '../field-errors.ts';
-import { isMap, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { checkLabelSelector, checkLabels, isEmptySelector, selects } from '../label-selector.ts';
-import { dnsLabelProblems } from '../names.ts';
-import { validateAnnotations } from '../object-meta.ts';
+import type { FieldError } from '../validation/field-error.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { checkLabelSelector, checkLabels, isEmptySelector, selects } from '../meta/label-selector.ts';
+import { dnsLabelProblems } from '../validation/names.ts';
+import { validateAnnotations } from '../meta/object-meta.ts';
 import { checkPodAnnotations } from './annotations.ts';
 import { defaultTemplateSpec } from './defaults.ts';
 import { checkPodSpec } from './spec.ts';

@@ -1,7 +1,7 @@
-import { listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { addQuantities, compareQuantities, mustParseQuantity } from '../quantity.ts';
-import type { Quantity } from '../quantity.ts';
+import { listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { addQuantities, compareQuantities, mustParseQuantity } from '../formats/quantity.ts';
+import type { Quantity } from '../formats/quantity.ts';
 import { isSidecar } from './all-containers.ts';
 
 /** Amounts by the name of the resource. */

@@ -1,6 +1,6 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { eachAt } from './each.ts';
 import { checkFieldRef, checkResourceRef, volumeFields } from './field-refs.ts';
 import { checkPathInside } from './paths.ts';

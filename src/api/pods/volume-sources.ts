@@ -1,8 +1,8 @@
-import { checkClaimTemplate } from '../claim-spec.ts';
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsLabelProblems, dnsSubdomainProblems } from '../names.ts';
+import { checkClaimTemplate } from '../storage/claim-spec.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsLabelProblems, dnsSubdomainProblems } from '../validation/names.ts';
 import { checkNoBackSteps, checkRelativePath } from './paths.ts';
 import { checkProjections } from './projections.ts';
 import { checkDownwardFile, checkFiles, checkMode } from './volume-files.ts';

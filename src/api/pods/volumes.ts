@@ -1,10 +1,10 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsLabelProblems, dnsSubdomainProblems } from '../names.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsLabelProblems, dnsSubdomainProblems } from '../validation/names.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { eachAt } from './each.ts';
-import type { SpecOwner } from './surroundings.ts';
+import type { SpecOwner } from './pod-context.ts';
 import { volumeSources } from './volume-sources.ts';
 
 /** The rules for a pod's volumes and for the devices that it claims. */

@@ -1,8 +1,8 @@
 import { dictionary } from '../../base/dictionary.ts';
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { fractionWarnings } from '../resource-names.ts';
-import { claimWarnings } from '../claim-spec.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { fractionWarnings } from '../validation/resource-names.ts';
+import { claimWarnings } from '../storage/claim-spec.ts';
 import { appArmorPrefix, seccompContainerPrefix, seccompPodAnnotation } from './annotations.ts';
 import { eachAt } from './each.ts';
 import { overlapWarnings, warningsMax } from './overlaps.ts';

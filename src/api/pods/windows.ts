@@ -1,7 +1,7 @@
-import type { FieldErrors } from '../field-errors.ts';
-import { isMap, listOf, mapOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { dnsSubdomainProblems } from '../names.ts';
+import type { FieldErrors } from '../validation/field-errors.ts';
+import { isMap, listOf, mapOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { dnsSubdomainProblems } from '../validation/names.ts';
 import { eachAt } from './each.ts';
 
 /** The rules for pods on Windows, and for pods that say which system they are for. */

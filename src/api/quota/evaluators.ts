@@ -1,10 +1,10 @@
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { storageClassOf } from '../kinds/volumes.ts';
 import type { Totals } from '../pods/totals.ts';
 import { amountsOf, hasBudget, podTotals } from '../pods/totals.ts';
-import { mustParseQuantity } from '../quantity.ts';
-import type { Quantity } from '../quantity.ts';
+import { mustParseQuantity } from '../formats/quantity.ts';
+import type { Quantity } from '../formats/quantity.ts';
 
 /** Where objects are that a quota may count. */
 export interface CountedResource {

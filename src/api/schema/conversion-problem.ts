@@ -1,5 +1,5 @@
-import { isMap } from '../json.ts';
-import { isJsonNumber } from '../large-integers.ts';
+import { isMap } from '../formats/json.ts';
+import { isJsonNumber } from '../formats/large-integers.ts';
 import type { FieldType, ScalarType, Struct } from './schema.ts';
 
 /**

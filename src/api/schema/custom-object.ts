@@ -1,8 +1,8 @@
 import { compareStrings } from '../../base/order.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
-import { isMap } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { isMap } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { canonicalize } from './canonical.ts';
 import type { Canonical } from './canonical.ts';
 import { prune } from './prune.ts';

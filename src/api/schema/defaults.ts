@@ -1,6 +1,6 @@
-import { isMap, setOwn } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { inThousandths } from '../quantity.ts';
+import { isMap, setOwn } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { inThousandths } from '../formats/quantity.ts';
 import { reachableFrom } from './library.ts';
 import type { Field, FieldType, Struct } from './schema.ts';
 import { isLeftOut } from './zero.ts';

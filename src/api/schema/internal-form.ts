@@ -1,5 +1,5 @@
-import { isMap, listOf, mapOf, setOwn } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { isMap, listOf, mapOf, setOwn } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { structNamed } from './library.ts';
 import type { Field, FieldType, Struct } from './schema.ts';
 import { zeroOf } from './zero.ts';

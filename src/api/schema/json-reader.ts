@@ -1,8 +1,8 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
-import { Complaints } from '../complaints.ts';
-import { exactNumber } from '../large-integers.ts';
-import { nestingMax } from '../nesting.ts';
+import { Complaints } from '../validation/bounded-error-list.ts';
+import { exactNumber } from '../formats/large-integers.ts';
+import { nestingMax } from '../formats/nesting.ts';
 
 /**
  * A JSON reader that does what JSON.parse does not: it reports duplicate fields, keeps 64-bit integers exact,

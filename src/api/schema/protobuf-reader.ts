@@ -1,11 +1,11 @@
 import { encodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
 import { ProtoError, ProtoReader, wire } from '../../base/protobuf.ts';
-import { setOwn } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { canonicalQuantityText, quantityShapeMessage } from '../quantity.ts';
-import { roundingSentence } from '../rounded-integers.ts';
-import { formatTime } from '../time.ts';
+import { setOwn } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { canonicalQuantityText, quantityShapeMessage } from '../formats/quantity.ts';
+import { roundingSentence } from '../formats/rounded-integers.ts';
+import { formatTime } from '../formats/time.ts';
 import { readJson } from './json-reader.ts';
 import { isKnownType, structNamed } from './library.ts';
 import { readUnknown, startsWithMagic } from './protobuf-envelope.ts';

@@ -3,10 +3,10 @@ import { must } from '../../base/assert.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import { ProtoWriter } from '../../base/protobuf.ts';
-import { escapedAsByGo, isMap } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { stringifyJson } from '../large-integers.ts';
-import { parseTime } from '../time.ts';
+import { escapedAsByGo, isMap } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { stringifyJson } from '../formats/large-integers.ts';
+import { parseTime } from '../formats/time.ts';
 import { variantNumbers } from './protobuf-reader.ts';
 import type { Field, FieldType, ScalarType, Struct, VariantType } from './schema.ts';
 

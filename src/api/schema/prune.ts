@@ -1,7 +1,7 @@
-import { Complaints } from '../complaints.ts';
-import { fieldErrorText } from '../field-error.ts';
-import { isMap, mapOf, setOwn } from '../json.ts';
-import type { JsonMap } from '../json.ts';
+import { Complaints } from '../validation/bounded-error-list.ts';
+import { fieldErrorText } from '../validation/field-error.ts';
+import { isMap, mapOf, setOwn } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
 import { canonicalize } from './canonical.ts';
 import type { FieldType, Scalar, Struct } from './schema.ts';
 

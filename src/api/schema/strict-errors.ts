@@ -1,4 +1,4 @@
-import { Complaints } from '../complaints.ts';
+import { Complaints } from '../validation/bounded-error-list.ts';
 import { forEachField } from './json-reader.ts';
 
 /** Longer paths are not put in order, because looking up a path takes time in proportion to its length. */

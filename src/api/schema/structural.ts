@@ -1,6 +1,6 @@
-import { isMap, listOf, mapOf, textOf } from '../json.ts';
-import type { JsonMap } from '../json.ts';
-import { charge } from '../work-budget.ts';
+import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { charge } from '../validation/work-budget.ts';
 import { structNamed } from './library.ts';
 import { makeStruct } from './schema.ts';
 import type { Field, FieldType, Scalar, Struct } from './schema.ts';

@@ -1,9 +1,9 @@
 import { decodeUtf8 } from '../../base/bytes.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
-import { isMap } from '../json.ts';
+import { isMap } from '../formats/json.ts';
 import { withForgettingSpelt } from '../managed/entries.ts';
-import type { ApiError } from '../status.ts';
+import type { ApiError } from '../meta/status.ts';
 import { canonicalizeAs } from './custom-object.ts';
 import { readJson } from './json-reader.ts';
 import {
@@ -15,7 +15,7 @@ import {
   wrongCustomKind,
   wrongKind,
   wrongVersion,
-} from './refusals.ts';
+} from './decode-errors.ts';
 import { typeNameOf } from './schema.ts';
 import type { TypeReference } from './schema.ts';
 import { duplicateFieldError, strictErrorsInOrder, unknownFieldError } from './strict-errors.ts';

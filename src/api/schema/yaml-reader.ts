@@ -16,8 +16,8 @@ import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
-import { exactNumber } from '../large-integers.ts';
-import { isTooDeep, nestingMax } from '../nesting.ts';
+import { exactNumber } from '../formats/large-integers.ts';
+import { isTooDeep, nestingMax } from '../formats/nesting.ts';
 import { readJson } from './json-reader.ts';
 
 export interface YamlText {

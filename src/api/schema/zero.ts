@@ -1,4 +1,4 @@
-import { isMap } from '../json.ts';
+import { isMap } from '../formats/json.ts';
 import type { Field, FieldType, Struct } from './schema.ts';
 
 /** Zero values, and objects put together from the values of their fields. */

@@ -1,4 +1,4 @@
-import type { ApiObject, Condition, LabelSelector, ResourceList } from '../types.ts';
+import type { ApiObject, Condition, LabelSelector, ResourceList } from './core.ts';
 
 /** autoscaling/v2 and the metrics that it scales by, as far as drydock's own parts read them. */
 

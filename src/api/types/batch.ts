@@ -1,4 +1,4 @@
-import type { ApiObject, Condition, LabelSelector, ObjectMeta, PodTemplateSpec } from '../types.ts';
+import type { ApiObject, Condition, LabelSelector, ObjectMeta, PodTemplateSpec } from './core.ts';
 
 /** The kinds of batch/v1, as far as drydock's own parts read them. */
 

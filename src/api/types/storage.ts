@@ -1,5 +1,5 @@
 import type { HostPathSource } from './volumes.ts';
-import type { ApiObject, LabelSelector, NodeSelectorTerm, ResourceList } from '../types.ts';
+import type { ApiObject, LabelSelector, NodeSelectorTerm, ResourceList } from './core.ts';
 
 /** Volumes and the claims on them, as far as drydock's own parts read them. */
 

@@ -1,5 +1,5 @@
 import { readRequest, requestBytes } from '../../api/certificates/request.ts';
-import { equalJson, listOf, mapOf, textOf } from '../../api/json.ts';
+import { equalJson, listOf, mapOf, textOf } from '../../api/formats/json.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
 import { isAbout, refusal, specOf } from './requests.ts';

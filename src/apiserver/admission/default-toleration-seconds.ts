@@ -1,4 +1,4 @@
-import type { Pod, Toleration } from '../../api/types.ts';
+import type { Pod, Toleration } from '../../api/types/core.ts';
 import type { AdmissionContext, AdmissionPlugin } from './admission.ts';
 import { isAbout } from './requests.ts';
 

@@ -1,5 +1,5 @@
-import { invalid } from '../../api/errors.ts';
-import { listOf, mapOf } from '../../api/json.ts';
+import { invalid } from '../../api/meta/errors.ts';
+import { listOf, mapOf } from '../../api/formats/json.ts';
 import type { AdmissionContext, AdmissionPlugin } from './admission.ts';
 import { namespaces } from './cached-objects.ts';
 

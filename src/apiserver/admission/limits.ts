@@ -1,8 +1,8 @@
-import { mapOf, textOf } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
+import { mapOf, textOf } from '../../api/formats/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import type { Totals } from '../../api/pods/totals.ts';
-import { compareQuantities, formatQuantity, mustParseQuantity } from '../../api/quantity.ts';
-import type { Quantity } from '../../api/quantity.ts';
+import { compareQuantities, formatQuantity, mustParseQuantity } from '../../api/formats/quantity.ts';
+import type { Quantity } from '../../api/formats/quantity.ts';
 import { compareStrings } from '../../base/order.ts';
 
 /** What amounts break of one item of a LimitRange. `limits` undefined: there are none of that sort (claims). */

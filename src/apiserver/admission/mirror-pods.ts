@@ -1,8 +1,8 @@
-import { notFound } from '../../api/errors.ts';
-import { listOf, mapOf, textOf } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
+import { notFound } from '../../api/meta/errors.ts';
+import { listOf, mapOf, textOf } from '../../api/formats/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import { isMirror, mirrorAnnotation } from '../../api/pods/annotations.ts';
-import type { Pod } from '../../api/types.ts';
+import type { Pod } from '../../api/types/core.ts';
 import { namedObjects } from '../authorization/node/pod-references.ts';
 import type { CachedObjects } from './cached-objects.ts';
 

@@ -1,5 +1,5 @@
-import { namespaceTerminating, notFound } from '../../api/errors.ts';
-import type { ApiObject, Namespace } from '../../api/types.ts';
+import { namespaceTerminating, notFound } from '../../api/meta/errors.ts';
+import type { ApiObject, Namespace } from '../../api/types/core.ts';
 import type { AdmissionContext, AdmissionPlugin, ObjectRequest } from './admission.ts';
 import { namespaces } from './cached-objects.ts';
 

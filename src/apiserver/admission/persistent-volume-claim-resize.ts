@@ -1,7 +1,7 @@
-import type { JsonMap } from '../../api/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import { storageClassOf } from '../../api/kinds/volumes.ts';
-import { compareQuantities, mustParseQuantity } from '../../api/quantity.ts';
-import type { ApiObject, ResourceList } from '../../api/types.ts';
+import { compareQuantities, mustParseQuantity } from '../../api/formats/quantity.ts';
+import type { ApiObject, ResourceList } from '../../api/types/core.ts';
 import type { AdmissionContext, AdmissionPlugin } from './admission.ts';
 import { isAbout, refusal } from './requests.ts';
 

@@ -1,6 +1,6 @@
-import { invalid } from '../../api/errors.ts';
-import { equalJson, isMap, listOf, mapOf, textOf } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
+import { invalid } from '../../api/meta/errors.ts';
+import { equalJson, isMap, listOf, mapOf, textOf } from '../../api/formats/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import {
   askedText,
   isStricter,
@@ -13,8 +13,8 @@ import {
 } from '../../api/pod-security/policy.ts';
 import type { Policy, Standard } from '../../api/pod-security/policy.ts';
 import type { JudgedPod } from '../../api/pod-security/violations.ts';
-import { templatePlace } from '../../api/pods/template-place.ts';
-import type { ApiObject } from '../../api/types.ts';
+import { templatePlace } from '../../api/pods/template-path.ts';
+import type { ApiObject } from '../../api/types/core.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
 import { namespaces } from './cached-objects.ts';
 import { isAbout, refusal } from './requests.ts';

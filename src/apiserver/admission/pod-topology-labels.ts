@@ -1,4 +1,4 @@
-import type { ApiObject, Binding, Pod } from '../../api/types.ts';
+import type { ApiObject, Binding, Pod } from '../../api/types/core.ts';
 import type { AdmissionContext, AdmissionPlugin } from './admission.ts';
 
 const nodes = { group: '', version: 'v1', resource: 'nodes' } as const;

@@ -1,4 +1,4 @@
-import type { ApiObject, Pod } from '../../api/types.ts';
+import type { ApiObject, Pod } from '../../api/types/core.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
 import type { CachedObjects } from './cached-objects.ts';
 import { isAbout, refusal } from './requests.ts';

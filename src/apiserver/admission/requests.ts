@@ -1,8 +1,8 @@
-import { forbidden } from '../../api/errors.ts';
-import { mapOf } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
-import type { ApiError } from '../../api/status.ts';
-import type { ApiObject } from '../../api/types.ts';
+import { forbidden } from '../../api/meta/errors.ts';
+import { mapOf } from '../../api/formats/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
+import type { ApiError } from '../../api/meta/status.ts';
+import type { ApiObject } from '../../api/types/core.ts';
 import type { AdmissionRequest } from './admission.ts';
 
 /** Whether a request is about objects of a resource themselves, not what hangs below them. */

@@ -1,5 +1,5 @@
-import { mapOf } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
+import { mapOf } from '../../api/formats/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import { quantitiesOf } from '../../api/pods/totals.ts';
 import type { Totals } from '../../api/pods/totals.ts';
 import {
@@ -8,10 +8,10 @@ import {
   formatQuantity,
   mustParseQuantity,
   subtractQuantities,
-} from '../../api/quantity.ts';
-import type { Quantity } from '../../api/quantity.ts';
+} from '../../api/formats/quantity.ts';
+import type { Quantity } from '../../api/formats/quantity.ts';
 import { evaluatorOf, isInScopes } from '../../api/quota/evaluators.ts';
-import type { ApiObject } from '../../api/types.ts';
+import type { ApiObject } from '../../api/types/core.ts';
 import { ownWrites } from '../requests/write-options.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
 import { refusal, specOf } from './requests.ts';

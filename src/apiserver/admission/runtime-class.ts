@@ -1,6 +1,6 @@
-import { equalJson } from '../../api/json.ts';
-import { withoutNeedless } from '../../api/toleration.ts';
-import type { ApiObject, Pod, ResourceList, Toleration } from '../../api/types.ts';
+import { equalJson } from '../../api/formats/json.ts';
+import { withoutNeedless } from '../../api/nodes/toleration.ts';
+import type { ApiObject, Pod, ResourceList, Toleration } from '../../api/types/core.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
 import { makesPod, refusal, specOf } from './requests.ts';
 

@@ -1,9 +1,9 @@
-import type { JsonMap } from '../../api/json.ts';
-import { listOf, mapOf, textOf } from '../../api/json.ts';
-import { generateName } from '../../api/names.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
+import { listOf, mapOf, textOf } from '../../api/formats/json.ts';
+import { generateName } from '../../api/validation/names.ts';
 import { isMirror } from '../../api/pods/annotations.ts';
 import { secretReferences } from '../../api/pods/secret-references.ts';
-import type { ApiObject, Pod } from '../../api/types.ts';
+import type { ApiObject, Pod } from '../../api/types/core.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
 import { makesPod, refusal } from './requests.ts';
 

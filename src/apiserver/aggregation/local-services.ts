@@ -1,9 +1,9 @@
-import { mapOf } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
+import { mapOf } from '../../api/formats/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import { apiServices } from '../../api/kinds/apiservices.ts';
-import type { ServedResource } from '../../api/resource.ts';
-import { isApiError } from '../../api/status.ts';
-import type { ApiObject, NewObject } from '../../api/types.ts';
+import type { ServedResource } from '../../api/meta/resource.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import type { ApiObject, NewObject } from '../../api/types/core.ts';
 import type { DeleteOptions } from '../requests/delete-options.ts';
 import type { Registries } from '../registry/registries.ts';
 import { ownWrites } from '../requests/write-options.ts';

@@ -1,8 +1,8 @@
-import { equalJson, listOf, mapOf, textOf } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
-import { embeddedJson } from '../../api/nesting.ts';
-import type { ServedResource, Subresource, Verb } from '../../api/resource.ts';
-import type { ApiObject } from '../../api/types.ts';
+import { equalJson, listOf, mapOf, textOf } from '../../api/formats/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
+import { embeddedJson } from '../../api/formats/nesting.ts';
+import type { ServedResource, Subresource, Verb } from '../../api/meta/resource.ts';
+import type { ApiObject } from '../../api/types/core.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import { urlComponent } from '../../base/percent.ts';

@@ -1,4 +1,4 @@
-import { isMap, listOf, mapOf, textOf } from '../../api/json.ts';
+import { isMap, listOf, mapOf, textOf } from '../../api/formats/json.ts';
 import type { Attributes } from '../authorization/authorizer.ts';
 
 /** How much of a request is written down, from nothing to all. */

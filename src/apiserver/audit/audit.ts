@@ -1,11 +1,11 @@
-import { ipOf } from '../../api/ip.ts';
-import { isMap, mapOf, textOf } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
-import { stringifyJson } from '../../api/large-integers.ts';
-import { isTooDeep } from '../../api/nesting.ts';
-import { decodeProtobufObject } from '../../api/protobuf.ts';
+import { ipOf } from '../../api/formats/ip.ts';
+import { isMap, mapOf, textOf } from '../../api/formats/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
+import { stringifyJson } from '../../api/formats/large-integers.ts';
+import { isTooDeep } from '../../api/formats/nesting.ts';
+import { decodeProtobufObject } from '../../api/formats/protobuf.ts';
 import { parseExactJson } from '../../api/schema/json-reader.ts';
-import { formatMicroTime } from '../../api/time.ts';
+import { formatMicroTime } from '../../api/formats/time.ts';
 import { decodeUtf8, emptyBytes, gatherBytes } from '../../base/bytes.ts';
 import type { Counter, CounterFamily } from '../../base/metrics.ts';
 import type { Clock } from '../../platform/clock.ts';

@@ -1,5 +1,5 @@
-import { mapOf } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
+import { mapOf } from '../../api/formats/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 
 /** The event, a line of JSON, within `bytesMax`, if need be without the objects in it; undefined when that does not do. */

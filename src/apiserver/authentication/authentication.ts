@@ -1,4 +1,4 @@
-import { unauthorized } from '../../api/errors.ts';
+import { unauthorized } from '../../api/meta/errors.ts';
 import type { HttpServerRequest } from '../../platform/http.ts';
 import { anonymous, superuser } from './user.ts';
 import type { User } from './user.ts';

@@ -1,4 +1,4 @@
-import { setOwn } from '../../api/json.ts';
+import { setOwn } from '../../api/formats/json.ts';
 import { percentDecoded } from '../../base/percent.ts';
 import { headerValues } from '../../platform/http.ts';
 import type { HttpServerRequest } from '../../platform/http.ts';

@@ -1,5 +1,5 @@
-import { badRequest } from '../../api/errors.ts';
-import { ApiError } from '../../api/status.ts';
+import { badRequest } from '../../api/meta/errors.ts';
+import { ApiError } from '../../api/meta/status.ts';
 import { must } from '../../base/assert.ts';
 import { compareStrings } from '../../base/order.ts';
 import { headerValues } from '../../platform/http.ts';

@@ -1,4 +1,4 @@
-import { dnsLabelProblems, dnsSubdomainProblems } from '../../api/names.ts';
+import { dnsLabelProblems, dnsSubdomainProblems } from '../../api/validation/names.ts';
 
 const nodePrefix = 'system:node:';
 const serviceAccountPrefix = 'system:serviceaccount:';

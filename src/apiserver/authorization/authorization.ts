@@ -1,6 +1,6 @@
-import { forbidden, forbiddenPath } from '../../api/errors.ts';
-import { fieldRequirementsOf } from '../../api/selector.ts';
-import type { ApiError } from '../../api/status.ts';
+import { forbidden, forbiddenPath } from '../../api/meta/errors.ts';
+import { fieldRequirementsOf } from '../../api/meta/selector.ts';
+import type { ApiError } from '../../api/meta/status.ts';
 import type { User } from '../authentication/user.ts';
 import type { Registries } from '../registry/registries.ts';
 import type { RequestInfo } from '../requests/request-info.ts';

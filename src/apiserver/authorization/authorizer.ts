@@ -1,5 +1,5 @@
-import type { PolicyRule } from '../../api/types.ts';
-import type { FieldRequirement } from '../../api/selector.ts';
+import type { PolicyRule } from '../../api/types/core.ts';
+import type { FieldRequirement } from '../../api/meta/selector.ts';
 import type { User } from '../authentication/user.ts';
 
 /** One way to judge. */

@@ -1,5 +1,5 @@
-import { mapOf, textOf } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
+import { mapOf, textOf } from '../../api/formats/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import type { RequestHeaderOptions } from '../authentication/request-header.ts';
 import type { FirstObject } from './first-objects.ts';
 

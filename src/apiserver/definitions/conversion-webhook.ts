@@ -1,11 +1,11 @@
-import { unclassified } from '../../api/errors.ts';
-import { equalJson, listOf, mapOf, textOf } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
-import { stringifyJson } from '../../api/large-integers.ts';
-import type { Conversion } from '../../api/resource.ts';
+import { unclassified } from '../../api/meta/errors.ts';
+import { equalJson, listOf, mapOf, textOf } from '../../api/formats/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
+import { stringifyJson } from '../../api/formats/large-integers.ts';
+import type { Conversion } from '../../api/meta/resource.ts';
 import { canonicalize } from '../../api/schema/canonical.ts';
 import { readJson } from '../../api/schema/json-reader.ts';
-import type { ApiObject } from '../../api/types.ts';
+import type { ApiObject } from '../../api/types/core.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { err, ok } from '../../base/result.ts';

@@ -1,9 +1,9 @@
-import { stringifyJson } from '../../api/large-integers.ts';
-import { apiVersionOf } from '../../api/resource.ts';
-import type { Resource } from '../../api/resource.ts';
+import { stringifyJson } from '../../api/formats/large-integers.ts';
+import { apiVersionOf } from '../../api/meta/resource.ts';
+import type { Resource } from '../../api/meta/resource.ts';
 import { parseExactJson } from '../../api/schema/json-reader.ts';
-import { ApiError } from '../../api/status.ts';
-import type { ApiObject } from '../../api/types.ts';
+import { ApiError } from '../../api/meta/status.ts';
+import type { ApiObject } from '../../api/types/core.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import type { EtcdClient, Event, KeyValue, RequestOp, Watch, WatchEvents } from '../../etcd/client.ts';
 import type { ObjectStore } from '../storage/storage.ts';

@@ -4,10 +4,10 @@ import {
   apiGroupList,
   apiResourceList,
   apiVersions,
-} from '../../api/discovery.ts';
-import type { GroupVersion, Json } from '../../api/discovery.ts';
-import type { JsonMap } from '../../api/json.ts';
-import type { ServedResource } from '../../api/resource.ts';
+} from '../../api/meta/discovery.ts';
+import type { GroupVersion, Json } from '../../api/meta/discovery.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
+import type { ServedResource } from '../../api/meta/resource.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
 import { negotiateDiscovery } from '../serialization/negotiation.ts';

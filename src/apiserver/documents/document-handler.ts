@@ -1,7 +1,7 @@
-import type { GroupVersion } from '../../api/discovery.ts';
-import type { JsonMap } from '../../api/json.ts';
+import type { GroupVersion } from '../../api/meta/discovery.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import type { ForeignSchemas } from '../../api/openapi/foreign-schemas.ts';
-import type { ServedResource } from '../../api/resource.ts';
+import type { ServedResource } from '../../api/meta/resource.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';

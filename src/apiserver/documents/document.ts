@@ -1,6 +1,6 @@
 import { sha512 } from '@noble/hashes/sha2.js';
 
-import type { JsonMap } from '../../api/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import { toHex } from '../../base/bytes.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
 import { json } from '../serialization/json.ts';

@@ -1,4 +1,4 @@
-import type { JsonMap } from '../../api/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import type { ForeignSchemas } from '../../api/openapi/foreign-schemas.ts';
 import { groupVersionPath } from '../../api/openapi/names.ts';
 import { openApiV2, openApiV3Document, openApiV3Paths } from '../../api/openapi/openapi.ts';
@@ -7,7 +7,7 @@ import {
   openApiV2ProtobufRange,
   openApiV2ProtobufType,
 } from '../../api/openapi/protobuf.ts';
-import type { ServedResource } from '../../api/resource.ts';
+import type { ServedResource } from '../../api/meta/resource.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
 import { json } from '../serialization/json.ts';
 import { negotiateMediaType } from '../serialization/negotiation.ts';

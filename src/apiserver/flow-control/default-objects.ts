@@ -1,4 +1,4 @@
-import type { JsonMap } from '../../api/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import type { FirstObject } from '../bootstrap/first-objects.ts';
 
 const metadataOf = (name: string) => ({ name, annotations: { 'apf.kubernetes.io/autoupdate-spec': 'true' } });

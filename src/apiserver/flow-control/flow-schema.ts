@@ -1,4 +1,4 @@
-import type { ApiObject, PolicyRule } from '../../api/types.ts';
+import type { ApiObject, PolicyRule } from '../../api/types/core.ts';
 import type { User } from '../authentication/user.ts';
 import { serviceAccountOf } from '../authentication/well-known-users.ts';
 import type { Attributes, ResourceAttributes } from '../authorization/authorizer.ts';

@@ -1,9 +1,9 @@
-import { withCondition, type Condition } from '../../api/conditions.ts';
-import { listOf, mapOf } from '../../api/json.ts';
-import { applyConfiguration } from '../../api/managed/application.ts';
+import { withCondition, type Condition } from '../../api/meta/conditions.ts';
+import { listOf, mapOf } from '../../api/formats/json.ts';
+import { applyConfiguration } from '../../api/managed/apply.ts';
 import type { Writer } from '../../api/managed/tracking.ts';
 import type { Struct } from '../../api/schema/schema.ts';
-import type { ApiObject } from '../../api/types.ts';
+import type { ApiObject } from '../../api/types/core.ts';
 import { assert } from '../../base/assert.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Changes } from '../definitions/changes.ts';

@@ -1,4 +1,4 @@
-import { badRequest } from '../../api/errors.ts';
+import { badRequest } from '../../api/meta/errors.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';

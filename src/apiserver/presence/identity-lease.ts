@@ -1,8 +1,8 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 
-import { isApiError } from '../../api/status.ts';
-import { formatMicroTime } from '../../api/time.ts';
-import type { ApiObject, NewObject } from '../../api/types.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import { formatMicroTime } from '../../api/formats/time.ts';
+import type { ApiObject, NewObject } from '../../api/types/core.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { Registries } from '../registry/registries.ts';

@@ -1,5 +1,5 @@
-import { legacyIpProblems } from '../../api/ip.ts';
-import { ApiError } from '../../api/status.ts';
+import { legacyIpProblems } from '../../api/formats/ip.ts';
+import { ApiError } from '../../api/meta/status.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';

@@ -1,4 +1,4 @@
-import { requestEntityTooLargeBecause } from '../../api/errors.ts';
+import { requestEntityTooLargeBecause } from '../../api/meta/errors.ts';
 
 /** `{},` is three bytes in a body, and as a container 20 µs and 2 kB on its way to being refused. */
 const listItemsMax = 50_000;

@@ -1,5 +1,5 @@
-import { badRequest, expired, timeoutTooLargeResourceVersion } from '../../api/errors.ts';
-import type { Resource } from '../../api/resource.ts';
+import { badRequest, expired, timeoutTooLargeResourceVersion } from '../../api/meta/errors.ts';
+import type { Resource } from '../../api/meta/resource.ts';
 import { must } from '../../base/assert.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { ContinueToken } from '../storage/continue-token.ts';

@@ -1,4 +1,4 @@
-import type { Resource } from '../../api/resource.ts';
+import type { Resource } from '../../api/meta/resource.ts';
 import { judged } from './judged.ts';
 
 const endpointKinds: ReadonlySet<string> = new Set(['endpoints', 'endpointslices']);

@@ -1,8 +1,8 @@
-import type { FieldError } from '../../api/field-error.ts';
-import { listOf, mapOf } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
-import { templatePlace } from '../../api/pods/template-place.ts';
-import type { Resource } from '../../api/resource.ts';
+import type { FieldError } from '../../api/validation/field-error.ts';
+import { listOf, mapOf } from '../../api/formats/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
+import { templatePlace } from '../../api/pods/template-path.ts';
+import type { Resource } from '../../api/meta/resource.ts';
 import { judged } from './judged.ts';
 
 const containerFields = ['initContainers', 'containers', 'ephemeralContainers'];

@@ -9,15 +9,15 @@ import {
   tooManyRequests,
   unclassified,
   definitionTerminating,
-} from '../../api/errors.ts';
-import { equalJson } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
+} from '../../api/meta/errors.ts';
+import { equalJson } from '../../api/formats/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import { withTimesOf } from '../../api/managed/entries.ts';
-import { generateName } from '../../api/names.ts';
-import type { Resource } from '../../api/resource.ts';
-import { isApiError } from '../../api/status.ts';
-import type { ApiError } from '../../api/status.ts';
-import type { ApiObject, NewObject } from '../../api/types.ts';
+import { generateName } from '../../api/validation/names.ts';
+import type { Resource } from '../../api/meta/resource.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import type { ApiError } from '../../api/meta/status.ts';
+import type { ApiObject, NewObject } from '../../api/types/core.ts';
 import type { Key } from '../../etcd/client.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { Admission } from '../admission/admission.ts';

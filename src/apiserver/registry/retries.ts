@@ -1,4 +1,4 @@
-import { ApiError } from '../../api/status.ts';
+import { ApiError } from '../../api/meta/status.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 

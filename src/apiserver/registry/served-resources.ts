@@ -1,6 +1,6 @@
-import { apiVersionOf } from '../../api/resource.ts';
-import type { Resource } from '../../api/resource.ts';
-import { builtinResources } from '../../api/resources.ts';
+import { apiVersionOf } from '../../api/meta/resource.ts';
+import type { Resource } from '../../api/meta/resource.ts';
+import { builtinResources } from '../../api/meta/resources.ts';
 import type { ApiServerOptions } from '../api-server.ts';
 import { AddressRange } from '../services/address-range.ts';
 import { withServiceFamilies } from '../services/service-families.ts';

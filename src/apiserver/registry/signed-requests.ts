@@ -1,7 +1,7 @@
-import type { FieldError } from '../../api/field-error.ts';
-import { mapOf, textOf } from '../../api/json.ts';
-import { pemBlocks } from '../../api/pem.ts';
-import type { Resource } from '../../api/resource.ts';
+import type { FieldError } from '../../api/validation/field-error.ts';
+import { mapOf, textOf } from '../../api/formats/json.ts';
+import { pemBlocks } from '../../api/formats/pem.ts';
+import type { Resource } from '../../api/meta/resource.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import type { CheckCertificateRequest } from '../../platform/credentials.ts';

@@ -1,8 +1,8 @@
 import { resetFieldsOf } from '../../api/managed/reset-fields.ts';
 import type { Writer } from '../../api/managed/tracking.ts';
-import { apiVersionOf } from '../../api/resource.ts';
-import type { Resource } from '../../api/resource.ts';
-import { formatTime } from '../../api/time.ts';
+import { apiVersionOf } from '../../api/meta/resource.ts';
+import type { Resource } from '../../api/meta/resource.ts';
+import { formatTime } from '../../api/formats/time.ts';
 
 /** As whom managedFields remember somebody who writes to the resource, or something of `kind` below it. */
 export function writerOf(

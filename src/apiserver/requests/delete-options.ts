@@ -1,7 +1,7 @@
-import { invalid } from '../../api/errors.ts';
-import type { FieldError } from '../../api/field-error.ts';
-import { listOf, mapOf } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
+import { invalid } from '../../api/meta/errors.ts';
+import type { FieldError } from '../../api/validation/field-error.ts';
+import { listOf, mapOf } from '../../api/formats/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import { integerParameter } from './query-parameters.ts';
 import { isTrue } from './request-info.ts';
 import { dryRunProblems } from './write-options.ts';

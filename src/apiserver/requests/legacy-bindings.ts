@@ -1,7 +1,7 @@
-import { methodNotAllowed } from '../../api/errors.ts';
-import { mapOf, textOf } from '../../api/json.ts';
-import type { ServedResource } from '../../api/resource.ts';
-import { resourceFacts } from '../../api/schema/resource-facts.ts';
+import { methodNotAllowed } from '../../api/meta/errors.ts';
+import { mapOf, textOf } from '../../api/formats/json.ts';
+import type { ServedResource } from '../../api/meta/resource.ts';
+import { resourceFacts } from '../../api/schema/resource-info.ts';
 import type { HttpServerRequest } from '../../platform/http.ts';
 import { decodeBody, schemaTypeOf } from './body.ts';
 import type { ResourceRequest } from './request-info.ts';

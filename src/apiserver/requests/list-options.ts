@@ -1,10 +1,10 @@
-import { badRequest, invalid } from '../../api/errors.ts';
-import type { FieldError } from '../../api/field-error.ts';
-import { FieldErrors } from '../../api/field-errors.ts';
-import type { Resource } from '../../api/resource.ts';
-import { fieldPinOf, parseFieldSelector, parseLabelSelector } from '../../api/selector.ts';
-import type { FieldPin, Selectable } from '../../api/selector.ts';
-import type { ApiObject } from '../../api/types.ts';
+import { badRequest, invalid } from '../../api/meta/errors.ts';
+import type { FieldError } from '../../api/validation/field-error.ts';
+import { FieldErrors } from '../../api/validation/field-errors.ts';
+import type { Resource } from '../../api/meta/resource.ts';
+import { fieldPinOf, parseFieldSelector, parseLabelSelector } from '../../api/meta/selector.ts';
+import type { FieldPin, Selectable } from '../../api/meta/selector.ts';
+import type { ApiObject } from '../../api/types/core.ts';
 import { integerParameter } from './query-parameters.ts';
 import { isTrue } from './request-info.ts';
 

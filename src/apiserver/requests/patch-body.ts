@@ -6,25 +6,25 @@ import {
   unclassified,
   unsupportedMediaType,
   unsupportedPatchType,
-} from '../../api/errors.ts';
-import { isMap, textOf } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
-import { applyOperations } from '../../api/json-patch.ts';
-import { isJsonNumber, stringifyJson } from '../../api/large-integers.ts';
+} from '../../api/meta/errors.ts';
+import { isMap, textOf } from '../../api/formats/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
+import { applyOperations } from '../../api/patch/json-patch.ts';
+import { isJsonNumber, stringifyJson } from '../../api/formats/large-integers.ts';
 import { withForgettingSpelt } from '../../api/managed/entries.ts';
-import { applyMergePatch } from '../../api/merge-patch.ts';
-import { apiVersionOf } from '../../api/resource.ts';
-import type { Resource } from '../../api/resource.ts';
+import { applyMergePatch } from '../../api/patch/merge-patch.ts';
+import { apiVersionOf } from '../../api/meta/resource.ts';
+import type { Resource } from '../../api/meta/resource.ts';
 import { conversionProblem } from '../../api/schema/conversion-problem.ts';
 import { canonicalizeAs } from '../../api/schema/custom-object.ts';
 import { readJson } from '../../api/schema/json-reader.ts';
 import { structNamed } from '../../api/schema/library.ts';
-import { kindProblem } from '../../api/schema/refusals.ts';
+import { kindProblem } from '../../api/schema/decode-errors.ts';
 import type { Struct, TypeReference } from '../../api/schema/schema.ts';
 import { duplicateFieldError, unknownFieldError } from '../../api/schema/strict-errors.ts';
 import type { Decoded, FieldValidation } from '../../api/schema/walker.ts';
-import { goText, strategicMerge } from '../../api/strategic-merge-patch.ts';
-import type { ApiObject } from '../../api/types.ts';
+import { goText, strategicMerge } from '../../api/patch/strategic-merge-patch.ts';
+import type { ApiObject } from '../../api/types/core.ts';
 import { assert } from '../../base/assert.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
 import type { HttpRequest } from '../../platform/http.ts';

@@ -1,4 +1,4 @@
-import { badRequest } from '../../api/errors.ts';
+import { badRequest } from '../../api/meta/errors.ts';
 
 /** An int64 parameter, rounded if it is beyond 2^53; undefined if absent. @throws ApiError BadRequest */
 export function integerParameter(query: URLSearchParams, name: string): number | undefined {

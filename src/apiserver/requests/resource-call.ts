@@ -1,13 +1,13 @@
-import { success } from '../../api/errors.ts';
-import type { JsonMap } from '../../api/json.ts';
+import { success } from '../../api/meta/errors.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import { trackUpdate } from '../../api/managed/tracking.ts';
 import type { Writer } from '../../api/managed/tracking.ts';
-import { leaseTurnHeader } from '../../api/lease-turn.ts';
-import type { Resource } from '../../api/resource.ts';
+import { leaseTurnHeader } from '../../api/meta/fencing-token.ts';
+import type { Resource } from '../../api/meta/resource.ts';
 import { structNamed } from '../../api/schema/library.ts';
 import type { Struct } from '../../api/schema/schema.ts';
 import type { Decoded } from '../../api/schema/walker.ts';
-import type { ApiObject, NewObject } from '../../api/types.ts';
+import type { ApiObject, NewObject } from '../../api/types/core.ts';
 import { must } from '../../base/assert.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Platform } from '../../platform/platform.ts';

@@ -1,6 +1,6 @@
-import { badRequest, methodNotAllowed, unknownResource } from '../../api/errors.ts';
-import type { Resource, Verb } from '../../api/resource.ts';
-import { ApiError } from '../../api/status.ts';
+import { badRequest, methodNotAllowed, unknownResource } from '../../api/meta/errors.ts';
+import type { Resource, Verb } from '../../api/meta/resource.ts';
+import { ApiError } from '../../api/meta/status.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { User } from '../authentication/user.ts';
 import { parseListOptions, resourceVersionOf } from './list-options.ts';

@@ -1,5 +1,5 @@
-import type { JsonMap } from '../../api/json.ts';
-import type { ApiError, Status } from '../../api/status.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
+import type { ApiError, Status } from '../../api/meta/status.ts';
 import { concatBytes, encodeUtf8 } from '../../base/bytes.ts';
 import { byteStringOf } from '../../base/protobuf.ts';
 import type { HttpResponse } from '../../platform/http.ts';

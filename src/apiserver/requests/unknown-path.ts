@@ -1,5 +1,5 @@
-import { unknownResource } from '../../api/errors.ts';
-import { allResourceFacts } from '../../api/schema/resource-facts.ts';
+import { unknownResource } from '../../api/meta/errors.ts';
+import { allResourceFacts } from '../../api/schema/resource-info.ts';
 import type { HttpResponse } from '../../platform/http.ts';
 import { textResponse } from './responses.ts';
 

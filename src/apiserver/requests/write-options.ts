@@ -1,5 +1,5 @@
-import { invalid } from '../../api/errors.ts';
-import type { FieldError } from '../../api/field-error.ts';
+import { invalid } from '../../api/meta/errors.ts';
+import type { FieldError } from '../../api/validation/field-error.ts';
 import type { FieldValidation } from '../../api/schema/walker.ts';
 import { memoized } from '../../base/memo.ts';
 import { superuser } from '../authentication/user.ts';

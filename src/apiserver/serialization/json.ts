@@ -1,8 +1,8 @@
-import type { JsonMap } from '../../api/json.ts';
-import { stringifyJson } from '../../api/large-integers.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
+import { stringifyJson } from '../../api/formats/large-integers.ts';
 import { parseExactJson } from '../../api/schema/json-reader.ts';
-import type { TableRow } from '../../api/table.ts';
-import type { ApiObject } from '../../api/types.ts';
+import type { TableRow } from '../../api/meta/table.ts';
+import type { ApiObject } from '../../api/types/core.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import type { EncodedObject } from './encoded-object.ts';
 import { canLayOut, isShortEnough } from './layout.ts';

@@ -1,4 +1,4 @@
-import type { JsonMap } from '../../api/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 
 /**
  * Indented JSON and YAML are for people. Indents can make an answer hundreds of times as long, and YAML is slow to write: what is too

@@ -1,6 +1,6 @@
-import type { AggregatedVersion } from '../../api/discovery.ts';
-import { noRepresentation, notAcceptable } from '../../api/errors.ts';
-import type { MetaVersion } from '../../api/table.ts';
+import type { AggregatedVersion } from '../../api/meta/discovery.ts';
+import { noRepresentation, notAcceptable } from '../../api/meta/errors.ts';
+import type { MetaVersion } from '../../api/meta/table.ts';
 import { memoized } from '../../base/memo.ts';
 import type { HttpRequest } from '../../platform/http.ts';
 import { json, prettyJson } from './json.ts';

@@ -1,10 +1,10 @@
-import { badRequest } from '../../api/errors.ts';
-import type { JsonMap } from '../../api/json.ts';
-import { apiVersionOf, listKindOf } from '../../api/resource.ts';
-import type { Resource } from '../../api/resource.ts';
-import { partialMetadata, rowOf, toTable } from '../../api/table.ts';
-import type { MetaVersion, TableOptions, Tabular } from '../../api/table.ts';
-import type { ApiObject, ListMeta } from '../../api/types.ts';
+import { badRequest } from '../../api/meta/errors.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
+import { apiVersionOf, listKindOf } from '../../api/meta/resource.ts';
+import type { Resource } from '../../api/meta/resource.ts';
+import { partialMetadata, rowOf, toTable } from '../../api/meta/table.ts';
+import type { MetaVersion, TableOptions, Tabular } from '../../api/meta/table.ts';
+import type { ApiObject, ListMeta } from '../../api/types/core.ts';
 import type { SeenEvent } from '../watch/cache-event.ts';
 import type { EncodedObject } from './encoded-object.ts';
 import { json, tablePieces } from './json.ts';

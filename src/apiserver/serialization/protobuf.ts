@@ -1,10 +1,10 @@
-import type { JsonMap } from '../../api/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import {
   encodeProtobuf,
   encodeProtobufList,
   protobufListItem,
   schemaTypeOfObject,
-} from '../../api/protobuf.ts';
+} from '../../api/formats/protobuf.ts';
 import { ProtoWriter } from '../../base/protobuf.ts';
 import { itemsInRuns } from './list-run.ts';
 import type { Serializer } from './serializer.ts';

@@ -1,5 +1,5 @@
-import type { JsonMap } from '../../api/json.ts';
-import type { ListMeta } from '../../api/types.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
+import type { ListMeta } from '../../api/types/core.ts';
 import type { EncodedObject } from './encoded-object.ts';
 
 /**

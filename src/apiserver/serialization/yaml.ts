@@ -1,6 +1,6 @@
 import { stringify } from 'yaml';
 
-import type { JsonMap } from '../../api/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import { AssertionError } from '../../base/assert.ts';
 import { json, laidOutList } from './json.ts';

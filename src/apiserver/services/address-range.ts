@@ -1,5 +1,5 @@
-import type { IpFamily } from '../../api/ip.ts';
-import { ipOf, ipText, parseCidr } from '../../api/ip.ts';
+import type { IpFamily } from '../../api/formats/ip.ts';
+import { ipOf, ipText, parseCidr } from '../../api/formats/ip.ts';
 import { must } from '../../base/assert.ts';
 import type { Random } from '../../platform/random.ts';
 import { chooseFree } from './free-number.ts';

@@ -1,10 +1,10 @@
-import { internal, invalid } from '../../api/errors.ts';
-import type { FieldError } from '../../api/field-error.ts';
-import { listOf, mapOf, textOf } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
-import type { Resource } from '../../api/resource.ts';
-import { formatTime } from '../../api/time.ts';
-import type { ApiObject } from '../../api/types.ts';
+import { internal, invalid } from '../../api/meta/errors.ts';
+import type { FieldError } from '../../api/validation/field-error.ts';
+import { listOf, mapOf, textOf } from '../../api/formats/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
+import type { Resource } from '../../api/meta/resource.ts';
+import { formatTime } from '../../api/formats/time.ts';
+import type { ApiObject } from '../../api/types/core.ts';
 import type { EtcdClient, Key } from '../../etcd/client.ts';
 import { prefixEnd } from '../../etcd/client.ts';
 import type { Platform } from '../../platform/platform.ts';

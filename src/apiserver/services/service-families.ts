@@ -1,6 +1,6 @@
-import type { IpFamily } from '../../api/ip.ts';
+import type { IpFamily } from '../../api/formats/ip.ts';
 import { services, servicesOf } from '../../api/kinds/services.ts';
-import type { Resource } from '../../api/resource.ts';
+import type { Resource } from '../../api/meta/resource.ts';
 
 /** The kinds of a cluster whose services have addresses of these families. */
 export function withServiceFamilies(

@@ -1,4 +1,4 @@
-import { textOf } from '../../api/json.ts';
+import { textOf } from '../../api/formats/json.ts';
 import { readJson } from '../../api/schema/json-reader.ts';
 import type { Result } from '../../base/result.ts';
 import { err, ok } from '../../base/result.ts';

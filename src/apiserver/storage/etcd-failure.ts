@@ -4,8 +4,8 @@ import {
   serviceUnavailable,
   timeout,
   tooManyRequests,
-} from '../../api/errors.ts';
-import type { ApiError } from '../../api/status.ts';
+} from '../../api/meta/errors.ts';
+import type { ApiError } from '../../api/meta/status.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 
 /** etcd's own limit on a request, which an object may reach before the body limit does. */

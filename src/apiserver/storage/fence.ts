@@ -1,7 +1,7 @@
-import { badRequest, conflict } from '../../api/errors.ts';
-import { leaseTurnOf } from '../../api/lease-turn.ts';
-import type { LeaseTurn } from '../../api/lease-turn.ts';
-import type { ApiObject, Lease } from '../../api/types.ts';
+import { badRequest, conflict } from '../../api/meta/errors.ts';
+import { leaseTurnOf } from '../../api/meta/fencing-token.ts';
+import type { LeaseTurn } from '../../api/meta/fencing-token.ts';
+import type { ApiObject, Lease } from '../../api/types/core.ts';
 import { encodeUtf8, equalBytes } from '../../base/bytes.ts';
 import type { Compare, Key, KeyValue } from '../../etcd/client.ts';
 import type { RegistryHooks } from '../registry/registry.ts';

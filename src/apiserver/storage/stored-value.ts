@@ -1,12 +1,12 @@
-import type { JsonMap } from '../../api/json.ts';
-import { escapedAsByGo } from '../../api/json.ts';
-import { stringifyJson } from '../../api/large-integers.ts';
-import { decodeProtobufObject, encodeProtobuf, schemaTypeOfObject } from '../../api/protobuf.ts';
-import type { Resource } from '../../api/resource.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
+import { escapedAsByGo } from '../../api/formats/json.ts';
+import { stringifyJson } from '../../api/formats/large-integers.ts';
+import { decodeProtobufObject, encodeProtobuf, schemaTypeOfObject } from '../../api/formats/protobuf.ts';
+import type { Resource } from '../../api/meta/resource.ts';
 import { canonicalize, withoutEmptyLists } from '../../api/schema/canonical.ts';
 import { parseExactJson } from '../../api/schema/json-reader.ts';
 import { startsWithMagic } from '../../api/schema/protobuf-envelope.ts';
-import type { ApiObject, ObjectMeta } from '../../api/types.ts';
+import type { ApiObject, ObjectMeta } from '../../api/types/core.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { hasStoredBeta, inStableVersion, stableVersionOf } from './beta-versions.ts';
 

@@ -1,6 +1,6 @@
-import { badRequest, conflict, success, unclassified } from '../../api/errors.ts';
-import { formatTime } from '../../api/time.ts';
-import type { Binding, Condition, Pod } from '../../api/types.ts';
+import { badRequest, conflict, success, unclassified } from '../../api/meta/errors.ts';
+import { formatTime } from '../../api/formats/time.ts';
+import type { Binding, Condition, Pod } from '../../api/types/core.ts';
 import { refuseOtherUid } from '../registry/object-version.ts';
 import { statusResponse } from '../requests/responses.ts';
 import type { SubresourceHandler } from './subresources.ts';

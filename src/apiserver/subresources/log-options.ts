@@ -1,6 +1,6 @@
-import { badRequest, invalid } from '../../api/errors.ts';
-import { FieldErrors } from '../../api/field-errors.ts';
-import { canonicalTime } from '../../api/time.ts';
+import { badRequest, invalid } from '../../api/meta/errors.ts';
+import { FieldErrors } from '../../api/validation/field-errors.ts';
+import { canonicalTime } from '../../api/formats/time.ts';
 import { integerParameter } from '../requests/query-parameters.ts';
 import { isTrue } from '../requests/request-info.ts';
 

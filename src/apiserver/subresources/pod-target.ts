@@ -1,6 +1,6 @@
-import { badRequest } from '../../api/errors.ts';
+import { badRequest } from '../../api/meta/errors.ts';
 import { allContainers } from '../../api/pods/all-containers.ts';
-import type { Node, Pod } from '../../api/types.ts';
+import type { Node, Pod } from '../../api/types/core.ts';
 import type { Registries } from '../registry/registries.ts';
 
 const defaultContainerAnnotation = 'kubectl.kubernetes.io/default-container';

@@ -1,7 +1,7 @@
-import { badRequest, internal, serviceUnavailable } from '../../api/errors.ts';
-import { listOf, mapOf, textOf } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
-import type { Node, Pod } from '../../api/types.ts';
+import { badRequest, internal, serviceUnavailable } from '../../api/meta/errors.ts';
+import { listOf, mapOf, textOf } from '../../api/formats/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
+import type { Node, Pod } from '../../api/types/core.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';

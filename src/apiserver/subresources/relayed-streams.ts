@@ -1,4 +1,4 @@
-import { mapOf, textOf } from '../../api/json.ts';
+import { mapOf, textOf } from '../../api/formats/json.ts';
 import { readJson } from '../../api/schema/json-reader.ts';
 import { decodeUtf8, emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
 import type { RelayedStream } from './relay.ts';

@@ -1,5 +1,5 @@
-import { badRequest } from '../../api/errors.ts';
-import type { Node, Pod } from '../../api/types.ts';
+import { badRequest } from '../../api/meta/errors.ts';
+import type { Node, Pod } from '../../api/types/core.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import type { HttpResponse } from '../../platform/http.ts';
 import type { ByteStream, StreamEvents } from '../../platform/streams.ts';

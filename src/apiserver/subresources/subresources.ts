@@ -1,4 +1,4 @@
-import type { Subresource } from '../../api/resource.ts';
+import type { Subresource } from '../../api/meta/resource.ts';
 import type { HttpResponse } from '../../platform/http.ts';
 import type { ResourceCall } from '../requests/resource-call.ts';
 import { binding } from './binding.ts';

@@ -1,7 +1,7 @@
-import { badRequest, invalid } from '../../api/errors.ts';
-import type { FieldError } from '../../api/field-error.ts';
-import { isMap, listOf, mapOf, textOf } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
+import { badRequest, invalid } from '../../api/meta/errors.ts';
+import type { FieldError } from '../../api/validation/field-error.ts';
+import { isMap, listOf, mapOf, textOf } from '../../api/formats/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import type { User } from '../authentication/user.ts';
 import type { Authorization } from '../authorization/authorization.ts';
 import type { Attributes } from '../authorization/authorizer.ts';

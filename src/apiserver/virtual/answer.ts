@@ -1,12 +1,12 @@
-import type { JsonMap } from '../../api/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import { FieldSet } from '../../api/managed/field-set.ts';
 import { trackUpdate } from '../../api/managed/tracking.ts';
-import { apiVersionOf } from '../../api/resource.ts';
-import type { Resource } from '../../api/resource.ts';
+import { apiVersionOf } from '../../api/meta/resource.ts';
+import type { Resource } from '../../api/meta/resource.ts';
 import { canonicalize } from '../../api/schema/canonical.ts';
 import { structNamed } from '../../api/schema/library.ts';
 import { typeName } from '../../api/schema/schema.ts';
-import { formatTime } from '../../api/time.ts';
+import { formatTime } from '../../api/formats/time.ts';
 import { assert } from '../../base/assert.ts';
 import { schemaTypeOf } from '../requests/body.ts';
 

@@ -1,4 +1,4 @@
-import { unclassified } from '../../api/errors.ts';
+import { unclassified } from '../../api/meta/errors.ts';
 import { componentStatuses as served } from '../../api/kinds/componentstatuses.ts';
 import type { EtcdClient } from '../../etcd/client.ts';
 import { NetworkError } from '../../platform/errors.ts';

@@ -1,7 +1,7 @@
-import { badRequest } from '../../api/errors.ts';
-import { listOf, mapOf, textOf } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
-import { formatTime } from '../../api/time.ts';
+import { badRequest } from '../../api/meta/errors.ts';
+import { listOf, mapOf, textOf } from '../../api/formats/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
+import { formatTime } from '../../api/formats/time.ts';
 import { withAuthenticated } from '../authentication/authentication.ts';
 import type { BearerTokens } from '../authentication/tokens/bearer-tokens.ts';
 import { InvalidToken } from '../authentication/tokens/token-authenticator.ts';

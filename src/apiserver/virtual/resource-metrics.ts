@@ -1,10 +1,10 @@
-import { notFound } from '../../api/errors.ts';
-import type { JsonMap } from '../../api/json.ts';
+import { notFound } from '../../api/meta/errors.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import { nodeMetrics, podMetrics, resourceMetrics } from '../../api/kinds/resource-metrics.ts';
-import { formatQuantity } from '../../api/quantity.ts';
-import { apiVersionOf } from '../../api/resource.ts';
-import { formatTime } from '../../api/time.ts';
-import type { Node, Pod } from '../../api/types.ts';
+import { formatQuantity } from '../../api/formats/quantity.ts';
+import { apiVersionOf } from '../../api/meta/resource.ts';
+import { formatTime } from '../../api/formats/time.ts';
+import type { Node, Pod } from '../../api/types/core.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { CachedObjects } from '../admission/cached-objects.ts';
 import { knownKubeletAddress } from '../kubelets/kubelet-address.ts';

@@ -1,10 +1,10 @@
-import type { FieldError } from '../../api/field-error.ts';
-import { FieldErrors } from '../../api/field-errors.ts';
-import { isMap, listOf, mapOf, textOf } from '../../api/json.ts';
-import type { JsonMap } from '../../api/json.ts';
-import { checkLabelRequirement, checkValueCount, hasKnownOperator } from '../../api/label-selector.ts';
-import { parseFieldRequirements, parseLabelSelector } from '../../api/selector.ts';
-import type { FieldRequirement } from '../../api/selector.ts';
+import type { FieldError } from '../../api/validation/field-error.ts';
+import { FieldErrors } from '../../api/validation/field-errors.ts';
+import { isMap, listOf, mapOf, textOf } from '../../api/formats/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
+import { checkLabelRequirement, checkValueCount, hasKnownOperator } from '../../api/meta/label-selector.ts';
+import { parseFieldRequirements, parseLabelSelector } from '../../api/meta/selector.ts';
+import type { FieldRequirement } from '../../api/meta/selector.ts';
 
 /** The selectors in the `resourceAttributes` of an access review: each is a text or a list of requirements. */
 

@@ -1,9 +1,9 @@
-import type { JsonMap } from '../../api/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import type { View } from '../../api/kinds/define.ts';
-import type { ServedResource } from '../../api/resource.ts';
-import { resourceFacts } from '../../api/schema/resource-facts.ts';
-import type { ApiError } from '../../api/status.ts';
-import type { ObjectMeta } from '../../api/types.ts';
+import type { ServedResource } from '../../api/meta/resource.ts';
+import { resourceFacts } from '../../api/schema/resource-info.ts';
+import type { ApiError } from '../../api/meta/status.ts';
+import type { ObjectMeta } from '../../api/types/core.ts';
 import type { User } from '../authentication/user.ts';
 
 /**

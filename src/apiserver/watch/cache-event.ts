@@ -1,4 +1,4 @@
-import type { ApiObject } from '../../api/types.ts';
+import type { ApiObject } from '../../api/types/core.ts';
 import { assert } from '../../base/assert.ts';
 import type { Key } from '../../etcd/client.ts';
 import type { EncodedObject } from '../serialization/encoded-object.ts';

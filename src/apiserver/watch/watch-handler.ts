@@ -1,9 +1,9 @@
-import { expired, timeoutTooLargeResourceVersion } from '../../api/errors.ts';
-import type { JsonMap } from '../../api/json.ts';
-import { apiVersionOf } from '../../api/resource.ts';
-import type { Resource } from '../../api/resource.ts';
+import { expired, timeoutTooLargeResourceVersion } from '../../api/meta/errors.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
+import { apiVersionOf } from '../../api/meta/resource.ts';
+import type { Resource } from '../../api/meta/resource.ts';
 import { canonicalize } from '../../api/schema/canonical.ts';
-import type { ApiObject } from '../../api/types.ts';
+import type { ApiObject } from '../../api/types/core.ts';
 import { must } from '../../base/assert.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { schemaTypeOf } from '../requests/body.ts';

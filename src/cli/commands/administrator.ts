@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { mapOf, textOf } from '../../api/json.ts';
+import { mapOf, textOf } from '../../api/formats/json.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { createApiClient } from '../../client/http-api-client.ts';

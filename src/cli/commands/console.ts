@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 
-import type { ApiObject, NewObject } from '../../api/types.ts';
-import { ApiError, isApiError } from '../../api/status.ts';
+import type { ApiObject, NewObject } from '../../api/types/core.ts';
+import { ApiError, isApiError } from '../../api/meta/status.ts';
 import type { ApiClient, ResourceRef } from '../../client/api-client.ts';
 import { serviceAccounts } from '../../client/resources.ts';
 import { NetworkError } from '../../platform/errors.ts';

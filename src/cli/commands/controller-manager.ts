@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 
 import type { Command } from 'commander';
 
-import { legacyCidrProblems } from '../../api/ip.ts';
+import { legacyCidrProblems } from '../../api/formats/ip.ts';
 import { Metrics } from '../../base/metrics.ts';
 import { addProcessMetrics } from '../../base/process-metrics.ts';
 import { ControllerManager } from '../../controllers/controller-manager.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { ApiError } from '../../api/status.ts';
+import { ApiError } from '../../api/meta/status.ts';
 import { pods } from '../../client/resources.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';

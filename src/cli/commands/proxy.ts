@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 
 import type { Command } from 'commander';
 
-import { ApiError } from '../../api/status.ts';
+import { ApiError } from '../../api/meta/status.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { serviceCidrs } from '../../client/resources.ts';

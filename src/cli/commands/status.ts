@@ -3,10 +3,10 @@ import { join, relative, resolve } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { isNodeReady } from '../../api/node-state.ts';
-import { ApiError } from '../../api/status.ts';
-import { storeMembers } from '../../api/store-members.ts';
-import type { ApiObject } from '../../api/types.ts';
+import { isNodeReady } from '../../api/nodes/node-state.ts';
+import { ApiError } from '../../api/meta/status.ts';
+import { storeMembers } from '../../api/meta/store-members.ts';
+import type { ApiObject } from '../../api/types/core.ts';
 import type { ResourceRef } from '../../client/api-client.ts';
 import { tunnelStatusPath } from '../../apiserver/kubelets/kubelet-client.ts';
 import type { TunnelStatus } from '../../apiserver/kubelets/kubelet-client.ts';

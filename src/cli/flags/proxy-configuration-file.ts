@@ -1,6 +1,6 @@
 import { parse, YAMLParseError } from 'yaml';
 
-import { isMap, type JsonMap } from '../../api/json.ts';
+import { isMap, type JsonMap } from '../../api/formats/json.ts';
 import { usage, type GivenFlags } from './flag-set.ts';
 import type { FlagName } from './proxy-flag-table.ts';
 import { readTextFile } from '../../host/pki/tls-files.ts';

@@ -1,4 +1,4 @@
-import type { StoreMember } from '../../api/store-members.ts';
+import type { StoreMember } from '../../api/meta/store-members.ts';
 import { looksInWords, podLooks, type PodLook } from '../../console/looks.ts';
 import type { Rollout } from '../../console/rollout.ts';
 import { textTable } from './tables.ts';

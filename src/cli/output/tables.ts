@@ -1,9 +1,9 @@
 import Table from 'cli-table3';
 
-import { builtinResources } from '../../api/resources.ts';
+import { builtinResources } from '../../api/meta/resources.ts';
 import { must } from '../../base/assert.ts';
-import { toTable } from '../../api/table.ts';
-import type { ApiObject, Node, Pod } from '../../api/types.ts';
+import { toTable } from '../../api/meta/table.ts';
+import type { ApiObject, Node, Pod } from '../../api/types/core.ts';
 
 /** A plain table, columns aligned, no frame: what kubectl users are used to. */
 export function textTable(head: readonly string[], rows: readonly (readonly unknown[])[]): string {

@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 
 import { parse } from 'yaml';
 
-import { listOf, mapOf, textOf, type JsonMap } from '../../api/json.ts';
+import { listOf, mapOf, textOf, type JsonMap } from '../../api/formats/json.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
 import { readAll } from '../../client/server-pool.ts';
 import { NetworkError } from '../../platform/errors.ts';

@@ -1,5 +1,5 @@
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
-import { mapOf, textOf } from '../../api/json.ts';
+import { mapOf, textOf } from '../../api/formats/json.ts';
 import { readAll } from '../../client/server-pool.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { UserError } from '../../base/user-error.ts';

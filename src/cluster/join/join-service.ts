@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { createReadStream, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { mapOf, textOf } from '../../api/json.ts';
+import { mapOf, textOf } from '../../api/formats/json.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { percentDecoded } from '../../base/percent.ts';
 import { addressOf } from '../../etcd/cluster.ts';

@@ -3,9 +3,9 @@ import {
   bootstrapTokenPrefix,
   bootstrapTokenType,
   readBootstrapToken,
-} from '../../api/bootstrap-token.ts';
-import { isApiError } from '../../api/status.ts';
-import { formatTime } from '../../api/time.ts';
+} from '../../api/tokens/bootstrap-token.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import { formatTime } from '../../api/formats/time.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { secrets } from '../../client/resources.ts';
 import { newJoinToken, type JoinToken } from './join-token.ts';

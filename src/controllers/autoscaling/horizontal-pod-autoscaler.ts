@@ -1,9 +1,9 @@
-import { withCondition, type Condition } from '../../api/conditions.ts';
-import { equalJson } from '../../api/json.ts';
-import { mustParseQuantity, quantityMilliValue } from '../../api/quantity.ts';
-import { parseLabelSelector } from '../../api/selector.ts';
-import { formatTime } from '../../api/time.ts';
-import type { ApiObject, Pod, Scale } from '../../api/types.ts';
+import { withCondition, type Condition } from '../../api/meta/conditions.ts';
+import { equalJson } from '../../api/formats/json.ts';
+import { mustParseQuantity, quantityMilliValue } from '../../api/formats/quantity.ts';
+import { parseLabelSelector } from '../../api/meta/selector.ts';
+import { formatTime } from '../../api/formats/time.ts';
+import type { ApiObject, Pod, Scale } from '../../api/types/core.ts';
 import type { HorizontalPodAutoscaler, ObjectName } from '../../api/types/autoscaling.ts';
 import type { ResourceRef } from '../../client/api-client.ts';
 import { keyOf, type Lister, type ObjectKey } from '../../client/informer.ts';

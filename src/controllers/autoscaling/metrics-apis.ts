@@ -1,9 +1,9 @@
 import { parseDuration } from '../../api/cel/library/time.ts';
-import { listOf, mapOf, textOf } from '../../api/json.ts';
-import { selectorText } from '../../api/label-selector.ts';
-import { parseQuantity, quantityMilliValue } from '../../api/quantity.ts';
-import { isApiError } from '../../api/status.ts';
-import { parseTime } from '../../api/time.ts';
+import { listOf, mapOf, textOf } from '../../api/formats/json.ts';
+import { selectorText } from '../../api/meta/label-selector.ts';
+import { parseQuantity, quantityMilliValue } from '../../api/formats/quantity.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import { parseTime } from '../../api/formats/time.ts';
 import type { MetricName } from '../../api/types/autoscaling.ts';
 import { urlComponent } from '../../base/percent.ts';
 import type { ApiClient } from '../../client/api-client.ts';

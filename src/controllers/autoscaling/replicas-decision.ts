@@ -1,5 +1,5 @@
-import { parseTime } from '../../api/time.ts';
-import type { Pod } from '../../api/types.ts';
+import { parseTime } from '../../api/formats/time.ts';
+import type { Pod } from '../../api/types/core.ts';
 import { isPodReady, readyCondition } from '../../api/pods/state.ts';
 
 /** How many replicas one metric asks for (replica_calculator.go). Values are thousandths. */

@@ -1,6 +1,6 @@
 import { readRequest, requestBytes } from '../../api/certificates/request.ts';
 import { agentIdAnnotation, nodeNameTakenMessage } from '../nodes/node-ownership.ts';
-import { isApiError } from '../../api/status.ts';
+import { isApiError } from '../../api/meta/status.ts';
 import type { CertificateSigningRequest } from '../../api/types/certificates.ts';
 import { must } from '../../base/assert.ts';
 import { emptyBytes } from '../../base/bytes.ts';

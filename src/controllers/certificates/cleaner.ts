@@ -1,6 +1,6 @@
 import { expiryMillis } from '../../api/certificates/certificate.ts';
-import { isApiError } from '../../api/status.ts';
-import { parseTime } from '../../api/time.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import { parseTime } from '../../api/formats/time.ts';
 import type { CertificateSigningRequest } from '../../api/types/certificates.ts';
 import { certificateSigningRequests } from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';

@@ -1,4 +1,4 @@
-import type { Condition } from '../../api/conditions.ts';
+import type { Condition } from '../../api/meta/conditions.ts';
 
 /** An object that was still there. */
 export interface Remnant {

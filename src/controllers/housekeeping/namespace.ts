@@ -1,8 +1,8 @@
-import { withCondition } from '../../api/conditions.ts';
-import { mapOf } from '../../api/json.ts';
-import { ApiError, isApiError } from '../../api/status.ts';
-import { formatTime } from '../../api/time.ts';
-import type { ApiObject, Namespace } from '../../api/types.ts';
+import { withCondition } from '../../api/meta/conditions.ts';
+import { mapOf } from '../../api/formats/json.ts';
+import { ApiError, isApiError } from '../../api/meta/status.ts';
+import { formatTime } from '../../api/formats/time.ts';
+import type { ApiObject, Namespace } from '../../api/types/core.ts';
 import type { ResourceRef } from '../../client/api-client.ts';
 import { discoverResources } from '../../client/discovery.ts';
 import { namespaces, pods } from '../../client/resources.ts';

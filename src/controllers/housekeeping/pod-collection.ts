@@ -1,6 +1,6 @@
-import { isNodeReady } from '../../api/node-state.ts';
+import { isNodeReady } from '../../api/nodes/node-state.ts';
 import { compareStrings } from '../../base/order.ts';
-import type { Node, Pod } from '../../api/types.ts';
+import type { Node, Pod } from '../../api/types/core.ts';
 import { unreachableTaint } from '../nodes/node-health.ts';
 import { isPodTerminal, isPodTerminating } from '../../api/pods/state.ts';
 

@@ -1,5 +1,5 @@
-import { isApiError } from '../../api/status.ts';
-import type { Node, Pod } from '../../api/types.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import type { Node, Pod } from '../../api/types/core.ts';
 import type { Lister } from '../../client/informer.ts';
 import { nodes as nodeResource, pods as podResource } from '../../client/resources.ts';
 import type { Controller, ControllerContext } from '../controller.ts';

@@ -1,8 +1,13 @@
-import { equalJson, type JsonMap } from '../../api/json.ts';
-import { addQuantities, formatQuantity, mustParseQuantity, type Quantity } from '../../api/quantity.ts';
+import { equalJson, type JsonMap } from '../../api/formats/json.ts';
+import {
+  addQuantities,
+  formatQuantity,
+  mustParseQuantity,
+  type Quantity,
+} from '../../api/formats/quantity.ts';
 import { evaluatorOf, isInScopes } from '../../api/quota/evaluators.ts';
-import { isApiError } from '../../api/status.ts';
-import type { ApiObject, ResourceQuota } from '../../api/types.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import type { ApiObject, ResourceQuota } from '../../api/types/core.ts';
 import type { ServedRef } from '../../client/discovery.ts';
 import { keyOf, type ObjectKey } from '../../client/informer.ts';
 import { listNamespace } from '../../client/object-store.ts';

@@ -1,5 +1,5 @@
-import { isApiError } from '../../api/status.ts';
-import { parseTime } from '../../api/time.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import { parseTime } from '../../api/formats/time.ts';
 import type { Job } from '../../api/types/batch.ts';
 import { jobs } from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';

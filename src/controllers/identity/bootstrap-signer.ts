@@ -6,8 +6,8 @@ import {
   bootstrapTokenType,
   readBootstrapToken,
   type BootstrapToken,
-} from '../../api/bootstrap-token.ts';
-import { equalJson } from '../../api/json.ts';
+} from '../../api/tokens/bootstrap-token.ts';
+import { equalJson } from '../../api/formats/json.ts';
 import { encodeBase64Url } from '../../base/base64.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import { configMaps, secrets } from '../../client/resources.ts';

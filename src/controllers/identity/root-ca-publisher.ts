@@ -1,4 +1,4 @@
-import { isApiError } from '../../api/status.ts';
+import { isApiError } from '../../api/meta/status.ts';
 import { configMaps, namespaces } from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';

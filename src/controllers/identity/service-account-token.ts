@@ -1,7 +1,7 @@
-import { equalJson } from '../../api/json.ts';
-import { secretTokenClaim, secretTokenIssuer, secretTokenType } from '../../api/secret-token.ts';
-import { isApiError } from '../../api/status.ts';
-import type { Secret, ServiceAccount } from '../../api/types.ts';
+import { equalJson } from '../../api/formats/json.ts';
+import { secretTokenClaim, secretTokenIssuer, secretTokenType } from '../../api/tokens/secret-token.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import type { Secret, ServiceAccount } from '../../api/types/core.ts';
 import { encodeBase64 } from '../../base/base64.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import type { ApiClient } from '../../client/api-client.ts';

@@ -2,8 +2,8 @@ import {
   bootstrapTokenNamespace as namespace,
   bootstrapTokenType,
   readBootstrapToken,
-} from '../../api/bootstrap-token.ts';
-import { isApiError } from '../../api/status.ts';
+} from '../../api/tokens/bootstrap-token.ts';
+import { isApiError } from '../../api/meta/status.ts';
 import { secrets } from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';

@@ -1,9 +1,9 @@
-import { ipOf } from '../../api/ip.ts';
-import { equalJson } from '../../api/json.ts';
+import { ipOf } from '../../api/formats/ip.ts';
+import { equalJson } from '../../api/formats/json.ts';
 import { canonicalSubsets } from '../../api/kinds/endpoints.ts';
 import { isPodReady, isPodTerminal, isPodTerminating } from '../../api/pods/state.ts';
-import { isApiError } from '../../api/status.ts';
-import type { Endpoints, EndpointSubset, NewObject, Pod, Service } from '../../api/types.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import type { Endpoints, EndpointSubset, NewObject, Pod, Service } from '../../api/types/core.ts';
 import { keyOf } from '../../client/informer.ts';
 import { endpoints as resource } from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';

@@ -1,7 +1,7 @@
-import { withCondition } from '../../api/conditions.ts';
-import { isSmallerCidr, parseCidr } from '../../api/ip.ts';
-import { equalJson } from '../../api/json.ts';
-import { formatTime, parseTime } from '../../api/time.ts';
+import { withCondition } from '../../api/meta/conditions.ts';
+import { isSmallerCidr, parseCidr } from '../../api/formats/ip.ts';
+import { equalJson } from '../../api/formats/json.ts';
+import { formatTime, parseTime } from '../../api/formats/time.ts';
 import type { IpAddress, ServiceCidr } from '../../api/types/networking.ts';
 import { keyOf } from '../../client/informer.ts';
 import { ipAddresses, serviceCidrs } from '../../client/resources.ts';

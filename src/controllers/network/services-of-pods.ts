@@ -1,4 +1,4 @@
-import type { Pod, Service } from '../../api/types.ts';
+import type { Pod, Service } from '../../api/types/core.ts';
 import { keyOf } from '../../client/informer.ts';
 import type { Lister, ObjectKey } from '../../client/informer.ts';
 import { listNamespace } from '../../client/object-store.ts';

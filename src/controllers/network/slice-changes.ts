@@ -1,5 +1,5 @@
-import { equalJson } from '../../api/json.ts';
-import type { Endpoint, EndpointSlice, NewObject, OwnerReference } from '../../api/types.ts';
+import { equalJson } from '../../api/formats/json.ts';
+import type { Endpoint, EndpointSlice, NewObject, OwnerReference } from '../../api/types/core.ts';
 
 export const endpointsPerSliceMax = 100;
 export const serviceNameLabel = 'kubernetes.io/service-name';

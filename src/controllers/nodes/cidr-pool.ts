@@ -1,4 +1,4 @@
-import { ipOf, ipText, parseCidr, type IpFamily } from '../../api/ip.ts';
+import { ipOf, ipText, parseCidr, type IpFamily } from '../../api/formats/ip.ts';
 import { must } from '../../base/assert.ts';
 
 /** kube-controller-manager's `--node-cidr-mask-size-ipv4` and `…-ipv6`: so many bits of an address say which node it is on. */

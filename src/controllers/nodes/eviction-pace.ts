@@ -1,5 +1,5 @@
-import type { Node } from '../../api/types.ts';
-import { isNodeReady } from '../../api/node-state.ts';
+import type { Node } from '../../api/types/core.ts';
+import { isNodeReady } from '../../api/nodes/node-state.ts';
 import { isRidOfPods } from './node-health.ts';
 
 /**

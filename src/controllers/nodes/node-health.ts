@@ -1,4 +1,4 @@
-import type { Condition, Lease, Node, Taint } from '../../api/types.ts';
+import type { Condition, Lease, Node, Taint } from '../../api/types/core.ts';
 
 export const notReadyTaint = 'node.kubernetes.io/not-ready';
 export const unreachableTaint = 'node.kubernetes.io/unreachable';

@@ -1,6 +1,6 @@
 import { previousPodCidrAnnotation } from './node-ownership.ts';
-import type { Node } from '../../api/types.ts';
-import { isApiError } from '../../api/status.ts';
+import type { Node } from '../../api/types/core.ts';
+import { isApiError } from '../../api/meta/status.ts';
 import { keyOf } from '../../client/informer.ts';
 import { nodes as nodeResource } from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';

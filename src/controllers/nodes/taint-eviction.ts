@@ -1,4 +1,4 @@
-import type { Node, Pod } from '../../api/types.ts';
+import type { Node, Pod } from '../../api/types/core.ts';
 import { keyOf } from '../../client/informer.ts';
 import type { Lister } from '../../client/informer.ts';
 import { nodes as nodeResource, pods as podResource } from '../../client/resources.ts';

@@ -1,6 +1,6 @@
 import { keyOf } from '../../client/informer.ts';
 import { nodes as nodeResource } from '../../client/resources.ts';
-import { isApiError } from '../../api/status.ts';
+import { isApiError } from '../../api/meta/status.ts';
 import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 

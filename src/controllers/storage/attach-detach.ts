@@ -2,9 +2,9 @@ import { sha256 } from '@noble/hashes/sha2.js';
 
 import { isPodTerminal } from '../../api/pods/state.ts';
 import { claimsOf } from '../../api/storage/binding.ts';
-import { equalJson } from '../../api/json.ts';
-import { isApiError } from '../../api/status.ts';
-import type { Node } from '../../api/types.ts';
+import { equalJson } from '../../api/formats/json.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import type { Node } from '../../api/types/core.ts';
 import type { PersistentVolume, VolumeAttachment } from '../../api/types/storage.ts';
 import { encodeUtf8, toHex } from '../../base/bytes.ts';
 import {

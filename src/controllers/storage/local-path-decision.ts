@@ -3,7 +3,7 @@ import {
   provisionedByAnnotation,
   selectedNodeAnnotation,
 } from '../../api/storage/binding.ts';
-import type { NewObject, Node, Pod } from '../../api/types.ts';
+import type { NewObject, Node, Pod } from '../../api/types/core.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../api/types/storage.ts';
 import { controllerReference } from '../ownership.ts';
 

@@ -4,8 +4,8 @@ import {
   provisionedByAnnotation,
   selectedNodeAnnotation,
 } from '../../api/storage/binding.ts';
-import { isApiError } from '../../api/status.ts';
-import type { Node, Pod } from '../../api/types.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import type { Node, Pod } from '../../api/types/core.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../api/types/storage.ts';
 import type { Lister, ObjectKey } from '../../client/informer.ts';
 import {

@@ -9,7 +9,7 @@ import {
   selectedNodeAnnotation,
   suits,
 } from '../../api/storage/binding.ts';
-import { isApiError } from '../../api/status.ts';
+import { isApiError } from '../../api/meta/status.ts';
 import type {
   PersistentVolume,
   PersistentVolumeClaim,

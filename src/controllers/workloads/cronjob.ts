@@ -1,7 +1,7 @@
-import { equalJson } from '../../api/json.ts';
+import { equalJson } from '../../api/formats/json.ts';
 import { nextRun } from '../../api/jobs/next-run.ts';
-import { isApiError } from '../../api/status.ts';
-import { formatTime, parseTime } from '../../api/time.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import { formatTime, parseTime } from '../../api/formats/time.ts';
 import type { CronJob, CronJobStatus, Job } from '../../api/types/batch.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import type { Lister, ObjectKey } from '../../client/informer.ts';

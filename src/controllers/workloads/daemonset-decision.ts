@@ -1,6 +1,6 @@
-import { isRequired, isSelected } from '../../api/node-selector.ts';
-import { isRepelled, isTolerated } from '../../api/toleration.ts';
-import type { Node, Pod, PodSpec, Toleration } from '../../api/types.ts';
+import { isRequired, isSelected } from '../../api/nodes/node-selector.ts';
+import { isRepelled, isTolerated } from '../../api/nodes/toleration.ts';
+import type { Node, Pod, PodSpec, Toleration } from '../../api/types/core.ts';
 import type { DaemonSet, DaemonSetStatus } from '../../api/types/apps.ts';
 import { compareStrings } from '../../base/order.ts';
 import { isPodReady, isPodTerminal, isPodTerminating, millisUntilAvailable } from '../../api/pods/state.ts';

@@ -1,5 +1,5 @@
-import { equalJson } from '../../api/json.ts';
-import { formatTime, parseTime } from '../../api/time.ts';
+import { equalJson } from '../../api/formats/json.ts';
+import { formatTime, parseTime } from '../../api/formats/time.ts';
 import type { Deployment, DeploymentCondition, DeploymentStatus, ReplicaSet } from '../../api/types/apps.ts';
 import { boundsOf } from './rollout.ts';
 

@@ -1,5 +1,5 @@
-import { formatTime, parseTime } from '../../api/time.ts';
-import type { Condition, DisruptionStatus, Pod, PodDisruptionBudget } from '../../api/types.ts';
+import { formatTime, parseTime } from '../../api/formats/time.ts';
+import type { Condition, DisruptionStatus, Pod, PodDisruptionBudget } from '../../api/types/core.ts';
 import { isPodReady, isPodTerminating } from '../../api/pods/state.ts';
 import { resolveShare } from './rollout.ts';
 

@@ -1,6 +1,6 @@
-import { equalJson } from '../../api/json.ts';
-import { matchesLabelSelector } from '../../api/selector.ts';
-import { isApiError } from '../../api/status.ts';
+import { equalJson } from '../../api/formats/json.ts';
+import { matchesLabelSelector } from '../../api/meta/selector.ts';
+import { isApiError } from '../../api/meta/status.ts';
 import type {
   ApiObject,
   DisruptionStatus,
@@ -8,7 +8,7 @@ import type {
   Pod,
   PodDisruptionBudget,
   Scale,
-} from '../../api/types.ts';
+} from '../../api/types/core.ts';
 import type { ResourceClient, ResourceRef } from '../../client/api-client.ts';
 import { keyOf, type Lister, type ObjectKey } from '../../client/informer.ts';
 import { listNamespace } from '../../client/object-store.ts';

@@ -1,6 +1,6 @@
-import { equalJson } from '../../api/json.ts';
-import { isApiError } from '../../api/status.ts';
-import type { Container, NewObject, Pod } from '../../api/types.ts';
+import { equalJson } from '../../api/formats/json.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import type { Container, NewObject, Pod } from '../../api/types/core.ts';
 import type { Job } from '../../api/types/batch.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import type { Lister, ObjectKey } from '../../client/informer.ts';

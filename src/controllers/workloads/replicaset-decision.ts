@@ -1,5 +1,5 @@
-import { formatTime, parseTime } from '../../api/time.ts';
-import type { Condition, Pod, ReplicationController } from '../../api/types.ts';
+import { formatTime, parseTime } from '../../api/formats/time.ts';
+import type { Condition, Pod, ReplicationController } from '../../api/types/core.ts';
 import type { ReplicaSet, ReplicaSetStatus } from '../../api/types/apps.ts';
 import { compareStrings } from '../../base/order.ts';
 import { selectsLabels } from '../ownership.ts';

@@ -1,4 +1,4 @@
-import type { LabelSelector, Pod } from '../../api/types.ts';
+import type { LabelSelector, Pod } from '../../api/types/core.ts';
 import type { ResourceClient, ResourceRef } from '../../client/api-client.ts';
 import type { ObjectKey } from '../../client/informer.ts';
 import { pods as podResource, replicaSets, replicationControllers } from '../../client/resources.ts';

@@ -1,4 +1,4 @@
-import type { OwnerReference, Pod } from '../../api/types.ts';
+import type { OwnerReference, Pod } from '../../api/types/core.ts';
 import type { StatefulSet, StatefulSetStatus } from '../../api/types/apps.ts';
 import { isPodReady, isPodTerminal, isPodTerminating, millisUntilAvailable } from '../../api/pods/state.ts';
 import { controllerReference } from '../ownership.ts';

@@ -1,6 +1,6 @@
-import { equalJson } from '../../api/json.ts';
-import { isApiError } from '../../api/status.ts';
-import type { NewObject, OwnerReference, Pod, PodTemplateSpec } from '../../api/types.ts';
+import { equalJson } from '../../api/formats/json.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import type { NewObject, OwnerReference, Pod, PodTemplateSpec } from '../../api/types/core.ts';
 import type { StatefulSet } from '../../api/types/apps.ts';
 import type { PersistentVolumeClaim } from '../../api/types/storage.ts';
 import type { ResourceClient } from '../../client/api-client.ts';

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { isApiError } from '../../api/status.ts';
+import { isApiError } from '../../api/meta/status.ts';
 import { must } from '../../base/assert.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { createApiClient } from '../../client/http-api-client.ts';

@@ -4,7 +4,7 @@ import { dirname, join, resolve } from 'node:path';
 
 import { parse } from 'yaml';
 
-import { listOf, mapOf, textOf, type JsonMap } from '../../api/json.ts';
+import { listOf, mapOf, textOf, type JsonMap } from '../../api/formats/json.ts';
 import { usage } from '../../cli/flags/flag-set.ts';
 import { readTextFile } from '../pki/tls-files.ts';
 

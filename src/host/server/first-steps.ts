@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { ApiError } from '../../api/status.ts';
+import { ApiError } from '../../api/meta/status.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';

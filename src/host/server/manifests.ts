@@ -1,9 +1,9 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { parseManifests } from '../../api/manifest.ts';
-import { apiVersionOf } from '../../api/resource.ts';
-import { ApiError } from '../../api/status.ts';
+import { parseManifests } from '../../api/manifests/manifest.ts';
+import { apiVersionOf } from '../../api/meta/resource.ts';
+import { ApiError } from '../../api/meta/status.ts';
 import { compareStrings } from '../../base/order.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { discoverResources } from '../../client/discovery.ts';

@@ -1,5 +1,5 @@
-import { ApiError } from '../../api/status.ts';
-import type { MemberAnswer } from '../../api/store-members.ts';
+import { ApiError } from '../../api/meta/status.ts';
+import type { MemberAnswer } from '../../api/meta/store-members.ts';
 import { compareStrings } from '../../base/order.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { MemberStatus } from '../../etcd/client.ts';

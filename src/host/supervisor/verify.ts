@@ -1,12 +1,19 @@
 import { relative } from 'node:path';
 
-import { parseManifests } from '../../api/manifest.ts';
-import { findManifestMistake } from '../../api/manifest-check.ts';
-import { isApiError } from '../../api/status.ts';
-import type { ApiObject, NewObject, Node, Pod, ReplicationController, Service } from '../../api/types.ts';
+import { parseManifests } from '../../api/manifests/manifest.ts';
+import { findManifestMistake } from '../../api/manifests/manifest-check.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import type {
+  ApiObject,
+  NewObject,
+  Node,
+  Pod,
+  ReplicationController,
+  Service,
+} from '../../api/types/core.ts';
 import type { ApiClient, ResourceRef } from '../../client/api-client.ts';
 import * as resources from '../../client/resources.ts';
-import { isNodeReady } from '../../api/node-state.ts';
+import { isNodeReady } from '../../api/nodes/node-state.ts';
 import { isPodReady } from '../../api/pods/state.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';

@@ -1,4 +1,4 @@
-import type { Node, Pod } from '../../api/types.ts';
+import type { Node, Pod } from '../../api/types/core.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { keyOf } from '../../client/informer.ts';
 import * as resources from '../../client/resources.ts';

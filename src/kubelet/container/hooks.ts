@@ -1,4 +1,4 @@
-import type { LifecycleHandler } from '../../api/types.ts';
+import type { LifecycleHandler } from '../../api/types/core.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { containFailure } from '../failures.ts';
 import { getStatus } from './probe.ts';

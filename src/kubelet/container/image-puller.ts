@@ -1,5 +1,5 @@
-import { mapOf } from '../../api/json.ts';
-import type { Container, Pod, Secret } from '../../api/types.ts';
+import { mapOf } from '../../api/formats/json.ts';
+import type { Container, Pod, Secret } from '../../api/types/core.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import { err, ok } from '../../base/result.ts';

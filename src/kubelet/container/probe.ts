@@ -1,4 +1,4 @@
-import type { Container, HttpGetAction, Probe } from '../../api/types.ts';
+import type { Container, HttpGetAction, Probe } from '../../api/types/core.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { askGrpcHealth } from './grpc-health.ts';

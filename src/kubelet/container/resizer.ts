@@ -1,6 +1,6 @@
 import { allContainers, allContainerStatuses } from '../../api/pods/all-containers.ts';
-import { mustParseQuantity } from '../../api/quantity.ts';
-import type { Condition, Container, Pod, PodStatus, ResourceList } from '../../api/types.ts';
+import { mustParseQuantity } from '../../api/formats/quantity.ts';
+import type { Condition, Container, Pod, PodStatus, ResourceList } from '../../api/types/core.ts';
 import { containerResourcesOf } from './resources.ts';
 import { RuntimeError } from '../runtime/runtime.ts';
 import type { Runtime, RuntimeContainer } from '../runtime/runtime.ts';

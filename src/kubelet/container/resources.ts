@@ -1,5 +1,5 @@
-import { quantityMilliValue, quantityValue, mustParseQuantity } from '../../api/quantity.ts';
-import type { Container, Pod, ResourceList } from '../../api/types.ts';
+import { quantityMilliValue, quantityValue, mustParseQuantity } from '../../api/formats/quantity.ts';
+import type { Container, Pod, ResourceList } from '../../api/types/core.ts';
 import { uidSegmentOf } from '../pod/paths.ts';
 import { qosClassOf } from '../pod/status.ts';
 import type { ContainerResources } from '../runtime/runtime.ts';

@@ -1,5 +1,5 @@
 import { allContainers } from '../../api/pods/all-containers.ts';
-import type { Pod } from '../../api/types.ts';
+import type { Pod } from '../../api/types/core.ts';
 import { must } from '../../base/assert.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { latestAttempts, wantsRestart } from '../pod/actions.ts';

@@ -1,4 +1,4 @@
-import type { Container, Pod, Secret } from '../../api/types.ts';
+import type { Container, Pod, Secret } from '../../api/types/core.ts';
 import { runInContainer } from './command.ts';
 import { runHook } from './hooks.ts';
 import type { ContainerResizer } from './resizer.ts';

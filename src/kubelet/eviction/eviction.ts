@@ -1,5 +1,5 @@
-import type { Condition, Pod } from '../../api/types.ts';
-import { formatQuantity } from '../../api/quantity.ts';
+import type { Condition, Pod } from '../../api/types/core.ts';
+import { formatQuantity } from '../../api/formats/quantity.ts';
 
 /**
  * eviction/: ends pods before the machine runs out of memory or disk and ends them, or itself, at random.

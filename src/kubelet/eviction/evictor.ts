@@ -1,4 +1,4 @@
-import type { Condition, Pod } from '../../api/types.ts';
+import type { Condition, Pod } from '../../api/types/core.ts';
 import type { Lister } from '../../client/informer.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { containFailure } from '../failures.ts';

@@ -1,5 +1,5 @@
-import type { Pod } from '../../api/types.ts';
-import { mustParseQuantity, quantityValue } from '../../api/quantity.ts';
+import type { Pod } from '../../api/types/core.ts';
+import { mustParseQuantity, quantityValue } from '../../api/formats/quantity.ts';
 import { allContainers } from '../../api/pods/all-containers.ts';
 
 /** What a pod uses of what is short. */

@@ -1,4 +1,4 @@
-import { mustParseQuantity, quantityValue } from '../../api/quantity.ts';
+import { mustParseQuantity, quantityValue } from '../../api/formats/quantity.ts';
 import type { DiskRoom } from '../../platform/files.ts';
 import type { MachineUsage } from '../node/usage.ts';
 import { bytesText } from './eviction.ts';

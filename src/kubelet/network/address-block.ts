@@ -1,5 +1,5 @@
-import { ipOf, ipText, legacyCidrProblems } from '../../api/ip.ts';
-import type { IpFamily } from '../../api/ip.ts';
+import { ipOf, ipText, legacyCidrProblems } from '../../api/formats/ip.ts';
+import type { IpFamily } from '../../api/formats/ip.ts';
 import { assert, must } from '../../base/assert.ts';
 import { parseIpAddress, parseIpPrefix } from '../../linux/command-values.ts';
 import type { IpAddress, IpPrefix } from '../../linux/command-values.ts';

@@ -3,7 +3,7 @@ import { hostPrefixOf, parseIpAddress, parseIpPrefix } from '../../linux/command
 import type { IpAddress, IpPrefix } from '../../linux/command-values.ts';
 import { NetworkCommandError } from '../../linux/network-commands.ts';
 import type { NetworkCommands } from '../../linux/network-commands.ts';
-import type { IpFamily } from '../../api/ip.ts';
+import type { IpFamily } from '../../api/formats/ip.ts';
 
 /** The protocol number that distinguishes routes to other nodes from the host's other routes. */
 const routeProtocol = 220;

@@ -1,6 +1,6 @@
-import { isApiError } from '../../api/status.ts';
-import { formatMicroTime } from '../../api/time.ts';
-import type { Lease, Node } from '../../api/types.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import { formatMicroTime } from '../../api/formats/time.ts';
+import type { Lease, Node } from '../../api/types/core.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import { Backoff } from '../../client/backoff.ts';
 import { leases, nodes } from '../../client/resources.ts';

@@ -1,6 +1,6 @@
-import { equalJson } from '../../api/json.ts';
-import { formatTime } from '../../api/time.ts';
-import type { Condition, Node } from '../../api/types.ts';
+import { equalJson } from '../../api/formats/json.ts';
+import { formatTime } from '../../api/formats/time.ts';
+import type { Condition, Node } from '../../api/types/core.ts';
 import { compareStrings } from '../../base/order.ts';
 import { allocatableOf } from './allocatable.ts';
 import type { KubeletOptions } from '../kubelet-options.ts';

@@ -1,6 +1,6 @@
 import { allContainerStatuses, isSidecar } from '../../api/pods/all-containers.ts';
 import { restartsAfter } from '../../api/pods/restarts.ts';
-import type { Container, Pod } from '../../api/types.ts';
+import type { Container, Pod } from '../../api/types/core.ts';
 import type { PodSandbox, RuntimeContainer } from '../runtime/runtime.ts';
 
 /** All that decides what to do next with a pod. */

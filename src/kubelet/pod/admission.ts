@@ -1,6 +1,6 @@
-import { equalJson } from '../../api/json.ts';
+import { equalJson } from '../../api/formats/json.ts';
 import { allContainerStatuses } from '../../api/pods/all-containers.ts';
-import type { Container, Node, Pod, PodSpec } from '../../api/types.ts';
+import type { Container, Node, Pod, PodSpec } from '../../api/types/core.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import type { Lister } from '../../client/informer.ts';
 import { isEvictable } from '../eviction/eviction.ts';

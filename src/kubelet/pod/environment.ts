@@ -11,7 +11,7 @@ import type {
   ResourceList,
   Secret,
   Service,
-} from '../../api/types.ts';
+} from '../../api/types/core.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import { fieldOf, resourceOf } from './fields.ts';

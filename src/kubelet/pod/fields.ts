@@ -1,6 +1,6 @@
 import { allContainers } from '../../api/pods/all-containers.ts';
-import { mustParseQuantity } from '../../api/quantity.ts';
-import type { Container, Pod, ResourceList } from '../../api/types.ts';
+import { mustParseQuantity } from '../../api/formats/quantity.ts';
+import type { Container, Pod, ResourceList } from '../../api/types/core.ts';
 import type { ResourceFieldReference } from '../../api/types/volumes.ts';
 import { compareStrings } from '../../base/order.ts';
 import { err, ok } from '../../base/result.ts';

@@ -1,11 +1,11 @@
-import { mapOf } from '../../api/json.ts';
-import { isRequired, isSelected } from '../../api/node-selector.ts';
+import { mapOf } from '../../api/formats/json.ts';
+import { isRequired, isSelected } from '../../api/nodes/node-selector.ts';
 import { hostPortsOf, isSamePort } from '../../api/pods/host-ports.ts';
 import { podTotals } from '../../api/pods/totals.ts';
-import { mustParseQuantity, quantityMilliValue, quantityValue } from '../../api/quantity.ts';
-import type { Quantity } from '../../api/quantity.ts';
-import { isTolerated } from '../../api/toleration.ts';
-import type { Node, PodSpec } from '../../api/types.ts';
+import { mustParseQuantity, quantityMilliValue, quantityValue } from '../../api/formats/quantity.ts';
+import type { Quantity } from '../../api/formats/quantity.ts';
+import { isTolerated } from '../../api/nodes/toleration.ts';
+import type { Node, PodSpec } from '../../api/types/core.ts';
 import type { PodFailure } from './status.ts';
 
 /**

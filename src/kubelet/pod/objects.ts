@@ -1,5 +1,5 @@
-import { isApiError } from '../../api/status.ts';
-import type { ApiObject, ConfigMap, Pod, Secret } from '../../api/types.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import type { ApiObject, ConfigMap, Pod, Secret } from '../../api/types/core.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../api/types/storage.ts';
 import type { TokenProjection } from '../../api/types/volumes.ts';
 import type { ApiClient, ResourceRef } from '../../client/api-client.ts';

@@ -1,7 +1,7 @@
-import { fieldErrorText } from '../../api/field-error.ts';
+import { fieldErrorText } from '../../api/validation/field-error.ts';
 import { pods } from '../../api/kinds/pods.ts';
 import { canonicalize } from '../../api/schema/canonical.ts';
-import type { ApiObject, Pod } from '../../api/types.ts';
+import type { ApiObject, Pod } from '../../api/types/core.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 

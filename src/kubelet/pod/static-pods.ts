@@ -1,8 +1,8 @@
-import { parseManifests } from '../../api/manifest.ts';
+import { parseManifests } from '../../api/manifests/manifest.ts';
 import { isMirror, mirrorAnnotation } from '../../api/pods/annotations.ts';
-import { isApiError } from '../../api/status.ts';
-import { formatTime } from '../../api/time.ts';
-import type { ApiObject, NewObject, Node, Pod } from '../../api/types.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import { formatTime } from '../../api/formats/time.ts';
+import type { ApiObject, NewObject, Node, Pod } from '../../api/types/core.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
 import { fnv1a64 } from '../../base/hash.ts';
 import type { Result } from '../../base/result.ts';

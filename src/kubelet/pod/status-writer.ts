@@ -1,5 +1,5 @@
-import { isApiError } from '../../api/status.ts';
-import type { Condition, Pod, PodStatus } from '../../api/types.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import type { Condition, Pod, PodStatus } from '../../api/types/core.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';

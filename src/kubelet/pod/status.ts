@@ -1,8 +1,8 @@
-import { isIpV4, isIpV6 } from '../../api/ip.ts';
+import { isIpV4, isIpV6 } from '../../api/formats/ip.ts';
 import { allContainers, allContainerStatuses, isSidecar } from '../../api/pods/all-containers.ts';
-import type { JsonMap } from '../../api/json.ts';
+import type { JsonMap } from '../../api/formats/json.ts';
 import { qosClassOf as qosClassOfSpec } from '../../api/pods/qos-class.ts';
-import { formatTime } from '../../api/time.ts';
+import { formatTime } from '../../api/formats/time.ts';
 import type {
   Condition,
   Container,
@@ -11,7 +11,7 @@ import type {
   Pod,
   PodSpec,
   PodStatus,
-} from '../../api/types.ts';
+} from '../../api/types/core.ts';
 import type { Resizing } from '../container/resizer.ts';
 import { isInitialized, latestAttempts, wantsRestart } from './actions.ts';
 import type { PodSandbox, RuntimeContainer } from '../runtime/runtime.ts';

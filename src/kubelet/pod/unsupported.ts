@@ -1,5 +1,5 @@
 import { allContainers } from '../../api/pods/all-containers.ts';
-import type { Container, Pod } from '../../api/types.ts';
+import type { Container, Pod } from '../../api/types/core.ts';
 
 /** Parts of a pod that change what it does, and that this kubelet cannot give it. */
 const asksOfPod: Readonly<Record<string, (pod: Pod) => boolean>> = {

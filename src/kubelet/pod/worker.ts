@@ -1,5 +1,5 @@
-import { parseTime } from '../../api/time.ts';
-import type { Pod, PodStatus, ResourceList, Service } from '../../api/types.ts';
+import { parseTime } from '../../api/formats/time.ts';
+import type { Pod, PodStatus, ResourceList, Service } from '../../api/types/core.ts';
 import { must } from '../../base/assert.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import type { EventRecorder } from '../../client/event-recorder.ts';

@@ -1,5 +1,5 @@
 import { isMirror } from '../../api/pods/annotations.ts';
-import type { Pod, Service } from '../../api/types.ts';
+import type { Pod, Service } from '../../api/types/core.ts';
 import type { Informer } from '../../client/informer.ts';
 import { containFailure } from '../failures.ts';
 import { PodWorker } from './worker.ts';

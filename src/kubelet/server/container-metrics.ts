@@ -1,6 +1,6 @@
-import type { ResourceList } from '../../api/types.ts';
+import type { ResourceList } from '../../api/types/core.ts';
 import { allContainers } from '../../api/pods/all-containers.ts';
-import { mustParseQuantity, quantityValue } from '../../api/quantity.ts';
+import { mustParseQuantity, quantityValue } from '../../api/formats/quantity.ts';
 import { cgroupParentOf, containerResourcesOf } from '../container/resources.ts';
 import type { PodUsage } from '../node/usage.ts';
 import type { ContainerResources } from '../runtime/runtime.ts';

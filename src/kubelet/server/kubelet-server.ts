@@ -1,4 +1,4 @@
-import type { Pod, ResourceList } from '../../api/types.ts';
+import type { Pod, ResourceList } from '../../api/types/core.ts';
 import { dictionary } from '../../base/dictionary.ts';
 import { Metrics } from '../../base/metrics.ts';
 import { percentDecoded } from '../../base/percent.ts';

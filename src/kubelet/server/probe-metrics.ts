@@ -1,4 +1,4 @@
-import type { Pod } from '../../api/types.ts';
+import type { Pod } from '../../api/types/core.ts';
 import type { ProbeCount } from '../container/prober.ts';
 import { familiesText, type Sample } from './metric-families.ts';
 

@@ -1,4 +1,4 @@
-import { formatTime } from '../../api/time.ts';
+import { formatTime } from '../../api/formats/time.ts';
 import type { DiskRoom } from '../../platform/files.ts';
 import type { MachineUsage, PodUsage } from '../node/usage.ts';
 import { podStorageOf } from '../pod/storage.ts';

@@ -1,4 +1,4 @@
-import { formatTime } from '../../api/time.ts';
+import { formatTime } from '../../api/formats/time.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { removeIfThere } from '../runtime/files.ts';
 import type { Payload } from './volume.ts';

@@ -1,5 +1,5 @@
 import { allContainers } from '../../api/pods/all-containers.ts';
-import type { Container, Pod, ResourceList } from '../../api/types.ts';
+import type { Container, Pod, ResourceList } from '../../api/types/core.ts';
 import type { Volume } from '../../api/types/volumes.ts';
 import { must } from '../../base/assert.ts';
 import type { Platform } from '../../platform/platform.ts';

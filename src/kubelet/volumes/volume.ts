@@ -1,4 +1,4 @@
-import type { ConfigMap, Pod, ResourceList, Secret } from '../../api/types.ts';
+import type { ConfigMap, Pod, ResourceList, Secret } from '../../api/types/core.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../api/types/storage.ts';
 import type { TokenProjection, Volume } from '../../api/types/volumes.ts';
 import type { Platform } from '../../platform/platform.ts';

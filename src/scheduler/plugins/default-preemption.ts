@@ -1,4 +1,4 @@
-import { matchesLabelSelector } from '../../api/selector.ts';
+import { matchesLabelSelector } from '../../api/meta/selector.ts';
 import { fnv1a64 } from '../../base/hash.ts';
 import type { DisruptionBudget } from '../cluster-objects.ts';
 import { fields, integer, type Decoder } from '../decoders.ts';

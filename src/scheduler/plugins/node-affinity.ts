@@ -1,5 +1,5 @@
-import { isRequired, isSelected, matchesNodeTerm } from '../../api/node-selector.ts';
-import type { NodeAffinity } from '../../api/types.ts';
+import { isRequired, isSelected, matchesNodeTerm } from '../../api/nodes/node-selector.ts';
+import type { NodeAffinity } from '../../api/types/core.ts';
 import { checkAffinity } from '../../api/pods/affinity.ts';
 import { fields, struct, type Decoder } from '../decoders.ts';
 import { unresolvable, type Plugin } from '../framework.ts';

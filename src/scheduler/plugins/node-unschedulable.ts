@@ -1,6 +1,6 @@
-import type { Taint } from '../../api/types.ts';
+import type { Taint } from '../../api/types/core.ts';
 import { unresolvable, type Plugin } from '../framework.ts';
-import { isTolerated } from '../../api/toleration.ts';
+import { isTolerated } from '../../api/nodes/toleration.ts';
 
 const cordon: Taint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
 const cordoned = unresolvable('node(s) were unschedulable');

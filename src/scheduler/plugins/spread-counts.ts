@@ -1,12 +1,12 @@
-import { isEmptySelector } from '../../api/label-selector.ts';
+import { isEmptySelector } from '../../api/meta/label-selector.ts';
 import { selectorWithKeys } from '../../api/pods/label-keys.ts';
-import { matchesLabelSelector } from '../../api/selector.ts';
-import type { TopologySpreadConstraint } from '../../api/types.ts';
+import { matchesLabelSelector } from '../../api/meta/selector.ts';
+import type { TopologySpreadConstraint } from '../../api/types/core.ts';
 import type { NodeSnapshot, NodeView } from '../node-view.ts';
 import type { PodIndex } from '../pod-indexes.ts';
 import type { PodShape, PodView } from '../pod-view.ts';
 import { matchesNodeAffinity } from './node-affinity.ts';
-import { isRepelled } from '../../api/toleration.ts';
+import { isRepelled } from '../../api/nodes/toleration.ts';
 
 export const hostname = 'kubernetes.io/hostname';
 

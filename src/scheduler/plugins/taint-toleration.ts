@@ -1,6 +1,6 @@
 import { unresolvable, type Plugin } from '../framework.ts';
 import { normalizeReversed } from './normalize.ts';
-import { isRepelled, isTolerated } from '../../api/toleration.ts';
+import { isRepelled, isTolerated } from '../../api/nodes/toleration.ts';
 
 const untolerated = unresolvable('node(s) had untolerated taint(s)');
 

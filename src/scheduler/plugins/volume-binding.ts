@@ -1,4 +1,4 @@
-import { conflict, timeout } from '../../api/errors.ts';
+import { conflict, timeout } from '../../api/meta/errors.ts';
 import {
   bestVolume,
   claimedBy,

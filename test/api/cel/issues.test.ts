@@ -4,7 +4,7 @@ import { ExpressionRules } from '../../../src/api/admission/expressions.ts';
 import { compile, environmentOf } from '../../../src/api/cel/cel.ts';
 import { declarationOf } from '../../../src/api/cel/declarations.ts';
 import { string } from '../../../src/api/cel/types.ts';
-import { FieldErrors } from '../../../src/api/field-errors.ts';
+import { FieldErrors } from '../../../src/api/validation/field-errors.ts';
 
 const self = declarationOf(
   {

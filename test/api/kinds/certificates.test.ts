@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import { fieldErrorText } from '../../../src/api/field-error.ts';
+import { fieldErrorText } from '../../../src/api/validation/field-error.ts';
 import { certificateSigningRequests } from '../../../src/api/kinds/certificatesigningrequests.ts';
-import type { ApiObject } from '../../../src/api/types.ts';
+import type { ApiObject } from '../../../src/api/types/core.ts';
 import { must } from '../../../src/base/assert.ts';
 import { behaves, created } from './behaviour.ts';
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
-import { fieldErrorText } from '../../../src/api/field-error.ts';
+import { fieldErrorText } from '../../../src/api/validation/field-error.ts';
 import { deviceClasses } from '../../../src/api/kinds/deviceclasses.ts';
 import { resourceClaims, resourceClaimTemplates } from '../../../src/api/kinds/resourceclaims.ts';
 import { resourceSlices } from '../../../src/api/kinds/resourceslices.ts';
-import type { ApiObject } from '../../../src/api/types.ts';
+import type { ApiObject } from '../../../src/api/types/core.ts';
 import { must } from '../../../src/base/assert.ts';
 import { behaves, created } from './behaviour.ts';
 import type { Snippet } from './behaviour.ts';

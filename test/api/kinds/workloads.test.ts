@@ -6,7 +6,7 @@ import { deployments } from '../../../src/api/kinds/deployments.ts';
 import { podTemplates } from '../../../src/api/kinds/podtemplates.ts';
 import { replicaSets } from '../../../src/api/kinds/replicasets.ts';
 import { statefulSets } from '../../../src/api/kinds/statefulsets.ts';
-import type { Resource } from '../../../src/api/resource.ts';
+import type { Resource } from '../../../src/api/meta/resource.ts';
 import { Trial } from './trial.ts';
 import type { Change } from './trial.ts';
 

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { JsonMap } from '../../../src/api/json.ts';
+import type { JsonMap } from '../../../src/api/formats/json.ts';
 import { fieldSetOf } from '../../../src/api/managed/comparison.ts';
-import { applyConfiguration } from '../../../src/api/managed/application.ts';
+import { applyConfiguration } from '../../../src/api/managed/apply.ts';
 import { entriesOf, fieldsOf } from '../../../src/api/managed/entries.ts';
 import { FieldSet, pathText } from '../../../src/api/managed/field-set.ts';
 import { apply } from '../../../src/api/managed/managers.ts';

@@ -1,13 +1,13 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
-import type { JsonMap } from '../../../src/api/json.ts';
+import type { JsonMap } from '../../../src/api/formats/json.ts';
 import { compareObjects } from '../../../src/api/managed/comparison.ts';
 import { fieldsOfNew } from '../../../src/api/managed/creation.ts';
 import { unownedFields } from '../../../src/api/managed/managers.ts';
 import { resetFieldsOf } from '../../../src/api/managed/reset-fields.ts';
 import { emptyObject } from '../../../src/api/managed/tracking.ts';
-import { builtinResources } from '../../../src/api/resources.ts';
+import { builtinResources } from '../../../src/api/meta/resources.ts';
 
 const container = (name: string): JsonMap => ({
   name,

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 
-import { mapOf } from '../../../src/api/json.ts';
-import type { JsonMap } from '../../../src/api/json.ts';
-import { applyConfiguration } from '../../../src/api/managed/application.ts';
+import { mapOf } from '../../../src/api/formats/json.ts';
+import type { JsonMap } from '../../../src/api/formats/json.ts';
+import { applyConfiguration } from '../../../src/api/managed/apply.ts';
 import { entriesOf } from '../../../src/api/managed/entries.ts';
 import type { ManagedFieldsEntry } from '../../../src/api/managed/entries.ts';
 import { FieldSet, fieldSetFromV1, pathText } from '../../../src/api/managed/field-set.ts';
 import { trackUpdate } from '../../../src/api/managed/tracking.ts';
-import { applyMergePatch } from '../../../src/api/merge-patch.ts';
+import { applyMergePatch } from '../../../src/api/patch/merge-patch.ts';
 import { canonicalize } from '../../../src/api/schema/canonical.ts';
 import { withDefaults } from '../../../src/api/schema/defaults.ts';
 import { structNamed } from '../../../src/api/schema/library.ts';

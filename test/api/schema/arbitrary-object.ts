@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 
 import { encodeBase64 } from '../../../src/base/base64.ts';
-import { formatTime } from '../../../src/api/time.ts';
+import { formatTime } from '../../../src/api/formats/time.ts';
 import type { FieldType, ScalarType, Struct } from '../../../src/api/schema/schema.ts';
 
 /** Random objects of any type of the schema, of the fields that protobuf has, as clients may send them: any order, zero values, nulls. */

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { expect, it } from 'vitest';
 
 import { allStructs, isKnownType, structNamed } from '../../../src/api/schema/library.ts';
-import { allResourceFacts, resourceFacts } from '../../../src/api/schema/resource-facts.ts';
+import { allResourceFacts, resourceFacts } from '../../../src/api/schema/resource-info.ts';
 import { typeName } from '../../../src/api/schema/schema.ts';
 import { generate } from '../../../src/tools/api-generator/generate.ts';
 import type { Source } from '../../../src/tools/api-generator/source.ts';

@@ -1,14 +1,14 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { decodeProtobuf, encodeProtobuf } from '../../../src/api/protobuf.ts';
+import { decodeProtobuf, encodeProtobuf } from '../../../src/api/formats/protobuf.ts';
 import { canonicalize } from '../../../src/api/schema/canonical.ts';
 import { readMessage } from '../../../src/api/schema/protobuf-reader.ts';
 import { writeStruct } from '../../../src/api/schema/protobuf-writer.ts';
 import { ProtoWriter } from '../../../src/base/protobuf.ts';
 import { allStructs } from '../../../src/api/schema/library.ts';
 import type { FieldType, Struct } from '../../../src/api/schema/schema.ts';
-import { isMap } from '../../../src/api/json.ts';
+import { isMap } from '../../../src/api/formats/json.ts';
 import { describeRecorded, recordedBytes } from '../recorded.ts';
 import { arbitraryObject } from './arbitrary-object.ts';
 

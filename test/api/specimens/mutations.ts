@@ -1,4 +1,4 @@
-import { listOf, mapOf, type JsonMap } from '../../../src/api/json.ts';
+import { listOf, mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
 import type { FieldType, Scalar, Struct } from '../../../src/api/schema/schema.ts';
 
 type Path = readonly (string | number)[];

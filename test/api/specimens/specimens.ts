@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 
 import { parse } from 'yaml';
 
-import { mapOf, textOf, type JsonMap } from '../../../src/api/json.ts';
-import { splitGroupVersion, type Resource } from '../../../src/api/resource.ts';
-import { builtinResources } from '../../../src/api/resources.ts';
+import { mapOf, textOf, type JsonMap } from '../../../src/api/formats/json.ts';
+import { splitGroupVersion, type Resource } from '../../../src/api/meta/resource.ts';
+import { builtinResources } from '../../../src/api/meta/resources.ts';
 import { must } from '../../../src/base/assert.ts';
 
 /** A valid object, and where it belongs. */

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { listOf, mapOf } from '../../../src/api/json.ts';
+import { listOf, mapOf } from '../../../src/api/formats/json.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { namespace } from '../../../src/controllers/housekeeping/namespace.ts';
 import { Lab } from '../lab.ts';

@@ -1,6 +1,6 @@
 import { afterEach, expect, it } from 'vitest';
 
-import type { ResourceQuota } from '../../../src/api/types.ts';
+import type { ResourceQuota } from '../../../src/api/types/core.ts';
 import { resourceQuota } from '../../../src/controllers/housekeeping/resource-quota.ts';
 import { meta } from '../builders.ts';
 import { Lab } from '../lab.ts';

@@ -1,7 +1,7 @@
 import { compactVerify } from 'jose';
 import { afterEach, expect, it } from 'vitest';
 
-import type { ConfigMap } from '../../../src/api/types.ts';
+import type { ConfigMap } from '../../../src/api/types/core.ts';
 import { bootstrapSigner } from '../../../src/controllers/identity/bootstrap-signer.ts';
 import { tokenCleaner } from '../../../src/controllers/identity/token-cleaner.ts';
 import { meta } from '../builders.ts';

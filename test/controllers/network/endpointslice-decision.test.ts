@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { EndpointSlice, NewObject, Pod, Service } from '../../../src/api/types.ts';
+import type { EndpointSlice, NewObject, Pod, Service } from '../../../src/api/types/core.ts';
 import { reconcileSlices } from '../../../src/controllers/network/endpointslice-decision.ts';
 import { endpointsPerSliceMax, type SliceChanges } from '../../../src/controllers/network/slice-changes.ts';
 import { meta, pod, service } from '../builders.ts';

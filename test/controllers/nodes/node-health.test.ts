@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import type { Lease, Taint } from '../../../src/api/types.ts';
+import type { Lease, Taint } from '../../../src/api/types/core.ts';
 import {
   isSilent,
   nextTaints,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import type { Taint, Toleration } from '../../../src/api/types.ts';
-import { tolerates } from '../../../src/api/toleration.ts';
+import type { Taint, Toleration } from '../../../src/api/types/core.ts';
+import { tolerates } from '../../../src/api/nodes/toleration.ts';
 import { stayMillis } from '../../../src/controllers/nodes/tolerations.ts';
 
 const unreachable: Taint = { key: 'node.kubernetes.io/unreachable', effect: 'NoExecute' };

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 
-import type { Node, Pod } from '../../../src/api/types.ts';
+import type { Node, Pod } from '../../../src/api/types/core.ts';
 import type { DaemonSet } from '../../../src/api/types/apps.ts';
 import { daemonSet } from '../../../src/controllers/workloads/daemonset.ts';
 import { isPodActive } from '../../../src/api/pods/state.ts';

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 
-import type { Pod, PodDisruptionBudget } from '../../../src/api/types.ts';
+import type { Pod, PodDisruptionBudget } from '../../../src/api/types/core.ts';
 import { disruption } from '../../../src/controllers/workloads/disruption.ts';
 import { replicationController as controller } from '../../../src/controllers/workloads/replicaset.ts';
 import { meta, replicationController } from '../builders.ts';

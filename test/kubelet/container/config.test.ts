@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import type { Container, PodSpec, Secret } from '../../../src/api/types.ts';
+import type { Container, PodSpec, Secret } from '../../../src/api/types/core.ts';
 import { encodeBase64 } from '../../../src/base/base64.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { cgroupParentOf, containerResourcesOf } from '../../../src/kubelet/container/resources.ts';

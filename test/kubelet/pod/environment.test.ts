@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import type { ConfigMap, Container, EnvVar, Secret, Service } from '../../../src/api/types.ts';
+import type { ConfigMap, Container, EnvVar, Secret, Service } from '../../../src/api/types/core.ts';
 import {
   expandVariables,
   resolveEnvironment,

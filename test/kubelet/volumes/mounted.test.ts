@@ -5,7 +5,7 @@ import { join } from 'node:path';
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import type { ConfigMap, Container, NewObject, Pod, PodSpec, Secret } from '../../../src/api/types.ts';
+import type { ConfigMap, Container, NewObject, Pod, PodSpec, Secret } from '../../../src/api/types/core.ts';
 import { cgroupParentOf } from '../../../src/kubelet/container/resources.ts';
 import { Kubelet } from '../../../src/kubelet/kubelet.ts';
 import { fastKubeletTiming } from '../../../src/kubelet/kubelet-options.ts';

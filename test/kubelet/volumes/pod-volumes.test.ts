@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import type { ConfigMap, Pod, PodSpec, Secret } from '../../../src/api/types.ts';
+import type { ConfigMap, Pod, PodSpec, Secret } from '../../../src/api/types/core.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../src/api/types/storage.ts';
 import type { Volume, VolumeMount } from '../../../src/api/types/volumes.ts';
 import { decodeUtf8 } from '../../../src/base/bytes.ts';

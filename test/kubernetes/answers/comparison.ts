@@ -1,4 +1,4 @@
-import type { JsonMap } from '../../../src/api/json.ts';
+import type { JsonMap } from '../../../src/api/formats/json.ts';
 import type { Answer, ApiServerProcess as Server } from '../../e2e/apiserver-process.ts';
 import { eventually } from '../../e2e/live-cluster.ts';
 import { shareOf } from '../../thorough.ts';

@@ -1,4 +1,4 @@
-import { isMap, listOf, mapOf, textOf } from '../../../src/api/json.ts';
+import { isMap, listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
 import type { Answer } from '../../e2e/apiserver-process.ts';
 
 /** What two servers draw, count or read off their clocks. */

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 
-import { equalJson, type JsonMap } from '../../../src/api/json.ts';
+import { equalJson, type JsonMap } from '../../../src/api/formats/json.ts';
 import { eventually } from '../../e2e/live-cluster.ts';
 import { kubernetesIsHere } from '../programs.ts';
 import { shareOf } from '../../thorough.ts';

@@ -1,4 +1,4 @@
-import type { JsonMap } from '../../../src/api/json.ts';
+import type { JsonMap } from '../../../src/api/formats/json.ts';
 import { anything, embedded, integer, object, text } from '../../apiserver/odd-kind.ts';
 
 const list = (items: JsonMap, more: JsonMap = {}): JsonMap => ({

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { equalJson } from '../../../src/api/json.ts';
+import { equalJson } from '../../../src/api/formats/json.ts';
 import { ApiServerProcess } from '../../e2e/apiserver-process.ts';
 import { isThorough } from '../../thorough.ts';
 import { unexplained } from '../answers/known-differences.ts';

@@ -1,6 +1,6 @@
 import { RandomStream } from '../../../sim/core/random-streams.ts';
-import { listOf, mapOf, textOf, type JsonMap } from '../../../src/api/json.ts';
-import { formatTime } from '../../../src/api/time.ts';
+import { listOf, mapOf, textOf, type JsonMap } from '../../../src/api/formats/json.ts';
+import { formatTime } from '../../../src/api/formats/time.ts';
 import type { Specimen } from '../../api/specimens/specimens.ts';
 import type { Answer, ApiServerProcess } from '../../e2e/apiserver-process.ts';
 import { statementsOf, valuesOf, withoutChance } from '../answers/statements.ts';

@@ -1,6 +1,6 @@
 import type { RandomStream } from '../../../sim/core/random-streams.ts';
-import { isMap, listOf, mapOf, type JsonMap } from '../../../src/api/json.ts';
-import { applyMergePatch } from '../../../src/api/merge-patch.ts';
+import { isMap, listOf, mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
+import { applyMergePatch } from '../../../src/api/patch/merge-patch.ts';
 import type { Specimen } from '../../api/specimens/specimens.ts';
 import { drawn } from './wishes.ts';
 

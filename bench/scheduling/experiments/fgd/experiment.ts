@@ -1,6 +1,6 @@
 import { assert } from '../../../../src/base/assert.ts';
 import { compareStrings } from '../../../../src/base/order.ts';
-import type { Node, Pod } from '../../../../src/api/types.ts';
+import type { Node, Pod } from '../../../../src/api/types/core.ts';
 import { SchedulerCache } from '../../../../src/scheduler/cache.ts';
 import { SchedulingCycle } from '../../../../src/scheduler/cycle.ts';
 import { nodeFragmentation } from '../../../../src/scheduler/fragmentation.ts';

@@ -1,8 +1,8 @@
-import type { ApiObject, NewObject, Pod } from '../../../../src/api/types.ts';
+import type { ApiObject, NewObject, Pod } from '../../../../src/api/types/core.ts';
 import type { ApiClient } from '../../../../src/client/api-client.ts';
 import { namespaces, nodes, pods } from '../../../../src/client/resources.ts';
 import { createInformer } from '../../../../src/client/shared-informer.ts';
-import { isApiError } from '../../../../src/api/status.ts';
+import { isApiError } from '../../../../src/api/meta/status.ts';
 import type { Platform } from '../../../../src/platform/platform.ts';
 import { throughputOf, type Throughput } from './throughput.ts';
 import type { PerfWorkload } from './workloads.ts';

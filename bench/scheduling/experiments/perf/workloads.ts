@@ -1,4 +1,4 @@
-import type { Node, Pod, PodSpec } from '../../../../src/api/types.ts';
+import type { Node, Pod, PodSpec } from '../../../../src/api/types/core.ts';
 
 /** Workloads of kube-scheduler's own benchmark (test/integration/scheduler_perf), by its names. */
 export interface PerfWorkload {

@@ -1,4 +1,4 @@
-import { dnsLabelProblems, dnsSubdomainProblems } from '../../names.ts';
+import { dnsLabelProblems, dnsSubdomainProblems } from '../../validation/names.ts';
 import { fixedCost } from '../cost.ts';
 import { EvaluationError } from '../failure.ts';
 import { member } from '../functions.ts';

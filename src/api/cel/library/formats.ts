@@ -4,9 +4,9 @@ import {
   dnsSubdomainProblems,
   labelValueProblems,
   qualifiedNameProblems,
-} from '../../names.ts';
-import { hasStringFormat } from '../../string-formats.ts';
-import { parseUrl } from '../../url.ts';
+} from '../../validation/names.ts';
+import { hasStringFormat } from '../../formats/string-formats.ts';
+import { parseUrl } from '../../formats/url.ts';
 import { exactly, scaled, regexFactor, times, traversalFactor } from '../cost.ts';
 import type { Cost } from '../cost.ts';
 import { global, member } from '../functions.ts';

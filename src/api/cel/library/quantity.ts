@@ -1,5 +1,10 @@
-import { addQuantities, compareQuantities, parseQuantity, subtractQuantities } from '../../quantity.ts';
-import type { Quantity } from '../../quantity.ts';
+import {
+  addQuantities,
+  compareQuantities,
+  parseQuantity,
+  subtractQuantities,
+} from '../../formats/quantity.ts';
+import type { Quantity } from '../../formats/quantity.ts';
 import { traversal } from '../cost.ts';
 import { EvaluationError } from '../failure.ts';
 import { global, member } from '../functions.ts';

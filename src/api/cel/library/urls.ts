@@ -1,7 +1,7 @@
 import { encodeUtf8, toHex } from '../../../base/bytes.ts';
-import { equalJson } from '../../json.ts';
-import { parseUrl } from '../../url.ts';
-import type { UrlParts } from '../../url.ts';
+import { equalJson } from '../../formats/json.ts';
+import { parseUrl } from '../../formats/url.ts';
+import type { UrlParts } from '../../formats/url.ts';
 import { traversal } from '../cost.ts';
 import { spendOn } from '../effort.ts';
 import { EvaluationError } from '../failure.ts';

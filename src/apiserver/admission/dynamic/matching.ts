@@ -1,8 +1,8 @@
-import { listOf, mapOf } from '../../../api/json.ts';
-import type { JsonMap } from '../../../api/json.ts';
-import { matchesLabelSelector } from '../../../api/selector.ts';
-import type { ApiObject, LabelSelector } from '../../../api/types.ts';
-import type { Resource } from '../../../api/resource.ts';
+import { listOf, mapOf } from '../../../api/formats/json.ts';
+import type { JsonMap } from '../../../api/formats/json.ts';
+import { matchesLabelSelector } from '../../../api/meta/selector.ts';
+import type { ApiObject, LabelSelector } from '../../../api/types/core.ts';
+import type { Resource } from '../../../api/meta/resource.ts';
 import type { AdmissionContext, AdmissionRequest } from '../admission.ts';
 import { namespaces } from '../cached-objects.ts';
 import type { CachedObjects, KindPlace } from '../cached-objects.ts';

@@ -1,9 +1,9 @@
-import { badRequest, internal } from '../../../api/errors.ts';
-import { isMap, mapOf } from '../../../api/json.ts';
-import type { JsonMap } from '../../../api/json.ts';
-import { schemaTypeOfObject } from '../../../api/protobuf.ts';
+import { badRequest, internal } from '../../../api/meta/errors.ts';
+import { isMap, mapOf } from '../../../api/formats/json.ts';
+import type { JsonMap } from '../../../api/formats/json.ts';
+import { schemaTypeOfObject } from '../../../api/formats/protobuf.ts';
 import { canonicalizeAs } from '../../../api/schema/custom-object.ts';
-import type { ApiObject } from '../../../api/types.ts';
+import type { ApiObject } from '../../../api/types/core.ts';
 import { schemaTypeOf } from '../../requests/body.ts';
 import type { ObjectRequest } from '../admission.ts';
 import { defaulted } from '../requests.ts';

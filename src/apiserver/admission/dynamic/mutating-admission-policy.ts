@@ -1,12 +1,12 @@
 import { mutationAdditions } from '../../../api/admission/mutation-types.ts';
 import { jsonOfResult } from '../../../api/cel/cel.ts';
-import { tryOperations } from '../../../api/json-patch.ts';
-import { equalJson, listOf, mapOf, textOf } from '../../../api/json.ts';
-import type { JsonMap } from '../../../api/json.ts';
-import { stringifyJson } from '../../../api/large-integers.ts';
+import { tryOperations } from '../../../api/patch/json-patch.ts';
+import { equalJson, listOf, mapOf, textOf } from '../../../api/formats/json.ts';
+import type { JsonMap } from '../../../api/formats/json.ts';
+import { stringifyJson } from '../../../api/formats/large-integers.ts';
 import { mergeObjects } from '../../../api/managed/typed-merge.ts';
-import { ApiError } from '../../../api/status.ts';
-import type { ApiObject } from '../../../api/types.ts';
+import { ApiError } from '../../../api/meta/status.ts';
+import type { ApiObject } from '../../../api/types/core.ts';
 import { err, ok } from '../../../base/result.ts';
 import type { Result } from '../../../base/result.ts';
 import type { AdmissionContext, AdmissionPlugin, ObjectRequest } from '../admission.ts';

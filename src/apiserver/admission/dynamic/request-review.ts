@@ -1,5 +1,5 @@
-import type { JsonMap } from '../../../api/json.ts';
-import type { Resource } from '../../../api/resource.ts';
+import type { JsonMap } from '../../../api/formats/json.ts';
+import type { Resource } from '../../../api/meta/resource.ts';
 import type { DeleteOptions } from '../../requests/delete-options.ts';
 import type { AdmissionRequest, ObjectRequest } from '../admission.ts';
 

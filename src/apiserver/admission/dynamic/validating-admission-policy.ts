@@ -1,7 +1,7 @@
-import { listOf, mapOf, textOf } from '../../../api/json.ts';
-import type { JsonMap } from '../../../api/json.ts';
-import { ApiError } from '../../../api/status.ts';
-import type { StatusReason } from '../../../api/status.ts';
+import { listOf, mapOf, textOf } from '../../../api/formats/json.ts';
+import type { JsonMap } from '../../../api/formats/json.ts';
+import { ApiError } from '../../../api/meta/status.ts';
+import type { StatusReason } from '../../../api/meta/status.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from '../admission.ts';
 import { refusal } from '../requests.ts';
 import type { Expressions } from './expressions.ts';

@@ -1,5 +1,5 @@
 import type { AccessAnswer, AccessQuestion, AskAccess } from '../../../api/cel/library/authorization.ts';
-import { fieldRequirementsOf } from '../../../api/selector.ts';
+import { fieldRequirementsOf } from '../../../api/meta/selector.ts';
 import { Answers } from '../../answers.ts';
 import type { User } from '../../authentication/user.ts';
 import { serviceAccountGroups, serviceAccountUser } from '../../authentication/well-known-users.ts';

@@ -5,7 +5,7 @@ import { dyn, listOf, mapOf, string } from '../../../api/cel/types.ts';
 import type { Type } from '../../../api/cel/types.ts';
 import { List } from '../../../api/cel/values.ts';
 import type { Value } from '../../../api/cel/values.ts';
-import type { JsonMap } from '../../../api/json.ts';
+import type { JsonMap } from '../../../api/formats/json.ts';
 import type { Result } from '../../../base/result.ts';
 import type { User } from '../user.ts';
 import { InvalidToken } from '../tokens/token-authenticator.ts';

@@ -1,5 +1,5 @@
-import { isMap } from '../../../api/json.ts';
-import type { JsonMap } from '../../../api/json.ts';
+import { isMap } from '../../../api/formats/json.ts';
+import type { JsonMap } from '../../../api/formats/json.ts';
 import { InvalidToken } from '../tokens/token-authenticator.ts';
 import type { User } from '../user.ts';
 import { checkClaims, checkUser, textsOf, valueOfClaims } from './claim-expressions.ts';

@@ -1,9 +1,9 @@
-import { FieldErrors } from '../../../api/field-errors.ts';
-import { fieldErrorText } from '../../../api/field-error.ts';
-import { listOf, mapOf, textOf } from '../../../api/json.ts';
-import type { JsonMap } from '../../../api/json.ts';
+import { FieldErrors } from '../../../api/validation/field-errors.ts';
+import { fieldErrorText } from '../../../api/validation/field-error.ts';
+import { listOf, mapOf, textOf } from '../../../api/formats/json.ts';
+import type { JsonMap } from '../../../api/formats/json.ts';
 import { eachAt } from '../../../api/pods/each.ts';
-import { parseUrl } from '../../../api/url.ts';
+import { parseUrl } from '../../../api/formats/url.ts';
 import { compileClaimExpression } from './claim-expressions.ts';
 import type { ClaimExpression, ClaimRule } from './claim-expressions.ts';
 import type { ClaimMapping } from './claim-mappings.ts';

@@ -1,4 +1,4 @@
-import { mapOf } from '../../../api/json.ts';
+import { mapOf } from '../../../api/formats/json.ts';
 
 /** The fields of an object, or of each in a list. */
 interface Shape {

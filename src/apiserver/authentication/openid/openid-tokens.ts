@@ -1,5 +1,5 @@
-import { listOf, textOf } from '../../../api/json.ts';
-import type { JsonMap } from '../../../api/json.ts';
+import { listOf, textOf } from '../../../api/formats/json.ts';
+import type { JsonMap } from '../../../api/formats/json.ts';
 import type { VerifyToken } from '../../../platform/credentials.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { quotedList } from '../../authorization/rbac/policy-rule.ts';

@@ -1,5 +1,5 @@
-import { listOf, mapOf, textOf } from '../../../api/json.ts';
-import type { JsonMap } from '../../../api/json.ts';
+import { listOf, mapOf, textOf } from '../../../api/formats/json.ts';
+import type { JsonMap } from '../../../api/formats/json.ts';
 import { NetworkError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { answerText, httpsTarget } from '../../foreign-server.ts';

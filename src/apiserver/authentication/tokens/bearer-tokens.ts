@@ -1,6 +1,6 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 
-import { unauthorized } from '../../../api/errors.ts';
+import { unauthorized } from '../../../api/meta/errors.ts';
 import { encodeUtf8, toHex } from '../../../base/bytes.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { HttpServerRequest } from '../../../platform/http.ts';

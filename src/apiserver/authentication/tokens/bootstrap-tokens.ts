@@ -2,7 +2,7 @@ import {
   bootstrapTokenNamespace,
   bootstrapTokenPrefix,
   readBootstrapToken,
-} from '../../../api/bootstrap-token.ts';
+} from '../../../api/tokens/bootstrap-token.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { CachedObjects } from '../../admission/cached-objects.ts';
 import type { User } from '../user.ts';

@@ -1,5 +1,5 @@
-import { mapOf, textOf } from '../../../api/json.ts';
-import type { JsonMap } from '../../../api/json.ts';
+import { mapOf, textOf } from '../../../api/formats/json.ts';
+import type { JsonMap } from '../../../api/formats/json.ts';
 import { decodeBase64 } from '../../../base/base64.ts';
 import { decodeUtf8 } from '../../../base/bytes.ts';
 

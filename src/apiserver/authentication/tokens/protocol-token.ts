@@ -1,4 +1,4 @@
-import { unauthorized } from '../../../api/errors.ts';
+import { unauthorized } from '../../../api/meta/errors.ts';
 import { decodeBase64 } from '../../../base/base64.ts';
 import { decodeUtf8 } from '../../../base/bytes.ts';
 import type { HttpServerRequest } from '../../../platform/http.ts';

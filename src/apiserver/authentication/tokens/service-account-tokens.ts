@@ -1,7 +1,11 @@
-import { isMap, listOf, mapOf, textOf } from '../../../api/json.ts';
-import type { JsonMap } from '../../../api/json.ts';
-import { secretTokenClaim, secretTokenIssuer, type SecretTokenClaim } from '../../../api/secret-token.ts';
-import type { ApiObject } from '../../../api/types.ts';
+import { isMap, listOf, mapOf, textOf } from '../../../api/formats/json.ts';
+import type { JsonMap } from '../../../api/formats/json.ts';
+import {
+  secretTokenClaim,
+  secretTokenIssuer,
+  type SecretTokenClaim,
+} from '../../../api/tokens/secret-token.ts';
+import type { ApiObject } from '../../../api/types/core.ts';
 import { decodeBase64 } from '../../../base/base64.ts';
 import { decodeUtf8 } from '../../../base/bytes.ts';
 import type { KeyRing } from '../../../platform/credentials.ts';

@@ -1,6 +1,6 @@
-import { listOf, mapOf, textOf } from '../../../api/json.ts';
-import type { JsonMap } from '../../../api/json.ts';
-import type { ApiObject, Pod } from '../../../api/types.ts';
+import { listOf, mapOf, textOf } from '../../../api/formats/json.ts';
+import type { JsonMap } from '../../../api/formats/json.ts';
+import type { ApiObject, Pod } from '../../../api/types/core.ts';
 import { mirrorCache } from '../../watch/cache-mirror.ts';
 import type { Registries } from '../../registry/registries.ts';
 import { referencesOf, volumeSecrets } from './pod-references.ts';

@@ -1,6 +1,6 @@
-import { notFound } from '../../../api/errors.ts';
-import { listOf } from '../../../api/json.ts';
-import type { ApiObject, PolicyRule } from '../../../api/types.ts';
+import { notFound } from '../../../api/meta/errors.ts';
+import { listOf } from '../../../api/formats/json.ts';
+import type { ApiObject, PolicyRule } from '../../../api/types/core.ts';
 import { must } from '../../../base/assert.ts';
 import { compareStrings } from '../../../base/order.ts';
 import type { User } from '../../authentication/user.ts';

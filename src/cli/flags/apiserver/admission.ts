@@ -2,8 +2,8 @@ import { dirname, resolve } from 'node:path';
 
 import { parse } from 'yaml';
 
-import { isMap, listOf, mapOf, textOf } from '../../../api/json.ts';
-import type { JsonMap } from '../../../api/json.ts';
+import { isMap, listOf, mapOf, textOf } from '../../../api/formats/json.ts';
+import type { JsonMap } from '../../../api/formats/json.ts';
 import { defaultPolicyOf } from '../../../api/pod-security/policy.ts';
 import type { AdmissionOptions } from '../../../apiserver/admission/admission.ts';
 import { admissionPlugins } from '../../../apiserver/admission/plugins.ts';

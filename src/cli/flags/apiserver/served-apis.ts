@@ -1,7 +1,7 @@
 import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import { optionalGroups } from '../../../apiserver/registry/served-resources.ts';
-import { apiVersionOf } from '../../../api/resource.ts';
-import { builtinResources } from '../../../api/resources.ts';
+import { apiVersionOf } from '../../../api/meta/resource.ts';
+import { builtinResources } from '../../../api/meta/resources.ts';
 import type { ApiServerFlags } from '../../commands/apiserver.ts';
 import { listValue, switchValue, usage } from '../flag-set.ts';
 

@@ -1,4 +1,4 @@
-import { isMap, mapOf, textOf, type JsonMap } from '../../../api/json.ts';
+import { isMap, mapOf, textOf, type JsonMap } from '../../../api/formats/json.ts';
 import { decodeUtf8 } from '../../../base/bytes.ts';
 import { RuntimeError } from '../runtime.ts';
 

@@ -1,4 +1,4 @@
-import { textOf } from '../../../api/json.ts';
+import { textOf } from '../../../api/formats/json.ts';
 import { encodeBase64 } from '../../../base/base64.ts';
 import { emptyBytes, encodeUtf8, gatherBytes } from '../../../base/bytes.ts';
 import type { Timer } from '../../../platform/clock.ts';

@@ -1,4 +1,4 @@
-import type { ApiObject, PolicyRule } from '../../../../api/types.ts';
+import type { ApiObject, PolicyRule } from '../../../../api/types/core.ts';
 import { clusterRoleSubjects, namespaceBindings } from './bindings.ts';
 import { clusterRoles } from './cluster-roles.ts';
 import { controllerRoles } from './controller-roles.ts';

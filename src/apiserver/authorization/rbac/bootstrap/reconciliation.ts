@@ -1,7 +1,7 @@
-import { equalJson, listOf, mapOf } from '../../../../api/json.ts';
-import type { JsonMap } from '../../../../api/json.ts';
-import { isApiError } from '../../../../api/status.ts';
-import type { ApiObject, PolicyRule } from '../../../../api/types.ts';
+import { equalJson, listOf, mapOf } from '../../../../api/formats/json.ts';
+import type { JsonMap } from '../../../../api/formats/json.ts';
+import { isApiError } from '../../../../api/meta/status.ts';
+import type { ApiObject, PolicyRule } from '../../../../api/types/core.ts';
 import { must } from '../../../../base/assert.ts';
 import type { Random } from '../../../../platform/random.ts';
 import type { Registries } from '../../../registry/registries.ts';

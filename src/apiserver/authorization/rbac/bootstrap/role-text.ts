@@ -1,4 +1,4 @@
-import type { PolicyRule } from '../../../../api/types.ts';
+import type { PolicyRule } from '../../../../api/types/core.ts';
 
 /**
  * Roles as text: a name, and below it, indented, its rules, each of them

@@ -1,0 +1,35 @@
+import { err, ok } from '../../base/result.ts';
+import type { Result } from '../../base/result.ts';
+
+/** An absolute URL or an absolute path in its parts; a path alone has neither scheme nor host. */
+export interface UrlParts {
+  readonly scheme: string;
+  /** With the port, without user and password. */
+  readonly host: string;
+  readonly path: string;
+  /** Without the question mark. */
+  readonly query: string;
+}
+
+/** Reads what Go's url.ParseRequestURI reads; the error is what it says after the text. */
+export function parseUrl(text: string): Result<UrlParts, string> {
+  if (text === '') return err('empty url');
+  if (/\p{Cc}/u.test(text.replaceAll(/[\u{80}-\u{9f}]/gu, '')))
+    return err('net/url: invalid control character in URL');
+  const [, prefix = '', rest = ''] = /^(?:([a-zA-Z][-+.a-zA-Z0-9]*):)?(.*)$/s.exec(text) ?? [];
+  const scheme = prefix.toLowerCase();
+  const question = rest.indexOf('?');
+  const before = question < 0 ? rest : rest.slice(0, question);
+  const query = question < 0 ? '' : rest.slice(question + 1);
+  if (scheme === '' && !rest.startsWith('/')) return err('invalid URI for request');
+  const bad = /%(?![0-9a-fA-F]{2}).{0,2}/.exec(before);
+  if (bad !== null) return err(`invalid URL escape ${JSON.stringify(bad[0])}`);
+  if (scheme === '' || !before.startsWith('//')) return ok({ scheme, host: '', path: before, query });
+  const [, authority = '', path = ''] = /^\/\/([^/]*)(.*)$/s.exec(before)!;
+  const host = authority.slice(authority.lastIndexOf('@') + 1);
+  const port = /^(?:\[[^\]]*\]|[^:]*)(.*)$/s.exec(host)![1]!;
+  if (!/^(?::\d*)?$/.test(port)) return err(`invalid port ${JSON.stringify(port)} after host`);
+  const stranger = /[ <>"\\^`{|}]/.exec(host);
+  if (stranger !== null) return err(`invalid character ${JSON.stringify(stranger[0])} in host name`);
+  return ok({ scheme, host, path, query });
+}

@@ -1,0 +1,56 @@
+import { isMap } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import type { Struct } from '../schema/schema.ts';
+
+/** Fields whose feature is off in 1.36, or gone, by the type that has them. */
+const disabled: Readonly<Record<string, readonly string[]>> = {
+  'v1.NodeSpec': ['configSource'],
+  'v1.NodeStatus': ['config'],
+  'v1.PodSpec': ['schedulingGroup'],
+  'v1.VolumeProjection': ['clusterTrustBundle', 'podCertificate'],
+  'coordination.k8s.io/v1.LeaseSpec': ['strategy', 'preferredHolder'],
+  'discovery.k8s.io/v1.Endpoint': ['deprecatedTopology'],
+};
+
+/** Names of fields; a list on the way stands for each of its items. */
+type Path = readonly string[];
+
+/**
+ * `object` without the fields that nothing here would act on (the strategies' `dropDisabledFields`); the very same when it has none. One that
+ * `old` uses stays: it was written by a server that had the feature.
+ */
+export function withoutDisabledFields(object: JsonMap, struct: Struct, old?: JsonMap): JsonMap {
+  let paths = pathsByKind.get(struct);
+  if (paths === undefined) pathsByKind.set(struct, (paths = pathsIn(struct, [])));
+  let result = object;
+  for (const path of paths) {
+    if (has(result, path, 0) && !has(old, path, 0)) result = without(result, path) as JsonMap;
+  }
+  return result;
+}
+
+const pathsByKind = new WeakMap<Struct, readonly Path[]>();
+
+function pathsIn(struct: Struct, above: readonly Struct[]): readonly Path[] {
+  if (above.includes(struct)) return [];
+  return struct.fields.flatMap(({ name, type }) => {
+    if (disabled[struct.name]?.includes(name) === true) return [[name]];
+    const held = type.kind === 'list' ? type.element : type;
+    if (held.kind !== 'struct') return [];
+    return pathsIn(held.struct, [...above, struct]).map((rest) => [name].concat(rest));
+  });
+}
+
+function has(value: unknown, path: Path, depth: number): boolean {
+  if (depth === path.length) return value !== undefined;
+  if (Array.isArray(value)) return value.some((item) => has(item, path, depth));
+  return isMap(value) && has(value[path[depth]!], path, depth + 1);
+}
+
+function without(value: unknown, path: Path): unknown {
+  if (!has(value, path, 0)) return value;
+  if (Array.isArray(value)) return value.map((item) => without(item, path));
+  const name = path[0]!;
+  const { [name]: inner, ...others } = value as JsonMap;
+  return path.length === 1 ? others : { ...(value as JsonMap), [name]: without(inner, path.slice(1)) };
+}

@@ -1,0 +1,187 @@
+import { sha256 } from '@noble/hashes/sha2.js';
+
+import { encodeBase64 } from '../../base/base64.ts';
+import { encodeUtf8 } from '../../base/bytes.ts';
+import { compareStrings } from '../../base/order.ts';
+import { compareVersions } from '../custom/version-order.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { apiVersionOf } from './resource.ts';
+import type { ServedResource, Subresource } from './resource.ts';
+import { allResourceFacts } from '../schema/resource-info.ts';
+
+export type Json = JsonMap;
+
+/** Discovery: what is served, derived from the resources so that it cannot say anything else. */
+
+export type GroupVersion = Pick<ServedResource, 'group' | 'version'>;
+
+/** GET /api. `serverAddress` is `host:port`. */
+export function apiVersions(serverAddress: string): Json {
+  return {
+    kind: 'APIVersions',
+    versions: ['v1'],
+    serverAddressByClientCIDRs: [{ clientCIDR: '0.0.0.0/0', serverAddress }],
+  };
+}
+
+/** GET /apis. */
+export function apiGroupList(resources: readonly GroupVersion[]): Json {
+  return {
+    kind: 'APIGroupList',
+    apiVersion: 'v1',
+    groups: groupsOf(resources).map((group) => groupOf(resources, group)),
+  };
+}
+
+/** GET /apis/GROUP; undefined when the group is not served. */
+export function apiGroup(resources: readonly GroupVersion[], group: string): Json | undefined {
+  if (!groupsOf(resources).includes(group)) return undefined;
+  return { kind: 'APIGroup', apiVersion: 'v1', ...groupOf(resources, group) };
+}
+
+/** GET /api/v1, /apis/GROUP/VERSION; undefined when it is not served. */
+export function apiResourceList(
+  resources: readonly ServedResource[],
+  group: string,
+  version: string,
+): Json | undefined {
+  const served = resources.filter((one) => one.group === group && one.version === version);
+  const [first] = served;
+  if (first === undefined) return undefined;
+  return {
+    kind: 'APIResourceList',
+    // The core group predates the field.
+    ...(group === '' ? {} : { apiVersion: 'v1' }),
+    groupVersion: apiVersionOf(first),
+    resources: byName(served).flatMap((resource) => [
+      {
+        name: resource.resource,
+        singularName: resource.singular,
+        namespaced: resource.namespaced,
+        kind: resource.kind,
+        verbs: resource.verbs,
+        ...unlessEmpty('shortNames', resource.shortNames),
+        ...unlessEmpty('categories', resource.categories),
+        ...storageVersion(resource, resources),
+      },
+      ...sortedSubresources(resource).map((subresource) => ({
+        name: `${resource.resource}/${subresource.name}`,
+        singularName: '',
+        namespaced: resource.namespaced,
+        ...foreignKind(resource, subresource),
+        kind: subresource.kind,
+        verbs: subresource.verbs,
+      })),
+    ]),
+  };
+}
+
+/** The versions of the aggregated form; they differ in name only. */
+export type AggregatedVersion = 'v2' | 'v2beta1';
+
+/** GET /api or /apis as APIGroupDiscoveryList: everything in one document. `stale`: those whose own servers do not answer. */
+export function aggregatedDiscovery(
+  resources: readonly ServedResource[],
+  root: 'api' | 'apis',
+  formVersion: AggregatedVersion = 'v2',
+  stale: readonly GroupVersion[] = [],
+): Json {
+  const places = [...resources, ...stale];
+  const groups = root === 'api' ? [''] : groupsOf(places);
+  return {
+    kind: 'APIGroupDiscoveryList',
+    apiVersion: `apidiscovery.k8s.io/${formVersion}`,
+    metadata: {},
+    items: groups.map((group) => ({
+      metadata: group === '' ? {} : { name: group },
+      versions: versionsOf(places, group).map((version) => {
+        const served = resources.filter((one) => one.group === group && one.version === version);
+        if (served.length === 0) return { version, freshness: 'Stale' };
+        return { version, resources: byName(served).map(aggregated), freshness: 'Current' };
+      }),
+    })),
+  };
+}
+
+/** Tells clients whether objects of two versions are one and the same: a hash of how they are stored. */
+function storageVersion(resource: ServedResource, resources: readonly ServedResource[]): Json {
+  if (resource.storagePrefix === undefined) return {};
+  const stored = resources.find(
+    (one) => one.storagePrefix === resource.storagePrefix && one.storedAs === undefined,
+  );
+  const { group, version, kind } = stored ?? resource;
+  const hash = sha256(encodeUtf8(`${group}/${resource.storageVersion ?? version}/${kind}`)).subarray(0, 8);
+  return { storageVersionHash: encodeBase64(hash) };
+}
+
+function aggregated(resource: ServedResource): Json {
+  const place = resource.isCustom === true ? placeOf(resource) : inContainingGroup;
+  const subresources = sortedSubresources(resource).map((subresource) => ({
+    subresource: subresource.name,
+    responseKind: { ...(foreignKind(resource, subresource) ?? place), kind: subresource.kind },
+    verbs: subresource.verbs,
+  }));
+  return {
+    resource: resource.resource,
+    responseKind: { ...place, kind: resource.kind },
+    scope: resource.namespaced ? 'Namespaced' : 'Cluster',
+    singularResource: resource.singular,
+    verbs: resource.verbs,
+    ...unlessEmpty('shortNames', resource.shortNames),
+    ...unlessEmpty('categories', resource.categories),
+    ...unlessEmpty('subresources', subresources),
+  };
+}
+
+function placeOf({ group, version }: ServedResource): Json {
+  return { group, version };
+}
+
+/** Empty means the group and version that the entry stands in. */
+const inContainingGroup = { group: '', version: '' };
+
+/** The group and version of a subresource's kind when they are not its parent's. */
+function foreignKind(
+  resource: ServedResource,
+  subresource: Subresource,
+): { group: string; version: string } | undefined {
+  const { group, version } = subresource;
+  return group === resource.group && version === resource.version ? undefined : { group, version };
+}
+
+function groupOf(resources: readonly GroupVersion[], name: string): Json {
+  const versions = versionsOf(resources, name).map((version) => ({
+    groupVersion: `${name}/${version}`,
+    version,
+  }));
+  return { name, versions, preferredVersion: versions[0] };
+}
+
+/** Kubernetes' own groups in the order that it gives them, then all others by name. */
+function groupsOf(resources: readonly GroupVersion[]): readonly string[] {
+  const own = [...new Set(allResourceFacts().map((one) => one.group))];
+  const placeOf = (group: string): number => (own.includes(group) ? own.indexOf(group) : own.length);
+  return [...new Set(resources.map((one) => one.group))]
+    .filter((group) => group !== '')
+    .toSorted((a, b) => placeOf(a) - placeOf(b) || compareStrings(a, b));
+}
+
+/** Newest first: v2 before v1. */
+function versionsOf(resources: readonly GroupVersion[], group: string): readonly string[] {
+  const versions = new Set(resources.filter((one) => one.group === group).map((one) => one.version));
+  return [...versions].toSorted(compareVersions);
+}
+
+function byName(resources: readonly ServedResource[]): readonly ServedResource[] {
+  return resources.toSorted((a, b) => compareStrings(a.resource, b.resource));
+}
+
+/** Those of custom resources are told as they come: the status first. */
+function sortedSubresources(resource: ServedResource): readonly Subresource[] {
+  if (resource.isCustom === true) return resource.subresources;
+  return resource.subresources.toSorted((a, b) => compareStrings(a.name, b.name));
+}
+
+function unlessEmpty(name: string, values: readonly unknown[]): Json {
+  return values.length === 0 ? {} : { [name]: values };
+}

@@ -1,0 +1,230 @@
+import type { FieldError } from '../validation/field-error.ts';
+import { base64Length } from '../formats/base64.ts';
+import { FieldErrors } from '../validation/field-errors.ts';
+import { equalJson, listOf, mapOf, textOf } from '../formats/json.ts';
+import type { JsonMap } from '../formats/json.ts';
+import { checkLabels } from './label-selector.ts';
+import { pathSegmentProblems, qualifiedNameProblems } from '../validation/names.ts';
+
+/** The rules for metadata (apimachinery's `validation.ValidateObjectMeta`). */
+export interface ObjectMetaRules {
+  readonly namespaced: boolean;
+  /** Finalizers need no slash in their names: so it is for all but Kubernetes' older kinds. */
+  readonly plainFinalizers?: boolean;
+  nameProblems(name: string): string[];
+}
+
+/** What identifies an object, and how it ends: that is decided by who deletes it. */
+const immutableFields = [
+  'name',
+  'namespace',
+  'uid',
+  'creationTimestamp',
+  'deletionTimestamp',
+  'deletionGracePeriodSeconds',
+];
+
+/** All annotations together. */
+const annotationsMaxBytes = 256 * 1024;
+
+/** Of an entry of managedFields, in bytes. */
+const managerBounds = Object.entries({ manager: 128, subresource: 256 });
+
+/** Finalizers that need no domain. */
+export const standardFinalizers: ReadonlySet<string> = new Set([
+  'kubernetes',
+  'orphan',
+  'foregroundDeletion',
+]);
+
+export function validateObjectMeta(object: JsonMap, rules: ObjectMetaRules): FieldError[] {
+  const metadata = mapOf(object['metadata']);
+  const errors: FieldError[] = [];
+  const name = textOf(metadata['name']);
+  const generateName = textOf(metadata['generateName']);
+  if (generateName !== '') {
+    // The suffix is added later: a base that ends in "-" is fine.
+    const base = generateName.endsWith('-') ? `${generateName.slice(0, -1)}a` : generateName;
+    for (const detail of rules.nameProblems(base)) {
+      errors.push({ type: 'Invalid', field: 'metadata.generateName', value: generateName, detail });
+    }
+  }
+  if (name === '') {
+    errors.push({ type: 'Required', field: 'metadata.name', detail: 'name or generateName is required' });
+  } else {
+    for (const detail of rules.nameProblems(name)) {
+      errors.push({ type: 'Invalid', field: 'metadata.name', value: name, detail });
+    }
+  }
+  const namespace = textOf(metadata['namespace']);
+  if (rules.namespaced && namespace === '') {
+    errors.push({ type: 'Required', field: 'metadata.namespace', detail: '' });
+  }
+  if (!rules.namespaced && namespace !== '') {
+    errors.push({ type: 'Forbidden', field: 'metadata.namespace', detail: 'not allowed on this type' });
+  }
+  const { generation } = metadata;
+  if (Number(generation) < 0) {
+    const detail = 'must be greater than or equal to 0';
+    errors.push({ type: 'Invalid', field: 'metadata.generation', value: generation, detail });
+  }
+  // Not pushed: there may be more of them than a function takes arguments.
+  return [
+    ...errors,
+    ...validateLabels(metadata['labels'], 'metadata.labels'),
+    ...validateAnnotations(metadata['annotations'], 'metadata.annotations'),
+    ...validateOwnerReferences(metadata['ownerReferences']),
+    ...validateManagers(metadata['managedFields']),
+    ...validateFinalizers(metadata['finalizers'], rules.plainFinalizers === true),
+  ];
+}
+
+/** The same, and what may not change. A name that was taken stays good. */
+export function validateObjectMetaUpdate(
+  object: JsonMap,
+  old: JsonMap,
+  rules: ObjectMetaRules,
+): FieldError[] {
+  const errors: FieldError[] = [];
+  const metadata = mapOf(object['metadata']);
+  const oldMetadata = mapOf(old['metadata']);
+  for (const field of immutableFields) {
+    if (!equalJson(metadata[field], oldMetadata[field])) {
+      const value = metadata[field] ?? '';
+      errors.push({ type: 'Invalid', field: `metadata.${field}`, value, detail: 'field is immutable' });
+    }
+  }
+  if (oldMetadata['deletionTimestamp'] !== undefined) {
+    const before = new Set(listOf(oldMetadata['finalizers']));
+    const added = [...new Set(listOf(metadata['finalizers']))].filter((one) => !before.has(one)).toSorted();
+    if (added.length > 0) {
+      errors.push({
+        type: 'Forbidden',
+        field: 'metadata.finalizers',
+        detail: `no new finalizers can be added if the object is being deleted, found new finalizers ${goStrings(added)}`,
+      });
+    }
+  }
+  return [...errors, ...validateObjectMeta(object, { ...rules, nameProblems: pathSegmentProblems })];
+}
+
+/** `object` as a subresource writes it that has no say in the metadata: of that only who owns the fields changes. */
+export function withMetadataOf(object: JsonMap, old: JsonMap): JsonMap {
+  const { managedFields } = mapOf(object['metadata']);
+  const { managedFields: _, ...metadata } = mapOf(old['metadata']);
+  return { ...object, metadata: managedFields === undefined ? metadata : { ...metadata, managedFields } };
+}
+
+/** Of the metadata of a claim's template only labels and annotations are taken over. */
+export function checkTemplateMeta(metadata: JsonMap, path: string, errors: FieldErrors): void {
+  const { annotations, labels, ...others } = metadata;
+  errors.addAll(validateAnnotations(annotations, `${path}.annotations`));
+  checkLabels(labels, `${path}.labels`, errors);
+  for (const [field, value] of Object.entries(others))
+    if (value !== null) errors.forbidden(`${path}.${field}`, 'cannot be set');
+}
+
+export function validateLabels(labels: unknown, field: string): readonly FieldError[] {
+  const errors = new FieldErrors();
+  checkLabels(labels, field, errors);
+  return errors.list;
+}
+
+export function validateAnnotations(annotations: unknown, field: string): FieldError[] {
+  const errors: FieldError[] = [];
+  let size = 0;
+  for (const [key, value] of Object.entries(mapOf(annotations))) {
+    for (const detail of qualifiedNameProblems(key.toLowerCase())) {
+      errors.push({ type: 'Invalid', field, value: key, detail });
+    }
+    size += utf8Length(key) + utf8Length(textOf(value));
+  }
+  if (size > annotationsMaxBytes) {
+    errors.push({ type: 'TooLong', field, detail: `may not be more than ${annotationsMaxBytes} bytes` });
+  }
+  return errors;
+}
+
+function validateOwnerReferences(references: unknown): FieldError[] {
+  const errors: FieldError[] = [];
+  let controller: string | undefined;
+  for (const [index, item] of listOf(references).entries()) {
+    const reference = mapOf(item);
+    const field = `metadata.ownerReferences[${index}]`;
+    for (const key of ['apiVersion', 'kind', 'name', 'uid']) {
+      if (textOf(reference[key]) !== '') continue;
+      errors.push({
+        type: 'Invalid',
+        field: `${field}.${key}`,
+        value: '',
+        detail: key === 'apiVersion' ? 'version must not be empty' : 'must not be empty',
+      });
+    }
+    if (reference['controller'] !== true) continue;
+    const shown = `${textOf(reference['kind'])}/${textOf(reference['name'])}`;
+    if (controller !== undefined) {
+      errors.push({
+        type: 'Invalid',
+        field: 'metadata.ownerReferences',
+        value: references,
+        detail: `Only one reference can have Controller set to true. Found "true" in references for ${controller} and ${shown}`,
+      });
+    }
+    controller = shown;
+  }
+  return errors;
+}
+
+function validateManagers(entries: unknown): readonly FieldError[] {
+  const errors = new FieldErrors();
+  for (const [index, entry] of listOf(entries).entries()) {
+    for (const [field, bytesMax] of managerBounds) {
+      if (utf8Length(textOf(mapOf(entry)[field])) > bytesMax)
+        errors.tooLong(`metadata.managedFields[${index}].${field}`, bytesMax);
+    }
+  }
+  return errors.list;
+}
+
+function validateFinalizers(finalizers: unknown, mayBePlain: boolean): FieldError[] {
+  const shape: FieldError[] = [];
+  const qualified: FieldError[] = [];
+  const names = listOf(finalizers);
+  for (const [index, item] of names.entries()) {
+    const value = textOf(item);
+    for (const detail of qualifiedNameProblems(value)) {
+      shape.push({ type: 'Invalid', field: 'metadata.finalizers', value, detail });
+    }
+    if (!mayBePlain && !value.includes('/') && !standardFinalizers.has(value)) {
+      const detail = 'name is neither a standard finalizer name nor is it fully qualified';
+      qualified.push({ type: 'Invalid', field: `metadata.finalizers[${index}]`, value, detail });
+    }
+  }
+  if (names.includes('orphan') && names.includes('foregroundDeletion')) {
+    const detail = 'finalizer orphan and foregroundDeletion cannot be both set';
+    shape.push({ type: 'Invalid', field: 'metadata.finalizers', value: names, detail });
+  }
+  return [...shape, ...qualified];
+}
+
+/** How many bytes `text` takes in UTF-8. */
+export function utf8Length(text: string): number {
+  let length = 0;
+  for (const character of text) {
+    const code = character.codePointAt(0)!;
+    length += code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
+  }
+  return length;
+}
+
+/** The bytes of `data` (text) and `binaryData` (base64) together, keys included for neither. */
+export function dataLength(data: unknown, binaryData: unknown): number {
+  let size = 0;
+  for (const value of Object.values(mapOf(data))) size += utf8Length(textOf(value));
+  for (const value of Object.values(mapOf(binaryData))) size += base64Length(textOf(value));
+  return size;
+}
+
+function goStrings(values: readonly unknown[]): string {
+  return `[]string{${values.map((value) => JSON.stringify(value)).join(', ')}}`;
+}

@@ -1,6 +1,0 @@
-import type { Node } from './types.ts';
-
-/** Whether its kubelet says so, and has been heard of lately. */
-export function isNodeReady({ status }: Node): boolean {
-  return status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'True';
-}

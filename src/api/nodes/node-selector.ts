@@ -1,0 +1,63 @@
+import type { Labels } from '../meta/selector.ts';
+import type { NodeAffinity, NodeSelectorTerm, SelectorRequirement } from '../types/core.ts';
+
+/** Which nodes pods may be on, by their nodeSelector and node affinity (component-helpers' nodeaffinity). */
+
+export interface NodeIdentity {
+  readonly name: string;
+  readonly labels: Labels;
+}
+
+/** nodeSelector: every pair must be a label of the node. */
+export function isSelected(nodeSelector: Labels, node: NodeIdentity): boolean {
+  for (const key in nodeSelector) {
+    if (labelOf(node, key) !== nodeSelector[key]) return false;
+  }
+  return true;
+}
+
+/** Required node affinity: one of the terms must match. */
+export function isRequired(affinity: NodeAffinity | undefined, node: NodeIdentity): boolean {
+  const required = affinity?.requiredDuringSchedulingIgnoredDuringExecution;
+  return required === undefined || required.nodeSelectorTerms.some((term) => matchesNodeTerm(term, node));
+}
+
+/** All requirements of a term must hold; a term without any matches nothing. */
+export function matchesNodeTerm(
+  { matchExpressions = [], matchFields = [] }: NodeSelectorTerm,
+  node: NodeIdentity,
+): boolean {
+  if (matchExpressions.length + matchFields.length === 0) return false;
+  return (
+    matchExpressions.every((requirement) => holds(requirement, labelOf(node, requirement.key))) &&
+    matchFields.every((requirement) => requirement.key === 'metadata.name' && holds(requirement, node.name))
+  );
+}
+
+function labelOf(node: NodeIdentity, key: string): string | undefined {
+  // A label may be called what every object inherits: "constructor".
+  return Object.hasOwn(node.labels, key) ? node.labels[key] : undefined;
+}
+
+function holds({ operator, values = [] }: SelectorRequirement, value: string | undefined): boolean {
+  switch (operator) {
+    case 'In':
+      return value !== undefined && values.includes(value);
+    case 'NotIn':
+      return value === undefined || !values.includes(value);
+    case 'Exists':
+      return value !== undefined;
+    case 'DoesNotExist':
+      return value === undefined;
+    case 'Gt':
+    case 'Lt': {
+      const [bound] = values;
+      if (values.length !== 1 || !isInteger(value) || !isInteger(bound)) return false;
+      return operator === 'Gt' ? BigInt(value) > BigInt(bound) : BigInt(value) < BigInt(bound);
+    }
+  }
+}
+
+function isInteger(text: string | undefined): text is string {
+  return text !== undefined && /^-?\d+$/.test(text);
+}

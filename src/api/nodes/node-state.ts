@@ -1,0 +1,6 @@
+import type { Node } from '../types/core.ts';
+
+/** Whether its kubelet says so, and has been heard of lately. */
+export function isNodeReady({ status }: Node): boolean {
+  return status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'True';
+}

@@ -1,0 +1,66 @@
+import { escapedAsByGo } from '../formats/json.ts';
+import { stringifyJson } from '../formats/large-integers.ts';
+
+/** What kind of rule a field broke; decides the words before the detail (apimachinery's `field.ErrorType`). */
+export type FieldErrorType =
+  | 'Required'
+  | 'Invalid'
+  | 'NotSupported'
+  | 'Duplicate'
+  | 'Forbidden'
+  | 'TooLong'
+  | 'TooMany'
+  | 'NotFound'
+  | 'TypeInvalid'
+  | 'Internal';
+
+/** One broken rule, with the path of the field that broke it: `spec.containers[0].name`. */
+export interface FieldError {
+  readonly type: FieldErrorType;
+  readonly field: string;
+  readonly detail: string;
+  /** The offending value; shown where `type` says so. undefined and null are a nil pointer. */
+  readonly value?: unknown;
+}
+
+/** Stands for a value that says nothing to its reader: `Invalid value: specifying both is not supported`. */
+export const unshown = Symbol('unshown');
+
+const words: Readonly<
+  Record<FieldErrorType, { readonly reason: string; readonly text: string; readonly showsValue: boolean }>
+> = {
+  Required: { reason: 'FieldValueRequired', text: 'Required value', showsValue: false },
+  Invalid: { reason: 'FieldValueInvalid', text: 'Invalid value', showsValue: true },
+  NotSupported: { reason: 'FieldValueNotSupported', text: 'Unsupported value', showsValue: true },
+  Duplicate: { reason: 'FieldValueDuplicate', text: 'Duplicate value', showsValue: true },
+  Forbidden: { reason: 'FieldValueForbidden', text: 'Forbidden', showsValue: false },
+  TooLong: { reason: 'FieldValueTooLong', text: 'Too long', showsValue: false },
+  TooMany: { reason: 'FieldValueTooMany', text: 'Too many', showsValue: true },
+  NotFound: { reason: 'FieldValueNotFound', text: 'Not found', showsValue: true },
+  TypeInvalid: { reason: 'FieldValueTypeInvalid', text: 'Invalid value', showsValue: true },
+  Internal: { reason: 'InternalError', text: 'Internal error', showsValue: false },
+};
+
+/** The `reason` of the Status cause. */
+export function fieldErrorReason(error: FieldError): string {
+  return words[error.type].reason;
+}
+
+/** The sentence without the path: `Invalid value: "X": must be lower case`. */
+export function fieldErrorBody(error: FieldError): string {
+  const { text, showsValue } = words[error.type];
+  const value = showsValue && error.value !== unshown ? `: ${showValue(error.value)}` : '';
+  return error.detail === '' ? `${text}${value}` : `${text}${value}: ${error.detail}`;
+}
+
+/** The whole sentence: `metadata.name: Required value: name or generateName is required`. */
+export function fieldErrorText(error: FieldError): string {
+  return `${error.field}: ${fieldErrorBody(error)}`;
+}
+
+/** Strings are quoted as Go's %q does, null stands for a nil pointer, and the rest is JSON as Go writes it. */
+function showValue(value: unknown): string {
+  if (value === undefined || value === null) return 'null';
+  const text = stringifyJson(value);
+  return typeof value === 'string' ? text : escapedAsByGo(text);
+}
