@@ -95,7 +95,7 @@ const packages: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** apiserver sees only the EtcdClient of etcd/, and what its interface is made of. */
-const etcdSeenByApiServer = new Set(['src/etcd/client.ts', 'src/etcd/errors.ts']);
+const etcdSeenByApiServer = new Set(['src/etcd/client/client.ts', 'src/etcd/errors.ts']);
 
 const banned: readonly (readonly [RegExp, string])[] = [
   [/\bDate\.now\b|\bnew Date\(\)|(?<![.\w])Date\(\)/, 'use platform.clock'],

@@ -1,7 +1,7 @@
 import { compactBytes, equalBytes } from '../../src/base/bytes.ts';
-import type { Watch, WatchEvents, WatchRequest } from '../../src/etcd/client.ts';
-import { LocalEtcdClient } from '../../src/etcd/local-client.ts';
-import type { Member } from '../../src/etcd/member.ts';
+import type { Watch, WatchEvents, WatchRequest } from '../../src/etcd/client/client.ts';
+import { LocalEtcdClient } from '../../src/etcd/client/local-client.ts';
+import type { Member } from '../../src/etcd/member/member.ts';
 import type { Event } from '../../src/mvcc/types.ts';
 
 /** Servers are seldom further apart. Who is keeps bytes of its own. */

@@ -1,5 +1,5 @@
 import type { AuthRequest } from '../../src/mvcc/auth/auth-request.ts';
-import type { Request, RequestAuth } from '../../src/etcd/request.ts';
+import type { Request, RequestAuth } from '../../src/etcd/member/request.ts';
 import type { Event } from '../../src/mvcc/types.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 

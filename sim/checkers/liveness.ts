@@ -1,7 +1,7 @@
 import { assert } from '../../src/base/assert.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { EtcdError } from '../../src/etcd/errors.ts';
-import { connectEtcd } from '../../src/etcd/link-client.ts';
+import { connectEtcd } from '../../src/etcd/client/link-client.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { Host } from '../core/host.ts';

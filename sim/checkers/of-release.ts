@@ -1,4 +1,4 @@
-import { isOlder } from '../../src/etcd/cluster-version.ts';
+import { isOlder } from '../../src/etcd/membership/cluster-version.ts';
 import { releases, type Release } from '../cluster/releases.ts';
 import type { StoreHosts } from '../cluster/store-hosts.ts';
 import { FinalState } from './final-state.ts';

@@ -1,5 +1,5 @@
-import { isOlder, leaseCheckpointsSince } from '../../src/etcd/cluster-version.ts';
-import type { Request } from '../../src/etcd/request.ts';
+import { isOlder, leaseCheckpointsSince } from '../../src/etcd/membership/cluster-version.ts';
+import type { Request } from '../../src/etcd/member/request.ts';
 import type { ConfState, Index, MemberId } from '../../src/raft/types.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 

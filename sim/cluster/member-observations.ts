@@ -1,8 +1,8 @@
 import { must } from '../../src/base/assert.ts';
 import type { ApiObject } from '../../src/api/types/core.ts';
 import { decodeUtf8 } from '../../src/base/bytes.ts';
-import type { MemberObserver } from '../../src/etcd/observer.ts';
-import { decodeProposal } from '../../src/etcd/proposal-codec.ts';
+import type { MemberObserver } from '../../src/etcd/member/observer.ts';
+import { decodeProposal } from '../../src/etcd/member/proposal-codec.ts';
 import type { Store } from '../../src/mvcc/store.ts';
 import type { StoreEvent } from '../../src/mvcc/store-event.ts';
 import type { Event, Key, KeyValue } from '../../src/mvcc/types.ts';

@@ -1,6 +1,6 @@
 import type { ApiObject, WatchEvent } from '../../src/api/types/core.ts';
-import type { ObservedOpening } from '../../src/etcd/observer.ts';
-import type { Request, RequestAuth } from '../../src/etcd/request.ts';
+import type { ObservedOpening } from '../../src/etcd/member/observer.ts';
+import type { Request, RequestAuth } from '../../src/etcd/member/request.ts';
 import type { Event, KeyRange, LeaseId } from '../../src/mvcc/types.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import type {

@@ -1,4 +1,4 @@
-import { etcdVersion } from '../../src/etcd/cluster-version.ts';
+import { etcdVersion } from '../../src/etcd/membership/cluster-version.ts';
 
 /**
  * What may be installed on a host. There is one code; which release it acts as decides what it tells of itself, and what it does

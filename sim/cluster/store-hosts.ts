@@ -1,10 +1,14 @@
 import { must } from '../../src/base/assert.ts';
-import { DataDirectoryError, LostDataError, MemberRemovedError } from '../../src/etcd/data-directory.ts';
-import { memberIdOf, type ConfiguredMember } from '../../src/etcd/cluster.ts';
-import { serveEtcdLink } from '../../src/etcd/link-server.ts';
-import type { MemberOptions } from '../../src/etcd/member-options.ts';
-import { Member } from '../../src/etcd/member.ts';
-import type { MemberObserver } from '../../src/etcd/observer.ts';
+import {
+  DataDirectoryError,
+  LostDataError,
+  MemberRemovedError,
+} from '../../src/etcd/storage/data-directory.ts';
+import { memberIdOf, type ConfiguredMember } from '../../src/etcd/membership/cluster.ts';
+import { serveEtcdLink } from '../../src/etcd/server/link-server.ts';
+import type { MemberOptions } from '../../src/etcd/member/options.ts';
+import { Member } from '../../src/etcd/member/member.ts';
+import type { MemberObserver } from '../../src/etcd/member/observer.ts';
 import { DiskError } from '../../src/platform/errors.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';

@@ -1,5 +1,5 @@
-import { EtcdService } from '../../src/etcd/etcd-service.ts';
-import type { MemberOptions } from '../../src/etcd/member-options.ts';
+import { EtcdService } from '../../src/etcd/server/etcd-service.ts';
+import type { MemberOptions } from '../../src/etcd/member/options.ts';
 import type { Bcrypt } from '../../src/platform/credentials.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';

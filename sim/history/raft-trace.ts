@@ -1,4 +1,4 @@
-import type { MemberObserver } from '../../src/etcd/observer.ts';
+import type { MemberObserver } from '../../src/etcd/member/observer.ts';
 import { traceLine } from '../../src/raft/trace-lines.ts';
 
 /**

@@ -5,7 +5,7 @@ const greetingBytesMax = 16 * 1024;
 const headEnd = Buffer.from('\r\n\r\n');
 
 /**
- * Tells which member dialled from the first message on a link (src/etcd/peers.ts, Hello): its id is in there as text. All members
+ * Tells which member dialled from the first message on a link (src/etcd/peer/peers.ts, Hello): its id is in there as text. All members
  * know a member by one address, whoever told them of it, so the port cannot tell. Links are WebSockets, whose clients
  * mask what they send (RFC 6455, section 5.3).
  */

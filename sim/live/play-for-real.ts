@@ -15,7 +15,7 @@ import type { Scenario } from '../scenario/scenario.ts';
 import { Timeline } from '../core/timeline.ts';
 import { auditor } from '../workloads/auth-workload.ts';
 import type { StoreConnection } from '../workloads/workload.ts';
-import { GrpcEtcdClient } from '../../src/etcd/grpc-client.ts';
+import { GrpcEtcdClient } from '../../src/etcd/client/grpc-client.ts';
 import { ConsoleLogger } from '../../src/platform/os/console-logger.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import type { Platform } from '../../src/platform/platform.ts';

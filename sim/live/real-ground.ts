@@ -2,7 +2,7 @@ import { join } from 'node:path';
 
 import type { GroundHost } from '../actions/ground.ts';
 import { must } from '../../src/base/assert.ts';
-import { memberIdOf } from '../../src/etcd/cluster.ts';
+import { memberIdOf } from '../../src/etcd/membership/cluster.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { freePorts } from '../../src/host/ports.ts';

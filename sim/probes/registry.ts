@@ -1,4 +1,4 @@
-import { isOlder } from '../../src/etcd/cluster-version.ts';
+import { isOlder } from '../../src/etcd/membership/cluster-version.ts';
 import type { MemberId } from '../../src/raft/types.ts';
 import type { FactType, Observation } from '../cluster/observations.ts';
 import type { Probe } from './probe.ts';

@@ -21,7 +21,7 @@ function raftText(message: object): { readonly kind: string; readonly detail: st
     if (fields[name] !== undefined) details.push(`${name} ${String(fields[name])}`);
   }
   const { entries } = fields;
-  // Three words an entry in MsgApp, two in MsgProp (src/etcd/peer-codec.ts).
+  // Three words an entry in MsgApp, two in MsgProp (src/etcd/peer/codec.ts).
   if (Array.isArray(entries) && entries.length > 0) {
     const count = entries.length / (fields['type'] === 'MsgApp' ? 3 : 2);
     details.push(`${count} ${count === 1 ? 'entry' : 'entries'}`);

@@ -1,6 +1,6 @@
 import { must } from '../../src/base/assert.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
-import { prefixEnd } from '../../src/etcd/client.ts';
+import { prefixEnd } from '../../src/etcd/client/client.ts';
 import * as pb from '../../src/etcd/proto/rpc.ts';
 import { permissionTypes } from '../../src/mvcc/auth/auth-types.ts';
 import type { Address } from '../../src/platform/network.ts';

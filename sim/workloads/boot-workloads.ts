@@ -1,6 +1,6 @@
 import type { ApiClient } from '../../src/client/api-client.ts';
-import { connectEtcd } from '../../src/etcd/link-client.ts';
-import { GrpcEtcdClient } from '../../src/etcd/grpc-client.ts';
+import { connectEtcd } from '../../src/etcd/client/link-client.ts';
+import { GrpcEtcdClient } from '../../src/etcd/client/grpc-client.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { ObservationBus } from '../cluster/observations.ts';

@@ -1,5 +1,12 @@
 import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
-import type { Compare, EtcdClient, KeyValue, LeaseId, RequestOp, ResponseOp } from '../../src/etcd/client.ts';
+import type {
+  Compare,
+  EtcdClient,
+  KeyValue,
+  LeaseId,
+  RequestOp,
+  ResponseOp,
+} from '../../src/etcd/client/client.ts';
 import type {
   KvCompare,
   KvFound,

@@ -1,5 +1,5 @@
-import type { LeaseId } from '../../src/etcd/client.ts';
-import { prefixEnd } from '../../src/etcd/client.ts';
+import type { LeaseId } from '../../src/etcd/client/client.ts';
+import { prefixEnd } from '../../src/etcd/client/client.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { durationMillis, durationSchema, type Schema } from '../actions/action.ts';
 import type { KvOperation, KvStep } from '../history/kv-history.ts';

@@ -1,5 +1,5 @@
 import { assert } from '../../src/base/assert.ts';
-import type { EtcdClient, LeaseId } from '../../src/etcd/client.ts';
+import type { EtcdClient, LeaseId } from '../../src/etcd/client/client.ts';
 import { noLease } from '../../src/mvcc/types.ts';
 import type { LeaseFact } from '../cluster/observations.ts';
 import type { Session, WorkloadStage } from './workload.ts';

@@ -1,5 +1,5 @@
 import { encodeUtf8 } from '../../src/base/bytes.ts';
-import { prefixEnd, type LeaseId } from '../../src/etcd/client.ts';
+import { prefixEnd, type LeaseId } from '../../src/etcd/client/client.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { guardedPrefix, lockPrefix } from '../checkers/mutual-exclusion.ts';
 import { LeaseHolder } from './leases.ts';

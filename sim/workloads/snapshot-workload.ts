@@ -1,7 +1,7 @@
 import { must } from '../../src/base/assert.ts';
 import { concatBytes, decodeUtf8 } from '../../src/base/bytes.ts';
 import { SnapshotRequest, SnapshotResponse } from '../../src/etcd/proto/rpc.ts';
-import { hashBytes, restoreSnapshotFile } from '../../src/etcd/snapshot-file.ts';
+import { hashBytes, restoreSnapshotFile } from '../../src/etcd/storage/snapshot-file.ts';
 import { MemoryBackend } from '../../src/mvcc/memory-backend.ts';
 import { Store } from '../../src/mvcc/store.ts';
 import type { Platform } from '../../src/platform/platform.ts';

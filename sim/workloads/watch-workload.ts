@@ -1,4 +1,4 @@
-import { prefixEnd } from '../../src/etcd/client.ts';
+import { prefixEnd } from '../../src/etcd/client/client.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { kvPrefix } from './kv-workload.ts';
 import { watchAgainAndAgain, type WatchPlan } from './watching.ts';

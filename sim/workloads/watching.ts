@@ -1,4 +1,4 @@
-import type { KeyRange, Watch } from '../../src/etcd/client.ts';
+import type { KeyRange, Watch } from '../../src/etcd/client/client.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { reconnectMillis, Session, type ClientKind, type WorkloadStage } from './workload.ts';
 

@@ -1,8 +1,8 @@
 import { assert } from '../../src/base/assert.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
-import type { EtcdClient } from '../../src/etcd/client.ts';
+import type { EtcdClient } from '../../src/etcd/client/client.ts';
 import { EtcdError } from '../../src/etcd/errors.ts';
-import type { EtcdCredentials } from '../../src/etcd/grpc-client.ts';
+import type { EtcdCredentials } from '../../src/etcd/client/grpc-client.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';

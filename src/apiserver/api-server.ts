@@ -11,7 +11,7 @@ import type { MemberAnswer } from '../api/meta/store-members.ts';
 import type { Node } from '../api/types/core.ts';
 import { emptyBytes } from '../base/bytes.ts';
 import type { ProcessFacts } from '../base/process-metrics.ts';
-import type { EtcdClient } from '../etcd/client.ts';
+import type { EtcdClient } from '../etcd/client/client.ts';
 import { EtcdError } from '../etcd/errors.ts';
 import { runContained } from '../platform/containment.ts';
 import type { CheckCertificateRequest, VerifyToken } from '../platform/credentials.ts';

@@ -1,7 +1,7 @@
 import { dictionary } from '../base/dictionary.ts';
 import { Metrics } from '../base/metrics.ts';
-import type { EtcdClient } from '../etcd/client.ts';
-import { noMember } from '../etcd/client.ts';
+import type { EtcdClient } from '../etcd/client/client.ts';
+import { noMember } from '../etcd/client/client.ts';
 import { EtcdError } from '../etcd/errors.ts';
 import type { HttpResponse } from '../platform/http.ts';
 import type { Logger } from '../platform/logger.ts';

@@ -1,6 +1,6 @@
 import type { AuthErrorCode } from '../mvcc/auth/auth-types.ts';
 import type { MvccErrorCode } from '../mvcc/types.ts';
-import type { MembershipError } from './membership.ts';
+import type { MembershipError } from './membership/membership.ts';
 
 /** gRPC's status codes by number (grpc.io, "Status codes"). */
 export const grpcCodes = [

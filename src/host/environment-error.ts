@@ -1,5 +1,5 @@
 import { ApiError } from '../api/meta/status.ts';
-import { DataDirectoryError } from '../etcd/data-directory.ts';
+import { DataDirectoryError } from '../etcd/storage/data-directory.ts';
 import { DiskError, NetworkError, ProcessError } from '../platform/errors.ts';
 import { WalError } from '../wal/errors.ts';
 

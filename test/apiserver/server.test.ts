@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { noMember } from '../../src/etcd/client.ts';
+import { noMember } from '../../src/etcd/client/client.ts';
 import { parseRequestInfo } from '../../src/apiserver/requests/request-info.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import { Harness, configMap, configMaps, pods } from './harness.ts';

@@ -10,8 +10,8 @@ import type {
   Watch,
   WatchEvents,
   WatchRequest,
-} from '../../src/etcd/client.ts';
-import { revision } from '../../src/etcd/client.ts';
+} from '../../src/etcd/client/client.ts';
+import { revision } from '../../src/etcd/client/client.ts';
 import { EtcdError, fromMvccError } from '../../src/etcd/errors.ts';
 import { memberId } from '../../src/raft/types.ts';
 import type { MemberId } from '../../src/raft/types.ts';

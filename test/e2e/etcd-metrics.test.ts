@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { encodeUtf8 } from '../../src/base/bytes.ts';
-import { GrpcEtcdClient } from '../../src/etcd/grpc-client.ts';
+import { GrpcEtcdClient } from '../../src/etcd/client/grpc-client.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { EtcdProcess, findTool, missingTool, startCluster, type Flavour } from './etcd-process.ts';
 

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 
 import { must } from '../../src/base/assert.ts';
 import { inlineBcrypt } from '../../src/etcd/auth/inline-bcrypt.ts';
-import { EtcdService } from '../../src/etcd/etcd-service.ts';
-import type { Member } from '../../src/etcd/member.ts';
+import { EtcdService } from '../../src/etcd/server/etcd-service.ts';
+import type { Member } from '../../src/etcd/member/member.ts';
 import type { Logger } from '../../src/platform/logger.ts';
 import type { Address } from '../../src/platform/network.ts';
 import { LmdbBackends } from '../../src/platform/os/lmdb-backend.ts';

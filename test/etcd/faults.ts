@@ -1,9 +1,9 @@
 import { must, unreachable } from '../../src/base/assert.ts';
-import { prefixEnd, type Watch } from '../../src/etcd/client.ts';
+import { prefixEnd, type Watch } from '../../src/etcd/client/client.ts';
 import { EtcdError } from '../../src/etcd/errors.ts';
-import type { LocalEtcdClient } from '../../src/etcd/local-client.ts';
-import type { MemberObserver } from '../../src/etcd/observer.ts';
-import { decodeProposal } from '../../src/etcd/proposal-codec.ts';
+import type { LocalEtcdClient } from '../../src/etcd/client/local-client.ts';
+import type { MemberObserver } from '../../src/etcd/member/observer.ts';
+import { decodeProposal } from '../../src/etcd/member/proposal-codec.ts';
 import type { LeaseId } from '../../src/mvcc/types.ts';
 import { checkers } from '../../sim/checkers/registry.ts';
 import type { Host } from '../../sim/core/host.ts';

@@ -2,14 +2,14 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
-import { prefixEnd, type EtcdClient } from '../../src/etcd/client.ts';
-import { GrpcEtcdClient, type GrpcEtcdClientOptions } from '../../src/etcd/grpc-client.ts';
-import { LinkEtcdClient } from '../../src/etcd/link-client.ts';
-import { serveEtcdLink } from '../../src/etcd/link-server.ts';
-import { LocalEtcdClient } from '../../src/etcd/local-client.ts';
+import { prefixEnd, type EtcdClient } from '../../src/etcd/client/client.ts';
+import { GrpcEtcdClient, type GrpcEtcdClientOptions } from '../../src/etcd/client/grpc-client.ts';
+import { LinkEtcdClient } from '../../src/etcd/client/link-client.ts';
+import { serveEtcdLink } from '../../src/etcd/server/link-server.ts';
+import { LocalEtcdClient } from '../../src/etcd/client/local-client.ts';
 import type { Link, LinkEvents } from '../../src/platform/links.ts';
 import { findTool, freePorts, missingTool, type Flavour } from '../e2e/etcd-process.ts';
-import { describeEtcdClient, eventually, WatchLog } from './etcd-client.compliance.ts';
+import { describeEtcdClient, eventually, WatchLog } from './client/etcd-client.compliance.ts';
 import { DrydockMember, osPlatform, serveMember, type ServedMember } from './etcd-member.ts';
 import { enableAuth } from './served-cluster.ts';
 

@@ -7,7 +7,7 @@ import { NoTimeTravel } from '../../sim/checkers/no-time-travel.ts';
 import { checkRevisions } from '../../sim/checkers/revision-order.ts';
 import type { KvCall, KvOperation, KvOutcome } from '../../sim/history/kv-history.ts';
 import { performKvOperation } from '../../sim/workloads/kv-operation.ts';
-import type { EtcdClient, ResponseHeader } from '../../src/etcd/client.ts';
+import type { EtcdClient, ResponseHeader } from '../../src/etcd/client/client.ts';
 import { Store } from '../../src/mvcc/store.ts';
 import { noMember, term } from '../../src/raft/types.ts';
 import { applied, put, verdict, type Fact } from './checkers-stories.ts';

@@ -1,5 +1,5 @@
 import { emptyBytes, encodeUtf8 } from '../../src/base/bytes.ts';
-import type { LeaseId } from '../../src/etcd/client.ts';
+import type { LeaseId } from '../../src/etcd/client/client.ts';
 import { noLease, revision, type Event } from '../../src/mvcc/types.ts';
 import { memberId } from '../../src/raft/types.ts';
 import { ObservationBus, type Checker, type Fact } from '../../sim/cluster/observations.ts';

@@ -5,7 +5,7 @@ import type { Checker } from '../../sim/cluster/observations.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import { simulate, type SimulationOptions, type SimulationReport } from '../../sim/scenario/simulation.ts';
 import type { StoreConnection } from '../../sim/workloads/workload.ts';
-import type { EtcdClient } from '../../src/etcd/client.ts';
+import type { EtcdClient } from '../../src/etcd/client/client.ts';
 import { engine } from './engine.ts';
 
 /** Everything at once, judged by everybody. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import type { EtcdClient, WatchEvents, WatchRequest } from '../../src/etcd/client.ts';
+import type { EtcdClient, WatchEvents, WatchRequest } from '../../src/etcd/client/client.ts';
 import { revision, type Event, type LeaseId } from '../../src/mvcc/types.ts';
 import { LeaseRules } from '../../sim/checkers/lease-rules.ts';
 import { MutualExclusion } from '../../sim/checkers/mutual-exclusion.ts';

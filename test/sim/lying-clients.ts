@@ -1,4 +1,4 @@
-import type { EtcdClient } from '../../src/etcd/client.ts';
+import type { EtcdClient } from '../../src/etcd/client/client.ts';
 import type { StoreConnection } from '../../sim/workloads/workload.ts';
 
 /** `etcd` with some methods replaced. */

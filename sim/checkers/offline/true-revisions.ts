@@ -1,4 +1,4 @@
-import type { EtcdClient, Watch } from '../../../src/etcd/client.ts';
+import type { EtcdClient, Watch } from '../../../src/etcd/client/client.ts';
 import type { Event } from '../../../src/mvcc/types.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import { differenceOf } from '../true-history.ts';

@@ -1,5 +1,5 @@
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
-import type { EtcdClient } from '../../../src/etcd/client.ts';
+import type { EtcdClient } from '../../../src/etcd/client/client.ts';
 import { EtcdError } from '../../../src/etcd/errors.ts';
 import { type Body, errorCodes, MaelstromError } from './node.ts';
 

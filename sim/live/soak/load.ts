@@ -1,5 +1,5 @@
 import { encodeUtf8, decodeUtf8 } from '../../../src/base/bytes.ts';
-import type { EtcdClient, Event, KeyValue, LeaseId } from '../../../src/etcd/client.ts';
+import type { EtcdClient, Event, KeyValue, LeaseId } from '../../../src/etcd/client/client.ts';
 import { EtcdError } from '../../../src/etcd/errors.ts';
 import type { RandomStream } from '../../core/random-streams.ts';
 import type { Change, Effect, History, Outcome } from './history.ts';

@@ -3,7 +3,7 @@ import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { assert, must } from '../../../src/base/assert.ts';
-import { GrpcEtcdClient } from '../../../src/etcd/grpc-client.ts';
+import { GrpcEtcdClient } from '../../../src/etcd/client/grpc-client.ts';
 import { HashKVRequest, HashKVResponse } from '../../../src/etcd/proto/rpc.ts';
 import { GrpcChannel } from '../../../src/grpc/channel.ts';
 import type { Address } from '../../../src/platform/network.ts';

@@ -2,9 +2,9 @@ import { appendFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { must } from '../../../src/base/assert.ts';
-import { prefixEnd, type Watch } from '../../../src/etcd/client.ts';
+import { prefixEnd, type Watch } from '../../../src/etcd/client/client.ts';
 import { EtcdError } from '../../../src/etcd/errors.ts';
-import { GrpcEtcdClient } from '../../../src/etcd/grpc-client.ts';
+import { GrpcEtcdClient } from '../../../src/etcd/client/grpc-client.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import { ConsoleLogger } from '../../../src/platform/os/console-logger.ts';
 import type { Platform } from '../../../src/platform/platform.ts';

@@ -1,5 +1,5 @@
 import { ApiError } from '../../api/meta/status.ts';
-import type { EtcdClient } from '../../etcd/client.ts';
+import type { EtcdClient } from '../../etcd/client/client.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { ensureRbacPolicy } from '../authorization/rbac/bootstrap/reconciliation.ts';

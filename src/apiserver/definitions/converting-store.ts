@@ -5,7 +5,7 @@ import { parseExactJson } from '../../api/schema/json-reader.ts';
 import { ApiError } from '../../api/meta/status.ts';
 import type { ApiObject } from '../../api/types/core.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
-import type { EtcdClient, Event, KeyValue, RequestOp, Watch, WatchEvents } from '../../etcd/client.ts';
+import type { EtcdClient, Event, KeyValue, RequestOp, Watch, WatchEvents } from '../../etcd/client/client.ts';
 import type { ObjectStore } from '../storage/storage.ts';
 import type { Convert } from './conversion-webhook.ts';
 

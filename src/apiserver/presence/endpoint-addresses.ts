@@ -1,7 +1,7 @@
 import { compareStrings } from '../../base/order.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
-import { prefixEnd } from '../../etcd/client.ts';
-import type { EtcdClient } from '../../etcd/client.ts';
+import { prefixEnd } from '../../etcd/client/client.ts';
+import type { EtcdClient } from '../../etcd/client/client.ts';
 
 const leasesPrefix = '/registry/masterleases/';
 /** A server that is silent for so long is no longer an endpoint. */

@@ -2,7 +2,7 @@ import { apiVersionOf } from '../../api/meta/resource.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import type { ApiObject } from '../../api/types/core.ts';
 import { assert, must } from '../../base/assert.ts';
-import type { EtcdClient } from '../../etcd/client.ts';
+import type { EtcdClient } from '../../etcd/client/client.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Admission } from '../admission/admission.ts';
 import type { AdmissionOptions } from '../admission/admission.ts';

@@ -2,7 +2,7 @@ import { encodeProtobufMessage } from '../../api/formats/protobuf.ts';
 import { partialMetadata } from '../../api/meta/table.ts';
 import type { ApiObject } from '../../api/types/core.ts';
 import { encodeUtf8, equalBytes } from '../../base/bytes.ts';
-import type { Key } from '../../etcd/client.ts';
+import type { Key } from '../../etcd/client/client.ts';
 import { storedJsonOf, withResourceVersion } from '../storage/stored-value.ts';
 import type { ValueCodec } from '../storage/stored-value.ts';
 import type { ListRun } from './list-run.ts';

@@ -1,7 +1,7 @@
 import { services } from '../../api/kinds/services.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
-import { prefixEnd } from '../../etcd/client.ts';
-import type { EtcdClient, KeyValue, RequestOp } from '../../etcd/client.ts';
+import { prefixEnd } from '../../etcd/client/client.ts';
+import type { EtcdClient, KeyValue, RequestOp } from '../../etcd/client/client.ts';
 import { ValueCodec } from '../storage/stored-value.ts';
 import { ownedKeys, portsPrefix } from './service-allocator.ts';
 

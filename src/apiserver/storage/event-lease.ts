@@ -1,4 +1,4 @@
-import type { EtcdClient, LeaseId } from '../../etcd/client.ts';
+import type { EtcdClient, LeaseId } from '../../etcd/client/client.ts';
 import type { Clock } from '../../platform/clock.ts';
 
 /** How long events are kept. */

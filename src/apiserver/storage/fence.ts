@@ -3,7 +3,7 @@ import { leaseTurnOf } from '../../api/meta/fencing-token.ts';
 import type { LeaseTurn } from '../../api/meta/fencing-token.ts';
 import type { ApiObject, Lease } from '../../api/types/core.ts';
 import { encodeUtf8, equalBytes } from '../../base/bytes.ts';
-import type { Compare, Key, KeyValue } from '../../etcd/client.ts';
+import type { Compare, Key, KeyValue } from '../../etcd/client/client.ts';
 import type { RegistryHooks } from '../registry/registry.ts';
 import type { Claim } from './storage.ts';
 

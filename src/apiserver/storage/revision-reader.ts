@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import type { Deferred } from '../../base/deferred.ts';
 import { deferred } from '../../base/deferred.ts';
-import type { EtcdClient, Key, KeyValue } from '../../etcd/client.ts';
+import type { EtcdClient, Key, KeyValue } from '../../etcd/client/client.ts';
 import type { Clock } from '../../platform/clock.ts';
 
 /** Operations that etcd takes in one transaction by default. */

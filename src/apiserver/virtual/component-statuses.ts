@@ -1,6 +1,6 @@
 import { unclassified } from '../../api/meta/errors.ts';
 import { componentStatuses as served } from '../../api/kinds/componentstatuses.ts';
-import type { EtcdClient } from '../../etcd/client.ts';
+import type { EtcdClient } from '../../etcd/client/client.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Http } from '../../platform/http.ts';
 import { answerText } from '../foreign-server.ts';

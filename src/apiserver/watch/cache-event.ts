@@ -1,6 +1,6 @@
 import type { ApiObject } from '../../api/types/core.ts';
 import { assert } from '../../base/assert.ts';
-import type { Key } from '../../etcd/client.ts';
+import type { Key } from '../../etcd/client/client.ts';
 import type { EncodedObject } from '../serialization/encoded-object.ts';
 import type { Serializer } from '../serialization/serializer.ts';
 

@@ -4,9 +4,9 @@ import { join, resolve } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { etcdMigrationRemedy, isEtcdDatabase, rejectEtcdDirectory } from '../../etcd/foreign-data.ts';
-import { restoreDataDirectory } from '../../etcd/restore.ts';
-import { hashBytes, SnapshotFileError } from '../../etcd/snapshot-file.ts';
+import { etcdMigrationRemedy, isEtcdDatabase, rejectEtcdDirectory } from '../../etcd/storage/foreign-data.ts';
+import { restoreDataDirectory } from '../../etcd/storage/restore.ts';
+import { hashBytes, SnapshotFileError } from '../../etcd/storage/snapshot-file.ts';
 import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { UserError } from '../../base/user-error.ts';

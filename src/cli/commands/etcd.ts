@@ -3,10 +3,10 @@ import { resolve } from 'node:path';
 import type { Command } from 'commander';
 
 import { TokenOptionsError } from '../../etcd/auth/token-options.ts';
-import type { ClusterConfig, ConfiguredMember } from '../../etcd/cluster.ts';
-import { EtcdService, type EtcdServiceOptions } from '../../etcd/etcd-service.ts';
-import { etcdVersion } from '../../etcd/cluster-version.ts';
-import { rejectEtcdDirectory } from '../../etcd/foreign-data.ts';
+import type { ClusterConfig, ConfiguredMember } from '../../etcd/membership/cluster.ts';
+import { EtcdService, type EtcdServiceOptions } from '../../etcd/server/etcd-service.ts';
+import { etcdVersion } from '../../etcd/membership/cluster-version.ts';
+import { rejectEtcdDirectory } from '../../etcd/storage/foreign-data.ts';
 import { limitHeapGrowth } from '../../platform/os/engine-limits.ts';
 import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
 import { createBcrypt } from '../../platform/os/os-bcrypt.ts';

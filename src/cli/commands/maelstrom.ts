@@ -4,8 +4,8 @@ import { join } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { LocalEtcdClient } from '../../etcd/local-client.ts';
-import { Member } from '../../etcd/member.ts';
+import { LocalEtcdClient } from '../../etcd/client/local-client.ts';
+import { Member } from '../../etcd/member/member.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';

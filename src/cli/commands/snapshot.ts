@@ -5,8 +5,8 @@ import { pipeline } from 'node:stream/promises';
 
 import type { Command } from 'commander';
 
-import { restoreDataDirectory } from '../../etcd/restore.ts';
-import { SnapshotFileError } from '../../etcd/snapshot-file.ts';
+import { restoreDataDirectory } from '../../etcd/storage/restore.ts';
+import { SnapshotFileError } from '../../etcd/storage/snapshot-file.ts';
 import { diskError } from '../../platform/os/system-errors.ts';
 import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';

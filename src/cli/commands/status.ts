@@ -16,7 +16,7 @@ import { keyOf } from '../../client/informer.ts';
 import * as resources from '../../client/resources.ts';
 import { countLooks, needsSomebody, whatKeeps } from '../../console/looks.ts';
 import { daemonSetRollout, deploymentRollout, statefulSetRollout } from '../../console/rollout.ts';
-import { addressOf } from '../../etcd/cluster.ts';
+import { addressOf } from '../../etcd/membership/cluster.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';

@@ -7,7 +7,7 @@ import type { Passwords } from '../auth/passwords.ts';
 import type { TokenProvider } from '../auth/token-provider.ts';
 import { fromAuthError } from '../errors.ts';
 import * as pb from '../proto/rpc.ts';
-import { type Answer, byTable } from './by-table.ts';
+import { type Answer, byTable } from './unary-method.ts';
 import type { ServiceContext } from './service.ts';
 
 /** Attempts of one Authenticate; only changes of users and roles in between make another one necessary. */

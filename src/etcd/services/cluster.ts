@@ -1,14 +1,14 @@
 import { compareStrings } from '../../base/order.ts';
 import type { GrpcMethods, ServerCall } from '../../grpc/service.ts';
 import type { MemberId } from '../../raft/types.ts';
-import { addressOf } from '../cluster.ts';
+import { addressOf } from '../membership/cluster.ts';
 import {
   badMemberUrlsError,
   fromAuthError,
   fromMembershipError,
   notSupportedForLearnerError,
 } from '../errors.ts';
-import type { ClusterMember } from '../membership.ts';
+import type { ClusterMember } from '../membership/membership.ts';
 import {
   MemberAddRequest,
   MemberAddResponse,

@@ -5,7 +5,7 @@ import type { KeyValue, LeaseId } from '../../mvcc/types.ts';
 import { EtcdError } from '../errors.ts';
 import * as pb from '../proto/concurrency.ts';
 import type { HeaderFacts } from '../wire/responses.ts';
-import { encodeAnswer, presentFacts, requireServing } from './by-table.ts';
+import { encodeAnswer, presentFacts, requireServing } from './unary-method.ts';
 import { asClient, enterQueue, firstOf, placeIn, type Place, PrefixQueue, signalOf } from './prefix-queue.ts';
 import { type ServiceContext, streamStatusOf } from './service.ts';
 

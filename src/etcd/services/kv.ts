@@ -1,8 +1,8 @@
 import type { GrpcMethods, ServerCall } from '../../grpc/service.ts';
 import { checkDeleteRange, checkPut, checkTxn, isReadOnly } from '../../mvcc/request-check.ts';
 import { fromAuthError, fromMvccError, notSupportedForLearnerError } from '../errors.ts';
-import type { Done } from '../etcd-server.ts';
-import type { Applied, Request } from '../request.ts';
+import type { Done } from '../member/etcd-server.ts';
+import type { Applied, Request } from '../member/request.ts';
 import {
   decodeCompactionRequest,
   decodeDeleteRangeRequest,

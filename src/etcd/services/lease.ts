@@ -3,10 +3,10 @@ import type { CallEvents, GrpcMethods, ServerCall } from '../../grpc/service.ts'
 import { type LeaseId, noLease } from '../../mvcc/types.ts';
 import type { AuthErrorCode } from '../../mvcc/auth/auth-types.ts';
 import { fromAuthError, tooManyRequestsError } from '../errors.ts';
-import type { EtcdServer } from '../etcd-server.ts';
+import type { EtcdServer } from '../member/etcd-server.ts';
 import * as pb from '../proto/rpc.ts';
-import type { RequestAuth } from '../request.ts';
-import { type Answer, byTable, encodeAnswer, presentFacts, requireServing } from './by-table.ts';
+import type { RequestAuth } from '../member/request.ts';
+import { type Answer, byTable, encodeAnswer, presentFacts, requireServing } from './unary-method.ts';
 import { refusalForSpace } from './quota.ts';
 import { type ServiceContext, streamStatusOf } from './service.ts';
 

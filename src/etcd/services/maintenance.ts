@@ -1,7 +1,7 @@
 import type { GrpcMethods, ServerCall } from '../../grpc/service.ts';
 import type { AuthErrorCode } from '../../mvcc/auth/auth-types.ts';
 import { noMember } from '../../raft/types.ts';
-import type { Alarm, AlarmType } from '../alarms.ts';
+import type { Alarm, AlarmType } from '../storage/alarms.ts';
 import {
   badDowngradeVersionError,
   badDowngradeVersionFormatError,

@@ -16,7 +16,7 @@ import {
 import type { MessageType } from '../../grpc/message-type.ts';
 import { EtcdError, fromAuthError, fromMvccError } from '../errors.ts';
 import type { HeaderFacts } from '../wire/responses.ts';
-import { type Answer, byTable, presentFacts } from './by-table.ts';
+import { type Answer, byTable, presentFacts } from './unary-method.ts';
 import { grantLease } from './lease.ts';
 import type { ServiceContext } from './service.ts';
 

@@ -1,7 +1,7 @@
-import { takesSpace } from '../applier.ts';
+import { takesSpace } from '../member/applier.ts';
 import { EtcdError, noSpaceError } from '../errors.ts';
-import type { EtcdServer } from '../etcd-server.ts';
-import type { Request } from '../request.ts';
+import type { EtcdServer } from '../member/etcd-server.ts';
+import type { Request } from '../member/request.ts';
 
 /** What a key and a value cost besides themselves, and what a lease costs (etcd's storage/quota.go). */
 const putOverheadBytes = 256;

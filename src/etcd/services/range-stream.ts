@@ -1,6 +1,6 @@
 import { emptyBytes } from '../../base/bytes.ts';
 import type { CallEvents, ServerCall } from '../../grpc/service.ts';
-import type { RequestAuth } from '../request.ts';
+import type { RequestAuth } from '../member/request.ts';
 import type { RangeCall } from '../wire/requests.ts';
 import { encodeRangeChunk, encodeRangeRuns, encodeRangeStreamResponse } from '../wire/responses.ts';
 import { decodeCheckedRange, readRuns } from './range.ts';

@@ -2,8 +2,8 @@ import { ProtoError } from '../../base/protobuf.ts';
 import type { GrpcMethod, ServerCall } from '../../grpc/service.ts';
 import { grpcCode, unexpectedStatus, type GrpcStatus } from '../../grpc/status.ts';
 import { EtcdError, grpcCodes } from '../errors.ts';
-import type { EtcdServer } from '../etcd-server.ts';
-import type { RequestAuth } from '../request.ts';
+import type { EtcdServer } from '../member/etcd-server.ts';
+import type { RequestAuth } from '../member/request.ts';
 import type { HeaderEncoder } from '../wire/header.ts';
 
 /**

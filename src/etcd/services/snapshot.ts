@@ -4,7 +4,7 @@ import type { BackendView } from '../../mvcc/backend.ts';
 import type { CallEvents, ServerCall } from '../../grpc/service.ts';
 import { fromAuthError, stoppedError } from '../errors.ts';
 import { SnapshotResponse } from '../proto/rpc.ts';
-import { readSnapshotFile } from '../snapshot-file.ts';
+import { readSnapshotFile } from '../storage/snapshot-file.ts';
 import { statusOf, streamStatusOf, type ServiceContext } from './service.ts';
 
 const blobBytes = 32 * 1024;

@@ -5,7 +5,7 @@ import type { CallEvents, GrpcMethods, ServerCall } from '../../grpc/service.ts'
 import { endOf, isSingleKey } from '../../mvcc/key-range.ts';
 import type { StoreEvent } from '../../mvcc/store-event.ts';
 import { noMember } from '../../raft/types.ts';
-import type { Event } from '../client.ts';
+import type { Event } from '../client/client.ts';
 import {
   EtcdError,
   fromAuthError,
@@ -13,8 +13,8 @@ import {
   noLeaderError,
   notSupportedForLearnerError,
 } from '../errors.ts';
-import type { MemberWatch } from '../member-watch.ts';
-import type { RequestAuth } from '../request.ts';
+import type { MemberWatch } from '../member/watch.ts';
+import type { RequestAuth } from '../member/request.ts';
 import type { WatchId } from '../wire/ids.ts';
 import { decodeWatchRequest, type WatchCall } from '../wire/requests.ts';
 import {

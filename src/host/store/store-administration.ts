@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { open } from 'node:fs/promises';
 
-import type { Member } from '../../etcd/member.ts';
-import type { ClusterMember } from '../../etcd/membership.ts';
-import { readSnapshotFile } from '../../etcd/snapshot-file.ts';
+import type { Member } from '../../etcd/member/member.ts';
+import type { ClusterMember } from '../../etcd/membership/membership.ts';
+import { readSnapshotFile } from '../../etcd/storage/snapshot-file.ts';
 import type { MemberId } from '../../raft/types.ts';
 
 /** What a server asks of its store member besides what API servers ask: who is in the cluster, and a copy of everything. All reject with an EtcdError. */

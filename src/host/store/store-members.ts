@@ -2,7 +2,7 @@ import { ApiError } from '../../api/meta/status.ts';
 import type { MemberAnswer } from '../../api/meta/store-members.ts';
 import { compareStrings } from '../../base/order.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import type { MemberStatus } from '../../etcd/client.ts';
+import type { MemberStatus } from '../../etcd/client/client.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';

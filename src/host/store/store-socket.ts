@@ -1,7 +1,7 @@
 import { chmodSync, rmSync } from 'node:fs';
 
-import { EtcdService } from '../../etcd/etcd-service.ts';
-import type { Member } from '../../etcd/member.ts';
+import { EtcdService } from '../../etcd/server/etcd-service.ts';
+import type { Member } from '../../etcd/member/member.ts';
 import { createBcrypt } from '../../platform/os/os-bcrypt.ts';
 import type { Platform } from '../../platform/platform.ts';
 

@@ -3,10 +3,10 @@ import { parentPort } from 'node:worker_threads';
 
 import { must } from '../../base/assert.ts';
 import { EtcdError } from '../../etcd/errors.ts';
-import { LocalEtcdClient } from '../../etcd/local-client.ts';
-import { serveEtcdLink } from '../../etcd/link-server.ts';
-import { Member } from '../../etcd/member.ts';
-import { serverCommitMillis, type MemberOptions } from '../../etcd/member-options.ts';
+import { LocalEtcdClient } from '../../etcd/client/local-client.ts';
+import { serveEtcdLink } from '../../etcd/server/link-server.ts';
+import { Member } from '../../etcd/member/member.ts';
+import { serverCommitMillis, type MemberOptions } from '../../etcd/member/options.ts';
 import type { LinkEvents } from '../../platform/links.ts';
 import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';

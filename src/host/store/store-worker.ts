@@ -2,8 +2,8 @@ import { MessageChannel, type MessagePort } from 'node:worker_threads';
 
 import { deferred, type Deferred } from '../../base/deferred.ts';
 import { EtcdError, type GrpcCode } from '../../etcd/errors.ts';
-import { LinkEtcdClient } from '../../etcd/link-client.ts';
-import type { MemberOptions } from '../../etcd/member-options.ts';
+import { LinkEtcdClient } from '../../etcd/client/link-client.ts';
+import type { MemberOptions } from '../../etcd/member/options.ts';
 import { linkOverPort } from '../../platform/os/port-links.ts';
 import { UserError } from '../../base/user-error.ts';
 import { takeStoreThread } from './spare-thread.ts';

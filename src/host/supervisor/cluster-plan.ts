@@ -2,7 +2,7 @@ import { join } from 'node:path';
 
 import type { Reserved } from '../../kubelet/node/allocatable.ts';
 import type { EvictionPolicy } from '../../kubelet/eviction/eviction.ts';
-import type { ConfiguredMember } from '../../etcd/cluster.ts';
+import type { ConfiguredMember } from '../../etcd/membership/cluster.ts';
 import type { Address } from '../../platform/network.ts';
 import type { FailoverProfile } from '../../cluster/failover.ts';
 import type { RuntimeName } from '../runtime/runtime-name.ts';

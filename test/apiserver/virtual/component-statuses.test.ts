@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { noMember } from '../../../src/etcd/client.ts';
+import { noMember } from '../../../src/etcd/client/client.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
 import { Harness } from '../harness.ts';
 import type { Json } from '../harness.ts';

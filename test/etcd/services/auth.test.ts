@@ -5,7 +5,7 @@ import * as lockPb from '../../../src/etcd/proto/concurrency.ts';
 import type { MessageType } from '../../../src/grpc/message-type.ts';
 import * as pb from '../../../src/etcd/proto/rpc.ts';
 import type { LeaseId } from '../../../src/mvcc/types.ts';
-import { type Caller, Desk, settled } from './lone-member.ts';
+import { type Caller, Desk, settled } from './single-member.ts';
 
 type Types<Q extends object, S extends object> = readonly [MessageType<Q>, MessageType<S>];
 const path = (method: string): string => `/etcdserverpb.Auth/${method}`;

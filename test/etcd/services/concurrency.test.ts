@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import * as pb from '../../../src/etcd/proto/concurrency.ts';
 import type { LeaseId } from '../../../src/mvcc/types.ts';
-import { Desk, settled, type TestCall } from './lone-member.ts';
+import { Desk, settled, type TestCall } from './single-member.ts';
 
 const lockPath = '/v3lockpb.Lock/Lock';
 const lock = [pb.LockRequest, pb.LockResponse] as const;

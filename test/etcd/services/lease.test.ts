@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 
 import * as pb from '../../../src/etcd/proto/rpc.ts';
-import { Desk, settled } from './lone-member.ts';
+import { Desk, settled } from './single-member.ts';
 
 const grant = [pb.LeaseGrantRequest, pb.LeaseGrantResponse] as const;
 

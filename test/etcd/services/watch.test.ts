@@ -5,7 +5,7 @@ import * as pb from '../../../src/etcd/proto/rpc.ts';
 import { decodeWatchResponse } from '../../../src/etcd/wire/responses.ts';
 import { encodeWatchRequest } from '../../../src/etcd/wire/requests.ts';
 import type { WatchId } from '../../../src/etcd/wire/ids.ts';
-import { Desk, settled, type TestCall } from './lone-member.ts';
+import { Desk, settled, type TestCall } from './single-member.ts';
 
 const openWatch = (desk: Desk): TestCall => desk.open('/etcdserverpb.Watch/Watch', pb.WatchRequest, []);
 const create = (watchId: WatchId, key: string, startRevision = 0): Uint8Array =>

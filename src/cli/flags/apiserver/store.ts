@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
-import type { EtcdClient } from '../../../etcd/client.ts';
-import { GrpcEtcdClient } from '../../../etcd/grpc-client.ts';
-import { withMovedKeys } from '../../../etcd/moved-keys.ts';
+import type { EtcdClient } from '../../../etcd/client/client.ts';
+import { GrpcEtcdClient } from '../../../etcd/client/grpc-client.ts';
+import { withMovedKeys } from '../../../etcd/client/moved-keys.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { readStoreTls } from './tls.ts';
 import type { ApiServerFlags } from '../../commands/apiserver.ts';

@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 
 import { Option, type Command } from 'commander';
 
-import type { AutoCompaction } from '../../../etcd/auto-compaction.ts';
+import type { AutoCompaction } from '../../../etcd/member/auto-compaction.ts';
 import type { Address } from '../../../platform/network.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { featureGates, flagGroups, type FlagName } from './flag-table.ts';

@@ -1,0 +1,134 @@
+import type { Platform } from '../../platform/platform.ts';
+import { emptyConfState } from '../../raft/storage.ts';
+import type { ConfState, MemberId } from '../../raft/types.ts';
+import { writeApplied } from '../storage/applied-state.ts';
+import { releaseProblem } from '../membership/cluster-version.ts';
+import {
+  checkCluster,
+  clusterIdOf,
+  founderIdentity,
+  foundersOfCluster,
+  nameBasedClusterId,
+  type ClusterConfig,
+} from '../membership/cluster.ts';
+import {
+  DataDirectoryError,
+  MemberRemovedError,
+  otherClusterError,
+  otherMemberError,
+  type DataIdentity,
+} from '../storage/data-directory.ts';
+import { DurableLog, type OpenedLog } from '../storage/durable-log.ts';
+import { findEtcdData, rejectEtcdDirectory } from '../storage/foreign-data.ts';
+import { findCluster, queryFounders, type FoundCluster } from '../membership/joining.ts';
+import { withDefaults, type MemberOptions } from './options.ts';
+import { Membership, promoteMember, removeMember, type ClusterMember } from '../membership/membership.ts';
+
+/** Who a member is and what it has when a life of it begins. */
+export interface Opening extends OpenedLog {
+  readonly identity: DataIdentity;
+  /** Whom to speak to until the leader's snapshot says who is in the cluster. */
+  readonly introduced: readonly ClusterMember[];
+}
+
+/**
+ * Opens or creates the data directory. A member with data takes its identity from the directory. A member
+ * without data first queries its peers, and then bootstraps a new cluster or joins theirs.
+ *
+ * @throws LostDataError if the directory has no data although the member has started before
+ * @throws DataDirectoryError if the directory is etcd's, another member's, damaged, locked, or a removed member's
+ */
+export async function openMember(platform: Platform, options: MemberOptions): Promise<Opening> {
+  const { cluster, name, backends } = options;
+  const { dataDirectory: directory, segmentBytes, release } = withDefaults(options);
+  const forced = options.forceNewCluster === true;
+  if ((await findEtcdData(platform.disk, directory)) !== undefined) {
+    await rejectEtcdDirectory(platform.disk, directory);
+    platform.logger.warn('ignoring the files of etcd in the data directory', { directory });
+  }
+  const stored = await DurableLog.readIdentity(platform, directory);
+  if (stored === undefined && forced) {
+    throw new DataDirectoryError(`${directory} holds no data that could be gone on with alone`);
+  }
+  if (stored === undefined || cluster.bootstrapOnly !== true) checkCluster(cluster, name);
+  if (stored !== undefined && !forced) checkOwner(directory, stored, cluster, name);
+  let found: FoundCluster | undefined;
+  if (stored === undefined) {
+    const query = cluster.state === 'existing' ? findCluster : queryFounders;
+    found = await query(platform, cluster, name, directory);
+  }
+  const identity = stored ?? newIdentity(cluster, name, found);
+  // Also used for a stored identity, if the first start crashed before it wrote the first log record.
+  const founders = foundersOfCluster(cluster, identity.clusterId);
+  const opened = await DurableLog.open(platform, backends, {
+    directory,
+    segmentBytes,
+    identity,
+    founders: founders.some(({ id }) => id === identity.memberId) ? founders : [],
+  });
+  const membership = new Membership(opened.backend);
+  const refuse = async (error: unknown): Promise<never> => {
+    await opened.log.close();
+    await opened.backend.close();
+    throw error;
+  };
+  // A joining member learns its peers from the leader's snapshot. Until then it needs the configuration.
+  if (opened.applied.index === 0 && !forced) {
+    found ??= await findCluster(platform, cluster, name, directory).catch(refuse);
+  }
+  if (membership.isRemoved(identity.memberId)) {
+    await refuse(
+      new MemberRemovedError(
+        `${directory} belongs to a member that was permanently removed from the cluster: to rejoin, add it again (\`etcdctl member add\`, or \`drydock server --join\`) with a new data directory`,
+      ),
+    );
+  }
+  const tooOld = releaseProblem(release, membership.version);
+  if (tooOld !== undefined) await refuse(new DataDirectoryError(`${directory}: ${tooOld}`));
+  if (forced) await standAlone(platform, opened, identity.memberId);
+  return { ...opened, identity, introduced: found?.members ?? [] };
+}
+
+function newIdentity(cluster: ClusterConfig, name: string, found: FoundCluster | undefined): DataIdentity {
+  if (found !== undefined) {
+    const { clusterId, memberId } = found;
+    return { clusterId, memberId, name, configId: nameBasedClusterId(cluster) };
+  }
+  return {
+    ...founderIdentity(cluster, name),
+    ...(cluster.members.length === 1 && { bootstrappedAlone: true }),
+  };
+}
+
+/** @throws DataDirectoryError if the stored identity shows that the directory was given to the wrong member */
+function checkOwner(directory: string, stored: DataIdentity, cluster: ClusterConfig, name: string): void {
+  // The configuration of a member that joined says nothing about how the cluster began, and it may be renamed.
+  if (cluster.state === 'existing') return;
+  if (
+    cluster.bootstrapOnly !== true &&
+    (stored.configId ?? stored.clusterId) !== nameBasedClusterId(cluster)
+  ) {
+    throw otherClusterError(directory, stored, clusterIdOf(cluster));
+  }
+  if (stored.name !== name) throw otherMemberError(directory, stored, name);
+}
+
+/** Makes this member its cluster. The others are removed for good: one that comes back is refused. */
+async function standAlone(
+  { logger }: Platform,
+  { backend, log, applied }: OpenedLog,
+  self: MemberId,
+): Promise<void> {
+  const membership = new Membership(backend);
+  if (membership.get(self)?.learner === true) membership.apply(promoteMember(self));
+  for (const { id, name } of membership.members()) {
+    if (id === self) continue;
+    membership.apply(removeMember(id));
+    logger.warn('removed a member to go on alone', { member: id, name });
+  }
+  const confState: ConfState = { ...emptyConfState, voters: [self] };
+  writeApplied(backend, { ...applied, confState });
+  backend.commit();
+  await backend.flush();
+  log.storage.setConfState(confState);
+}

@@ -1,0 +1,150 @@
+import { assert, must } from '../../base/assert.ts';
+import { fnv1a64 } from '../../base/hash.ts';
+import { compareStrings } from '../../base/order.ts';
+import type { Address } from '../../platform/network.ts';
+import { memberId, type MemberId } from '../../raft/types.ts';
+import type { DataIdentity } from '../storage/data-directory.ts';
+import type { ClusterMember } from './membership.ts';
+import type { Peer } from '../peer/peers.ts';
+
+/** One store member as the cluster's configuration names it. */
+export interface ConfiguredMember {
+  readonly name: string;
+  /** Where its peers reach it. */
+  readonly peerAddress: Address;
+  /** The same as URLs, for those who list members; by default one made of `peerAddress`. */
+  readonly peerUrls?: readonly string[];
+  /**
+   * The user its certificate names. A link that claims to be this member must show it; absent: nobody is asked,
+   * for tests and networks that are themselves the lock.
+   */
+  readonly user?: string;
+}
+
+/** The members a cluster starts with; every one of them is given the same list. */
+export interface ClusterConfig {
+  /** Tells clusters with the same member names apart (etcd's --initial-cluster-token). */
+  readonly token: string;
+  readonly members: readonly ConfiguredMember[];
+  /** `existing`: this member was announced to a running cluster, whose members are listed too. Default `new`. */
+  readonly state?: 'new' | 'existing';
+  /**
+   * Ignore this configuration once the data directory has data, as etcd does with its `--initial-*` flags.
+   * Defaults to false: a directory that was bootstrapped with another token or other member names is rejected.
+   */
+  readonly bootstrapOnly?: boolean;
+}
+
+/**
+ * How the founders of a cluster derive their IDs from its configuration, so that they agree without
+ * communicating. New clusters use `peer-urls`. Older releases used `names`, which gives two clusters with the
+ * same token and member names the same IDs.
+ */
+const idSchemes = ['peer-urls', 'names'] as const;
+type IdScheme = (typeof idSchemes)[number];
+
+/** The ID of a founder. Without `peerUrls`, it is the ID under the `names` scheme. */
+export function memberIdOf(token: string, name: string, peerUrls: readonly string[] = []): MemberId {
+  return idOf(['member', token, name, ...peerUrls.map(canonicalUrl).toSorted(compareStrings)].join(' '));
+}
+
+/** Founders must derive the same IDs even if their flags differ in case or in a trailing slash. */
+function canonicalUrl(url: string): string {
+  return url.toLowerCase().replace(/\/$/, '');
+}
+
+/** The id of a member that joins later; `chance` makes it new each time. */
+export function joiningMemberId(peerUrls: readonly string[], chance: string): MemberId {
+  return idOf(`joining ${peerUrls.toSorted(compareStrings).join(' ')} ${chance}`);
+}
+
+function idOf(text: string): MemberId {
+  const id = fnv1a64(text).toString(16);
+  return memberId(id === '0' ? '1' : id);
+}
+
+/** The ID of a new cluster. It depends on the token and on the founders' names and peer URLs, in any order. */
+export function clusterIdOf(config: ClusterConfig): string {
+  const ids = foundersOf(config).map(({ id }) => id);
+  return fnv1a64(`cluster ${config.token} ${ids.toSorted(compareStrings).join(' ')}`).toString(16);
+}
+
+/** The ID of a cluster under the `names` scheme. */
+export function nameBasedClusterId(config: ClusterConfig): string {
+  const names = config.members.map((member) => member.name).toSorted(compareStrings);
+  return fnv1a64(`cluster ${config.token} ${names.join(' ')}`).toString(16);
+}
+
+/** The founders of the cluster `clusterId` if `config` bootstraps it under either scheme, otherwise none. */
+export function foundersOfCluster(config: ClusterConfig, clusterId: string): readonly ClusterMember[] {
+  if (clusterId === clusterIdOf(config)) return foundersOf(config);
+  return clusterId === nameBasedClusterId(config) ? foundersOf(config, 'names') : [];
+}
+
+/**
+ * Whether `member` has taken part in its cluster. Older releases do not record `started`, so client URLs count
+ * too, and so does the name of a member that joined: only founders have a name before they start.
+ */
+export function hasStarted(member: ClusterMember, config: ClusterConfig): boolean {
+  if (member.started === true || member.clientUrls.length > 0) return true;
+  if (config.state !== 'existing' || member.name === '') return false;
+  return !idSchemes.some((scheme) => foundersOf(config, scheme).some(({ id }) => id === member.id));
+}
+
+export function peerUrlsOf({ peerUrls, peerAddress }: ConfiguredMember): readonly string[] {
+  return peerUrls ?? [`http://${peerAddress.host}:${peerAddress.port}`];
+}
+
+/** The one of `members` that has a peer URL of `configured`. */
+export function findByPeerUrl(
+  members: readonly ClusterMember[],
+  configured: ConfiguredMember,
+): ClusterMember | undefined {
+  const urls = new Set(peerUrlsOf(configured).map(canonicalUrl));
+  return members.find(({ peerUrls }) => peerUrls.some((url) => urls.has(canonicalUrl(url))));
+}
+
+/** @throws AssertionError when two members share a name, or nobody has `name` */
+export function checkCluster(config: ClusterConfig, name: string): void {
+  const names = new Set(config.members.map((member) => member.name));
+  assert(names.size === config.members.length, 'two members of the cluster have the same name');
+  assert(names.has(name), `member ${name} is not in the cluster's list`);
+}
+
+/** The founders as the cluster will know them. */
+export function foundersOf(
+  { token, members }: ClusterConfig,
+  scheme: IdScheme = 'peer-urls',
+): readonly ClusterMember[] {
+  return members.map((member) => {
+    const { name, user } = member;
+    const peerUrls = peerUrlsOf(member);
+    return {
+      id: memberIdOf(token, name, scheme === 'peer-urls' ? peerUrls : []),
+      name,
+      peerUrls,
+      clientUrls: [],
+      learner: false,
+      ...(user !== undefined && { user }),
+    };
+  });
+}
+
+/** The identity of the founder `name` of a new cluster. */
+export function founderIdentity(config: ClusterConfig, name: string): DataIdentity {
+  const { id } = must(foundersOf(config).find((founder) => founder.name === name));
+  return { clusterId: clusterIdOf(config), memberId: id, name, configId: nameBasedClusterId(config) };
+}
+
+/** Where a member is reached: at the first of its peer URLs. */
+export function peerOf({ peerUrls, user }: ClusterMember): Peer | undefined {
+  const address = peerUrls[0] === undefined ? undefined : addressOf(peerUrls[0]);
+  return address && { address, user };
+}
+
+/** The host and port of `http://host:port` or `https://[::1]:port`; undefined when it is not of that form. */
+export function addressOf(url: string): Address | undefined {
+  const found = /^https?:\/\/(?:\[([0-9a-fA-F:.]+)\]|([^/:[\]]+)):(\d{1,5})\/?$/.exec(url);
+  if (found === null || Number(found[3]) > 65_535) return undefined;
+  return { host: (found[1] ?? found[2])!, port: Number(found[3]) };
+}

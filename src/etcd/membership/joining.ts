@@ -1,0 +1,157 @@
+import { must } from '../../base/assert.ts';
+import { deferred } from '../../base/deferred.ts';
+import type { Address } from '../../platform/network.ts';
+import type { Platform } from '../../platform/platform.ts';
+import type { MemberId } from '../../raft/types.ts';
+import { findByPeerUrl, foundersOfCluster, hasStarted, peerUrlsOf, type ClusterConfig } from './cluster.ts';
+import { DataDirectoryError, LostDataError } from '../storage/data-directory.ts';
+import type { ClusterMember } from './membership.ts';
+import { isClusterIntroduction } from '../peer/message-validation.ts';
+import { peerProtocol, type MembersQuestion } from '../peer/peers.ts';
+
+/** What a member tells one who does not know the cluster yet. */
+export interface ClusterIntroduction {
+  readonly type: 'cluster';
+  readonly clusterId: string;
+  readonly members: readonly ClusterMember[];
+}
+
+const answerMillisMax = 5000;
+/** How long a joining member asks around: long for members that are down, briefly once one has answered that it knows of nobody. */
+const retryMillis = 500;
+const attemptsMax = 120;
+const unknownMax = 10;
+/** How long peers have to list a new member at a URL where one of them lists a member that has started. */
+const replacementMillisMax = 2000;
+/** How long a founder waits for responses before it bootstraps. `EmptyLogGuard` queries slower peers later. */
+const bootstrapQueryMillisMax = 1000;
+
+/** A running cluster, and this member's ID in it. */
+export interface FoundCluster extends ClusterIntroduction {
+  readonly memberId: MemberId;
+}
+
+/**
+ * Finds the cluster that this member was added to, its members, and the ID that this member was given (etcd's
+ * GetClusterFromRemotePeers). `directory` is for error messages.
+ *
+ * @throws LostDataError if the member at this peer URL has started before
+ * @throws DataDirectoryError if no peer knows the member
+ */
+export async function findCluster(
+  platform: Platform,
+  cluster: ClusterConfig,
+  name: string,
+  directory: string,
+): Promise<FoundCluster> {
+  const own = cluster.members.find((member) => member.name === name);
+  if (own === undefined) {
+    throw new DataDirectoryError(
+      `${name} cannot join: it has no data yet, and --initial-cluster does not list it`,
+    );
+  }
+  const urls = peerUrlsOf(own);
+  let reason = 'no other member is named';
+  let lost: LostDataError | undefined;
+  let rejectAtMillis: number | undefined;
+  platform.logger.info('asks the others who is in the cluster', { name, peerUrls: urls.join(' ') });
+  for (let attempt = 0, unknown = 0; attempt < attemptsMax && unknown < unknownMax; attempt++) {
+    let answered = false;
+    for (const other of cluster.members) {
+      if (other === own) continue;
+      try {
+        const introduction = await askMembers(platform, other.peerAddress);
+        answered = true;
+        const self = findByPeerUrl(introduction.members, own);
+        if (self === undefined) reason = `${other.name} knows no member at ${urls.join(', ')}`;
+        // Not final yet: a lagging peer may still list a removed predecessor at this URL.
+        else if (hasStarted(self, cluster)) lost = startedBefore(directory, name, self.id, other.name);
+        else if (self.id !== lost?.memberId) return { ...introduction, memberId: self.id };
+      } catch (error) {
+        reason = `${other.name}: ${error instanceof Error ? error.message : String(error)}`;
+      }
+    }
+    if (lost !== undefined) {
+      const now = platform.clock.monotonicMillis();
+      rejectAtMillis ??= now + replacementMillisMax;
+      if (now >= rejectAtMillis) break;
+    }
+    if (answered) unknown++;
+    await platform.clock.sleep(retryMillis);
+  }
+  throw (
+    lost ??
+    new DataDirectoryError(
+      `${name} cannot join: ${reason}; announce it first with \`etcdctl member add\`, and name its peer URL as it was announced`,
+    )
+  );
+}
+
+/**
+ * Queries the other founders before a member without data bootstraps (etcd's isMemberBootstrapped). Returns
+ * their cluster if it is waiting for this member, whose IDs then apply. Unreachable peers are not waited for,
+ * because one founder has to start first.
+ *
+ * @throws LostDataError if the member at this peer URL has started before
+ */
+export async function queryFounders(
+  platform: Platform,
+  cluster: ClusterConfig,
+  name: string,
+  directory: string,
+): Promise<FoundCluster | undefined> {
+  const own = must(cluster.members.find((member) => member.name === name));
+  const listings: { peer: string; introduction: ClusterIntroduction; self: ClusterMember }[] = [];
+  const queries = cluster.members
+    .filter((other) => other !== own)
+    .map(async ({ name: peer, peerAddress }) => {
+      const introduction = await askMembers(platform, peerAddress);
+      const self = findByPeerUrl(introduction.members, own);
+      if (self !== undefined) listings.push({ peer, introduction, self });
+    });
+  const timeout = deferred<void>();
+  const timer = platform.clock.setTimer(bootstrapQueryMillisMax, () => timeout.resolve());
+  await Promise.race([Promise.allSettled(queries), timeout.promise]);
+  timer.cancel();
+  const started = listings.filter(({ self }) => hasStarted(self, cluster));
+  const waiting = listings.find(({ introduction, self }) => {
+    if (started.some((one) => one.self.id === self.id)) return false;
+    // A member without a name was added with `member add`, for example to replace one that lost its data.
+    return self.name === '' || foundersOfCluster(cluster, introduction.clusterId).length > 0;
+  });
+  if (waiting !== undefined) return { ...waiting.introduction, memberId: waiting.self.id };
+  if (started[0] !== undefined) throw startedBefore(directory, name, started[0].self.id, started[0].peer);
+  return undefined;
+}
+
+/** The error for a member without log entries that `peer` knows as started. */
+export function startedBefore(
+  directory: string,
+  name: string,
+  memberId: MemberId,
+  peer: string,
+): LostDataError {
+  return new LostDataError(directory, { memberId, name }, `member ${peer} reports that it has run before`);
+}
+
+/** Asks the member at `address` who is in its cluster. @throws NetworkError, or an Error that says what was answered */
+export async function askMembers(platform: Platform, address: Address): Promise<ClusterIntroduction> {
+  const answer = deferred<ClusterIntroduction>();
+  const link = await platform.network.links.connect(address, {
+    message: (message) => {
+      if (isClusterIntroduction(message)) answer.resolve(message);
+      else answer.reject(new Error('the response is not a list of members'));
+    },
+    closed: (reason) => answer.reject(new Error(`no answer: ${reason}`)),
+  });
+  const timer = platform.clock.setTimer(answerMillisMax, () =>
+    answer.reject(new Error(`no answer within ${answerMillisMax} ms`)),
+  );
+  try {
+    link.send({ type: 'members', protocol: peerProtocol } satisfies MembersQuestion);
+    return await answer.promise;
+  } finally {
+    timer.cancel();
+    link.close();
+  }
+}

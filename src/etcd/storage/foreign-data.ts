@@ -1,0 +1,51 @@
+/** Recognizes the files of a real etcd, whose storage format differs from drydock's. */
+
+import type { Disk } from '../../platform/disk.ts';
+import { DiskError } from '../../platform/errors.ts';
+import { Wal } from '../../wal/wal.ts';
+import { DataDirectoryError } from './data-directory.ts';
+
+export const etcdMigrationRemedy =
+  'drydock cannot read the storage format of etcd. To migrate, run etcd on this data and copy the keys to a ' +
+  'new drydock cluster with `etcdctl make-mirror`';
+
+/** A bbolt file starts with a 16-byte page header, followed by this number in the host's byte order. */
+const bboltMagic = 0xed0cdaed;
+const bboltMagicOffset = 16;
+
+/** Whether `file` is a bbolt database: a snapshot of etcd, or the `member/snap/db` of its data directory. */
+export function isEtcdDatabase(file: Uint8Array): boolean {
+  if (file.length < bboltMagicOffset + 4) return false;
+  const view = new DataView(file.buffer, file.byteOffset + bboltMagicOffset, 4);
+  return view.getUint32(0, true) === bboltMagic || view.getUint32(0, false) === bboltMagic;
+}
+
+/** What identifies a data directory of etcd, and its `member` subdirectory, which is easily given instead. */
+const etcdPaths = ['member/snap', 'member/wal', 'snap/db'];
+
+/** The path in `directory` that shows it to hold etcd's data, if there is one. */
+export async function findEtcdData(disk: Disk, directory: string): Promise<string | undefined> {
+  for (const path of etcdPaths) {
+    try {
+      if (await disk.exists(`${directory}/${path}`)) return path;
+    } catch (error) {
+      // Opening the directory reports an unusable path, with a better message.
+      if (!(error instanceof DiskError)) throw error;
+    }
+  }
+  return undefined;
+}
+
+/**
+ * Writes nothing, so call it before anything is created in `directory`. A directory that also has drydock's
+ * own log is accepted, because older releases created their store next to etcd's files.
+ *
+ * @throws DataDirectoryError if `directory` contains only the data of etcd
+ */
+export async function rejectEtcdDirectory(disk: Disk, directory: string): Promise<void> {
+  const path = await findEtcdData(disk, directory);
+  if (path === undefined || (await Wal.exists(disk, `${directory}/wal`))) return;
+  throw new DataDirectoryError(
+    `cannot use ${directory}: it is a data directory of etcd (it contains ${path}). ${etcdMigrationRemedy}`,
+  );
+}

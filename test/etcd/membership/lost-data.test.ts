@@ -1,0 +1,254 @@
+import { describe, expect, it } from 'vitest';
+
+import { JournalBackends } from '../../../sim/backend/journal-backend.ts';
+import { World } from '../../../sim/core/world.ts';
+import { encodeUtf8 } from '../../../src/base/bytes.ts';
+import {
+  clusterIdOf,
+  foundersOf,
+  hasStarted,
+  memberIdOf,
+  nameBasedClusterId,
+  type ClusterConfig,
+} from '../../../src/etcd/membership/cluster.ts';
+import { DataDirectoryError, LostDataError } from '../../../src/etcd/storage/data-directory.ts';
+import { DurableLog } from '../../../src/etcd/storage/durable-log.ts';
+import { Member } from '../../../src/etcd/member/member.ts';
+import { engine } from '../../sim/engine.ts';
+
+function configOf(names: string, more: Partial<ClusterConfig> = {}): ClusterConfig {
+  const members = names.split('').map((name) => ({ name, peerAddress: { host: name, port: 2380 } }));
+  return { token: 'test', members, bootstrapOnly: true, ...more };
+}
+
+/** Simulated hosts a, b and c, whose members are started one by one, with any configuration. */
+class Hosts {
+  readonly world = new World({ seed: 1, engine });
+  readonly members: Record<string, Member> = {};
+  readonly errors: Record<string, Error> = {};
+  backendCommitMillis = 100;
+
+  constructor() {
+    for (const name of 'abc') this.world.addHost(name);
+  }
+
+  async start(names: string, cluster = configOf('abc'), before = async (_platform, _name) => {}) {
+    for (const name of names) {
+      const host = this.world.host(name);
+      const ended = (error: Error) => {
+        if (!(error instanceof DataDirectoryError)) throw error;
+        this.errors[name] = error;
+        delete this.members[name];
+        host.kill();
+      };
+      host.kill();
+      delete this.errors[name];
+      host.boot(async (platform) => {
+        await before(platform, name);
+        const backends = new JournalBackends(platform, { commitMillis: this.backendCommitMillis });
+        await Member.start(platform, { name, cluster, dataDirectory: '/data', backends }).then((member) => {
+          this.members[name] = member;
+          void member.failed.then(ended);
+        }, ended);
+      });
+    }
+    await this.run(20_000);
+  }
+
+  async run(forMillis: number) {
+    const { failure } = await this.world.run({ forMillis });
+    if (failure !== undefined) throw failure.error;
+  }
+
+  async call<T>(work: () => Promise<T>): Promise<T> {
+    let result: Promise<T> | undefined;
+    this.world.schedule(0, 'test', () => void (result = work()).catch(() => {}));
+    await this.run(8000);
+    return await result!;
+  }
+
+  put(name: string, key: string) {
+    return this.call(() =>
+      this.members[name].propose({ type: 'put', request: { key, value: encodeUtf8('v') } }),
+    );
+  }
+
+  has(name: string, key: string): boolean {
+    return this.members[name].store.range({ key }).value.count === 1;
+  }
+
+  crash(names: string) {
+    for (const name of names) {
+      this.world.host(name).crash();
+      delete this.members[name];
+    }
+  }
+
+  wipe(name: string) {
+    this.crash(name);
+    this.world.host(name).disk.wipe();
+  }
+}
+
+function expectRejected(hosts: Hosts, name: string, evidence = /reports that it has run before/) {
+  expect(hosts.errors[name]).toBeInstanceOf(LostDataError);
+  expect(hosts.errors[name].message).toMatch(evidence);
+  expect(hosts.errors[name].message).toMatch(/already been bootstrapped.*member remove.*add it again/);
+}
+
+describe.each(['new', 'existing'] as const)('a member on an emptied disk, with state %s', (state) => {
+  it('is rejected before it writes anything, and can then be replaced', async () => {
+    const hosts = new Hosts();
+    await hosts.start('abc');
+    await hosts.put('a', 'k');
+    const { id } = hosts.members.b;
+    hosts.wipe('b');
+    await hosts.start('b', configOf('abc', { state }));
+    expectRejected(hosts, 'b');
+    expect(hosts.world.host('b').disk.usedBytes).toBe(0);
+
+    await hosts.call(() => hosts.members.a.memberRemove(id));
+    const added = await hosts.call(() => hosts.members.a.memberAdd(['http://b:2380'], false));
+    await hosts.start('b', configOf('abc', { state }));
+    expect([hosts.members.b.id, hosts.has('b', 'k')]).toEqual([added.id, true]);
+
+    hosts.wipe('b');
+    await hosts.start('b', configOf('abc', { state }));
+    expectRejected(hosts, 'b');
+  });
+
+  it('does not elect a lagging member that was unreachable when it started', async () => {
+    const hosts = new Hosts();
+    await hosts.start('abc');
+    hosts.crash('c');
+    await hosts.run(5000);
+    await hosts.put('a', 'acknowledged');
+    hosts.crash('a');
+    hosts.wipe('b');
+    await hosts.start('b', configOf('abc', { state }));
+    expect(hosts.errors).toEqual({});
+    await hosts.start('c');
+    expectRejected(hosts, 'b');
+    // The directory that it has created meanwhile does not make it a member either.
+    await hosts.start('b', configOf('abc', { state }));
+    expectRejected(hosts, 'b');
+    expect(hosts.members.c.leading).toBe(false);
+    await hosts.start('a');
+    expect(hosts.has('c', 'acknowledged')).toBe(true);
+  });
+});
+
+describe.each(['new', 'existing'] as const)('a founder that starts late, with state %s', (state) => {
+  it('joins the running cluster', async () => {
+    const hosts = new Hosts();
+    await hosts.start('ab');
+    await hosts.put('a', 'k');
+    await hosts.start('c', configOf('abc', { state }));
+    expect([hosts.errors, hosts.has('c', 'k')]).toEqual([{}, true]);
+  });
+
+  it('restores the quorum of a cluster that has lost another member', async () => {
+    const hosts = new Hosts();
+    await hosts.start('ab');
+    await hosts.put('a', 'k');
+    hosts.crash('a');
+    await hosts.start('c', configOf('abc', { state }));
+    await hosts.put('c', 'next');
+    expect(hosts.has('c', 'k')).toBe(true);
+  });
+});
+
+describe('lost data', () => {
+  it('is reported by a peer that has the publication in its log, but no longer in its backend', async () => {
+    const hosts = new Hosts();
+    hosts.backendCommitMillis = 600_000;
+    await hosts.start('abc');
+    hosts.crash('ac');
+    hosts.wipe('b');
+    await hosts.start('c');
+    expect(hosts.members.c.members().some(({ started }) => started)).toBe(false);
+    await hosts.start('b');
+    expectRejected(hosts, 'b');
+  });
+
+  it('stops a member on an old copy of its disk with an error, and the others continue', async () => {
+    const hosts = new Hosts();
+    await hosts.start('abc');
+    const [follower, other] = ['a', 'b', 'c'].filter((name) => !hosts.members[name].leading);
+    hosts.world.host(follower).disk.copy();
+    await hosts.put(other, 'k');
+    hosts.crash(follower);
+    hosts.world.host(follower).disk.restore();
+    await hosts.start(follower);
+    expectRejected(hosts, follower, /acknowledged entry \d+ to the leader, but its log ends at \d+/);
+    await hosts.put(other, 'next');
+  });
+
+  it('stops the first member of a grown cluster, whose configuration lists no peers', async () => {
+    const hosts = new Hosts();
+    await hosts.start('a', configOf('a'));
+    await hosts.call(() => hosts.members.a.memberAdd(['http://b:2380'], true));
+    await hosts.start('b', configOf('ab', { state: 'existing' }));
+    hosts.wipe('a');
+    for (const _ of ['first start', 'restart']) {
+      await hosts.start('a', configOf('a'));
+      expectRejected(hosts, 'a', /belongs to this cluster, but the log has no record of it/);
+    }
+  });
+
+  it('is recognized in the member lists of older releases, which do not record starts', () => {
+    const existing = configOf('abc', { state: 'existing' });
+    const [founder] = foundersOf(existing, 'names');
+    const joiner = { ...founder, id: memberIdOf('random', 'a') };
+    expect(hasStarted(founder, existing)).toBe(false);
+    expect(hasStarted({ ...founder, clientUrls: ['http://a:2379'] }, configOf('abc'))).toBe(true);
+    expect(hasStarted({ ...joiner, name: '' }, existing)).toBe(false);
+    expect(hasStarted(joiner, existing)).toBe(true);
+  });
+});
+
+describe('cluster and member IDs', () => {
+  const idsOf = (config: ClusterConfig) => [
+    clusterIdOf(config),
+    ...foundersOf(config)
+      .map(({ id }) => id)
+      .toSorted(),
+  ];
+  const withUrls = (urlsOf: (name: string) => string[], names = 'abc') => {
+    const config = configOf(names);
+    return { ...config, members: config.members.map((one) => ({ ...one, peerUrls: urlsOf(one.name) })) };
+  };
+
+  it('depend on the peer URLs, but not on their order or spelling', () => {
+    const ids = idsOf(withUrls((name) => [`http://${name}:1`, `http://${name}:2`]));
+    expect(idsOf(withUrls((name) => [`http://${name}:2/`, `http://${name.toUpperCase()}:1`], 'cba'))).toEqual(
+      ids,
+    );
+    const others = idsOf(withUrls((name) => [`http://${name}:1`, `http://${name}:3`]));
+    expect(new Set([...ids, ...others]).size).toBe(8);
+  });
+
+  it('of an older release are kept, and adopted by a founder that starts late', async () => {
+    const config = configOf('abc', { bootstrapOnly: false });
+    const clusterId = nameBasedClusterId(config);
+    expect([clusterId, memberIdOf('test', 'a')]).toEqual(['637d0f712a5557cb', '9e6d0c6857b8266']);
+    const hosts = new Hosts();
+    await hosts.start('ab', config, async (platform, name) => {
+      const { log, backend } = await DurableLog.open(platform, new JournalBackends(platform), {
+        directory: '/data',
+        segmentBytes: 100_000,
+        identity: { clusterId, memberId: memberIdOf('test', name), name },
+        founders: foundersOf(config, 'names'),
+      });
+      await log.close();
+      await backend.close();
+    });
+    await hosts.put('a', 'k');
+    await hosts.start('c', config);
+    await hosts.start('c', config);
+    for (const name of 'abc') {
+      expect(hosts.members[name]).toMatchObject({ clusterId, id: memberIdOf('test', name) });
+      expect(hosts.has(name, 'k')).toBe(true);
+    }
+  });
+});

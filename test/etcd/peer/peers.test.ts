@@ -1,0 +1,55 @@
+import { expect, it, vi } from 'vitest';
+
+import { World } from '../../../sim/core/world.ts';
+import { Peers } from '../../../src/etcd/peer/peers.ts';
+import type { MemberId } from '../../../src/raft/types.ts';
+import { engine } from '../../sim/engine.ts';
+
+/** What a member believes of its own removal when the one whom it dials answers its hello with `answer`. */
+async function removalsAfter(answer: unknown): Promise<unknown[]> {
+  const world = new World({ seed: 1, engine });
+  const address = { host: 'b', port: 2380 };
+  const [greeted, removed] = [vi.fn(), vi.fn<(reason: string) => void>()];
+  world.addHost('b', { identity: { user: 'b', groups: [] } }).boot(async ({ network }) => {
+    await network.links.listen(address, (link) => ({
+      message() {
+        greeted();
+        link.send(answer);
+      },
+      closed() {},
+    }));
+  });
+  world.addHost('a', { identity: { user: 'a', groups: [] } }).boot(async (platform) => {
+    const peers = new Peers(platform, {
+      clusterId: 'c',
+      self: 'a' as MemberId,
+      release: '1.0.0',
+      listen: [],
+      peer: () => undefined,
+      isRemoved: () => false,
+      receive() {},
+      receiveSnapshot: () => ({ message() {}, closed() {} }),
+      answerMembers() {},
+      unreachable() {},
+      reachable() {},
+      stranger() {},
+      greeted() {},
+      removed,
+    });
+    await peers.start();
+    peers.setMembers(new Map([['b' as MemberId, { address, user: 'b' }]]));
+  });
+  await world.run({ forMillis: 1000 });
+  expect(greeted).toHaveBeenCalled();
+  return [...new Set(removed.mock.calls.flat())];
+}
+
+it.each<[string, unknown, unknown[]]>([
+  ['a removal', { type: 'refused', removed: true, reason: 'gone' }, ['gone']],
+  ['another refusal', { type: 'refused', removed: false, reason: 'unknown' }, []],
+  ['nothing', null, []],
+  ['a removal that is no boolean', { type: 'refused', removed: 'no', reason: 'gone' }, []],
+  ['a reason that cannot be shown', { type: 'refused', removed: true, reason: { toString: 1 } }, ['']],
+])('a dialled member answers with %s', async (_, answer, removals) => {
+  expect(await removalsAfter(answer)).toEqual(removals);
+});
