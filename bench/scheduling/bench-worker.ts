@@ -5,7 +5,7 @@ import { perform, type RunPlan } from './replay/run.ts';
 import type { ReplayReport } from './replay/replay.ts';
 import { must } from '../../src/base/assert.ts';
 import { UserError } from '../../src/base/user-error.ts';
-import { loadPolicy } from '../../src/cli/flags/policy-option.ts';
+import { loadPolicy } from './load-policy.ts';
 
 /** What a thread is asked to do. */
 export interface BenchWork {

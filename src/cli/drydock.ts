@@ -13,7 +13,7 @@ import { Command, CommanderError } from 'commander';
 
 import { containUnhandledRejections } from '../platform/os/os-containment.ts';
 import { UserError } from '../base/user-error.ts';
-import { stderrColors } from './output/colors.ts';
+import { stderrColors } from '../host/terminal/colors.ts';
 import { isEnvironmentError } from '../host/environment-error.ts';
 import { packageVersion } from '../host/program.ts';
 

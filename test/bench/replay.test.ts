@@ -10,7 +10,7 @@ import { holm, pairedDifference } from '../../bench/scheduling/statistics/paired
 import { readTraceSource } from '../../bench/scheduling/traces/registry.ts';
 import { syntheticDefaults, syntheticTrace } from '../../bench/scheduling/traces/synthetic.ts';
 import { checkPolicy } from '../../bench/scheduling/policy-check.ts';
-import { loadPolicy } from '../../src/cli/flags/policy-option.ts';
+import { loadPolicy } from '../../bench/scheduling/load-policy.ts';
 import { leastAllocated } from '../../src/scheduler/policies/least-allocated.ts';
 import { mostAllocated } from '../../src/scheduler/policies/most-allocated.ts';
 import { policies } from '../../src/scheduler/policies/registry.ts';

@@ -5,7 +5,7 @@ import Table from 'cli-table3';
 import { Command, Option } from 'commander';
 
 import { Slots } from '../../../src/base/slots.ts';
-import { stdoutColors as colors } from '../../../src/cli/output/colors.ts';
+import { stdoutColors as colors } from '../../../src/host/terminal/colors.ts';
 import { Workplace } from '../etcd/processes.ts';
 import { machine } from '../machine.ts';
 import type { Case, Context, Figure } from './case.ts';

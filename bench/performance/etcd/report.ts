@@ -1,6 +1,6 @@
 import Table from 'cli-table3';
 
-import { stdoutColors as colors } from '../../../src/cli/output/colors.ts';
+import { stdoutColors as colors } from '../../../src/host/terminal/colors.ts';
 import type { BenchCase, Figures, Row, Target } from './cases.ts';
 
 /** A row as it is stored: bench/results/etcd.json. */

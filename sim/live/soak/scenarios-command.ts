@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 
 import { playForReal } from '../play-for-real.ts';
 import type { RealReport } from '../real-report.ts';
-import { renderFailures, renderReal } from '../../../src/cli/output/sim-report.ts';
+import { renderFailures, renderReal } from '../../node/report-text.ts';
 import { parseSeeds } from '../../node/seeds.ts';
 import { scenarioOf } from '../../node/source.ts';
 import { sweep, type SweepReport } from '../../node/sweep.ts';

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 
 import { scenarioText } from '../../swarm/draw-scenario.ts';
 import { playForReal } from '../play-for-real.ts';
-import { renderReal } from '../../../src/cli/output/sim-report.ts';
+import { renderReal } from '../../node/report-text.ts';
 import { readScenario } from '../../node/source.ts';
 import { drawWeek } from './draw-week.ts';
 import { drydock, positive } from './options.ts';

@@ -41,7 +41,7 @@ import { withCors } from '../flags/cors.ts';
 import { http2StreamsMax, withHttp2 } from '../../host/http2.ts';
 import { durationMillis, FlagSet, listValue, usage, type FlagValues } from '../flags/flag-set.ts';
 import { addComponentFlags, componentLogger } from '../flags/kube-command.ts';
-import { integerOption } from '../flags/options.ts';
+import { integerOption } from '../../host/options.ts';
 
 export type ApiServerFlags = FlagValues<FlagName>;
 

@@ -22,7 +22,7 @@ import { chooseIsolation } from '../../kubelet/runtime/isolation/choose-isolatio
 import type { IsolationProblems } from '../../kubelet/runtime/isolation/choose-isolation.ts';
 import { probeLayerCount } from '../../kubelet/runtime/isolation/isolation-probe.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
-import { stdoutColors } from '../output/colors.ts';
+import { stdoutColors } from '../../host/terminal/colors.ts';
 import { UserError } from '../../base/user-error.ts';
 import { apiUrl } from '../../host/files/kubeconfig.ts';
 import { bindingFailure } from '../../host/ports.ts';

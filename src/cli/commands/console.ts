@@ -10,7 +10,7 @@ import { connect } from '../flags/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import { consolePath } from '../../host/console-files.ts';
 import { readKubeconfig, usualKubeconfig } from '../../host/files/kubeconfig-file.ts';
-import { integerOption } from '../flags/options.ts';
+import { integerOption } from '../../host/options.ts';
 
 const name = 'drydock-console';
 const namespace = 'kube-system';

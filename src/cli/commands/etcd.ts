@@ -32,7 +32,7 @@ import { createLogger } from '../flags/etcd/log.ts';
 import { addEtcdSnapshotCommand } from './etcd-snapshot.ts';
 import { hostsOf, readClientTls, readPeerTls } from '../flags/etcd/tls.ts';
 import { durationMillis, usage } from '../flags/flag-set.ts';
-import { integerOption } from '../flags/options.ts';
+import { integerOption } from '../../host/options.ts';
 import { readTextFile } from '../../host/pki/tls-files.ts';
 
 /** `drydock etcd`: one store member that speaks etcd's protocols, with etcd's own flags. */

@@ -5,7 +5,7 @@ import type { Command } from 'commander';
 import { policies } from '../../scheduler/policies/registry.ts';
 import { UserError } from '../../base/user-error.ts';
 import { checkPolicy } from '../../../bench/scheduling/policy-check.ts';
-import { readPolicy } from '../flags/policy-option.ts';
+import { readPolicy } from '../../../bench/scheduling/load-policy.ts';
 import { textTable } from '../output/tables.ts';
 
 /** `drydock policy`: scheduling policies of one's own. */

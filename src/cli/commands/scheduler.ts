@@ -12,7 +12,7 @@ import { openDecisionLog } from '../../host/files/decision-log.ts';
 import { actAsComponent, componentLogger } from '../flags/kube-command.ts';
 import { openRecording } from '../../host/files/recording-file.ts';
 import { FlagSet, type FlagValues, type GivenFlags } from '../flags/flag-set.ts';
-import { integerOption } from '../flags/options.ts';
+import { integerOption } from '../../host/options.ts';
 import { readSchedulerConfiguration } from '../flags/scheduler-configuration-file.ts';
 import { flagGroups, type FlagName } from '../flags/scheduler-flag-table.ts';
 

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 
 import { UserError } from '../../base/user-error.ts';
 import { apiUrl } from '../../host/files/kubeconfig.ts';
-import { integerOption } from '../flags/options.ts';
+import { integerOption } from '../../host/options.ts';
 import { textTable } from '../output/tables.ts';
 import { addAdministratorOption, administrator, type AdministratorOptions } from './administrator.ts';
 import { formatJoinToken } from '../../cluster/join/join-token.ts';

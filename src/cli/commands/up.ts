@@ -16,14 +16,14 @@ import {
   type PlanOptions,
 } from '../../host/supervisor/cluster-files.ts';
 import { loopbackBlocksPerCluster, type ClusterPlan } from '../../host/supervisor/cluster-plan.ts';
-import { stderrColors } from '../output/colors.ts';
+import { stderrColors } from '../../host/terminal/colors.ts';
 import { aborted, DirectoryInUseError, runUntilSignal, withDirectoryLocked } from '../../host/component.ts';
 import { writeFileAtomically } from '../../host/files/atomic-file.ts';
 import { consolePath } from '../../host/console-files.ts';
 import { Deadline } from '../../host/supervisor/deadline.ts';
 import { apiUrl, kubeconfig } from '../../host/files/kubeconfig.ts';
 import { openNodeRuntime } from '../../host/runtime/node-runtime.ts';
-import { integerOption } from '../flags/options.ts';
+import { integerOption } from '../../host/options.ts';
 import { addPlanOptions } from '../flags/plan-options.ts';
 import { checkPortsFree, holdLoopbackBlocks } from '../../host/ports.ts';
 import { packageFolder } from '../../host/program.ts';

@@ -11,7 +11,7 @@ import type { ApiConnection } from './api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { ServingFlag } from './component-flag-table.ts';
 import { listValue, usage, type FlagValues } from './flag-set.ts';
-import { integerOption } from './options.ts';
+import { integerOption } from '../../host/options.ts';
 import { certificateHosts, checkTlsParts, keepSelfSigned, fileOf } from '../../host/pki/tls-files.ts';
 
 const selfSignedDays = 365;

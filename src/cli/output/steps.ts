@@ -1,4 +1,4 @@
-import { stderrColors } from './colors.ts';
+import { stderrColors } from '../../host/terminal/colors.ts';
 
 /**
  * Progress of a long command: one line per step, saying what it waits for and how long it took. On a

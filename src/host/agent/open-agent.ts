@@ -15,7 +15,7 @@ import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 import { createComponentPlatform } from '../component.ts';
 import { agentConfigSchema } from '../files/config-schemas.ts';
 import { readConfig, writeConfig } from '../files/config-file.ts';
-import { integerOption } from '../../cli/flags/options.ts';
+import { integerOption } from '../options.ts';
 import { findApiServers } from '../../cluster/api-servers.ts';
 import { meetCluster, parseServerUrl, tokenRefused } from '../../cluster/join/cluster-introduction.ts';
 import { bearerOf, parseJoinToken } from '../../cluster/join/join-token.ts';

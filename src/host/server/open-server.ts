@@ -9,7 +9,7 @@ import { serverConfigSchema } from '../files/config-schemas.ts';
 import { readConfig } from '../files/config-file.ts';
 import type { FailoverProfile } from '../../cluster/failover.ts';
 import { apiUrl } from '../files/kubeconfig.ts';
-import { integerOption } from '../../cli/flags/options.ts';
+import { integerOption } from '../options.ts';
 import { meetCluster, parseServerUrl } from '../../cluster/join/cluster-introduction.ts';
 import { askToJoin } from '../../cluster/join/join-cluster.ts';
 import { parseJoinToken } from '../../cluster/join/join-token.ts';

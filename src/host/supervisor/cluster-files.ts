@@ -30,7 +30,7 @@ import { deriveCa, derivedCas, ensureCaCertificate } from '../pki/derived-cas.ts
 import { ensureFrontProxyCertificate } from '../pki/front-proxy.ts';
 import { saveNodeCertificate } from '../../cluster/node-certificates.ts';
 import { keepTokenKey } from '../pki/token-key.ts';
-import { integerOption } from '../../cli/flags/options.ts';
+import { integerOption } from '../options.ts';
 
 /** The flags of `drydock up` that shape the cluster, as they were typed. */
 export interface PlanOptions {

@@ -24,7 +24,7 @@ import {
 import type { Rows } from '../../../../bench/scheduling/traces/rows.ts';
 import type { Profile } from '../../../scheduler/framework.ts';
 import { UserError } from '../../../base/user-error.ts';
-import { policiesNamed, policyNames } from '../../flags/policy-option.ts';
+import { policiesNamed, policyNames } from '../../../../bench/scheduling/load-policy.ts';
 import { countOf, parseSeeds, seedsIn } from '../../../../sim/node/seeds.ts';
 import { textTable } from '../../output/tables.ts';
 import { tieBreakNamed, tieBreakOption } from './tie-break-option.ts';

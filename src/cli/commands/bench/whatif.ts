@@ -5,8 +5,8 @@ import { perform, type RunHooks } from '../../../../bench/scheduling/replay/run.
 import { clusterOf } from '../../../../bench/scheduling/traces/cluster.ts';
 import type { News } from '../../../scheduler/core.ts';
 import { UserError } from '../../../base/user-error.ts';
-import { integerOption } from '../../flags/options.ts';
-import { loadPolicy } from '../../flags/policy-option.ts';
+import { integerOption } from '../../../host/options.ts';
+import { loadPolicy } from '../../../../bench/scheduling/load-policy.ts';
 import { textTable } from '../../output/tables.ts';
 import { addRunOptions, plansOf, tracesHelp, type RunOptions } from './runs.ts';
 

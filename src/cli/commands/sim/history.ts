@@ -6,7 +6,7 @@ import { HistoryRecorder } from '../../../../sim/history/history-recorder.ts';
 import { historyLines } from '../../../../sim/history/history-lines.ts';
 import { jepsenEdn } from '../../../../sim/history/jepsen-edn.ts';
 import { porcupineJson } from '../../../../sim/history/porcupine-json.ts';
-import { integerOption } from '../../flags/options.ts';
+import { integerOption } from '../../../host/options.ts';
 import { timedSimulation } from '../../../../sim/node/scenario-run.ts';
 import { scenarioOf, sourceOf } from '../../../../sim/node/source.ts';
 

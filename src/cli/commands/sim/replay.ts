@@ -2,8 +2,8 @@ import type { Command } from 'commander';
 
 import { durationMillis, ScenarioError } from '../../../../sim/actions/action.ts';
 import { UserError } from '../../../base/user-error.ts';
-import { integerOption } from '../../flags/options.ts';
-import { renderRun } from '../../output/sim-report.ts';
+import { integerOption } from '../../../host/options.ts';
+import { renderRun } from '../../../../sim/node/report-text.ts';
 import { timedSimulation, type TimedReport } from '../../../../sim/node/scenario-run.ts';
 import { scenarioOf, sourceOf } from '../../../../sim/node/source.ts';
 

@@ -7,9 +7,9 @@ import type { RawScenario } from '../../../../sim/scenario/parse-scenario.ts';
 import { shrink } from '../../../../sim/shrink/shrink.ts';
 import { scenarioText } from '../../../../sim/swarm/draw-scenario.ts';
 import { UserError } from '../../../base/user-error.ts';
-import { stdoutColors } from '../../output/colors.ts';
-import { integerOption } from '../../flags/options.ts';
-import { brokenLines } from '../../output/sim-report.ts';
+import { stdoutColors } from '../../../host/terminal/colors.ts';
+import { integerOption } from '../../../host/options.ts';
+import { brokenLines } from '../../../../sim/node/report-text.ts';
 import { timedSimulation, type TimedReport } from '../../../../sim/node/scenario-run.ts';
 import { rawScenarioOf, readScenario, sourceOf, type ScenarioSource } from '../../../../sim/node/source.ts';
 

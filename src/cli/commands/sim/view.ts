@@ -10,10 +10,10 @@ import { recordSimulation } from '../../../../sim/scenario/simulation.ts';
 import { scenarioText } from '../../../../sim/swarm/draw-scenario.ts';
 import { style } from '../../../../sim/view/style.ts';
 import { UserError } from '../../../base/user-error.ts';
-import { stdoutColors } from '../../output/colors.ts';
+import { stdoutColors } from '../../../host/terminal/colors.ts';
 import { readInput } from '../../../host/files/input-file.ts';
 import { nodeEngine } from '../../../../sim/node/node-engine.ts';
-import { integerOption } from '../../flags/options.ts';
+import { integerOption } from '../../../host/options.ts';
 import { packageFolder } from '../../../host/program.ts';
 import { rawScenarioOf, readScenario, sourceOf, type ScenarioSource } from '../../../../sim/node/source.ts';
 

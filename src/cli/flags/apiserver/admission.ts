@@ -10,7 +10,7 @@ import { admissionPlugins } from '../../../apiserver/admission/plugins.ts';
 import type { PodSecurityOptions } from '../../../apiserver/admission/pod-security.ts';
 import type { ApiServerFlags } from '../../commands/apiserver.ts';
 import { listValue, usage } from '../flag-set.ts';
-import { integerOption } from '../options.ts';
+import { integerOption } from '../../../host/options.ts';
 import { readTextFile } from '../../../host/pki/tls-files.ts';
 
 const fileFlag = 'admission-control-config-file';

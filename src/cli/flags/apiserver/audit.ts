@@ -7,7 +7,7 @@ import type { FlagName } from './flag-table.ts';
 import type { ApiServerFlags } from '../../commands/apiserver.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { durationMillis, usage } from '../flag-set.ts';
-import { integerOption } from '../options.ts';
+import { integerOption } from '../../../host/options.ts';
 import { RotatingFile } from '../../../host/files/rotating-file.ts';
 import type { Rotation } from '../../../host/files/rotating-file.ts';
 import { readTextFile } from '../../../host/pki/tls-files.ts';

@@ -15,7 +15,7 @@ import {
   type FlagValues,
   type GivenFlags,
 } from '../flag-set.ts';
-import { integerOption } from '../options.ts';
+import { integerOption } from '../../../host/options.ts';
 
 /** The values of flags as given, by name. */
 export type EtcdFlags = FlagValues<FlagName>;

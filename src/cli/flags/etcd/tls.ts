@@ -5,7 +5,7 @@ import type { TlsPolicy } from '../../../platform/network.ts';
 import type { TlsMaterial } from '../../../platform/os/tls.ts';
 import type { EtcdFlags, EtcdUrl } from './flags.ts';
 import { listValue, usage } from '../flag-set.ts';
-import { integerOption } from '../options.ts';
+import { integerOption } from '../../../host/options.ts';
 import {
   certificateHosts,
   checkTlsParts,

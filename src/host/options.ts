@@ -1,4 +1,4 @@
-import { UserError } from '../../base/user-error.ts';
+import { UserError } from '../base/user-error.ts';
 
 /** The value of a flag that takes a whole number. @throws UserError naming the flag and its range */
 export function integerOption(flag: string, text: string, least: number, most: number): number {

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 
-import type { Plugin, Profile } from '../../scheduler/framework.ts';
-import { scoredBy } from '../../scheduler/policies/policy.ts';
-import { policies } from '../../scheduler/policies/registry.ts';
-import { UserError } from '../../base/user-error.ts';
-import type { PolicyExample } from '../../../bench/scheduling/policy-check.ts';
+import type { Plugin, Profile } from '../../src/scheduler/framework.ts';
+import { scoredBy } from '../../src/scheduler/policies/policy.ts';
+import { policies } from '../../src/scheduler/policies/registry.ts';
+import { UserError } from '../../src/base/user-error.ts';
+import type { PolicyExample } from './policy-check.ts';
 
 export const policyNames = policies.map(({ name }) => name).join(', ');
 

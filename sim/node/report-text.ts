@@ -1,12 +1,12 @@
 import Table from 'cli-table3';
 
-import { probes } from '../../../sim/probes/registry.ts';
-import type { Scenario } from '../../../sim/scenario/scenario.ts';
-import { stdoutColors } from './colors.ts';
-import type { RealReport } from '../../../sim/live/real-report.ts';
-import type { TimedReport } from '../../../sim/node/scenario-run.ts';
-import { sourceText, type ScenarioSource } from '../../../sim/node/source.ts';
-import type { SweepReport, Tallied } from '../../../sim/node/sweep.ts';
+import { probes } from '../probes/registry.ts';
+import type { Scenario } from '../scenario/scenario.ts';
+import { stdoutColors } from '../../src/host/terminal/colors.ts';
+import type { RealReport } from '../live/real-report.ts';
+import type { TimedReport } from './scenario-run.ts';
+import { sourceText, type ScenarioSource } from './source.ts';
+import type { SweepReport, Tallied } from './sweep.ts';
 
 /** Fewer runs of the swarm may miss something by chance. */
 const seedsThatSeeAll = 200;
