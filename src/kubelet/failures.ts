@@ -6,7 +6,7 @@ import type { Platform } from '../platform/platform.ts';
 import { RuntimeError } from './runtime/runtime.ts';
 import { VolumeError } from './volumes/volume.ts';
 
-/** Whether the environment can cause `error`. Any other exception is a bug. */
+/** Reports whether the environment can cause `error`. Any other exception is a bug. */
 export function isExpectedFailure(error: unknown): error is Error {
   return (
     error instanceof ApiError ||

@@ -12,25 +12,31 @@ import type { StaticPodSource } from './pod/static-pods.ts';
 export interface KubeletOptions {
   readonly nodeName: string;
   readonly client: ApiClient;
-  /** Where the kubelet's server listens. */
+  /** The address that the kubelet's server listens on. */
   readonly listen: Address;
-  /** Where the API server reaches it, as the Node tells. Its host is also the pods' hostIP. */
+  /**
+   * The address, published in the Node's status, at which the API server reaches the kubelet. Its host is
+   * also the pods' hostIP.
+   */
   readonly advertise: Address;
-  /** Of the kubelet's server. */
+  /** The TLS mode of the kubelet's server. */
   readonly tls: 'mutual' | 'none';
-  /** The block that pods get their addresses from; on one machine a part of 127.0.0.0/8. */
+  /** The CIDR from which pods get their addresses. In a single-machine cluster it is part of 127.0.0.0/8. */
   readonly podCidr: string;
   /** Whether the kubelet creates its Node and sets `spec.podCIDR`. If false, the caller does both. Defaults to true. */
   readonly registerNode?: boolean;
-  /** Absolute. */
+  /** The absolute path of the kubelet's data directory. */
   readonly dataDirectory: string;
-  /** Where what must not reach a disk is: a tmpfs. Default: a folder in `dataDirectory`. */
+  /**
+   * A tmpfs directory for data that must not be written to disk. Defaults to a subdirectory of
+   * `dataDirectory`.
+   */
   readonly memoryDirectory?: string;
-  /** A folder with manifests of pods that run without the API. */
+  /** The directory of static pod manifests. */
   readonly staticPods?: StaticPodSource;
-  /** The cluster's name service; without one pods ask whom the node asks. */
+  /** The cluster DNS configuration. If unset, pods use the node's resolvers. */
   readonly clusterDns?: ClusterDns;
-  /** PATH of containers that set none. Default: the usual folders. */
+  /** The PATH of containers that do not set one. Defaults to the standard system directories. */
   readonly programPath?: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly annotations?: Readonly<Record<string, string>>;
@@ -41,39 +47,50 @@ export interface KubeletOptions {
     readonly 'ephemeral-storage'?: string;
   };
   readonly reserved?: Reserved | undefined;
-  /** Of the Node's status: operatingSystem, architecture, kernelVersion, osImage, kubeletVersion, … */
+  /**
+   * Fields of the Node's `status.nodeInfo`, such as operatingSystem, architecture, kernelVersion and osImage.
+   */
   readonly nodeInfo: Readonly<Record<string, string>>;
-  /** Without it nothing is known of the machine, and no pod is evicted for its memory. */
+  /**
+   * Measures the machine's usage. If unset, no machine statistics are reported and pods are not evicted for
+   * memory pressure.
+   */
   readonly machineUsage?: () => MachineUsage;
-  /** Asked when the agent is to end: whether the whole machine goes down, so that its pods end in good order. Default: never. */
+  /**
+   * Called when the agent stops. If it returns true, the machine is shutting down and pods are terminated
+   * gracefully. By default, pods keep running.
+   */
   readonly isMachineStopping?: () => Promise<boolean>;
-  /** When the node ends pods for its own sake. Absent: never. */
+  /** The node-pressure eviction policy. If unset, pods are never evicted. */
   readonly eviction?: EvictionPolicy;
   readonly timing: KubeletTiming;
-  /** Where this node reaches a ClusterIP: the inverse side of its proxy's addresses. */
+  /** Maps a ClusterIP to the address at which this node's proxy serves it. */
   readonly serviceAddress: (clusterIP: string) => string;
-  /** Default: the embedded one in `dataDirectory`, with plain processes. */
+  /** The container runtime. Defaults to the embedded runtime in `dataDirectory`, with process isolation. */
   readonly runtime?: Runtime;
 }
 
 export interface KubeletTiming {
-  /** Of the node's Lease: how long a silent node is believed to live. */
+  /** The duration of the node's Lease: how long the node is considered alive without a renewal. */
   readonly leaseDurationSeconds: number;
   readonly leaseRenewMillis: number;
-  /** How often the node's status is compared with what the API has. */
+  /** How often the node's status is compared with the status in the API. */
   readonly statusUpdateMillis: number;
-  /** How often it is written although nothing has changed. */
+  /** How often the node's status is written even if it has not changed. */
   readonly statusReportMillis: number;
-  /** How often a pod is looked at although nothing has happened. */
+  /** How often a pod is synced in the absence of events. */
   readonly syncMillis: number;
-  /** How often the folder of static pods is looked at. */
+  /** How often the static pod directory is polled. */
   readonly staticPodMillis: number;
-  /** How often it is looked what the node has left, and how long pressure is told after it was over. */
+  /**
+   * How often eviction thresholds are checked, and how long a pressure condition is still reported after it
+   * ends.
+   */
   readonly evictionMillis: number;
   readonly evictionPressureMillis: number;
-  /** The wait after a pod could not be brought forward (no ConfigMap, a full disk). */
+  /** The delay before retrying a failed pod sync, for example after a missing ConfigMap or a full disk. */
   readonly podSyncRetryMillis: number;
-  /** First and longest wait after a status could not be written. */
+  /** The initial and maximum delays before retrying a failed pod status update. */
   readonly podStatusRetryMillis: number;
   readonly podStatusRetryMaxMillis: number;
   readonly restartBackoff: BackoffLimits;
@@ -81,7 +98,7 @@ export interface KubeletTiming {
   readonly imagePullBackoffMaxMillis: number;
 }
 
-/** The real kubelet's times. */
+/** The upstream kubelet's default timing. */
 export const defaultKubeletTiming: KubeletTiming = {
   leaseDurationSeconds: 40,
   leaseRenewMillis: 10_000,
@@ -99,11 +116,12 @@ export const defaultKubeletTiming: KubeletTiming = {
   imagePullBackoffMaxMillis: 300_000,
 };
 
-/** A node that tells of itself often enough to be missed within seconds: for a LAN and for demonstrations. */
+/** Timing for LANs and demos, with heartbeats frequent enough to detect a failed node within seconds. */
 export const fastKubeletTiming: KubeletTiming = {
   ...defaultKubeletTiming,
   leaseDurationSeconds: 10,
-  // Four renewals within the fast profile's grace: one that is lost or late costs no node.
+  // Four renewals fit in the fast profile's node grace period, so one lost or late renewal does not mark the
+  // node as failed.
   leaseRenewMillis: 1_000,
   statusUpdateMillis: 2_000,
   staticPodMillis: 2_000,

@@ -1,20 +1,22 @@
 /**
- * kubelet/: the agent of one node. Registers it, renews its lease, runs the pods that are bound to it,
- * tells the API what became of them, and serves their logs.
+ * The kubelet is the agent of one node. It registers the node, renews its Lease, runs the pods bound to it,
+ * reports their status and serves their logs.
  *
- * Boundary: talks to the API server through client/, to the host through platform/, to containers through
- * runtime/ alone (CRI's verbs). It decides nothing about other nodes and reads nothing but its own pods,
- * its Node, its Lease, Services, and the ConfigMaps and Secrets its pods name.
+ * It reaches the API server through client/, the host through platform/, and containers only through the
+ * CRI-like interface in runtime/. It reads only its own pods, Node and Lease, Services, and the objects that
+ * its pods refer to.
  *
- * Invariants
- *   K1  One worker per pod uid, and it takes one step at a time.
- *   K2  What a worker does is a function of the pod, the runtime and the clock (`planPod`), never of an event.
- *   K3  A container runs only for a pod that the API has bound to this node; one that vanished is stopped.
- *   K4  An API that does not answer stops no container and delays no restart.
- *   K5  A pod is deleted from the API only after all of it has ended, and only if it is still that pod (uid).
- *   K6  A pod that was reported Succeeded or Failed never runs again.
- *   K7  What this kubelet cannot do is refused by name, never left out silently.
- *   K8  Whether a pod fits is asked once, before anything of it is made.
+ * Invariants:
+ * - K1: Each pod UID has one worker, which performs one step at a time.
+ * - K2: A worker's actions are a function of the pod, the runtime state and the clock (`planPod`), never of
+ *   an event.
+ * - K3: Containers run only for pods bound to this node. A pod that disappears from the API is stopped.
+ * - K4: An unavailable API server neither stops containers nor delays their restarts.
+ * - K5: A pod is deleted from the API only after all its containers have exited, and only if its UID still
+ *   matches.
+ * - K6: A pod that was reported as Succeeded or Failed never runs again.
+ * - K7: Unsupported features are rejected by name, never silently ignored.
+ * - K8: Admission is decided once per pod, before anything is created for it.
  */
 
 import { EventRecorder } from '../client/event-recorder.ts';
@@ -67,8 +69,8 @@ export class Kubelet {
   }
 
   /**
-   * Runs until `signal` aborts; the containers run on, for the next life to take over. Rejects if the log server's address cannot
-   * be had or the data folder cannot be read.
+   * Runs until `signal` aborts. Containers keep running afterwards, and the next kubelet process adopts them.
+   * Rejects if the server cannot bind its address or the data directory cannot be read.
    */
   async run(signal: AbortSignal): Promise<void> {
     const { logger } = this.#platform;
@@ -193,7 +195,7 @@ export class Kubelet {
       unsubscribe();
       await listener.close();
       await runtime.shutdown();
-      // Memory is for as long as something runs, as with a machine that is switched off.
+      // Memory-backed volumes are needed only while containers run. Discard them as a power-off would.
       if (!(await areRunning(runtime))) await removePodDirectory(this.#platform, this.#directories.memory);
       logger.info('kubelet stopped');
     }
@@ -207,7 +209,10 @@ export class Kubelet {
   }
 }
 
-/** Whether containers have outlived the agent. Where the runtime is a program of its own it hears no more questions, and they have. */
+/**
+ * Reports whether containers outlive the agent. An external runtime rejects calls after shutdown, so its
+ * containers are assumed to be running.
+ */
 async function areRunning(runtime: Runtime): Promise<boolean> {
   try {
     return (await runtime.listContainers()).some(({ state }) => state === 'Running');

@@ -2,10 +2,10 @@ import { concatBytes, decodeUtf8 } from '../../base/bytes.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { RuntimeError, type Runtime } from '../runtime/runtime.ts';
 
-/** Of what a command says the beginning is kept. */
+/** Output beyond this limit is discarded. */
 const outputBytesMax = 10 * 1024;
 
-/** Runs a program in a container; `exitCode` undefined: it took too long, and was killed. */
+/** Runs a command in a container. `exitCode` is undefined if the command timed out and was killed. */
 export async function runInContainer(
   clock: Clock,
   runtime: Runtime,

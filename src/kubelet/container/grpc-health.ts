@@ -4,7 +4,7 @@ import { GrpcError } from '../../grpc/status.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 
-/** grpc.health.v1 (grpc/doc/health-checking.md), as much of it as a probe needs. */
+/** The subset of grpc.health.v1 (grpc/doc/health-checking.md) that probes need. */
 const servingStatus = {
   name: 'ServingStatus',
   values: { UNKNOWN: 0, SERVING: 1, NOT_SERVING: 2, SERVICE_UNKNOWN: 3 },
@@ -12,7 +12,7 @@ const servingStatus = {
 const HealthCheckRequest = message('HealthCheckRequest', { service: string(1) });
 const HealthCheckResponse = message('HealthCheckResponse', { status: enumeration(1, servingStatus) });
 
-/** Asks a server whether it serves. Resolves with why not, or undefined when it does. */
+/** Calls the gRPC health check. Returns the failure message, or undefined if the service is serving. */
 export async function askGrpcHealth(
   platform: Platform,
   address: Address,

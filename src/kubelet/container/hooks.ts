@@ -4,7 +4,7 @@ import { containFailure } from '../failures.ts';
 import { getStatus } from './probe.ts';
 import type { ProbedContainer } from './probe.ts';
 
-/** Does what a container wants done after its start or before its end. Resolves with what went wrong, or undefined. */
+/** Runs a postStart or preStop hook. Returns the failure message, or undefined on success. */
 export async function runHook(
   platform: Platform,
   handler: LifecycleHandler,

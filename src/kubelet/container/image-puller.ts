@@ -11,16 +11,16 @@ import type { RegistryCredentials, Runtime } from '../runtime/runtime.ts';
 
 export type ImageRequest = Pick<Container, 'name' | 'image' | 'imagePullPolicy'>;
 
-/** Why there is no image yet, and when to try again. */
+/** The reason that a pull failed, and the delay before the next attempt. */
 export interface PullFailure extends Waiting {
   readonly delayMillis: number;
 }
 
-/** `[HOST[:PORT]/]PATH[:TAG][@DIGEST]` with a PATH in lower case, or a folder of the host. */
+/** Matches `[HOST[:PORT]/]PATH[:TAG][@DIGEST]`, a URL, or an absolute directory on the host. */
 const imageShape =
   /^(?:\/[^\s]*|[a-z]+:\/\/\S+|(?:[\w.-]+(?::\d+)?\/)?[a-z\d]+(?:[._/-]+[a-z\d]+)*(?::[\w][\w.-]{0,127})?(?:@[\w+.-]+:[\da-f]{32,})?)$/i;
 
-/** Makes the images of one pod ready, and waits longer each time that one cannot be had. */
+/** Pulls the images of one pod, with exponential backoff after failures. */
 export class ImagePuller {
   readonly #runtime: Runtime;
   readonly #timing: KubeletTiming;
@@ -69,14 +69,16 @@ export class ImagePuller {
   }
 }
 
-/** What the API server says, too: an image without a tag, or the newest one, may have changed. */
+/**
+ * Returns the same default as the API server: Always for a missing or `latest` tag, which may have changed.
+ */
 function defaultPolicy(image: string): 'Always' | 'IfNotPresent' {
   if (image.includes('@')) return 'IfNotPresent';
   const tag = /:([\w][\w.-]*)$/.exec(image)?.[1];
   return tag === undefined || tag === 'latest' ? 'Always' : 'IfNotPresent';
 }
 
-/** Names of secrets that the pod pulls with. */
+/** Returns the names of the pod's image pull secrets. */
 export function pullSecretsOf({ spec }: Pod): readonly string[] {
   return (spec.imagePullSecrets ?? []).flatMap(({ name = '' }) => (name === '' ? [] : [name]));
 }
@@ -91,7 +93,10 @@ interface RegistryEntry {
 
 const dockerHub = 'docker.io';
 
-/** The most specific entry for the image's registry and path in the secrets' Docker configurations. */
+/**
+ * Returns the credentials from the secrets' Docker config entry that best matches the image's registry and
+ * path.
+ */
 export function credentialsFor(image: string, secrets: readonly Secret[]): RegistryCredentials | undefined {
   const place = `${registryOf(image)}/${pathOf(image)}`;
   const found = secrets
@@ -115,7 +120,7 @@ function entriesOf({ data = {} }: Secret): readonly (readonly [string, RegistryE
       return [key, Object.fromEntries(texts)];
     });
   } catch (error) {
-    // A secret of another kind: as if it were not named.
+    // Ignore secrets that do not contain a Docker config.
     if (error instanceof SyntaxError) return [];
     throw error;
   }
@@ -131,7 +136,7 @@ function registryOf(image: string): string {
   return rest.length > 0 && /[.:]|^localhost$/.test(first) ? first : dockerHub;
 }
 
-/** Without registry, tag and digest. */
+/** Returns the repository path, without registry, tag and digest. */
 function pathOf(image: string): string {
   if (/^\/|:\/\//.test(image)) return '';
   const registry = registryOf(image);

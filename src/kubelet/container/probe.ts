@@ -3,10 +3,10 @@ import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { askGrpcHealth } from './grpc-health.ts';
 
-/** What one probe found. `unknown` counts neither way. */
+/** The result of one probe attempt. `unknown` counts as neither a success nor a failure. */
 export type ProbeOutcome = 'success' | 'failure' | 'unknown';
 
-/** Probe with the API's defaults filled in, in milliseconds. */
+/** A probe's timing in milliseconds, with the API defaults applied. */
 export interface ProbeTiming {
   readonly initialDelayMillis: number;
   readonly periodMillis: number;
@@ -21,7 +21,7 @@ export function probeTiming(probe: Probe): ProbeTiming {
   };
 }
 
-/** Counts outcomes until they are enough to change the verdict. */
+/** Counts consecutive outcomes and changes the verdict when they reach the success or failure threshold. */
 export class ProbeVerdict {
   readonly #successThreshold: number;
   readonly #failureThreshold: number;
@@ -29,7 +29,7 @@ export class ProbeVerdict {
   #streak = 0;
   #value: boolean;
 
-  /** `initial`: readiness starts false, liveness true. */
+  /** `initial` is the verdict before the first probe: normally false for readiness and true for liveness. */
   constructor(probe: Probe, initial: boolean) {
     this.#successThreshold = probe.successThreshold ?? 1;
     this.#failureThreshold = probe.failureThreshold ?? 3;
@@ -40,7 +40,7 @@ export class ProbeVerdict {
     return this.#value;
   }
 
-  /** True when the verdict changed. */
+  /** Records an outcome and reports whether the verdict changed. */
   record(outcome: ProbeOutcome): boolean {
     if (outcome === 'unknown') return false;
     this.#streak = outcome === this.#last ? this.#streak + 1 : 1;
@@ -53,18 +53,18 @@ export class ProbeVerdict {
   }
 }
 
-/** Where a container can be asked. */
+/** The target of a probe or lifecycle hook. */
 export interface ProbedContainer {
   readonly container: Container;
   readonly podIP: string;
-  /** Runs a program in it; `exitCode` undefined: it did not end in time. */
+  /** Runs a command in the container. `exitCode` is undefined if the command timed out. */
   readonly run: (
     command: readonly [string, ...string[]],
     timeoutMillis: number,
   ) => Promise<{ readonly exitCode: number | undefined; readonly output: string }>;
 }
 
-/** Asks once. Never rejects for what the container does. */
+/** Runs the probe once. A failure of the container is returned as an outcome, not thrown. */
 export async function runProbe(
   platform: Platform,
   probe: Probe,
@@ -107,7 +107,9 @@ export async function runProbe(
   return unknown('a probe is httpGet, tcpSocket, grpc or exec');
 }
 
-/** The status that an HTTP GET is answered with; undefined where the container has no port of that name. */
+/**
+ * Sends an HTTP GET and returns the status code, or undefined if the container does not have the named port.
+ */
 export async function getStatus(
   platform: Platform,
   action: HttpGetAction,
@@ -135,12 +137,12 @@ export async function getStatus(
     body: new Uint8Array(0),
   };
   const response = await platform.network.http.request({ host, port }, request, {
-    // Nobody's certificate is checked: the pod proves nothing by it.
+    // As in Kubernetes, probes do not verify the server certificate.
     tls: scheme === 'HTTPS' ? { ca: '', serverName: host, isUnchecked: true } : 'none',
     timeoutMillis,
     signal: enough.signal,
   });
-  // The head is the answer; a body that streams on is not waited for.
+  // Only the status matters, so do not wait for a streaming body.
   enough.abort();
   return response.status;
 }

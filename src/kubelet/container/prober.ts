@@ -5,7 +5,7 @@ import { probeTiming, ProbeVerdict, runProbe, type ProbedContainer, type ProbeOu
 
 type ProbeKind = 'Startup' | 'Readiness' | 'Liveness';
 
-/** How often one of a container's probes has ended in one way. */
+/** The number of times that one of a container's probes had a given outcome. */
 export interface ProbeCount {
   readonly container: string;
   readonly kind: ProbeKind;
@@ -14,31 +14,40 @@ export interface ProbeCount {
 }
 
 export interface ProbeNews {
-  /** The verdict of one of the probes changed. */
+  /** Called when the verdict of any probe changes. */
   changed(): void;
-  /** A probe began to fail, or cannot be made. */
+  /** Called when a probe starts to fail or cannot be run. */
   failed(kind: ProbeKind, message: string): void;
 }
 
-/** What is known of a container before it is probed: a restart of the agent must not take its pods out of their Services. */
+/**
+ * The container's state before probing starts. It is carried over so that an agent restart does not remove
+ * ready pods from their Services.
+ */
 export interface ProbedPast {
   readonly ageMillis: number;
   readonly started: boolean;
   readonly ready: boolean;
 }
 
-/** Probes one running container until it is stopped; readiness and liveness once it has started. */
+/**
+ * Probes one running container until `stop` is called. Readiness and liveness probes begin after the startup
+ * probe succeeds.
+ */
 export class ContainerProber {
   readonly counts: ProbeCount[] = [];
   readonly #platform: Platform;
   readonly #probed: ProbedContainer;
   readonly #news: ProbeNews;
-  /** Monotonic. Initial delays count from here. */
+  /** The container's start time on the monotonic clock. Initial delays are measured from it. */
   readonly #bornAtMillis: number;
   readonly #stopped = new AbortController();
   readonly #readiness: ProbeVerdict | undefined;
   readonly #liveness: ProbeVerdict | undefined;
-  /** Whether it has started, and whether it still may. */
+  /**
+   * Two verdicts of the startup probe: whether it has succeeded, and whether it is still below its failure
+   * threshold.
+   */
   readonly #startup: readonly [ProbeVerdict, ProbeVerdict] | undefined;
 
   constructor(platform: Platform, probed: ProbedContainer, past: ProbedPast, news: ProbeNews) {

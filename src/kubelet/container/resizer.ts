@@ -7,20 +7,20 @@ import type { Runtime, RuntimeContainer } from '../runtime/runtime.ts';
 
 type Resources = NonNullable<Container['resources']>;
 
-/** What a container's limits are for, or why they are not others yet. */
+/** The resources that a pod's containers currently have, and the condition of any unfinished resize. */
 export interface Resizing {
-  /** By container name: what each has now. */
+  /** The applied resources, by container name. */
   readonly actual: ReadonlyMap<string, Resources>;
   readonly condition: Pick<Condition, 'type' | 'status' | 'reason' | 'message'> | undefined;
 }
 
-/** Gives running containers other limits when their pod has others (`kubectl patch pod … --subresource resize`), without a restart. */
+/** Applies in-place resizes (`kubectl patch pod … --subresource resize`) to running containers. */
 export class ContainerResizer {
-  /** Containers, by id, whose `resizePolicy` wants a restart instead. */
+  /** IDs of containers whose `resizePolicy` requires a restart to apply the resize. */
   readonly outgrown = new Set<string>();
   readonly #runtime: Runtime;
   readonly #capacity: ResourceList;
-  /** By container id. */
+  /** The applied resources, by container ID. */
   readonly #actual = new Map<string, Resources>();
 
   constructor(runtime: Runtime, capacity: ResourceList) {
@@ -28,7 +28,11 @@ export class ContainerResizer {
     this.#capacity = capacity;
   }
 
-  /** `told`: what the API knows; an agent that was restarted has no other memory. `lack`: why the node has no room for it yet. */
+  /**
+   * Resizes the running containers to match the spec. `reportedStatus` is the status in the API, which is the
+   * only record of applied resources after an agent restart. If `shortfall` is set, the node lacks room and
+   * the resize is deferred with that message.
+   */
   async resize(
     pod: Pod,
     running: readonly RuntimeContainer[],
@@ -97,7 +101,7 @@ export class ContainerResizer {
   }
 }
 
-/** The resources of which one asks for, or is limited to, another amount than the other. */
+/** Returns the names of the resources whose requests or limits differ. */
 function changedBetween(one: Resources, other: Resources): readonly string[] {
   const amount = (list: ResourceList | undefined, name: string): bigint =>
     mustParseQuantity(list?.[name] ?? '0').nanos;

@@ -7,15 +7,18 @@ import type { ContainerResources } from '../runtime/runtime.ts';
 const sharesPerCore = 1024;
 const sharesMin = 2;
 const sharesMax = 262_144;
-/** Of each core in each 100 ms. */
+/** CFS quota per millicore, for a period of 100 ms. */
 const quotaMicrosPerMilli = 100;
 const quotaMicrosMin = 1_000;
-/** What the kernel's killer of processes goes by: −1000 never, 1000 first. */
+/** Values of oom_score_adj, which ranges from -1000 (never killed) to 1000 (killed first). */
 const oomScore = { guaranteed: -997, bestEffort: 1000, burstableMin: 3, burstableMax: 999 } as const;
-/** Pods from this priority on are the node's own (system-node-critical). */
+/** The priority of the system-node-critical class. */
 const nodeCriticalPriority = 2_000_001_000;
 
-/** What the container's cgroup gets for its requests and limits; where it has none, for its pod's. */
+/**
+ * Returns the cgroup settings for the container's requests and limits. Unset values fall back to the
+ * pod-level resources.
+ */
 export function containerResourcesOf(
   pod: Pod,
   { resources = {} }: Pick<Container, 'resources'>,
@@ -34,7 +37,10 @@ export function containerResourcesOf(
   };
 }
 
-/** Who asks for more memory is killed later, and nobody before those that ask for nothing. */
+/**
+ * Returns oom_score_adj. A larger memory request lowers the score, and BestEffort containers are always
+ * killed first.
+ */
 function oomScoreOf(pod: Pod, requestBytes: number, capacity: ResourceList): number {
   const isCritical = (pod.spec.priority ?? 0) >= nodeCriticalPriority;
   const qosClass = qosClassOf(pod);
@@ -44,7 +50,9 @@ function oomScoreOf(pod: Pod, requestBytes: number, capacity: ResourceList): num
   return Math.min(oomScore.burstableMax, Math.max(oomScore.burstableMin, score));
 }
 
-/** Where a pod's cgroups are: below those of its class, so that a class can be held down as a whole. */
+/**
+ * Returns the pod's cgroup path. Pods are grouped by QoS class so that each class can be limited as a whole.
+ */
 export function cgroupParentOf(pod: Pod): string {
   const qosClass = qosClassOf(pod);
   const folder = qosClass === 'Guaranteed' ? '' : `/${qosClass.toLowerCase()}`;

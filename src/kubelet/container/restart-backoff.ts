@@ -1,11 +1,11 @@
 export interface BackoffLimits {
   readonly initialMillis: number;
   readonly maxMillis: number;
-  /** A run at least this long ends the streak. */
+  /** The backoff resets after a container runs for at least this long. */
   readonly resetMillis: number;
 }
 
-/** The kubelet's own: 10 s, doubled up to 5 min, forgotten after a run of 10 min. */
+/** The upstream kubelet's defaults: 10 s, doubling up to 5 min, reset after a run of 10 min. */
 export const defaultRestartBackoff: BackoffLimits = {
   initialMillis: 10_000,
   maxMillis: 300_000,
@@ -13,8 +13,8 @@ export const defaultRestartBackoff: BackoffLimits = {
 };
 
 /**
- * How long a container waits before its next start (CrashLoopBackOff). The first restart is at once; each
- * further one waits twice as long as the one before. Times are monotonic milliseconds.
+ * Computes the restart delay of containers (CrashLoopBackOff). The first restart is immediate, and each later
+ * delay is twice the previous one. Times are monotonic milliseconds.
  */
 export class RestartBackoff {
   readonly #limits: BackoffLimits;
@@ -24,14 +24,17 @@ export class RestartBackoff {
     this.#limits = limits;
   }
 
-  /** When `key`, which ended at `endedAtMillis`, may start again, and the wait that this comes from. */
+  /**
+   * Returns when the container `key`, which exited at `endedAtMillis`, may restart, and the delay that was
+   * applied.
+   */
   readyAt(key: string, endedAtMillis: number): { readonly atMillis: number; readonly delayMillis: number } {
     const streak = this.#streakAt(key, endedAtMillis);
     const delayMillis = streak?.delayMillis ?? 0;
     return { atMillis: endedAtMillis + delayMillis, delayMillis };
   }
 
-  /** Counts a restart of `key`, which ended at `endedAtMillis`, made at `nowMillis`. */
+  /** Records that the container `key`, which exited at `endedAtMillis`, was restarted at `nowMillis`. */
   restarted(key: string, endedAtMillis: number, nowMillis: number): void {
     const { initialMillis, maxMillis } = this.#limits;
     const streak = this.#streakAt(key, endedAtMillis);

@@ -3,7 +3,10 @@ import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import type { ContainerSecurity } from '../runtime/runtime.ts';
 
-/** The container's securityContext over its pod's, or the message of its CreateContainerConfigError. */
+/**
+ * Merges the container's securityContext over the pod's. An error is the message for
+ * CreateContainerConfigError.
+ */
 export function containerSecurityOf(
   { spec, metadata }: Pod,
   { name, securityContext = {} }: Container,

@@ -8,22 +8,25 @@ import { RestartBackoff } from './restart-backoff.ts';
 import type { BackoffLimits } from './restart-backoff.ts';
 import type { RuntimeContainer } from '../runtime/runtime.ts';
 
-/** Why a container is not started now; under a name that no container has, the whole pod. */
+/** A reason to postpone starting a container, and the time until which it applies. */
 interface Hold extends Waiting {
   readonly untilMillis: number;
 }
 
-/** Under these names the whole pod waits: for its sandbox, and for its volumes. */
+/**
+ * Hold names that block the whole pod, while it waits for its sandbox or volumes. Neither is a valid
+ * container name.
+ */
 export const sandboxHold = '';
 export const volumesHold = '/volumes';
 const wholePod = [sandboxHold, volumesHold];
 
-/** When each container of a pod may start, and why not now. */
+/** Tracks when each container of a pod may start, and why it is waiting. */
 export class ContainerStarts {
   readonly #clock: Clock;
   readonly #backoff: RestartBackoff;
   readonly #holds = new Map<string, Hold>();
-  /** Monotonic time at which the end of a container was seen, by id. */
+  /** The monotonic time at which each container's exit was first observed, by container ID. */
   readonly #ends = new Map<string, number>();
   readonly #announced = new Set<string>();
 
@@ -32,7 +35,10 @@ export class ContainerStarts {
     this.#backoff = new RestartBackoff(limits);
   }
 
-  /** True when it is news: there was none of that name, or it was over. */
+  /**
+   * Postpones the start of `name` by `delayMillis`. Returns false and changes nothing if a hold is already
+   * active.
+   */
   hold(name: string, reason: string, message: string, delayMillis: number): boolean {
     const nowMillis = this.#clock.monotonicMillis();
     const isNews = (this.#holds.get(name)?.untilMillis ?? 0) <= nowMillis;
@@ -44,7 +50,7 @@ export class ContainerStarts {
     this.#holds.delete(name);
   }
 
-  /** Notes which have ended. */
+  /** Records the exit time of newly exited containers. */
   observe(containers: readonly RuntimeContainer[]): void {
     const nowMillis = this.#clock.monotonicMillis();
     for (const { id, state } of containers) {
@@ -58,7 +64,7 @@ export class ContainerStarts {
     return Math.max(...holdsMillis, current?.state === 'Exited' ? this.#restartAt(current).atMillis : 0);
   }
 
-  /** `before` was started anew. */
+  /** Records that the exited container `before` was replaced by a new attempt. */
   restarted(before: RuntimeContainer): void {
     const endedAtMillis = must(this.#ends.get(before.id), 'the end of an ended container was noted');
     this.#backoff.restarted(before.name, endedAtMillis, this.#clock.monotonicMillis());
@@ -69,7 +75,7 @@ export class ContainerStarts {
     this.#announced.delete(containerId);
   }
 
-  /** Why containers do not run although they should, by name. */
+  /** Returns the waiting reason of each container that should be running but is not, by name. */
   waiting(pod: Pod, containers: readonly RuntimeContainer[]): Map<string, Waiting> {
     const latest = latestAttempts(containers);
     const { name: podName, namespace, uid } = pod.metadata;
@@ -88,7 +94,7 @@ export class ContainerStarts {
     return waiting;
   }
 
-  /** Names of containers that began to wait since the last call. */
+  /** Returns the names of containers that entered restart backoff since the last call. */
   newBackoffs(pod: Pod, containers: readonly RuntimeContainer[]): readonly string[] {
     const names: string[] = [];
     for (const container of latestAttempts(containers).values()) {

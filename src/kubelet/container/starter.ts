@@ -20,7 +20,7 @@ import { unsupportedBy } from '../pod/unsupported.ts';
 import type { PodVolumes } from '../volumes/pod-volumes.ts';
 import type { VolumeImages } from '../volumes/volume-images.ts';
 
-/** Parts of one pod that its containers are made of. */
+/** The per-pod collaborators that a ContainerStarter needs. */
 export interface StarterParts {
   readonly starts: ContainerStarts;
   readonly objects: PodObjects;
@@ -29,21 +29,21 @@ export interface StarterParts {
   readonly resizer: ContainerResizer;
   readonly files: PodFiles;
   readonly events: PodEvents;
-  /** A container that was beginning has begun, or failed to. */
+  /** Called when a container's postStart hook has succeeded or failed. */
   readonly changed: () => void;
 }
 
-/** Where a pod is. */
+/** The sandbox and addresses that a pod's containers run with. */
 export interface PodPlace {
   readonly sandbox: PodSandbox;
-  /** The main one first. */
+  /** The primary IP comes first. */
   readonly podIPs: readonly string[];
 }
 
-/** No hook may take longer. */
+/** Timeout for postStart hooks. */
 const hookMillisMax = 24 * 3_600_000;
 
-/** Starts containers of one pod, or says why not now. */
+/** Starts the containers of one pod, or records why they have to wait. */
 export class ContainerStarter {
   readonly #context: PodWorkerContext;
   readonly #parts: StarterParts;
@@ -56,12 +56,14 @@ export class ContainerStarter {
     this.#puller = new ImagePuller(context.runtime, context.timing);
   }
 
-  /** Containers, by id, whose postStart hook has not ended: to everybody else they do not run yet. */
+  /** IDs of containers whose postStart hook is still running. They are not yet reported as running. */
   get beginning(): ReadonlySet<string> {
     return this.#beginning;
   }
 
-  /** `before`: the attempts so far. */
+  /**
+   * Pulls images, then creates and starts one attempt of a container. `before` lists the earlier attempts.
+   */
   async start(
     pod: Pod,
     container: Container,
@@ -95,11 +97,11 @@ export class ContainerStarter {
     } catch (error) {
       this.#beginning.delete(id);
       if (!(error instanceof RuntimeError)) throw error;
-      // The runtime shows it as ended; the restart policy and the back-off say what follows.
+      // The runtime reports the container as exited, so the restart policy and backoff apply.
       events.tell('Warning', 'Failed', `Error: ${error.message}`);
       return;
     }
-    // Not awaited: a pod whose hook takes long can be deleted.
+    // Not awaited, so that a slow hook does not block deletion of the pod.
     if (hook !== undefined) void this.#begin(pod, container, id, place);
   }
 
@@ -180,7 +182,7 @@ export class ContainerStarter {
     return undefined;
   }
 
-  /** All that the runtime needs to know, or why the container cannot be made. */
+  /** Returns the runtime configuration of the container, or the message for CreateContainerConfigError. */
   async #configOf(
     pod: Pod,
     container: Container,
@@ -241,7 +243,7 @@ export class ContainerStarter {
   }
 }
 
-/** Those that there are, by name. */
+/** Looks up each name and returns the objects that exist, by name. */
 async function found<T>(
   names: readonly string[],
   find: (name: string) => Promise<T | undefined>,

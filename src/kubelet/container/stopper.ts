@@ -9,25 +9,27 @@ import type { PodAction } from '../pod/actions.ts';
 import type { PodEvents } from '../pod/events.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 
-/** What is left of the grace for SIGTERM, however long the hook took. */
+/** The minimum time between SIGTERM and SIGKILL, however long the preStop hook took. */
 const graceMillisMin = 2_000;
 
 interface Stopping {
   graceMillis: number;
-  /** Monotonic. */
+  /** When to send SIGKILL, on the monotonic clock. */
   killAtMillis: number;
-  /** Ends the wait for the hook. */
+  /** Ends the wait for the preStop hook. */
   timer?: Timer;
   hurry: () => void;
 }
 
-/** Ends containers of one pod: first what they want to do before, then SIGTERM, then SIGKILL. */
+/** Stops the containers of one pod: runs the preStop hook, then sends SIGTERM, then SIGKILL. */
 export class ContainerStopper {
   readonly #platform: Platform;
   readonly #runtime: Runtime;
   readonly #events: PodEvents;
   readonly #stopping = new Map<string, Stopping>();
-  /** The grace is the pod's: sidecars get what the others have left of it. */
+  /**
+   * The grace period applies to the whole pod, so sidecars get only the time that the other containers leave.
+   */
   #podEndsAtMillis = Infinity;
 
   constructor(platform: Platform, runtime: Runtime, events: PodEvents) {
@@ -36,7 +38,7 @@ export class ContainerStopper {
     this.#events = events;
   }
 
-  /** Returns at once: a deletion that comes later may shorten the grace. */
+  /** Starts stopping a container and returns immediately. A later call may shorten the grace period. */
   stop(pod: Pod, podIP: string, action: Extract<PodAction, { type: 'stopContainer' }>): void {
     const { id, name, graceMillis, why } = action;
     let killAtMillis = this.#platform.clock.monotonicMillis() + graceMillis;
@@ -113,7 +115,7 @@ export class ContainerStopper {
     }
   }
 
-  /** Resolves when the grace is over, however it is shortened meanwhile. */
+  /** Resolves when the grace period expires, even if it is shortened in the meantime. */
   #untilKill(stopping: Stopping): Promise<string> {
     const { clock } = this.#platform;
     return new Promise((resolve) => {

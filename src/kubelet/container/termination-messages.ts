@@ -9,10 +9,10 @@ import type { Mount, Runtime, RuntimeContainer } from '../runtime/runtime.ts';
 
 const defaultPath = '/dev/termination-log';
 const messageBytesMax = 4096;
-/** Of the log, where that speaks for a container that said nothing. */
+/** Limits on the log tail that FallbackToLogsOnError uses as the message. */
 const logLinesMax = 80;
 const logBytesMax = 2048;
-/** Whoever the container runs as. */
+/** World-writable, because the container may run as any user. */
 const fileMode = 0o666;
 
 /** The directory for the message files. It has another name if one of the pod's volumes needs the usual one. */
@@ -22,12 +22,14 @@ export function messagesDirectoryOf(podDirectory: string, { spec }: Pod): string
   return `${podDirectory}/${isTaken ? 'termination.messages' : 'messages'}`;
 }
 
-/** The last words of a pod's containers: a file that each may write to, told in its status once it has ended. */
+/**
+ * Manages the termination message files of a pod's containers, and reads each one after its container exits.
+ */
 export class TerminationMessages {
   readonly #platform: Platform;
   readonly #runtime: Runtime;
   readonly #directory: string;
-  /** By id; undefined: it said nothing. */
+  /** Messages by container ID. The value is undefined if the container left no message. */
   readonly #known = new Map<string, string | undefined>();
 
   constructor(platform: Platform, runtime: Runtime, directory: string) {
@@ -36,7 +38,7 @@ export class TerminationMessages {
     this.#directory = directory;
   }
 
-  /** An empty file for one attempt. */
+  /** Creates an empty message file for one attempt and returns its mount. */
   async mountFor({ name, terminationMessagePath = defaultPath }: Container, attempt: number): Promise<Mount> {
     const { disk, files } = this.#platform;
     await disk.makeDirectory(this.#directory);
@@ -51,7 +53,10 @@ export class TerminationMessages {
     };
   }
 
-  /** The same containers; those that have ended with their messages. `told`: what the API knows of earlier ones. */
+  /**
+   * Returns `containers` with termination messages added to those that exited. `reportedStatus` is the status
+   * in the API, which supplies messages whose files no longer exist.
+   */
   async addTo(
     containers: readonly RuntimeContainer[],
     pod: Pod,
@@ -98,7 +103,10 @@ export class TerminationMessages {
   }
 }
 
-/** Of a container whose file went with the pod's volumes. */
+/**
+ * Returns the message already reported for a container. Its file may have been removed with the pod's
+ * volumes.
+ */
 function toldOf({ id }: RuntimeContainer, status: PodStatus | undefined): string | undefined {
   return allContainerStatuses(status)
     .flatMap(({ state, lastState }) => [state?.terminated, lastState?.terminated])

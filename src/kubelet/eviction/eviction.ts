@@ -2,14 +2,17 @@ import type { Condition, Pod } from '../../api/types/core.ts';
 import { formatQuantity } from '../../api/formats/quantity.ts';
 
 /**
- * eviction/: ends pods before the machine runs out of memory or disk and ends them, or itself, at random.
+ * Node-pressure eviction: terminates pods before the machine runs out of memory, disk space or PIDs, when the
+ * kernel would kill arbitrary processes or the node would fail.
  *
- * Boundary: measures through what it is given, decides as pure functions (ranking.ts), and ends pods through their workers.
+ * The evictor measures usage through the functions that it is given, ranks pods with pure functions
+ * (ranking.ts), and terminates pods through their workers.
  *
- * Invariants
- *   E1  One pod at a time: the next is chosen by what is left after it.
- *   E2  Static pods and those of system priorities are never ended.
- *   E3  Pressure is told until it has been over for `pressureMillis`, so that no pod comes back at once.
+ * Invariants:
+ * - E1: Pods are evicted one at a time, and usage is measured again before the next is chosen.
+ * - E2: Static pods and pods with system priorities are never evicted.
+ * - E3: A pressure condition is reported until `pressureMillis` after the pressure ends, so that pods are not
+ *   scheduled back immediately.
  */
 
 export const evictionSignals = [
@@ -20,21 +23,21 @@ export const evictionSignals = [
 ] as const;
 export type EvictionSignal = (typeof evictionSignals)[number];
 
-/** How much must be left: an amount (`100Mi`), or a part of all (`10%`). */
+/** The minimum that must remain available, as a quantity (`100Mi`) or a percentage of the total (`10%`). */
 export type EvictionThresholds = Readonly<Partial<Record<EvictionSignal, string>>>;
 
 export interface EvictionPolicy {
-  /** Below these the node ends pods at once. */
+  /** Thresholds below which pods are evicted immediately. */
   readonly hard: EvictionThresholds;
-  /** Below these for `softGracePeriodSeconds` it asks them to end. */
+  /** Thresholds below which pods are evicted gracefully, once `softGracePeriodSeconds` has passed. */
   readonly soft?: EvictionThresholds;
-  /** Default: 90. */
+  /** How long a soft threshold must stay crossed before eviction. Defaults to 90. */
   readonly softGracePeriodSeconds?: number;
-  /** How long such a pod may take at most, whatever its own grace is. Default: its own. */
+  /** Caps the termination grace period of soft evictions. Defaults to the pod's own grace period. */
   readonly maxPodGracePeriodSeconds?: number;
 }
 
-/** The real kubelet's, and one for processes: it has none. */
+/** The upstream kubelet's defaults, plus a PID threshold, for which upstream has no default. */
 export const defaultEvictionThresholds: EvictionThresholds = {
   'memory.available': '100Mi',
   'nodefs.available': '10%',
@@ -42,7 +45,10 @@ export const defaultEvictionThresholds: EvictionThresholds = {
   'pid.available': '5%',
 };
 
-/** Where the node is only a part of somebody's machine: it steps in when that is really full. */
+/**
+ * Thresholds for a node that shares its machine with other workloads. They evict only when the machine is
+ * nearly full.
+ */
 export const sharedEvictionThresholds: EvictionThresholds = {
   'memory.available': '50Mi',
   'nodefs.available': '1%',
@@ -50,7 +56,7 @@ export const sharedEvictionThresholds: EvictionThresholds = {
   'pid.available': '1%',
 };
 
-/** What is short. */
+/** The kind of resource that is under pressure. */
 export type Pressure = 'memory' | 'disk' | 'pid';
 
 const systemPriority = 2_000_000_000;
@@ -60,7 +66,7 @@ export function isEvictable({ spec, metadata }: Pod): boolean {
   return !isStatic && (spec.priority ?? 0) < systemPriority;
 }
 
-/** Tells a Job that the pod did nothing wrong. */
+/** Returns the DisruptionTarget condition, which lets a Job distinguish a disruption from a pod failure. */
 export function disruptionBy(message: string): Pick<Condition, 'type' | 'status' | 'reason' | 'message'> {
   return { type: 'DisruptionTarget', status: 'True', reason: 'TerminationByKubelet', message };
 }

@@ -21,39 +21,39 @@ import type { Consumer } from './ranking.ts';
 export interface EvictorOptions {
   readonly policy: EvictionPolicy;
   readonly checkMillis: number;
-  /** How long pressure is told after it was over. */
+  /** How long a pressure condition is still reported after the pressure ends. */
   readonly pressureMillis: number;
   readonly machineUsage: (() => MachineUsage) | undefined;
   readonly directory: string;
   readonly runtime: Runtime;
   readonly pods: Lister<Pod>;
   readonly workers: PodWorkers;
-  /** The node's conditions are others now. */
+  /** Called when the node's pressure conditions change. */
   readonly changed: () => void;
 }
 
-/** What is short, and how much time who is ended has. */
+/** A crossed threshold, and the grace period allowed to the pod that is evicted for it. */
 interface Need extends Shortage {
-  /** Undefined: the pod's own. */
+  /** If undefined, the pod's own grace period applies. */
   readonly graceMillisMax: number | undefined;
 }
 
-/** When nothing is left there is no time either: a second for SIGTERM. */
+/** A hard eviction allows one second between SIGTERM and SIGKILL. */
 const hardGraceMillis = 1_000;
 const softGracePeriodSeconds = 90;
 /** Names this loop in the log of contained exceptions. */
 const task = 'eviction';
 const memoryTaint = 'node.kubernetes.io/memory-pressure';
 
-/** Watches what the node has left, and ends pods before it has nothing. */
+/** Monitors the node's available resources and evicts pods when they fall below the thresholds. */
 export class Evictor {
   readonly #platform: Platform;
   readonly #options: EvictorOptions;
-  /** Monotonic time until which each is told. */
+  /** The monotonic time until which each pressure is reported. */
   readonly #pressures = new Map<Pressure, number>();
-  /** Since when each was below its soft threshold, monotonic. */
+  /** The monotonic time at which each signal fell below its soft threshold. */
   readonly #softSince = new Map<EvictionSignal, number>();
-  /** Who was ended last to relieve the node, and when its grace is over, monotonic. */
+  /** The pod last evicted for node pressure, and the monotonic time at which its grace period expires. */
   #last: { readonly uid: string; readonly untilMillis: number } | undefined;
 
   constructor(platform: Platform, options: EvictorOptions) {
@@ -73,7 +73,7 @@ export class Evictor {
     } while (await clock.sleep(this.#options.checkMillis, signal));
   }
 
-  /** Of the node's status. */
+  /** Returns the pressure conditions for the node's status. */
   conditions(): readonly Pick<Condition, 'type' | 'status' | 'reason' | 'message'>[] {
     const isShort = (pressure: Pressure): boolean => this.#pressures.has(pressure);
     const memory = isShort('memory')
@@ -112,7 +112,7 @@ export class Evictor {
     ];
   }
 
-  /** Why a pod may not start here now; undefined = it may. */
+  /** Returns the message with which to reject `pod` because of node pressure, or undefined to admit it. */
   refusalOf(pod: Pod): string | undefined {
     if (this.#pressures.size === 0 || !isEvictable(pod)) return undefined;
     const tolerates = (pod.spec.tolerations ?? []).some(({ key, operator }) =>
@@ -150,7 +150,7 @@ export class Evictor {
     );
   }
 
-  /** The hard ones first. */
+  /** Returns the thresholds that call for eviction, hard thresholds first. */
   async #shortages(nowMillis: number): Promise<readonly Need[]> {
     const { policy, machineUsage, directory } = this.#options;
     const machine = machineUsage?.();
@@ -207,7 +207,7 @@ export class Evictor {
     }
   }
 
-  /** Ends the pod whose end helps most (E1). */
+  /** Evicts the highest-ranked pod. Only one pod is evicted per check (E1 in eviction.ts). */
   async #relieve(
     { pressure, resource, threshold, available, graceMillisMax }: Need,
     scratch: ReadonlyMap<Pod, readonly EmptyDirUsage[]>,
@@ -222,7 +222,7 @@ export class Evictor {
           pod,
           used: podStorageOf(volumes, storage?.get(pod.metadata.uid) ?? []).usedBytes,
         })),
-      // Not every runtime counts them: then nobody is ended for it.
+      // If the runtime does not count processes, no pod is evicted for PID pressure.
       pid: () =>
         usages.flatMap(({ pod, processCount }) =>
           processCount === undefined ? [] : [{ pod, used: processCount }],

@@ -2,13 +2,16 @@ import type { Pod } from '../../api/types/core.ts';
 import { mustParseQuantity, quantityValue } from '../../api/formats/quantity.ts';
 import { allContainers } from '../../api/pods/all-containers.ts';
 
-/** What a pod uses of what is short. */
+/** A pod and its usage of the resource that is under pressure. */
 export interface Consumer {
   readonly pod: Pod;
   readonly used: number;
 }
 
-/** `memory` or `ephemeral-storage` that the pod's containers request together; processes nobody can request. */
+/**
+ * Returns the sum of the containers' `memory` or `ephemeral-storage` requests. PIDs cannot be requested, so
+ * their sum is 0.
+ */
 export function requestedBytes({ spec }: Pod, resource: string): number {
   return allContainers(spec).reduce((sum, { resources }) => {
     const amount = resources?.requests?.[resource];
@@ -17,7 +20,8 @@ export function requestedBytes({ spec }: Pod, resource: string): number {
 }
 
 /**
- * Who goes first: who uses more than was asked for; then the lower priority; then who is furthest above what was asked for.
+ * Sorts pods in eviction order: first those whose usage exceeds their requests, then by ascending priority,
+ * then by descending usage above requests.
  */
 export function rankForEviction(
   consumers: readonly Consumer[],

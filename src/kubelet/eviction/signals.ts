@@ -4,17 +4,17 @@ import type { MachineUsage } from '../node/usage.ts';
 import { bytesText } from './eviction.ts';
 import type { EvictionSignal, EvictionThresholds, Pressure } from './eviction.ts';
 
-/** What there is of something, and how much of it is left. */
+/** The total and available amounts of a resource. */
 interface Measure {
   readonly total: number;
   readonly available: number;
 }
 
-/** What is short, and how short. */
+/** A crossed eviction threshold. */
 export interface Shortage {
   readonly signal: EvictionSignal;
   readonly pressure: Pressure;
-  /** As messages call it. */
+  /** The resource name used in eviction messages. */
   readonly resource: 'memory' | 'ephemeral-storage' | 'inodes' | 'pids';
   readonly threshold: string;
   readonly available: string;
@@ -27,7 +27,7 @@ const resources: Readonly<Record<EvictionSignal, Pick<Shortage, 'pressure' | 're
   'pid.available': { pressure: 'pid', resource: 'pids' },
 };
 
-/** Of what nobody measures there is enough. */
+/** Returns the thresholds that are crossed. Signals without a measurement are ignored. */
 export function shortagesOf(
   thresholds: EvictionThresholds,
   machine: MachineUsage | undefined,
@@ -62,7 +62,7 @@ export function shortagesOf(
   });
 }
 
-/** `100Mi`, or `10%` of `total`. */
+/** Converts a threshold such as `100Mi`, or `10%` of `total`, to a number. */
 export function thresholdAmount(threshold: string, total: number): number {
   return threshold.endsWith('%')
     ? (Number(threshold.slice(0, -1)) / 100) * total

@@ -4,7 +4,7 @@ import { assert, must } from '../../base/assert.ts';
 import { parseIpAddress, parseIpPrefix } from '../../linux/command-values.ts';
 import type { IpAddress, IpPrefix } from '../../linux/command-values.ts';
 
-/** Host numbers go into interface names, and no node runs more pods than this. */
+/** Host numbers are part of interface names, which limits their length. No node runs more pods than this. */
 const hostsMax = 65_534;
 
 /** Returns why `cidr` cannot be a node's pod CIDR, or undefined if it can. */
@@ -13,12 +13,12 @@ export function podCidrProblem(cidr: string): string | undefined {
   return problem ?? (hostBitsOf(cidr) < 2 ? 'must have at least four addresses' : undefined);
 }
 
-/** The pods' addresses of one family on one node. The host with number 1 is the node itself. */
+/** One node's pod addresses in one IP family. Host number 1 is the node itself. */
 export class AddressBlock {
   readonly cidr: IpPrefix;
   readonly family: IpFamily;
   readonly prefixLength: number;
-  /** The highest number of a host in it. */
+  /** The highest usable host number. */
   readonly lastHost: number;
   readonly #base: bigint;
 
