@@ -118,7 +118,7 @@ export class Kubelet {
       configuration: configurationOf(this.#options),
     });
     const listener: Listener = await server.listen();
-    logger.info('kubelet runs', {
+    logger.info('kubelet started', {
       node: nodeName,
       server: `${listener.address.host}:${listener.address.port}`,
     });

@@ -35,10 +35,9 @@ async function runHandler(
     return status === undefined ? `container has no port named ${httpGet.port}` : undefined;
   }
   const [program, ...args] = exec?.command ?? [];
-  if (program === undefined)
-    return 'a hook is exec, httpGet or sleep: the API takes others, and nobody does them';
+  if (program === undefined) return 'unsupported lifecycle handler: expected exec, httpGet or sleep';
   const { exitCode, output } = await hooked.run([program, ...args], timeoutMillis);
   if (exitCode === 0) return undefined;
-  const how = exitCode === undefined ? 'did not end in time' : `exited with ${exitCode}`;
+  const how = exitCode === undefined ? 'timed out' : `exited with ${exitCode}`;
   return `command '${[program, ...args].join(' ')}' ${how}: ${output}`.trimEnd();
 }

@@ -104,7 +104,7 @@ export async function runProbe(
     if (!(error instanceof NetworkError)) throw error;
     return { outcome: 'failure', message: error.message };
   }
-  return unknown('a probe is httpGet, tcpSocket, grpc or exec');
+  return unknown('unsupported probe handler: expected httpGet, tcpSocket, grpc or exec');
 }
 
 /**

@@ -66,7 +66,7 @@ export class ContainerStarts {
 
   /** Records that the exited container `before` was replaced by a new attempt. */
   restarted(before: RuntimeContainer): void {
-    const endedAtMillis = must(this.#ends.get(before.id), 'the end of an ended container was noted');
+    const endedAtMillis = must(this.#ends.get(before.id), 'exited container must have a recorded exit time');
     this.#backoff.restarted(before.name, endedAtMillis, this.#clock.monotonicMillis());
   }
 
@@ -112,7 +112,10 @@ export class ContainerStarts {
   }
 
   #restartAt(container: RuntimeContainer): { readonly atMillis: number; readonly delayMillis: number } {
-    const endedAtMillis = must(this.#ends.get(container.id), 'the end of an ended container was noted');
+    const endedAtMillis = must(
+      this.#ends.get(container.id),
+      'exited container must have a recorded exit time',
+    );
     return this.#backoff.readyAt(container.name, endedAtMillis);
   }
 }

@@ -119,7 +119,7 @@ export class ContainerStarter {
       try {
         await runtime.stopContainer(id, (pod.spec.terminationGracePeriodSeconds ?? 30) * 1000);
       } catch (error) {
-        logger.warn('container without its postStart hook not stopped', {
+        logger.warn('failed to stop container after postStart hook failure', {
           problem: containFailure(platform, 'pod-sync', error, { container: container.name }),
         });
       }

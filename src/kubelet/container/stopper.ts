@@ -101,7 +101,7 @@ export class ContainerStopper {
       await this.#runtime.stopContainer(id, leftMillis());
     } catch (error) {
       const problem = containFailure(this.#platform, 'pod-sync', error, { container: name });
-      logger.warn('container not stopped, will try again', { container: name, problem });
+      logger.warn('failed to stop container, retrying', { container: name, problem });
       this.#stopping.delete(id);
     }
   }
@@ -111,7 +111,7 @@ export class ContainerStopper {
       await this.#runtime.stopContainer(id, graceMillis);
     } catch (error) {
       const problem = containFailure(this.#platform, 'pod-sync', error, { containerId: id });
-      this.#platform.logger.warn('grace not shortened', { problem });
+      this.#platform.logger.warn('failed to shorten container grace period', { problem });
     }
   }
 
@@ -122,7 +122,7 @@ export class ContainerStopper {
       stopping.hurry = () => {
         stopping.timer?.cancel();
         const leftMillis = Math.max(0, stopping.killAtMillis - clock.monotonicMillis());
-        stopping.timer = clock.setTimer(leftMillis, () => resolve('it took longer than the grace period'));
+        stopping.timer = clock.setTimer(leftMillis, () => resolve('the hook exceeded the grace period'));
       };
       stopping.hurry();
     });
