@@ -125,15 +125,15 @@ export class Kubelet {
 
     const stopped = new AbortController();
     const scope = new TaskScope(stopped.signal);
-    scope.add((ended) => podInformer.run(ended));
-    scope.add((ended) => nodeInformer.run(ended));
-    scope.add((ended) => serviceInformer.run(ended));
-    scope.add((ended) => events.run(ended));
+    scope.add((taskSignal) => podInformer.run(taskSignal));
+    scope.add((taskSignal) => nodeInformer.run(taskSignal));
+    scope.add((taskSignal) => serviceInformer.run(taskSignal));
+    scope.add((taskSignal) => events.run(taskSignal));
     const volumeImages = (): Promise<readonly string[]> =>
       listVolumeImages(this.#platform.disk, this.#directories.disk);
-    scope.add((ended) => new ImageCollector(this.#platform, runtime, volumeImages).run(ended));
-    scope.add((ended) => registrar.run(ended));
-    scope.add((ended) => new NodeLease(this.#platform, this.#options).run(ended));
+    scope.add((taskSignal) => new ImageCollector(this.#platform, runtime, volumeImages).run(taskSignal));
+    scope.add((taskSignal) => registrar.run(taskSignal));
+    scope.add((taskSignal) => new NodeLease(this.#platform, this.#options).run(taskSignal));
     const context: PodWorkerContext = {
       platform: this.#platform,
       pods: client.resource(pods),
@@ -168,8 +168,8 @@ export class Kubelet {
         changed: () => registrar.notify(),
       });
       registrar.conditions = () => evictor.conditions();
-      context.admission.pressureOn = (pod) => evictor.refusalOf(pod);
-      scope.add((ended) => evictor.run(ended));
+      context.admission.pressureOn = (pod) => evictor.rejectionFor(pod);
+      scope.add((taskSignal) => evictor.run(taskSignal));
     }
     const stop = async (): Promise<void> => {
       try {
@@ -187,7 +187,9 @@ export class Kubelet {
     const onAbort = (): void => void stop();
     signal.addEventListener('abort', onAbort, { once: true });
     if (signal.aborted) onAbort();
-    scope.add((ended) => workers.follow({ pods: podInformer, services: serviceInformer, staticPods }, ended));
+    scope.add((taskSignal) =>
+      workers.follow({ pods: podInformer, services: serviceInformer, staticPods }, taskSignal),
+    );
     try {
       await scope.join();
     } finally {
@@ -196,7 +198,8 @@ export class Kubelet {
       await listener.close();
       await runtime.shutdown();
       // Memory-backed volumes are needed only while containers run. Discard them as a power-off would.
-      if (!(await areRunning(runtime))) await removePodDirectory(this.#platform, this.#directories.memory);
+      if (!(await hasRunningContainers(runtime)))
+        await removePodDirectory(this.#platform, this.#directories.memory);
       logger.info('kubelet stopped');
     }
   }
@@ -213,7 +216,7 @@ export class Kubelet {
  * Reports whether containers outlive the agent. An external runtime rejects calls after shutdown, so its
  * containers are assumed to be running.
  */
-async function areRunning(runtime: Runtime): Promise<boolean> {
+async function hasRunningContainers(runtime: Runtime): Promise<boolean> {
   try {
     return (await runtime.listContainers()).some(({ state }) => state === 'Running');
   } catch (error) {

@@ -24,10 +24,10 @@ export async function runInContainer(
     const options = { command, terminal: false, output, talks: { drained() {} } };
     const child = await runtime.exec(containerId, options);
     child.pipes?.end();
-    const over = new AbortController();
-    const late = clock.sleep(timeoutMillis, over.signal).then(() => undefined);
-    const status = await Promise.race([child.exited, late]);
-    over.abort();
+    const finished = new AbortController();
+    const timeout = clock.sleep(timeoutMillis, finished.signal).then(() => undefined);
+    const status = await Promise.race([child.exited, timeout]);
+    finished.abort();
     if (status === undefined) child.signal('SIGKILL');
     return { exitCode: status?.exitCode, output: decodeUtf8(concatBytes(chunks)) };
   } catch (error) {

@@ -13,7 +13,7 @@ const HealthCheckRequest = message('HealthCheckRequest', { service: string(1) })
 const HealthCheckResponse = message('HealthCheckResponse', { status: enumeration(1, servingStatus) });
 
 /** Calls the gRPC health check. Returns the failure message, or undefined if the service is serving. */
-export async function askGrpcHealth(
+export async function checkGrpcHealth(
   platform: Platform,
   address: Address,
   service: string,
@@ -22,8 +22,8 @@ export async function askGrpcHealth(
   const channel = new GrpcChannel(platform, address, { connectTimeoutMillis: timeoutMillis });
   try {
     const request = HealthCheckRequest.encode({ service });
-    const answer = await channel.unary('/grpc.health.v1.Health/Check', request, { timeoutMillis });
-    const { status } = HealthCheckResponse.decode(answer);
+    const response = await channel.unary('/grpc.health.v1.Health/Check', request, { timeoutMillis });
+    const { status } = HealthCheckResponse.decode(response);
     if (status === servingStatus.values.SERVING) return undefined;
     const name = Object.entries(servingStatus.values).find(([, value]) => value === status)?.[0];
     return `service unhealthy (responded with "${name ?? status}")`;

@@ -1,28 +1,28 @@
 import type { LifecycleHandler } from '../../api/types/core.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { containFailure } from '../failures.ts';
-import { getStatus } from './probe.ts';
+import { httpGetStatus } from './probe.ts';
 import type { ProbedContainer } from './probe.ts';
 
 /** Runs a postStart or preStop hook. Returns the failure message, or undefined on success. */
 export async function runHook(
   platform: Platform,
   handler: LifecycleHandler,
-  hooked: ProbedContainer,
+  target: ProbedContainer,
   timeoutMillis: number,
 ): Promise<string | undefined> {
   try {
-    return await runHandler(platform, handler, hooked, timeoutMillis);
+    return await runHandler(platform, handler, target, timeoutMillis);
   } catch (error) {
     // The hook counts as failed, so that the container can still be stopped.
-    return containFailure(platform, 'pod-sync', error, { container: hooked.container.name });
+    return containFailure(platform, 'pod-sync', error, { container: target.container.name });
   }
 }
 
 async function runHandler(
   platform: Platform,
   { exec, httpGet, sleep }: LifecycleHandler,
-  hooked: ProbedContainer,
+  target: ProbedContainer,
   timeoutMillis: number,
 ): Promise<string | undefined> {
   if (sleep !== undefined) {
@@ -31,13 +31,13 @@ async function runHandler(
   }
   if (httpGet !== undefined) {
     // Any response counts as success, because the container has received the request.
-    const status = await getStatus(platform, httpGet, hooked, timeoutMillis);
+    const status = await httpGetStatus(platform, httpGet, target, timeoutMillis);
     return status === undefined ? `container has no port named ${httpGet.port}` : undefined;
   }
   const [program, ...args] = exec?.command ?? [];
   if (program === undefined) return 'unsupported lifecycle handler: expected exec, httpGet or sleep';
-  const { exitCode, output } = await hooked.run([program, ...args], timeoutMillis);
+  const { exitCode, output } = await target.run([program, ...args], timeoutMillis);
   if (exitCode === 0) return undefined;
-  const how = exitCode === undefined ? 'timed out' : `exited with ${exitCode}`;
-  return `command '${[program, ...args].join(' ')}' ${how}: ${output}`.trimEnd();
+  const outcome = exitCode === undefined ? 'timed out' : `exited with ${exitCode}`;
+  return `command '${[program, ...args].join(' ')}' ${outcome}: ${output}`.trimEnd();
 }

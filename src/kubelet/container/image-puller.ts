@@ -17,7 +17,7 @@ export interface PullFailure extends Waiting {
 }
 
 /** Matches `[HOST[:PORT]/]PATH[:TAG][@DIGEST]`, a URL, or an absolute directory on the host. */
-const imageShape =
+const imagePattern =
   /^(?:\/[^\s]*|[a-z]+:\/\/\S+|(?:[\w.-]+(?::\d+)?\/)?[a-z\d]+(?:[._/-]+[a-z\d]+)*(?::[\w][\w.-]{0,127})?(?:@[\w+.-]+:[\da-f]{32,})?)$/i;
 
 /** Pulls the images of one pod, with exponential backoff after failures. */
@@ -38,7 +38,7 @@ export class ImagePuller {
     secrets: readonly Secret[],
   ): Promise<Result<string, PullFailure>> {
     const { imagePullBackoffMillis, imagePullBackoffMaxMillis } = this.#timing;
-    if (!imageShape.test(image) || /[A-Z]/.test(pathOf(image))) {
+    if (!imagePattern.test(image) || /[A-Z]/.test(pathOf(image))) {
       const message = `Failed to apply default image tag "${image}": couldn't parse image name "${image}": invalid reference format`;
       return err({ reason: 'InvalidImageName', message, delayMillis: imagePullBackoffMillis });
     }
@@ -58,11 +58,14 @@ export class ImagePuller {
         const message = `Container image "${image}" is not present with pull policy of Never`;
         return err({ reason: 'ErrImageNeverPull', message, delayMillis: imagePullBackoffMillis });
       }
-      const before = this.#delays.get(name);
+      const previousDelayMillis = this.#delays.get(name);
       const delayMillis =
-        before === undefined ? imagePullBackoffMillis : Math.min(before * 2, imagePullBackoffMaxMillis);
+        previousDelayMillis === undefined
+          ? imagePullBackoffMillis
+          : Math.min(previousDelayMillis * 2, imagePullBackoffMaxMillis);
       this.#delays.set(name, delayMillis);
-      if (before === undefined) return err({ reason: 'ErrImagePull', message: error.message, delayMillis });
+      if (previousDelayMillis === undefined)
+        return err({ reason: 'ErrImagePull', message: error.message, delayMillis });
       const message = `Back-off pulling image "${image}": ${error.message}`;
       return err({ reason: 'ImagePullBackOff', message, delayMillis });
     }
@@ -98,11 +101,11 @@ const dockerHub = 'docker.io';
  * path.
  */
 export function credentialsFor(image: string, secrets: readonly Secret[]): RegistryCredentials | undefined {
-  const place = `${registryOf(image)}/${pathOf(image)}`;
+  const repository = `${registryOf(image)}/${pathOf(image)}`;
   const found = secrets
     .flatMap(entriesOf)
-    .map(([key, entry]) => ({ key: normalized(key), entry }))
-    .filter(({ key }) => place === key || place.startsWith(`${key}/`))
+    .map(([key, entry]) => ({ key: normalizeRegistryKey(key), entry }))
+    .filter(({ key }) => repository === key || repository.startsWith(`${key}/`))
     .toSorted((a, b) => b.key.length - a.key.length)[0]?.entry;
   if (found === undefined) return undefined;
   if (found.registrytoken !== undefined) return { registryToken: found.registrytoken };
@@ -126,9 +129,9 @@ function entriesOf({ data = {} }: Secret): readonly (readonly [string, RegistryE
   }
 }
 
-function normalized(key: string): string {
-  const place = key.replace(/^https?:\/\//, '').replace(/\/(?:v[12]\/?)?$/, '');
-  return place === 'index.docker.io' ? dockerHub : place;
+function normalizeRegistryKey(key: string): string {
+  const repository = key.replace(/^https?:\/\//, '').replace(/\/(?:v[12]\/?)?$/, '');
+  return repository === 'index.docker.io' ? dockerHub : repository;
 }
 
 function registryOf(image: string): string {

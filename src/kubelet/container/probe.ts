@@ -1,7 +1,7 @@
 import type { Container, HttpGetAction, Probe } from '../../api/types/core.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { askGrpcHealth } from './grpc-health.ts';
+import { checkGrpcHealth } from './grpc-health.ts';
 
 /** The result of one probe attempt. `unknown` counts as neither a success nor a failure. */
 export type ProbeOutcome = 'success' | 'failure' | 'unknown';
@@ -73,11 +73,11 @@ export async function runProbe(
   const { timeoutMillis } = probeTiming(probe);
   try {
     if (probe.httpGet !== undefined) {
-      const status = await getStatus(platform, probe.httpGet, { container, podIP }, timeoutMillis);
+      const status = await httpGetStatus(platform, probe.httpGet, { container, podIP }, timeoutMillis);
       if (status === undefined) return unknown(`container has no port named ${probe.httpGet.port}`);
-      const good = status >= 200 && status < 400;
+      const isSuccess = status >= 200 && status < 400;
       return {
-        outcome: good ? 'success' : 'failure',
+        outcome: isSuccess ? 'success' : 'failure',
         message: `HTTP probe answered with statuscode: ${status}`,
       };
     }
@@ -91,7 +91,7 @@ export async function runProbe(
     }
     if (probe.grpc !== undefined) {
       const { port, service = '' } = probe.grpc;
-      const problem = await askGrpcHealth(platform, { host: podIP, port }, service, timeoutMillis);
+      const problem = await checkGrpcHealth(platform, { host: podIP, port }, service, timeoutMillis);
       return { outcome: problem === undefined ? 'success' : 'failure', message: problem ?? 'serving' };
     }
     const [program, ...args] = probe.exec?.command ?? [];
@@ -110,7 +110,7 @@ export async function runProbe(
 /**
  * Sends an HTTP GET and returns the status code, or undefined if the container does not have the named port.
  */
-export async function getStatus(
+export async function httpGetStatus(
   platform: Platform,
   action: HttpGetAction,
   { container, podIP }: Pick<ProbedContainer, 'container' | 'podIP'>,
@@ -120,7 +120,7 @@ export async function getStatus(
   const host = action.host === undefined || action.host === '' ? podIP : action.host;
   const port = portOf(action.port, container);
   if (port === undefined) return undefined;
-  const enough = new AbortController();
+  const requestController = new AbortController();
   const headers = {
     'user-agent': 'kube-probe/drydock',
     accept: '*/*',
@@ -140,10 +140,10 @@ export async function getStatus(
     // As in Kubernetes, probes do not verify the server certificate.
     tls: scheme === 'HTTPS' ? { ca: '', serverName: host, isUnchecked: true } : 'none',
     timeoutMillis,
-    signal: enough.signal,
+    signal: requestController.signal,
   });
   // Only the status matters, so do not wait for a streaming body.
-  enough.abort();
+  requestController.abort();
   return response.status;
 }
 

@@ -13,7 +13,7 @@ export interface ProbeCount {
   count: number;
 }
 
-export interface ProbeNews {
+export interface ProbeListener {
   /** Called when the verdict of any probe changes. */
   changed(): void;
   /** Called when a probe starts to fail or cannot be run. */
@@ -24,7 +24,7 @@ export interface ProbeNews {
  * The container's state before probing starts. It is carried over so that an agent restart does not remove
  * ready pods from their Services.
  */
-export interface ProbedPast {
+export interface InitialProbeState {
   readonly ageMillis: number;
   readonly started: boolean;
   readonly ready: boolean;
@@ -38,9 +38,9 @@ export class ContainerProber {
   readonly counts: ProbeCount[] = [];
   readonly #platform: Platform;
   readonly #probed: ProbedContainer;
-  readonly #news: ProbeNews;
+  readonly #listener: ProbeListener;
   /** The container's start time on the monotonic clock. Initial delays are measured from it. */
-  readonly #bornAtMillis: number;
+  readonly #startedAtMillis: number;
   readonly #stopped = new AbortController();
   readonly #readiness: ProbeVerdict | undefined;
   readonly #liveness: ProbeVerdict | undefined;
@@ -50,16 +50,21 @@ export class ContainerProber {
    */
   readonly #startup: readonly [ProbeVerdict, ProbeVerdict] | undefined;
 
-  constructor(platform: Platform, probed: ProbedContainer, past: ProbedPast, news: ProbeNews) {
-    this.#bornAtMillis = platform.clock.monotonicMillis() - past.ageMillis;
+  constructor(
+    platform: Platform,
+    probed: ProbedContainer,
+    initial: InitialProbeState,
+    listener: ProbeListener,
+  ) {
+    this.#startedAtMillis = platform.clock.monotonicMillis() - initial.ageMillis;
     this.#platform = platform;
     this.#probed = probed;
-    this.#news = news;
+    this.#listener = listener;
     const { readinessProbe, livenessProbe, startupProbe } = probed.container;
-    if (readinessProbe !== undefined) this.#readiness = new ProbeVerdict(readinessProbe, past.ready);
+    if (readinessProbe !== undefined) this.#readiness = new ProbeVerdict(readinessProbe, initial.ready);
     if (livenessProbe !== undefined) this.#liveness = new ProbeVerdict(livenessProbe, true);
-    if (startupProbe === undefined || past.started) {
-      this.#watch();
+    if (startupProbe === undefined || initial.started) {
+      this.#startRuntimeProbes();
     } else {
       this.#startup = [new ProbeVerdict(startupProbe, false), new ProbeVerdict(startupProbe, true)];
       void this.#loop('Startup', startupProbe, this.#startup);
@@ -83,7 +88,7 @@ export class ContainerProber {
     this.#stopped.abort();
   }
 
-  #watch(): void {
+  #startRuntimeProbes(): void {
     const { readinessProbe, livenessProbe } = this.#probed.container;
     if (readinessProbe !== undefined) void this.#loop('Readiness', readinessProbe, [this.#readiness!]);
     if (livenessProbe !== undefined) void this.#loop('Liveness', livenessProbe, [this.#liveness!]);
@@ -113,18 +118,18 @@ export class ContainerProber {
     const { clock } = this.#platform;
     const { initialDelayMillis, periodMillis } = probeTiming(probe);
     const { signal } = this.#stopped;
-    let before = 'success';
-    const delayMillis = Math.max(0, this.#bornAtMillis + initialDelayMillis - clock.monotonicMillis());
+    let previousOutcome = 'success';
+    const delayMillis = Math.max(0, this.#startedAtMillis + initialDelayMillis - clock.monotonicMillis());
     if (!(await clock.sleep(delayMillis, signal))) return;
     do {
       const { outcome, message } = await this.#probe(kind, probe);
       if (signal.aborted) return;
-      if (outcome !== 'success' && outcome !== before) this.#news.failed(kind, message);
-      before = outcome;
+      if (outcome !== 'success' && outcome !== previousOutcome) this.#listener.failed(kind, message);
+      previousOutcome = outcome;
       this.#count(kind, outcome);
-      const isNews = verdicts.map((verdict) => verdict.record(outcome)).includes(true);
-      if (kind === 'Startup' && this.started) this.#watch();
-      if (isNews) this.#news.changed();
+      const hasChanged = verdicts.map((verdict) => verdict.record(outcome)).includes(true);
+      if (kind === 'Startup' && this.started) this.#startRuntimeProbes();
+      if (hasChanged) this.#listener.changed();
       if (kind === 'Startup' && this.started) return;
     } while (await clock.sleep(periodMillis, signal));
   }

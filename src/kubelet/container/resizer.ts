@@ -8,7 +8,7 @@ import type { Runtime, RuntimeContainer } from '../runtime/runtime.ts';
 type Resources = NonNullable<Container['resources']>;
 
 /** The resources that a pod's containers currently have, and the condition of any unfinished resize. */
-export interface Resizing {
+export interface ResizeStatus {
   /** The applied resources, by container name. */
   readonly actual: ReadonlyMap<string, Resources>;
   readonly condition: Pick<Condition, 'type' | 'status' | 'reason' | 'message'> | undefined;
@@ -17,7 +17,7 @@ export interface Resizing {
 /** Applies in-place resizes (`kubectl patch pod … --subresource resize`) to running containers. */
 export class ContainerResizer {
   /** IDs of containers whose `resizePolicy` requires a restart to apply the resize. */
-  readonly outgrown = new Set<string>();
+  readonly needsRestart = new Set<string>();
   readonly #runtime: Runtime;
   readonly #capacity: ResourceList;
   /** The applied resources, by container ID. */
@@ -36,21 +36,21 @@ export class ContainerResizer {
   async resize(
     pod: Pod,
     running: readonly RuntimeContainer[],
-    told: PodStatus | undefined,
-    lack?: string,
-  ): Promise<Resizing> {
+    reportedStatus: PodStatus | undefined,
+    shortfall?: string,
+  ): Promise<ResizeStatus> {
     const actual = new Map<string, Resources>();
-    let condition: Resizing['condition'];
+    let condition: ResizeStatus['condition'];
     for (const { id, name } of running) {
       const container = allContainers(pod.spec).find((each) => each.name === name);
       if (container === undefined) continue;
-      const wanted = container.resources ?? {};
-      const now = this.#actual.get(id) ?? toldOf(id, told) ?? wanted;
-      const changed = changedBetween(now, wanted);
+      const desired = container.resources ?? {};
+      const current = this.#actual.get(id) ?? reportedResourcesOf(id, reportedStatus) ?? desired;
+      const changed = changedBetween(current, desired);
       if (changed.length > 0)
-        condition = (await this.#change(pod, container, id, changed, lack)) ?? condition;
-      else this.#actual.set(id, wanted);
-      actual.set(name, this.#actual.get(id) ?? now);
+        condition = (await this.#change(pod, container, id, changed, shortfall)) ?? condition;
+      else this.#actual.set(id, desired);
+      actual.set(name, this.#actual.get(id) ?? current);
     }
     return { actual, condition };
   }
@@ -62,7 +62,7 @@ export class ContainerResizer {
 
   forget(containerId: string): void {
     this.#actual.delete(containerId);
-    this.outgrown.delete(containerId);
+    this.needsRestart.delete(containerId);
   }
 
   async #change(
@@ -70,8 +70,8 @@ export class ContainerResizer {
     container: Container,
     id: string,
     changed: readonly string[],
-    lack: string | undefined,
-  ): Promise<Resizing['condition']> {
+    shortfall: string | undefined,
+  ): Promise<ResizeStatus['condition']> {
     const { resources = {}, resizePolicy = [] } = container;
     for (const name of ['cpu', 'memory']) {
       const [request = '0', capacity = '0'] = [resources.requests?.[name], this.#capacity[name]];
@@ -79,15 +79,15 @@ export class ContainerResizer {
       const message = `Node didn't have enough capacity: ${name}, requested: ${request}, capacity: ${capacity}`;
       return { type: 'PodResizePending', status: 'True', reason: 'Infeasible', message };
     }
-    if (lack !== undefined)
-      return { type: 'PodResizePending', status: 'True', reason: 'Deferred', message: lack };
+    if (shortfall !== undefined)
+      return { type: 'PodResizePending', status: 'True', reason: 'Deferred', message: shortfall };
     if (
       resizePolicy.some(
         ({ resourceName, restartPolicy }) =>
           restartPolicy === 'RestartContainer' && changed.includes(resourceName),
       )
     ) {
-      this.outgrown.add(id);
+      this.needsRestart.add(id);
       return { type: 'PodResizeInProgress', status: 'True' };
     }
     try {
@@ -110,6 +110,6 @@ function changedBetween(one: Resources, other: Resources): readonly string[] {
   );
 }
 
-function toldOf(id: string, status: PodStatus | undefined): Resources | undefined {
+function reportedResourcesOf(id: string, status: PodStatus | undefined): Resources | undefined {
   return allContainerStatuses(status).find(({ containerID }) => containerID?.endsWith(`//${id}`))?.resources;
 }

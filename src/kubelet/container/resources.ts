@@ -55,8 +55,8 @@ function oomScoreOf(pod: Pod, requestBytes: number, capacity: ResourceList): num
  */
 export function cgroupParentOf(pod: Pod): string {
   const qosClass = qosClassOf(pod);
-  const folder = qosClass === 'Guaranteed' ? '' : `/${qosClass.toLowerCase()}`;
-  return `/kubepods${folder}/pod${uidSegmentOf(pod)}`;
+  const classSegment = qosClass === 'Guaranteed' ? '' : `/${qosClass.toLowerCase()}`;
+  return `/kubepods${classSegment}/pod${uidSegmentOf(pod)}`;
 }
 
 function milliOf(amount: string | undefined): number | undefined {

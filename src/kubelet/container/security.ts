@@ -11,18 +11,18 @@ export function containerSecurityOf(
   { spec, metadata }: Pod,
   { name, securityContext = {} }: Container,
 ): Result<ContainerSecurity, string> {
-  const ofPod = spec.securityContext ?? {};
-  const user = securityContext.runAsUser ?? ofPod.runAsUser;
-  const group = securityContext.runAsGroup ?? ofPod.runAsGroup;
-  const mustNotBeRoot = securityContext.runAsNonRoot ?? ofPod.runAsNonRoot ?? false;
-  const { supplementalGroups = [], fsGroup } = ofPod;
+  const podContext = spec.securityContext ?? {};
+  const user = securityContext.runAsUser ?? podContext.runAsUser;
+  const group = securityContext.runAsGroup ?? podContext.runAsGroup;
+  const mustNotBeRoot = securityContext.runAsNonRoot ?? podContext.runAsNonRoot ?? false;
+  const { supplementalGroups = [], fsGroup } = podContext;
   if (mustNotBeRoot && user === 0) {
-    const place = `pod: "${metadata.name}_${metadata.namespace ?? ''}(${metadata.uid})", container: ${name}`;
-    return err(`container's runAsUser breaks non-root policy (${place})`);
+    const location = `pod: "${metadata.name}_${metadata.namespace ?? ''}(${metadata.uid})", container: ${name}`;
+    return err(`container's runAsUser breaks non-root policy (${location})`);
   }
   const groups = [...supplementalGroups, ...(fsGroup === undefined ? [] : [fsGroup])];
   const { add = [], drop = [] } = securityContext.capabilities ?? {};
-  const seccomp = securityContext.seccompProfile ?? ofPod.seccompProfile;
+  const seccomp = securityContext.seccompProfile ?? podContext.seccompProfile;
   return ok({
     ...(securityContext.privileged === true && { privileged: true }),
     ...(user !== undefined && { user }),

@@ -22,12 +22,12 @@ export const volumesHold = '/volumes';
 const wholePod = [sandboxHold, volumesHold];
 
 /** Tracks when each container of a pod may start, and why it is waiting. */
-export class ContainerStarts {
+export class StartTracker {
   readonly #clock: Clock;
   readonly #backoff: RestartBackoff;
   readonly #holds = new Map<string, Hold>();
   /** The monotonic time at which each container's exit was first observed, by container ID. */
-  readonly #ends = new Map<string, number>();
+  readonly #exitTimes = new Map<string, number>();
   readonly #announced = new Set<string>();
 
   constructor(clock: Clock, limits: BackoffLimits) {
@@ -41,9 +41,9 @@ export class ContainerStarts {
    */
   hold(name: string, reason: string, message: string, delayMillis: number): boolean {
     const nowMillis = this.#clock.monotonicMillis();
-    const isNews = (this.#holds.get(name)?.untilMillis ?? 0) <= nowMillis;
-    if (isNews) this.#holds.set(name, { reason, message, untilMillis: nowMillis + delayMillis });
-    return isNews;
+    const isNew = (this.#holds.get(name)?.untilMillis ?? 0) <= nowMillis;
+    if (isNew) this.#holds.set(name, { reason, message, untilMillis: nowMillis + delayMillis });
+    return isNew;
   }
 
   release(name: string): void {
@@ -54,7 +54,7 @@ export class ContainerStarts {
   observe(containers: readonly RuntimeContainer[]): void {
     const nowMillis = this.#clock.monotonicMillis();
     for (const { id, state } of containers) {
-      if (state === 'Exited' && !this.#ends.has(id)) this.#ends.set(id, nowMillis);
+      if (state === 'Exited' && !this.#exitTimes.has(id)) this.#exitTimes.set(id, nowMillis);
     }
   }
 
@@ -66,12 +66,15 @@ export class ContainerStarts {
 
   /** Records that the exited container `before` was replaced by a new attempt. */
   restarted(before: RuntimeContainer): void {
-    const endedAtMillis = must(this.#ends.get(before.id), 'exited container must have a recorded exit time');
+    const endedAtMillis = must(
+      this.#exitTimes.get(before.id),
+      'exited container must have a recorded exit time',
+    );
     this.#backoff.restarted(before.name, endedAtMillis, this.#clock.monotonicMillis());
   }
 
   forget(containerId: string): void {
-    this.#ends.delete(containerId);
+    this.#exitTimes.delete(containerId);
     this.#announced.delete(containerId);
   }
 
@@ -113,7 +116,7 @@ export class ContainerStarts {
 
   #restartAt(container: RuntimeContainer): { readonly atMillis: number; readonly delayMillis: number } {
     const endedAtMillis = must(
-      this.#ends.get(container.id),
+      this.#exitTimes.get(container.id),
       'exited container must have a recorded exit time',
     );
     return this.#backoff.readyAt(container.name, endedAtMillis);

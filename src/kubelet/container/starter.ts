@@ -4,7 +4,7 @@ import { runHook } from './hooks.ts';
 import type { ContainerResizer } from './resizer.ts';
 import { containerResourcesOf } from './resources.ts';
 import { containerSecurityOf } from './security.ts';
-import type { ContainerStarts } from './start-tracker.ts';
+import type { StartTracker } from './start-tracker.ts';
 import { containFailure, problemOf } from '../failures.ts';
 import { ImagePuller, pullSecretsOf } from './image-puller.ts';
 import type { ImageRequest } from './image-puller.ts';
@@ -21,8 +21,8 @@ import type { PodVolumes } from '../volumes/pod-volumes.ts';
 import type { VolumeImages } from '../volumes/volume-images.ts';
 
 /** The per-pod collaborators that a ContainerStarter needs. */
-export interface StarterParts {
-  readonly starts: ContainerStarts;
+export interface StarterDependencies {
+  readonly starts: StartTracker;
   readonly objects: PodObjects;
   readonly volumes: PodVolumes;
   readonly volumeImages: VolumeImages;
@@ -34,7 +34,7 @@ export interface StarterParts {
 }
 
 /** The sandbox and addresses that a pod's containers run with. */
-export interface PodPlace {
+export interface PodPlacement {
   readonly sandbox: PodSandbox;
   /** The primary IP comes first. */
   readonly podIPs: readonly string[];
@@ -46,19 +46,19 @@ const hookMillisMax = 24 * 3_600_000;
 /** Starts the containers of one pod, or records why they have to wait. */
 export class ContainerStarter {
   readonly #context: PodWorkerContext;
-  readonly #parts: StarterParts;
+  readonly #dependencies: StarterDependencies;
   readonly #puller: ImagePuller;
-  readonly #beginning = new Set<string>();
+  readonly #inPostStart = new Set<string>();
 
-  constructor(context: PodWorkerContext, parts: StarterParts) {
+  constructor(context: PodWorkerContext, dependencies: StarterDependencies) {
     this.#context = context;
-    this.#parts = parts;
+    this.#dependencies = dependencies;
     this.#puller = new ImagePuller(context.runtime, context.timing);
   }
 
   /** IDs of containers whose postStart hook is still running. They are not yet reported as running. */
-  get beginning(): ReadonlySet<string> {
-    return this.#beginning;
+  get inPostStart(): ReadonlySet<string> {
+    return this.#inPostStart;
   }
 
   /**
@@ -68,54 +68,54 @@ export class ContainerStarter {
     pod: Pod,
     container: Container,
     attempt: number,
-    place: PodPlace,
+    placement: PodPlacement,
     before: readonly RuntimeContainer[],
   ): Promise<void> {
     const { runtime } = this.#context;
-    const { starts, events } = this.#parts;
+    const { starts, events } = this.#dependencies;
     const { name } = container;
     const imageRefs = await this.#pullImages(pod, container);
     if (imageRefs === undefined) return;
-    const config = await this.#configOf(pod, container, attempt, place, imageRefs);
-    if (typeof config === 'string') return this.#refuse(name, 'CreateContainerConfigError', config);
+    const config = await this.#configOf(pod, container, attempt, placement, imageRefs);
+    if (typeof config === 'string') return this.#failAndHold(name, 'CreateContainerConfigError', config);
     let id: string;
     try {
-      id = await runtime.createContainer(place.sandbox.id, config);
+      id = await runtime.createContainer(placement.sandbox.id, config);
     } catch (error) {
       if (!(error instanceof RuntimeError)) throw error;
-      return this.#refuse(name, 'CreateContainerError', error.message);
+      return this.#failAndHold(name, 'CreateContainerError', error.message);
     }
-    this.#parts.resizer.created(id, container);
+    this.#dependencies.resizer.created(id, container);
     starts.release(name);
     const last = latestAttempts(before).get(name);
     if (last?.state === 'Exited') starts.restarted(last);
     const hook = container.lifecycle?.postStart;
-    if (hook !== undefined) this.#beginning.add(id);
+    if (hook !== undefined) this.#inPostStart.add(id);
     try {
       await runtime.startContainer(id);
       events.tell('Normal', 'Started', `Container ${name} started`);
     } catch (error) {
-      this.#beginning.delete(id);
+      this.#inPostStart.delete(id);
       if (!(error instanceof RuntimeError)) throw error;
       // The runtime reports the container as exited, so the restart policy and backoff apply.
       events.tell('Warning', 'Failed', `Error: ${error.message}`);
       return;
     }
     // Not awaited, so that a slow hook does not block deletion of the pod.
-    if (hook !== undefined) void this.#begin(pod, container, id, place);
+    if (hook !== undefined) void this.#runPostStart(pod, container, id, placement);
   }
 
-  async #begin(pod: Pod, container: Container, id: string, { podIPs }: PodPlace): Promise<void> {
+  async #runPostStart(pod: Pod, container: Container, id: string, { podIPs }: PodPlacement): Promise<void> {
     const { platform, runtime } = this.#context;
     const { clock, logger } = platform;
     const run = (
       command: readonly [string, ...string[]],
       timeoutMillis: number,
     ): ReturnType<typeof runInContainer> => runInContainer(clock, runtime, id, command, timeoutMillis);
-    const hooked = { container, podIP: podIPs[0] ?? '', run };
-    const problem = await runHook(platform, container.lifecycle!.postStart!, hooked, hookMillisMax);
+    const target = { container, podIP: podIPs[0] ?? '', run };
+    const problem = await runHook(platform, container.lifecycle!.postStart!, target, hookMillisMax);
     if (problem !== undefined) {
-      this.#parts.events.tell('Warning', 'FailedPostStartHook', `PostStartHook failed: ${problem}`);
+      this.#dependencies.events.tell('Warning', 'FailedPostStartHook', `PostStartHook failed: ${problem}`);
       try {
         await runtime.stopContainer(id, (pod.spec.terminationGracePeriodSeconds ?? 30) * 1000);
       } catch (error) {
@@ -124,13 +124,13 @@ export class ContainerStarter {
         });
       }
     }
-    this.#beginning.delete(id);
-    this.#parts.changed();
+    this.#inPostStart.delete(id);
+    this.#dependencies.changed();
   }
 
-  #refuse(name: string, reason: string, message: string): void {
-    this.#parts.events.tell('Warning', 'Failed', `Error: ${message}`);
-    this.#parts.starts.hold(name, reason, message, this.#context.timing.podSyncRetryMillis);
+  #failAndHold(name: string, reason: string, message: string): void {
+    this.#dependencies.events.tell('Warning', 'Failed', `Error: ${message}`);
+    this.#dependencies.starts.hold(name, reason, message, this.#context.timing.podSyncRetryMillis);
   }
 
   /**
@@ -138,7 +138,7 @@ export class ContainerStarter {
    * name, or undefined if the container has to wait.
    */
   async #pullImages(pod: Pod, container: Container): Promise<ReadonlyMap<string, string> | undefined> {
-    const { objects, events, volumes, volumeImages } = this.#parts;
+    const { objects, events, volumes, volumeImages } = this.#dependencies;
     const secrets: Secret[] = [];
     for (const name of pullSecretsOf(pod)) {
       const secret = await objects.secret(name);
@@ -168,7 +168,7 @@ export class ContainerStarter {
     request: ImageRequest,
     secrets: readonly Secret[],
   ): Promise<string | undefined> {
-    const { starts, events } = this.#parts;
+    const { starts, events } = this.#dependencies;
     const pulled = await this.#puller.pull(request, secrets);
     if (pulled.ok) return pulled.value;
     const { reason, message, delayMillis } = pulled.error;
@@ -187,18 +187,18 @@ export class ContainerStarter {
     pod: Pod,
     container: Container,
     attempt: number,
-    { podIPs }: PodPlace,
+    { podIPs }: PodPlacement,
     imageRefs: ReadonlyMap<string, string>,
   ): Promise<ContainerConfig | string> {
-    const { volumes, files } = this.#parts;
-    const refused = unsupportedBy(pod);
-    if (refused !== undefined) return refused;
+    const { volumes, files } = this.#dependencies;
+    const unsupported = unsupportedBy(pod);
+    if (unsupported !== undefined) return unsupported;
     const environment = await this.#environment(pod, container, podIPs);
     if (!environment.ok) return environment.error;
     const security = containerSecurityOf(pod, container);
     if (!security.ok) return security.error;
-    const expand = (words: readonly string[] = []): readonly string[] =>
-      words.map((word) => expandVariables(word, environment.value));
+    const expand = (args: readonly string[] = []): readonly string[] =>
+      args.map((arg) => expandVariables(arg, environment.value));
     let mounts: ContainerConfig['mounts'];
     try {
       const own = await volumes.mountsOf(container, environment.value, imageRefs);
@@ -229,14 +229,14 @@ export class ContainerStarter {
     podIPs: readonly string[],
   ): Promise<ReturnType<typeof resolveEnvironment>> {
     const { services, serviceAddress, hostIP, capacity } = this.#context;
-    const { objects } = this.#parts;
+    const { objects } = this.#dependencies;
     const names = sourcesOf(container);
     return resolveEnvironment(container, {
       pod,
       podIPs,
       hostIP,
-      configMaps: await found(names.configMaps, (name) => objects.configMap(name)),
-      secrets: await found(names.secrets, (name) => objects.secret(name)),
+      configMaps: await findAll(names.configMaps, (name) => objects.configMap(name)),
+      secrets: await findAll(names.secrets, (name) => objects.secret(name)),
       capacity,
       services: serviceEnvironment(pod, services.list(), serviceAddress),
     });
@@ -244,7 +244,7 @@ export class ContainerStarter {
 }
 
 /** Looks up each name and returns the objects that exist, by name. */
-async function found<T>(
+async function findAll<T>(
   names: readonly string[],
   find: (name: string) => Promise<T | undefined>,
 ): Promise<ReadonlyMap<string, T>> {

@@ -18,7 +18,7 @@ interface Stopping {
   killAtMillis: number;
   /** Ends the wait for the preStop hook. */
   timer?: Timer;
-  hurry: () => void;
+  reschedule: () => void;
 }
 
 /** Stops the containers of one pod: runs the preStop hook, then sends SIGTERM, then SIGKILL. */
@@ -44,12 +44,12 @@ export class ContainerStopper {
     let killAtMillis = this.#platform.clock.monotonicMillis() + graceMillis;
     if (why === 'terminating')
       killAtMillis = this.#podEndsAtMillis = Math.min(this.#podEndsAtMillis, killAtMillis);
-    const before = this.#stopping.get(id);
-    if (before !== undefined) {
-      if (before.graceMillis <= graceMillis) return;
-      before.graceMillis = graceMillis;
-      before.killAtMillis = killAtMillis;
-      before.hurry();
+    const existing = this.#stopping.get(id);
+    if (existing !== undefined) {
+      if (existing.graceMillis <= graceMillis) return;
+      existing.graceMillis = graceMillis;
+      existing.killAtMillis = killAtMillis;
+      existing.reschedule();
       return;
     }
     const message = {
@@ -58,7 +58,7 @@ export class ContainerStopper {
       outdated: `Container ${name} definition changed, will be restarted`,
     }[why];
     this.#events.tell('Normal', 'Killing', message);
-    const stopping: Stopping = { graceMillis, killAtMillis, hurry: () => {} };
+    const stopping: Stopping = { graceMillis, killAtMillis, reschedule: () => {} };
     this.#stopping.set(id, stopping);
     void this.#stop(pod, podIP, action, stopping);
   }
@@ -78,27 +78,27 @@ export class ContainerStopper {
       const container = allContainers(pod.spec).find((each) => each.name === name);
       const hook = container?.lifecycle?.preStop;
       if (container !== undefined && hook !== undefined) {
-        const hooked = {
+        const target = {
           container,
           podIP,
           run: (command: readonly [string, ...string[]], timeoutMillis: number) =>
             runInContainer(clock, this.#runtime, id, command, timeoutMillis),
         };
         const problem = await Promise.race([
-          runHook(this.#platform, hook, hooked, stopping.graceMillis),
+          runHook(this.#platform, hook, target, stopping.graceMillis),
           this.#untilKill(stopping),
         ]);
         stopping.timer?.cancel();
         if (problem !== undefined)
           this.#events.tell('Warning', 'FailedPreStopHook', `PreStopHook failed: ${problem}`);
       }
-      const leftMillis = (): number => {
-        const leastMillis =
+      const remainingMillis = (): number => {
+        const minimumMillis =
           hook === undefined ? Math.min(graceMillisMin, stopping.graceMillis) : graceMillisMin;
-        return Math.max(leastMillis, stopping.killAtMillis - clock.monotonicMillis());
+        return Math.max(minimumMillis, stopping.killAtMillis - clock.monotonicMillis());
       };
-      stopping.hurry = () => void this.#signal(id, leftMillis());
-      await this.#runtime.stopContainer(id, leftMillis());
+      stopping.reschedule = () => void this.#signal(id, remainingMillis());
+      await this.#runtime.stopContainer(id, remainingMillis());
     } catch (error) {
       const problem = containFailure(this.#platform, 'pod-sync', error, { container: name });
       logger.warn('failed to stop container, retrying', { container: name, problem });
@@ -119,12 +119,12 @@ export class ContainerStopper {
   #untilKill(stopping: Stopping): Promise<string> {
     const { clock } = this.#platform;
     return new Promise((resolve) => {
-      stopping.hurry = () => {
+      stopping.reschedule = () => {
         stopping.timer?.cancel();
-        const leftMillis = Math.max(0, stopping.killAtMillis - clock.monotonicMillis());
-        stopping.timer = clock.setTimer(leftMillis, () => resolve('the hook exceeded the grace period'));
+        const remainingMillis = Math.max(0, stopping.killAtMillis - clock.monotonicMillis());
+        stopping.timer = clock.setTimer(remainingMillis, () => resolve('the hook exceeded the grace period'));
       };
-      stopping.hurry();
+      stopping.reschedule();
     });
   }
 }

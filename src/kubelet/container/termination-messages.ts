@@ -30,7 +30,7 @@ export class TerminationMessages {
   readonly #runtime: Runtime;
   readonly #directory: string;
   /** Messages by container ID. The value is undefined if the container left no message. */
-  readonly #known = new Map<string, string | undefined>();
+  readonly #messages = new Map<string, string | undefined>();
 
   constructor(platform: Platform, runtime: Runtime, directory: string) {
     this.#platform = platform;
@@ -60,24 +60,30 @@ export class TerminationMessages {
   async addTo(
     containers: readonly RuntimeContainer[],
     pod: Pod,
-    told: PodStatus | undefined,
+    reportedStatus: PodStatus | undefined,
   ): Promise<RuntimeContainer[]> {
     return Promise.all(
       containers.map(async (container) => {
         if (container.state !== 'Exited') return container;
-        if (!this.#known.has(container.id)) {
-          this.#known.set(container.id, (await this.#read(container, pod)) ?? toldOf(container, told));
+        if (!this.#messages.has(container.id)) {
+          this.#messages.set(
+            container.id,
+            (await this.#read(container, pod)) ?? reportedMessageOf(container, reportedStatus),
+          );
         }
-        const said = this.#known.get(container.id);
-        if (said === undefined) return container;
-        const message = container.message === undefined ? said : `${container.message}: ${said}`;
+        const terminationMessage = this.#messages.get(container.id);
+        if (terminationMessage === undefined) return container;
+        const message =
+          container.message === undefined
+            ? terminationMessage
+            : `${container.message}: ${terminationMessage}`;
         return { ...container, message };
       }),
     );
   }
 
   forget(containerId: string): void {
-    this.#known.delete(containerId);
+    this.#messages.delete(containerId);
   }
 
   async #read({ id, name, attempt, exitCode }: RuntimeContainer, pod: Pod): Promise<string | undefined> {
@@ -107,7 +113,7 @@ export class TerminationMessages {
  * Returns the message already reported for a container. Its file may have been removed with the pod's
  * volumes.
  */
-function toldOf({ id }: RuntimeContainer, status: PodStatus | undefined): string | undefined {
+function reportedMessageOf({ id }: RuntimeContainer, status: PodStatus | undefined): string | undefined {
   return allContainerStatuses(status)
     .flatMap(({ state, lastState }) => [state?.terminated, lastState?.terminated])
     .find((terminated) => terminated?.containerID?.endsWith(`//${id}`) === true)?.message;

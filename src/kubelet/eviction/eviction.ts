@@ -67,10 +67,12 @@ export function isEvictable({ spec, metadata }: Pod): boolean {
 }
 
 /** Returns the DisruptionTarget condition, which lets a Job distinguish a disruption from a pod failure. */
-export function disruptionBy(message: string): Pick<Condition, 'type' | 'status' | 'reason' | 'message'> {
+export function disruptionCondition(
+  message: string,
+): Pick<Condition, 'type' | 'status' | 'reason' | 'message'> {
   return { type: 'DisruptionTarget', status: 'True', reason: 'TerminationByKubelet', message };
 }
 
-export function bytesText(bytes: number): string {
+export function formatBytes(bytes: number): string {
   return formatQuantity({ nanos: BigInt(Math.round(bytes)) * 1_000_000_000n, format: 'BinarySI' });
 }

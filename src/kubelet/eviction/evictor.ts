@@ -10,7 +10,7 @@ import { measureEmptyDirs, podStorageOf } from '../pod/storage.ts';
 import type { ContainerStorage, EmptyDirUsage } from '../pod/storage.ts';
 import type { PodWorkers } from '../pod/workers.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import { bytesText, disruptionBy, isEvictable } from './eviction.ts';
+import { formatBytes, disruptionCondition, isEvictable } from './eviction.ts';
 import type { EvictionPolicy, EvictionSignal, Pressure } from './eviction.ts';
 import { hasStorageLimit, storageExcessOf } from './local-storage.ts';
 import { shortagesOf } from './signals.ts';
@@ -33,7 +33,7 @@ export interface EvictorOptions {
 }
 
 /** A crossed threshold, and the grace period allowed to the pod that is evicted for it. */
-interface Need extends Shortage {
+interface EvictionTrigger extends Shortage {
   /** If undefined, the pod's own grace period applies. */
   readonly graceMillisMax: number | undefined;
 }
@@ -75,8 +75,8 @@ export class Evictor {
 
   /** Returns the pressure conditions for the node's status. */
   conditions(): readonly Pick<Condition, 'type' | 'status' | 'reason' | 'message'>[] {
-    const isShort = (pressure: Pressure): boolean => this.#pressures.has(pressure);
-    const memory = isShort('memory')
+    const hasPressure = (pressure: Pressure): boolean => this.#pressures.has(pressure);
+    const memory = hasPressure('memory')
       ? ({
           status: 'True',
           reason: 'KubeletHasInsufficientMemory',
@@ -87,14 +87,14 @@ export class Evictor {
           reason: 'KubeletHasSufficientMemory',
           message: 'kubelet has sufficient memory available',
         } as const);
-    const disk = isShort('disk')
+    const disk = hasPressure('disk')
       ? ({ status: 'True', reason: 'KubeletHasDiskPressure', message: 'kubelet has disk pressure' } as const)
       : ({
           status: 'False',
           reason: 'KubeletHasNoDiskPressure',
           message: 'kubelet has no disk pressure',
         } as const);
-    const pid = isShort('pid')
+    const pid = hasPressure('pid')
       ? ({
           status: 'True',
           reason: 'KubeletHasInsufficientPID',
@@ -113,7 +113,7 @@ export class Evictor {
   }
 
   /** Returns the message with which to reject `pod` because of node pressure, or undefined to admit it. */
-  refusalOf(pod: Pod): string | undefined {
+  rejectionFor(pod: Pod): string | undefined {
     if (this.#pressures.size === 0 || !isEvictable(pod)) return undefined;
     const tolerates = (pod.spec.tolerations ?? []).some(({ key, operator }) =>
       key === undefined || key === '' ? operator === 'Exists' : key === memoryTaint,
@@ -137,11 +137,11 @@ export class Evictor {
     if ([...this.#pressures.keys()].join() !== before) this.#options.changed();
     const [first] = shortages;
     if (first === undefined) return;
-    if (first.graceMillisMax === hardGraceMillis || !this.#isLastEnding(nowMillis))
-      await this.#relieve(first, scratch);
+    if (first.graceMillisMax === hardGraceMillis || !this.#isLastTerminating(nowMillis))
+      await this.#evictOne(first, scratch);
   }
 
-  #isLastEnding(nowMillis: number): boolean {
+  #isLastTerminating(nowMillis: number): boolean {
     const last = this.#last;
     return (
       last !== undefined &&
@@ -151,16 +151,16 @@ export class Evictor {
   }
 
   /** Returns the thresholds that call for eviction, hard thresholds first. */
-  async #shortages(nowMillis: number): Promise<readonly Need[]> {
+  async #shortages(nowMillis: number): Promise<readonly EvictionTrigger[]> {
     const { policy, machineUsage, directory } = this.#options;
     const machine = machineUsage?.();
-    const room = await this.#platform.files.room(directory);
-    const hard = shortagesOf(policy.hard, machine, room);
-    const soft = shortagesOf(policy.soft ?? {}, machine, room);
+    const diskSpace = await this.#platform.files.room(directory);
+    const hard = shortagesOf(policy.hard, machine, diskSpace);
+    const soft = shortagesOf(policy.soft ?? {}, machine, diskSpace);
     for (const signal of this.#softSince.keys())
       if (!soft.some((each) => each.signal === signal)) this.#softSince.delete(signal);
     const { softGracePeriodSeconds: waitSeconds = softGracePeriodSeconds, maxPodGracePeriodSeconds } = policy;
-    const lasting = soft.filter(({ signal }) => {
+    const sustained = soft.filter(({ signal }) => {
       const sinceMillis = this.#softSince.get(signal) ?? nowMillis;
       this.#softSince.set(signal, sinceMillis);
       return nowMillis - sinceMillis >= waitSeconds * 1000;
@@ -168,7 +168,7 @@ export class Evictor {
     const softMillisMax = maxPodGracePeriodSeconds && maxPodGracePeriodSeconds * 1000;
     return [
       ...hard.map((each) => ({ ...each, graceMillisMax: hardGraceMillis })),
-      ...lasting.map((each) => ({ ...each, graceMillisMax: softMillisMax })),
+      ...sustained.map((each) => ({ ...each, graceMillisMax: softMillisMax })),
     ];
   }
 
@@ -208,8 +208,8 @@ export class Evictor {
   }
 
   /** Evicts the highest-ranked pod. Only one pod is evicted per check (E1 in eviction.ts). */
-  async #relieve(
-    { pressure, resource, threshold, available, graceMillisMax }: Need,
+  async #evictOne(
+    { pressure, resource, threshold, available, graceMillisMax }: EvictionTrigger,
     scratch: ReadonlyMap<Pod, readonly EmptyDirUsage[]>,
   ): Promise<void> {
     const { runtime, pods } = this.#options;
@@ -229,24 +229,24 @@ export class Evictor {
         ),
     }[pressure]();
     const ranked = rankForEviction(
-      consumers.filter(({ pod }) => isEvictable(pod) && !this.#isOver(pod)),
+      consumers.filter(({ pod }) => isEvictable(pod) && !this.#isTerminated(pod)),
       resource === 'inodes' ? 'ephemeral-storage' : resource,
     );
     const [chosen] = ranked;
     if (chosen === undefined) return;
-    const why = `The node was low on resource: ${resource}. Threshold quantity: ${threshold}, available: ${available}. `;
-    const used = pressure === 'pid' ? `${chosen.used} processes` : bytesText(chosen.used);
+    const lowResourceMessage = `The node was low on resource: ${resource}. Threshold quantity: ${threshold}, available: ${available}. `;
+    const used = pressure === 'pid' ? `${chosen.used} processes` : formatBytes(chosen.used);
     const ownGraceMillis = (chosen.pod.spec.terminationGracePeriodSeconds ?? 30) * 1000;
     const graceMillis = Math.min(ownGraceMillis, graceMillisMax ?? Infinity);
     this.#last = {
       uid: chosen.pod.metadata.uid,
       untilMillis: this.#platform.clock.monotonicMillis() + graceMillis,
     };
-    const message = `${why}The pod was using ${used}. `;
-    this.#evict(chosen.pod, { message, condition: disruptionBy(message) }, graceMillis);
+    const message = `${lowResourceMessage}The pod was using ${used}. `;
+    this.#evict(chosen.pod, { message, condition: disruptionCondition(message) }, graceMillis);
   }
 
-  #isOver({ metadata, status }: Pod): boolean {
+  #isTerminated({ metadata, status }: Pod): boolean {
     const isEnding = this.#options.workers.get(metadata.uid)?.isEnding ?? true;
     return isEnding || status?.phase === 'Succeeded' || status?.phase === 'Failed';
   }

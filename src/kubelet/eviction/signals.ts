@@ -1,7 +1,7 @@
 import { mustParseQuantity, quantityValue } from '../../api/formats/quantity.ts';
 import type { DiskRoom } from '../../platform/files.ts';
 import type { MachineUsage } from '../node/usage.ts';
-import { bytesText } from './eviction.ts';
+import { formatBytes } from './eviction.ts';
 import type { EvictionSignal, EvictionThresholds, Pressure } from './eviction.ts';
 
 /** The total and available amounts of a resource. */
@@ -31,15 +31,15 @@ const resources: Readonly<Record<EvictionSignal, Pick<Shortage, 'pressure' | 're
 export function shortagesOf(
   thresholds: EvictionThresholds,
   machine: MachineUsage | undefined,
-  room: DiskRoom,
+  diskSpace: DiskRoom,
 ): readonly Shortage[] {
   const measures: Readonly<Record<EvictionSignal, Measure | undefined>> = {
     'memory.available': machine && {
       total: machine.memoryTotalBytes,
       available: machine.memoryAvailableBytes,
     },
-    'nodefs.available': { total: room.totalBytes, available: room.freeBytes },
-    'nodefs.inodesFree': { total: room.totalFiles, available: room.freeFiles },
+    'nodefs.available': { total: diskSpace.totalBytes, available: diskSpace.freeBytes },
+    'nodefs.inodesFree': { total: diskSpace.totalFiles, available: diskSpace.freeFiles },
     'pid.available': machine?.processes && {
       total: machine.processes.max,
       available: machine.processes.max - machine.processes.running,
@@ -48,15 +48,15 @@ export function shortagesOf(
   return (Object.keys(resources) as EvictionSignal[]).flatMap((signal) => {
     const [threshold, measure] = [thresholds[signal], measures[signal]];
     if (threshold === undefined || measure === undefined) return [];
-    const wanted = thresholdAmount(threshold, measure.total);
-    if (measure.available >= wanted) return [];
+    const minimum = thresholdAmount(threshold, measure.total);
+    if (measure.available >= minimum) return [];
     const { resource } = resources[signal];
     const text = (amount: number): string =>
-      resource === 'inodes' || resource === 'pids' ? String(Math.round(amount)) : bytesText(amount);
+      resource === 'inodes' || resource === 'pids' ? String(Math.round(amount)) : formatBytes(amount);
     return {
       signal,
       ...resources[signal],
-      threshold: text(wanted),
+      threshold: text(minimum),
       available: text(measure.available),
     };
   });

@@ -1,5 +1,5 @@
 import type { Platform } from '../../platform/platform.ts';
-import { disruptionBy, isEvictable } from '../eviction/eviction.ts';
+import { disruptionCondition, isEvictable } from '../eviction/eviction.ts';
 import type { NodeVerdict } from './status.ts';
 import type { PodWorkers } from '../pod/workers.ts';
 
@@ -26,7 +26,7 @@ export async function endAllPods({ clock, logger }: Platform, workers: PodWorker
     const chosen = workers.list().filter(({ pod }) => isEvictable(pod) !== isLast);
     const leftMillis = Math.max(criticalMillis, untilMillis - clock.monotonicMillis());
     const limitMillis = isLast ? leftMillis : leftMillis - criticalMillis;
-    const failure = { reason: 'Terminated', message, condition: disruptionBy(message) };
+    const failure = { reason: 'Terminated', message, condition: disruptionCondition(message) };
     for (const worker of chosen) worker.end(failure, limitMillis);
     const endMillis = clock.monotonicMillis() + limitMillis;
     while (chosen.some(({ isOver }) => !isOver) && clock.monotonicMillis() < endMillis)

@@ -3,7 +3,7 @@ import type { Pod } from '../../api/types/core.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { runInContainer } from '../container/command.ts';
 import { ContainerProber } from '../container/prober.ts';
-import type { ProbeCount, ProbeNews } from '../container/prober.ts';
+import type { ProbeCount, ProbeListener } from '../container/prober.ts';
 import type { ProbedContainer } from '../container/probe.ts';
 import type { Runtime, RuntimeContainer } from '../runtime/runtime.ts';
 
@@ -11,10 +11,10 @@ import type { Runtime, RuntimeContainer } from '../runtime/runtime.ts';
 export class PodProbers {
   readonly #platform: Platform;
   readonly #runtime: Runtime;
-  readonly #news: ProbeNews;
+  readonly #news: ProbeListener;
   readonly #probers = new Map<string, ContainerProber>();
 
-  constructor(platform: Platform, runtime: Runtime, news: ProbeNews) {
+  constructor(platform: Platform, runtime: Runtime, news: ProbeListener) {
     this.#platform = platform;
     this.#runtime = runtime;
     this.#news = news;

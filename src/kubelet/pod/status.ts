@@ -12,7 +12,7 @@ import type {
   PodSpec,
   PodStatus,
 } from '../../api/types/core.ts';
-import type { Resizing } from '../container/resizer.ts';
+import type { ResizeStatus } from '../container/resizer.ts';
 import { isInitialized, latestAttempts, wantsRestart } from './actions.ts';
 import type { PodSandbox, RuntimeContainer } from '../runtime/runtime.ts';
 
@@ -47,7 +47,7 @@ export interface PodStatusInput {
   /** Ids of those whose startup probe, if any, has succeeded. */
   readonly started: ReadonlySet<string>;
   /** What running containers may use, by name, and whether that is about to change. */
-  readonly resizing: Resizing;
+  readonly resizing: ResizeStatus;
   /** The pod's spec with the resources that the node has granted. Absent if the pod was not admitted. */
   readonly allocated?: PodSpec | undefined;
   /** The pod is being deleted, and nothing of it runs any more. */

@@ -8,9 +8,9 @@ import type { Logger } from '../../platform/logger.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { ContainerResizer } from '../container/resizer.ts';
-import type { Resizing } from '../container/resizer.ts';
+import type { ResizeStatus } from '../container/resizer.ts';
 import { ContainerStarter } from '../container/starter.ts';
-import { ContainerStarts, sandboxHold, volumesHold } from '../container/start-tracker.ts';
+import { StartTracker, sandboxHold, volumesHold } from '../container/start-tracker.ts';
 import { ContainerStopper } from '../container/stopper.ts';
 import { containFailure, isExpectedFailure, problemOf } from '../failures.ts';
 import { readHostResolver } from '../node/host-resolver.ts';
@@ -63,7 +63,7 @@ interface Observation {
   /** Every attempt. */
   readonly containers: readonly RuntimeContainer[];
   readonly podIPs: readonly string[];
-  readonly resizing: Resizing;
+  readonly resizing: ResizeStatus;
 }
 
 /**
@@ -75,7 +75,7 @@ export class PodWorker {
   readonly #logger: Logger;
   readonly #wakeup: Wakeup;
   readonly #writer: PodStatusWriter;
-  readonly #starts: ContainerStarts;
+  readonly #starts: StartTracker;
   readonly #probers: PodProbers;
   readonly #objects: PodObjects;
   readonly #volumes: PodVolumes;
@@ -100,7 +100,7 @@ export class PodWorker {
     this.#logger = platform.logger.with({ pod: `${pod.metadata.namespace ?? ''}/${pod.metadata.name}` });
     this.#wakeup = new Wakeup(platform.clock);
     this.#writer = new PodStatusWriter(platform, pods, timing, pod);
-    this.#starts = new ContainerStarts(platform.clock, timing.restartBackoff);
+    this.#starts = new StartTracker(platform.clock, timing.restartBackoff);
     const changed = (): void => this.wake();
     const events: PodEvents = {
       tell: (type, reason, message) => context.events.record(this.#pod, type, reason, message),
@@ -191,7 +191,7 @@ export class PodWorker {
 
   /** The next container waits for the postStart hook of the one before: a mesh's proxy holds its application back so. */
   get #isHookRunning(): boolean {
-    return this.#starter.beginning.size > 0;
+    return this.#starter.inPostStart.size > 0;
   }
 
   get #isDeleted(): boolean {
@@ -260,7 +260,7 @@ export class PodWorker {
         graceMillis: this.#failure?.graceMillis,
         sandbox,
         containers,
-        outgrown: this.#resizer.outgrown,
+        outgrown: this.#resizer.needsRestart,
         unhealthy: this.#probers.unhealthy,
         started: this.#probers.started,
         startableAtMillis: (name) =>
@@ -341,7 +341,7 @@ export class PodWorker {
     // A sandbox that is not Ready may have none.
     const podIPs = sandbox === undefined || ip === undefined || ip === '' ? [] : [ip];
     const begun = containers.filter(
-      ({ id, state }) => state === 'Running' && !this.#starter.beginning.has(id),
+      ({ id, state }) => state === 'Running' && !this.#starter.inPostStart.has(id),
     );
     this.#probers.match(this.#pod, podIPs[0] ?? '', begun);
     const pod = this.#pod;
@@ -358,7 +358,7 @@ export class PodWorker {
   }
 
   #statusOf({ pod, sandbox, containers, podIPs, resizing }: Observation, terminated: boolean): PodStatus {
-    const { beginning } = this.#starter;
+    const { inPostStart: beginning } = this.#starter;
     return buildPodStatus({
       pod,
       allocated: this.#context.admission.allocationOf(this),
