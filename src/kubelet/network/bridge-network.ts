@@ -1,16 +1,18 @@
 /**
- * kubelet/network/: the pod network of one node: a bridge, and for each pod a network namespace of its own with one end of a veth pair.
+ * The pod network of one node: a bridge, and for each pod a network namespace that holds one end of a veth
+ * pair.
  *
- * Boundary: works on the host through linux/ alone. Which nodes there are NodeRoutes says; who may talk to whom and what a Service is
- * are not its business.
+ * This code changes the host only through linux/. NodeRoutes supplies the routes to other nodes. Services and
+ * network policies are implemented elsewhere.
  *
- * Invariants
- *   B1  The kernel is the register: what is attached is what has an interface at the bridge. An agent that starts again reads it there,
- *       and after a loss of power nothing is left that says otherwise.
- *   B2  An interface's name holds the number of its address: the kernel lets one pod have it, whoever else asks at the same time.
- *   B3  Pods reach each other through the node, never past it (their own address is all they have on the link): so what nftables says
- *       of Services and policies counts between neighbours, too.
- *   B4  Everything is said in a form that may be said again.
+ * Invariants:
+ * - B1: The kernel is the source of truth: a pod is attached if it has an interface on the bridge. A
+ *   restarted agent reads the state from the kernel, and no stale record survives a power loss.
+ * - B2: An interface's name contains the host number of its address, so the kernel grants an address to only
+ *   one pod even if several processes allocate concurrently.
+ * - B3: Pods have only a host address on the link and reach each other through the node. The nftables rules
+ *   for Services and network policies therefore also apply between pods on the same node.
+ * - B4: Every command is idempotent.
  */
 
 import { assert, must } from '../../base/assert.ts';
@@ -35,23 +37,26 @@ import { closeHostPorts, openHostPorts, parseHostPorts } from './host-ports.ts';
 import { replaceRoutes } from './route-table.ts';
 import type { NodeRoute } from './route-table.ts';
 
-/** How often another address is tried when somebody else was faster. */
+/** The maximum number of addresses to try when other processes take them first. */
 const attemptsMax = 16;
-/** Linux gives an interface 15 characters; five are for `-` and the number. */
+/** Linux limits interface names to 15 characters, and five are reserved for `-` and the host number. */
 export const bridgeNameLengthMax = 10;
-/** Where `ip netns` keeps namespaces. */
+/** The directory in which `ip netns` mounts named namespaces. */
 const namespaces = '/run/netns';
-/** At the end of an interface's alias: the pod has ports of the node. */
+/** A suffix of the interface alias that marks a pod with host ports. */
 const portsSuffix = cmd` ports`;
 const defaultBridge = must(parseName('drydock0'));
 const podInterface = must(parseName('eth0'));
 
 export interface BridgeNetworkOptions {
-  /** The node's blocks: the main one first, at most one of each family. */
+  /** The node's pod CIDRs, primary first, with at most one per IP family. */
   readonly podCidrs: readonly [string, ...string[]];
-  /** Name of the bridge and of its nftables table, and the beginning of its pods' namespaces' names. Default `drydock0`. */
+  /**
+   * The name of the bridge and its nftables table, and the prefix of its pods' namespace names. Defaults to
+   * `drydock0`.
+   */
   readonly bridge?: Name;
-  /** Of the namespace where the bridge is. */
+  /** Runs commands in the network namespace that contains the bridge. */
   readonly commands: NetworkCommands;
   /** Receives warnings about settings of a pod that were skipped. */
   readonly logger?: Pick<Logger, 'warn'>;
@@ -62,17 +67,20 @@ export class BridgeNetwork implements PodNetwork {
   readonly #logger: Pick<Logger, 'warn'>;
   readonly #bridge: Name;
   readonly #blocks: readonly [AddressBlock, ...AddressBlock[]];
-  /** Numbers that are being given out now. */
+  /** Host numbers whose allocation is in progress. */
   readonly #pending = new Set<number>();
 
-  /** Makes the bridge, or finds it. Rejects with a sentence of the host's when it may not. */
+  /**
+   * Creates the bridge if necessary and configures it. Rejects with the command's error if that is not
+   * permitted.
+   */
   static async open(options: BridgeNetworkOptions): Promise<BridgeNetwork> {
     const network = new BridgeNetwork(options);
     await network.#makeBridge();
     return network;
   }
 
-  /** One that somebody else has opened. */
+  /** Returns a handle to a bridge that another process has set up. */
   static existing(options: BridgeNetworkOptions): BridgeNetwork {
     return new BridgeNetwork(options);
   }
@@ -120,7 +128,7 @@ export class BridgeNetwork implements PodNetwork {
     if ((await this.#findBridge()) === undefined) await this.#makeBridge();
   }
 
-  /** Undoes `plug`. The namespace is its maker's. Idempotent. */
+  /** Undoes `plug`, leaving the namespace to its creator. Idempotent. */
   async unplug(uid: string): Promise<void> {
     const interfaces = await this.#interfaces();
     const port = interfaces.find((each) => each.uid === uid);
@@ -153,7 +161,7 @@ export class BridgeNetwork implements PodNetwork {
     );
   }
 
-  /** What pods send to that is not for themselves, the main block's first. */
+  /** The pods' default gateways, that of the primary CIDR first. */
   get gateways(): readonly IpAddress[] {
     return this.#blocks.map((block) => block.gateway);
   }
@@ -163,8 +171,8 @@ export class BridgeNetwork implements PodNetwork {
   }
 
   /**
-   * Leads the pods' blocks of other nodes to those nodes, and lets pods talk to all of them in their own name. Returns what could not be
-   * done, by block.
+   * Routes other nodes' pod CIDRs to those nodes, and exempts traffic to them from masquerading. Returns the
+   * errors by pod CIDR.
    */
   async setRoutes(routes: readonly NodeRoute[]): Promise<ReadonlyMap<string, string>> {
     const problems = new Map<string, string>();
@@ -183,7 +191,7 @@ export class BridgeNetwork implements PodNetwork {
     return problems;
   }
 
-  /** Takes away everything that was made: the bridge, its pods' namespaces, routes and rules. */
+  /** Removes the bridge, its pods' namespaces, and all routes and rules. */
   async remove(): Promise<void> {
     for (const uid of (await this.list()).keys()) await this.detach(uid);
     await this.setRoutes([]);
@@ -258,7 +266,7 @@ export class BridgeNetwork implements PodNetwork {
           await this.#commands.ip([
             cmd`link add name ${link} type veth peer name ${interfaceName} netns ${namespacePath}`,
             cmd`link set ${link} alias "${uid}${ports.length > 0 ? portsSuffix : cmd``}" master ${this.#bridge} up`,
-            // With br_netfilter a packet that comes back to its sender does not leave the bridge.
+            // Without hairpin mode, br_netfilter drops a packet that is translated back to its sender.
             cmd`link set ${link} type bridge_slave hairpin on`,
           ]);
         }
@@ -267,7 +275,8 @@ export class BridgeNetwork implements PodNetwork {
         return { ips: this.#ipsOf(host), namespacePath };
       } catch (error) {
         if (!(error instanceof NetworkCommandError)) throw error;
-        // Somebody else took the address, or a life that was cut short left half of a pod.
+        // Either another process took the address, or an interrupted earlier run left a partly configured
+        // pod.
         const isTaken = error.complaint.includes('File exists');
         if (ownNamespace !== undefined) await this.#detach(uid);
         if (!isTaken || known !== undefined) throw error;
@@ -327,7 +336,10 @@ export class BridgeNetwork implements PodNetwork {
     });
   }
 
-  /** Begins at a place that the pod's uid gives, so that an address is not given out again at once. */
+  /**
+   * Returns a free host number. The search starts at a hash of the UID, so that a released address is not
+   * reused immediately.
+   */
   #freeHost(uid: string, interfaces: readonly BridgePort[]): number {
     const taken = new Set([...interfaces.map(({ host }) => host), ...this.#pending]);
     const count = Math.min(...this.#blocks.map(({ lastHost }) => lastHost)) - 1;
@@ -359,14 +371,17 @@ function macOf({ cidr }: AddressBlock): MacAddress {
   return must(parseMacAddress(`02:dd${bytes}`));
 }
 
-/** One pod's end at the bridge. */
+/** The bridge end of one pod's veth pair. */
 interface BridgePort {
   readonly host: number;
   readonly uid: string;
   readonly hasPorts: boolean;
 }
 
-/** For a state that is reached already. */
+/**
+ * Awaits `work` and ignores a command error that matches the pattern, because the desired state already
+ * holds.
+ */
 async function ignoring(complaint: RegExp, work: Promise<void>): Promise<void> {
   try {
     await work;
@@ -375,7 +390,7 @@ async function ignoring(complaint: RegExp, work: Promise<void>): Promise<void> {
   }
 }
 
-/** What the host refuses is the pod's problem, not the agent's end. */
+/** Converts command failures to RuntimeError, so that they fail the pod instead of the agent. */
 async function asRuntimeError<T>(problem: string, work: Promise<T>): Promise<T> {
   try {
     return await work;

@@ -4,7 +4,7 @@ import type { Name } from '../../linux/command-values.ts';
 import { familyOf } from '../../linux/nft-family.ts';
 import type { AddressBlock } from './address-block.ts';
 
-/** Set on a packet that must come back through this node: the bit that CNI's portmap uses, too. */
+/** Marks packets whose replies must return through this node. CNI's portmap plugin uses the same bit. */
 const masqueradeMark = cmd`0x2000`;
 
 /**

@@ -9,7 +9,7 @@ import { bridgeNameLengthMax, BridgeNetwork } from './bridge-network.ts';
 
 const cniVersions = ['0.3.0', '0.3.1', '0.4.0', '1.0.0', '1.1.0'];
 
-/** What a container runtime writes to the plugin: the entry of the configuration, and what it adds. */
+/** The plugin's standard input: its entry in the network configuration, plus the runtime's additions. */
 interface CniConfig {
   readonly cniVersion?: string;
   readonly podCidrs?: readonly string[];
@@ -17,15 +17,16 @@ interface CniConfig {
   readonly runtimeConfig?: { readonly portMappings?: readonly object[] };
 }
 
-/** What the plugin ends with. */
+/** The plugin's exit code and standard output. */
 export interface CniOutcome {
   readonly exitCode: 0 | 1;
   readonly output: string;
 }
 
 /**
- * The pod network as a plugin of CNI (1.1): a container runtime that makes the pods' namespaces itself has them put at the node's bridge.
- * `environment` has CNI's variables, `input` the configuration as JSON.
+ * Runs the bridge network as a CNI 1.1 plugin, so that an external container runtime can attach its pods'
+ * namespaces to the node's bridge. `environment` holds the CNI variables, and `input` is the configuration as
+ * JSON.
  */
 export async function runCniPlugin(
   platform: Pick<Platform, 'processes'> & Partial<Pick<Platform, 'logger'>>,
@@ -114,7 +115,7 @@ export async function runCniPlugin(
     const isExpected =
       error instanceof RuntimeError || error instanceof NetworkCommandError || error instanceof ProcessError;
     if (!isExpected) throw error;
-    // 11: the runtime may try again later.
+    // CNI error code 11 means "try again later".
     return refuse(error instanceof RuntimeError && error.code === 'NoAddress' ? 11 : 999, error.message);
   }
 }

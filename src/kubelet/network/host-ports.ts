@@ -20,7 +20,7 @@ export interface ParsedHostPort {
   readonly containerPort: Port;
 }
 
-/** A pod's place on a bridge: `host` is the number of its address in each block. */
+/** Identifies a pod on a bridge. `host` is its host number in each address block. */
 export interface PodOnBridge {
   readonly bridge: Name;
   readonly blocks: readonly AddressBlock[];
@@ -79,7 +79,10 @@ export async function closeHostPorts(
   if (removals.length > 0) await commands.nft(joinLines(removals));
 }
 
-/** Undefined if the port is bound to an address of the other family. */
+/**
+ * Returns the command that maps the port, or undefined if the port is bound to an address of the other
+ * family.
+ */
 function elementOf(bridge: Name, podIP: IpAddress, port: ParsedHostPort): CommandText | undefined {
   const { protocol, hostIP, hostPort, containerPort } = port;
   const family = familyOf(podIP);

@@ -17,14 +17,14 @@ import { Wakeup } from '../../platform/wakeup.ts';
 import type { BridgeNetwork } from './bridge-network.ts';
 import type { NodeRoute } from './route-table.ts';
 
-/** How often the host's routes are compared with what they should be although no node has changed. */
+/** How often the host's routes are reconciled even if no node has changed. */
 const resyncMillis = 60_000;
-/** The wait after a route was refused: the other node may not be reachable yet. */
+/** The delay after the kernel rejects a route. The other node may not be reachable yet. */
 const retryMillis = 5_000;
 
 /**
- * Keeps the ways to other nodes' pods: a route to each node's block by the node's own address. That needs no tunnel, and nodes that
- * reach each other without a router between them.
+ * Maintains a route to each other node's pod CIDR through that node's address. No tunnel is used, so nodes
+ * must reach each other without a router between them.
  */
 export class NodeRoutes {
   readonly #platform: Platform;
@@ -36,7 +36,7 @@ export class NodeRoutes {
   /** The routes of the last sync, as JSON. */
   #applied = '';
 
-  /** `nodes` sees all of them, and is run by whoever made it. */
+  /** `nodes` must watch all nodes. The caller runs it. */
   constructor(platform: Platform, nodeName: string, network: BridgeNetwork, nodes: Informer<Node>) {
     this.#platform = platform;
     this.#nodeName = nodeName;
@@ -49,7 +49,7 @@ export class NodeRoutes {
   async run(signal: AbortSignal): Promise<void> {
     if (!(await this.#nodes.waitForSync(signal))) return;
     const changed = (): void => {
-      // Nodes change every few seconds; their places hardly ever do.
+      // Node objects change every few seconds, but their addresses and CIDRs rarely do.
       if (JSON.stringify(this.#wanted()) !== this.#applied) this.#wakeup.notify();
     };
     this.#nodes.addHandler({ added: changed, updated: changed, deleted: changed });

@@ -3,7 +3,10 @@ import type { ResourceList } from '../../api/types/core.ts';
 import { thresholdAmount } from '../eviction/signals.ts';
 import type { KubeletOptions } from '../kubelet-options.ts';
 
-/** What the host keeps for itself and its agent: the real kubelet's `systemReserved` and `kubeReserved` in one. */
+/**
+ * Resources reserved for the host and the agent. This combines upstream's `systemReserved` and
+ * `kubeReserved`.
+ */
 export interface Reserved {
   readonly cpu?: string;
   readonly memory?: string;
@@ -12,7 +15,10 @@ export interface Reserved {
 
 const nanosPerUnit = 1_000_000_000n;
 
-/** What pods may ask for: the capacity, less what is reserved and what must be left lest pods are evicted. Never below 0. */
+/**
+ * Returns the node's allocatable resources: capacity minus reservations and hard eviction thresholds, but at
+ * least 0.
+ */
 export function allocatableOf({
   capacity,
   reserved,

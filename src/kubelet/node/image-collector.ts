@@ -2,18 +2,23 @@ import type { Platform } from '../../platform/platform.ts';
 import { containFailure } from '../failures.ts';
 import type { Runtime, RuntimeImage } from '../runtime/runtime.ts';
 
-/** The real kubelet's: above `high` of the disk, images go until `low` is reached; none that came in the last two minutes. */
+/**
+ * The upstream kubelet's defaults: above 85% disk usage, remove images until usage falls to 80%, but keep
+ * images younger than two minutes.
+ */
 const highPart = 0.85;
 const lowPart = 0.8;
 const ageMillisMin = 120_000;
 const imageCheckMillis = 300_000;
 
-/** Removes images that no container or image volume uses when their disk fills up, the longest unused first. */
+/**
+ * Removes images that no container or image volume uses when their disk fills up, least recently used first.
+ */
 export class ImageCollector {
   readonly #platform: Platform;
   readonly #runtime: Runtime;
   readonly #volumeImages: () => Promise<readonly string[]>;
-  /** Monotonic time at which each was used last, or seen first, by id. */
+  /** The monotonic time at which each image was last used or first seen, by image ID. */
   readonly #usedAtMillis = new Map<string, number>();
 
   /** `volumeImages` returns the references of the images that pods use as volumes. */
@@ -61,7 +66,7 @@ export class ImageCollector {
       logger.warn('the disk of the images is nearly full of what is in use', { path: place.path });
   }
 
-  /** The longest unused first. */
+  /** Returns the unused images, least recently used first. */
   async #unused(): Promise<readonly RuntimeImage[]> {
     const nowMillis = this.#platform.clock.monotonicMillis();
     const containers = await this.#runtime.listContainers();

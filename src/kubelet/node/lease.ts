@@ -12,14 +12,14 @@ const leaseNamespace = 'kube-node-lease';
 /** Far shorter than the timeout of other requests, so that a renewal reaches another server before the lease expires. */
 const leaseTimeoutMillis = 3_000;
 
-/** Renews `kube-node-lease/NODE`: the node's heartbeat, far smaller than its status. */
+/** Renews the Lease `kube-node-lease/NODE`, which is a much smaller heartbeat than the node's status. */
 export class NodeLease {
   readonly #platform: Platform;
   readonly #options: KubeletOptions;
   readonly #leases: ResourceClient<Lease>;
   readonly #nodes: ResourceClient<Node>;
   readonly #backoff: Backoff;
-  /** As the API has it, so that a renewal is one request. */
+  /** The last Lease returned by the API server, cached so that a renewal takes one request. */
   #lease: Lease | undefined;
 
   constructor(platform: Platform, options: KubeletOptions) {
@@ -42,7 +42,7 @@ export class NodeLease {
       } catch (error) {
         this.#lease = undefined;
         delayMillis = this.#backoff.nextMillis();
-        // A new node's lease waits for its node; a conflict is settled by reading again.
+        // NotFound means that the Node does not exist yet. A conflict is resolved by reading the Lease again.
         const expected = isApiError(error, 'NotFound') || isApiError(error, 'Conflict');
         const problem = containFailure(this.#platform, 'background-task', error, { task: 'node lease' });
         const fields = { problem, retryMillis: Math.round(delayMillis) };

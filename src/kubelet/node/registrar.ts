@@ -13,9 +13,9 @@ import type { NodeVerdict } from './status.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 
 /**
- * Keeps this node's object as it should be: makes it, gives it its labels and its pod block, and writes
- * its status when the API has another one (a node controller may have called it Unknown), or at least
- * every `statusReportMillis`.
+ * Maintains this node's Node object. It creates the object, sets its labels and pod CIDR, and writes its
+ * status at least every `statusReportMillis` and whenever the stored status differs, for example after the
+ * node controller has marked it Unknown.
  */
 export class NodeRegistrar {
   readonly #platform: Platform;
@@ -27,10 +27,10 @@ export class NodeRegistrar {
   readonly #wakeup: Wakeup;
   readonly #backoff: Backoff;
   #reportedAtMillis = Number.NEGATIVE_INFINITY;
-  /** What else the node says of itself than that it is ready. */
+  /** Returns additional conditions to report. A Ready condition in the result replaces the default one. */
   conditions: () => readonly NodeVerdict[] = () => [];
 
-  /** `informer` sees this node alone. */
+  /** `informer` must watch only this node. */
   constructor(
     platform: Platform,
     options: KubeletOptions,
@@ -57,7 +57,7 @@ export class NodeRegistrar {
     });
   }
 
-  /** Its conditions are others now. */
+  /** Triggers a status update because the node's conditions have changed. */
   notify(): void {
     this.#wakeup.notify();
   }
@@ -67,7 +67,7 @@ export class NodeRegistrar {
     let node: Node | undefined;
     while (!signal.aborted) {
       try {
-        // The cache may be behind what was just written here: the newer of the two counts.
+        // Until the informer has synced, use the Node returned by the last write.
         const cached = this.#informer.lister.get(this.#options.nodeName);
         node = await this.#reconcile(this.#informer.synced ? cached : node);
         this.#backoff.reset();
@@ -104,7 +104,10 @@ export class NodeRegistrar {
     return written;
   }
 
-  /** Those last told, when the runtime fails: the rest of the status is written all the same. */
+  /**
+   * Returns the node's images. If the runtime fails, returns those last reported, so that the rest of the
+   * status is still written.
+   */
   async #imagesOf(node: Node): Promise<ReturnType<typeof nodeImages>> {
     try {
       return nodeImages(await this.#runtime.listImages());
@@ -114,7 +117,7 @@ export class NodeRegistrar {
     }
   }
 
-  /** The node as the API has it, made if it is not there. */
+  /** Returns the stored Node, creating it first unless `registerNode` is false. */
   async #register(): Promise<Node> {
     const { nodeName, podCidr, registerNode } = this.#options;
     if (registerNode === false) return await this.#nodes.get(nodeName);
@@ -133,7 +136,7 @@ export class NodeRegistrar {
       this.#platform.logger.info('node registered', { node: nodeName });
       return created;
     } catch (error) {
-      // Usual after a restart.
+      // The Node usually exists already after a restart.
       if (!isApiError(error, 'AlreadyExists')) throw error;
       return await this.#nodes.get(nodeName);
     }

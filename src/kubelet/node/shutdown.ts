@@ -3,14 +3,17 @@ import { disruptionCondition, isEvictable } from '../eviction/eviction.ts';
 import type { NodeVerdict } from './status.ts';
 import type { PodWorkers } from '../pod/workers.ts';
 
-/** What pods may take to end when the machine goes down; the last part of it is for those that the node itself needs. */
+/**
+ * The total grace period for pods during node shutdown. The last `criticalMillis` of it are reserved for
+ * critical pods.
+ */
 const graceMillis = 30_000;
 const criticalMillis = 10_000;
 const pollMillis = 100;
 
 const message = 'Pod was terminated in response to imminent node shutdown.';
 
-/** Tells that no pod shall come. */
+/** The NotReady condition that stops new pods from being scheduled during shutdown. */
 export const shuttingDown: NodeVerdict = {
   type: 'Ready',
   status: 'False',
@@ -18,7 +21,10 @@ export const shuttingDown: NodeVerdict = {
   message: 'node is shutting down',
 };
 
-/** Ends all pods in good order before the machine goes down: those that others need last. Resolves when the API knows, or time is over. */
+/**
+ * Terminates all pods gracefully before the machine shuts down, critical pods last. Resolves when their final
+ * statuses are written or the grace period expires.
+ */
 export async function endAllPods({ clock, logger }: Platform, workers: PodWorkers): Promise<void> {
   logger.info('the machine goes down: its pods are ended');
   const untilMillis = clock.monotonicMillis() + graceMillis;

@@ -8,7 +8,7 @@ import type { RuntimeImage } from '../runtime/runtime.ts';
 
 type NodeStatus = NonNullable<Node['status']>;
 
-/** Labels that the kubelet gives its node; those of the options come on top. */
+/** Returns the labels that the kubelet sets on its Node. Labels in the options override the defaults. */
 export function nodeLabels(options: KubeletOptions): Record<string, string> {
   const { nodeInfo } = options;
   return {
@@ -20,7 +20,7 @@ export function nodeLabels(options: KubeletOptions): Record<string, string> {
   };
 }
 
-/** A condition without its times. */
+/** A node condition without its timestamps. */
 export type NodeVerdict = Pick<Condition, 'type' | 'status' | 'reason' | 'message'>;
 
 const ready: NodeVerdict = {
@@ -30,7 +30,10 @@ const ready: NodeVerdict = {
   message: 'kubelet is posting ready status',
 };
 
-/** The status to report. `verdicts`: what was measured; a condition that nobody looks after would be a lie. */
+/**
+ * Returns the status to report. Besides Ready, it includes only the conditions in `verdicts`, because the
+ * kubelet does not report what it has not measured.
+ */
 export function nodeStatus(
   options: KubeletOptions,
   runtimeVersion: string,
@@ -63,7 +66,7 @@ export function nodeStatus(
 /** The kubelet's nodeStatusMaxImages. */
 const imagesMax = 50;
 
-/** The largest images, for the scheduler to send pods where theirs is. */
+/** Returns the largest images, which the scheduler uses to prefer nodes that already have a pod's image. */
 export function nodeImages(images: readonly RuntimeImage[]): NonNullable<NodeStatus['images']> {
   return images
     .toSorted((a, b) => b.sizeBytes - a.sizeBytes || compareStrings(a.id, b.id))
@@ -72,7 +75,9 @@ export function nodeImages(images: readonly RuntimeImage[]): NonNullable<NodeSta
     .slice(0, imagesMax);
 }
 
-/** Whether the API's status says what this one does, heartbeats and foreign conditions aside. */
+/**
+ * Reports whether the stored status matches `own`, ignoring heartbeat times and other components' conditions.
+ */
 export function sameNodeStatus(own: NodeStatus, stored: NodeStatus | undefined): boolean {
   if (stored === undefined) return false;
   const conditions = (own.conditions ?? []).every((condition) => {
@@ -95,7 +100,7 @@ export function sameNodeStatus(own: NodeStatus, stored: NodeStatus | undefined):
   );
 }
 
-/** Whether every entry of `own` is in `stored`, which may have more. */
+/** Reports whether every entry of `own` is in `stored`, which may have more. */
 export function sameEntries(
   own: Readonly<Record<string, string>> | undefined,
   stored: Readonly<Record<string, string>> | undefined,

@@ -2,14 +2,16 @@ import type { Pod } from '../../api/types/core.ts';
 import type { Lister } from '../../client/informer.ts';
 import type { ContainerStats, Runtime, RuntimeContainer } from '../runtime/runtime.ts';
 
-/** What the whole machine uses. */
+/** The resource usage of the whole machine. */
 export interface MachineUsage {
   /** CPU time of all processors since the machine booted. */
   readonly cpuUsageNanos: number;
   readonly memoryTotalBytes: number;
-  /** What new programs can have without swapping. */
+  /** Memory available to new programs without swapping. */
   readonly memoryAvailableBytes: number;
-  /** With all their threads, and how many there can be. Absent where the system does not tell. */
+  /**
+   * The number of processes and threads, and the system's limit. Absent if the system does not report them.
+   */
   readonly processes?: { readonly running: number; readonly max: number };
 }
 
@@ -18,18 +20,18 @@ export interface ContainerUsage extends ContainerStats {
   readonly startedAtMillis: number;
 }
 
-/** What the running containers of a pod use, in order of name. */
+/** The resource usage of a pod's running containers, which are sorted by name. */
 export interface PodUsage {
   readonly pod: Pod;
   readonly containers: readonly ContainerUsage[];
   readonly cpuUsageNanos: number;
   readonly workingSetBytes: number;
-  /** Absent where the runtime does not count them. */
+  /** Absent if the runtime does not count processes. */
   readonly processCount?: number;
   readonly atMillis: number;
 }
 
-/** Of all pods that use anything, in order of namespace and name. */
+/** Returns the usage of all pods that have running containers, sorted by namespace and name. */
 export async function podUsages(runtime: Runtime, pods: Lister<Pod>): Promise<readonly PodUsage[]> {
   const stats = new Map((await runtime.containerStats()).map((each) => [each.containerId, each]));
   const uids = new Map((await runtime.listPodSandbox()).map(({ id, config }) => [id, config.uid]));

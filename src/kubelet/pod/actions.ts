@@ -3,25 +3,25 @@ import { restartsAfter } from '../../api/pods/restarts.ts';
 import type { Container, Pod } from '../../api/types/core.ts';
 import type { PodSandbox, RuntimeContainer } from '../runtime/runtime.ts';
 
-/** All that decides what to do next with a pod. */
+/** All inputs that determine the next actions for a pod. */
 export interface PodView {
   readonly pod: Pod;
-  /** It is gone from the API, or another of its name has taken its place. */
+  /** The pod was removed from the API, or replaced by another pod with the same name. */
   readonly vanished: boolean;
-  /** Succeeded or Failed was reported: nothing of it may run again. */
+  /** The pod was reported as Succeeded or Failed, so none of its containers may run again. */
   readonly finished: boolean;
-  /** Instead of the pod's own grace, where the node cannot wait so long. */
+  /** Caps the pod's termination grace period, for evictions and node shutdown. */
   readonly graceMillis?: number | undefined;
   readonly sandbox: PodSandbox | undefined;
-  /** Of this sandbox, every attempt, in order of name and attempt. */
+  /** Every attempt of every container in the sandbox, sorted by name and attempt. */
   readonly containers: readonly RuntimeContainer[];
-  /** Containers, by id, whose liveness probe has failed. */
+  /** IDs of containers whose liveness or startup probe has failed. */
   readonly unhealthy: ReadonlySet<string>;
-  /** Containers, by id, that get their new limits by a restart. */
+  /** IDs of containers that must restart to apply a resize. */
   readonly outgrown: ReadonlySet<string>;
-  /** Running containers, by id, whose startup probe, if any, has succeeded. */
+  /** IDs of running containers whose startup probe, if any, has succeeded. */
   readonly started: ReadonlySet<string>;
-  /** Monotonic time at which the container of that name may be started next. */
+  /** Returns the earliest monotonic time at which the named container may start. */
   readonly startableAtMillis: (name: string) => number;
   readonly nowMillis: number;
 }
@@ -43,15 +43,15 @@ export type PodAction =
 
 export interface PodPlan {
   readonly actions: readonly PodAction[];
-  /** When to look again even if nothing happens; Infinity for never. */
+  /** When to sync again if no event arrives first. Infinity means never. */
   readonly wakeAtMillis: number;
-  /** It is being deleted and nothing of it runs any more. */
+  /** The pod is being deleted and none of its containers is running. */
   readonly terminated: boolean;
-  /** Nothing of it is left on this node. */
+  /** The pod has been removed from both the API and this node. */
   readonly gone: boolean;
 }
 
-/** The latest attempt of each container, by name. */
+/** Returns the latest attempt of each container, by name. */
 export function latestAttempts(containers: readonly RuntimeContainer[]): Map<string, RuntimeContainer> {
   const latest = new Map<string, RuntimeContainer>();
   for (const container of containers) {
@@ -61,17 +61,19 @@ export function latestAttempts(containers: readonly RuntimeContainer[]): Map<str
   return latest;
 }
 
-/** Whether the container of that name is to run again after it ended this way. */
+/** Reports whether the named container should restart after exiting with `exitCode`. */
 export function wantsRestart({ spec }: Pod, name: string, exitCode: number): boolean {
   const { restartPolicy: policy = 'Always', initContainers = [] } = spec;
   const init = initContainers.find((each) => each.name === name);
-  // An init container that has done its work has done it for good.
+  // An init container that has succeeded never runs again.
   if (init !== undefined && !isSidecar(init) && exitCode === 0) return false;
   if (spec.ephemeralContainers?.some((each) => each.name === name) === true) return false;
   return restartsAfter(exitCode, init ?? spec.containers.find((each) => each.name === name) ?? {}, policy);
 }
 
-/** Whether all that comes before the pod's own containers is done; it is not done again when they have begun. */
+/**
+ * Reports whether initialization is complete. It is not repeated once a regular container has been created.
+ */
 export function isInitialized(
   { spec }: Pod,
   latest: ReadonlyMap<string, RuntimeContainer>,
@@ -81,7 +83,10 @@ export function isInitialized(
   return (spec.initContainers ?? []).every((container) => isPassed(container, latest, started));
 }
 
-/** Whether the next init container may start: this one is done, or runs beside it. */
+/**
+ * Reports whether the next init container may start: this one has succeeded, or is a sidecar that has
+ * started.
+ */
 function isPassed(
   container: Container,
   latest: ReadonlyMap<string, RuntimeContainer>,
@@ -92,7 +97,10 @@ function isPassed(
   return current?.state === 'Exited' && current.exitCode === 0;
 }
 
-/** Whether none of the pod's own containers will run again: what runs beside them has nothing left to do. */
+/**
+ * Reports whether all regular containers have exited and will not restart, in which case the sidecars are
+ * stopped.
+ */
 function isOver(pod: Pod, latest: ReadonlyMap<string, RuntimeContainer>): boolean {
   return pod.spec.containers.every(({ name }) => {
     const current = latest.get(name);
@@ -100,7 +108,10 @@ function isOver(pod: Pod, latest: ReadonlyMap<string, RuntimeContainer>): boolea
   });
 }
 
-/** Sidecars end after all others, the last one first. */
+/**
+ * Returns the containers to stop now. Sidecars stop after all other containers, one at a time in reverse
+ * order.
+ */
 function nextToStop({ spec }: Pod, running: readonly RuntimeContainer[]): readonly RuntimeContainer[] {
   const sidecars = (spec.initContainers ?? []).filter(isSidecar).map(({ name }) => name);
   const others = running.filter(({ name }) => !sidecars.includes(name));
@@ -108,21 +119,21 @@ function nextToStop({ spec }: Pod, running: readonly RuntimeContainer[]): readon
   return running.toSorted((a, b) => sidecars.indexOf(b.name) - sidecars.indexOf(a.name)).slice(0, 1);
 }
 
-/** The time between SIGTERM and SIGKILL; the API's 0 is at least one second here, as in the kubelet. */
+/** Returns the time between SIGTERM and SIGKILL. As in the upstream kubelet, it is at least one second. */
 export function graceMillisOf(pod: Pod): number {
   const seconds = pod.metadata.deletionGracePeriodSeconds ?? pod.spec.terminationGracePeriodSeconds ?? 30;
   return Math.max(1, seconds) * 1000;
 }
 
-/** A probe may be less patient than the pod with what it found dead. */
+/** Returns the grace period after a probe failure. The probe can override the pod's grace period. */
 function unhealthyGraceMillisOf(pod: Pod, { livenessProbe, startupProbe }: Container): number {
   const seconds = (livenessProbe ?? startupProbe)?.terminationGracePeriodSeconds;
   return seconds === undefined ? graceMillisOf(pod) : Math.max(1, seconds) * 1000;
 }
 
 /**
- * What to do now (the kubelet's computePodActions): a function of what is, not of what happened, so a
- * lost event costs nothing but time.
+ * Returns the next actions for a pod, like upstream's computePodActions. The plan depends only on the current
+ * state, so a lost event can delay it but not change it.
  */
 export function planPod(view: PodView): PodPlan {
   const { pod, sandbox, containers } = view;
@@ -162,7 +173,7 @@ export function planPod(view: PodView): PodPlan {
   if (sandbox.state === 'NotReady' || lacksSysctls) return plan([{ type: 'removeSandbox' }]);
   const actions: PodAction[] = [];
   let wakeAtMillis = Number.POSITIVE_INFINITY;
-  // Who debugs does not wait for init containers: they may be what is wrong.
+  // Ephemeral containers do not wait for init containers, because the user may be debugging those.
   for (const container of [...dueContainers(view, latest), ...(pod.spec.ephemeralContainers ?? [])]) {
     const current = latest.get(container.name);
     if (current?.state === 'Running') {
@@ -171,7 +182,8 @@ export function planPod(view: PodView): PodPlan {
       else if (isOutdated(view, container, current)) actions.push(stop(current, graceMillis, 'outdated'));
       continue;
     }
-    // One that was created and no more (a full disk, an agent that was killed) has not had its turn.
+    // A container that was created but never started (after a full disk or an agent crash) always gets
+    // another attempt.
     if (current?.state === 'Exited' && !wantsRestart(pod, container.name, current.exitCode ?? 0)) continue;
     const atMillis = view.startableAtMillis(container.name);
     if (atMillis > view.nowMillis) {
@@ -187,13 +199,16 @@ export function planPod(view: PodView): PodPlan {
   return plan(actions, { wakeAtMillis });
 }
 
-/** Whether the API has the final status of an evicted pod, so that the runtime's records are no longer needed. */
+/**
+ * Reports whether the API has the final status of an evicted pod, so that the runtime's records are no longer
+ * needed.
+ */
 function isEvictionRecorded({ status }: Pod): boolean {
   if (status?.phase !== 'Failed' || status.reason !== 'Evicted') return false;
   return allContainerStatuses(status).every(({ state }) => state?.running === undefined);
 }
 
-/** Whether the plan starts a container in place of one that ran another image. */
+/** Reports whether the plan starts a container in place of one that ran another image. */
 export function replacesImage({ actions }: PodPlan, containers: readonly RuntimeContainer[]): boolean {
   const latest = latestAttempts(containers);
   return actions.some((action) => {
@@ -203,13 +218,19 @@ export function replacesImage({ actions }: PodPlan, containers: readonly Runtime
   });
 }
 
-/** In a new sandbox, after a reboot, the count goes on where the API has it. */
+/**
+ * Returns the first attempt number in a new sandbox. After a reboot, it continues from the restart count in
+ * the API.
+ */
 function firstAttempt({ status }: Pod, name: string): number {
   const told = allContainerStatuses(status).find((each) => each.name === name);
   return told?.containerID === undefined ? 0 : told.restartCount + 1;
 }
 
-/** Whether its pod describes another by now. One that might not come back is left to end by itself. */
+/**
+ * Reports whether the container must be restarted for a new image or a resize. A container that the restart
+ * policy might not restart is left running.
+ */
 function isOutdated(
   { pod, outgrown }: PodView,
   { name, image }: Container,
@@ -218,7 +239,10 @@ function isOutdated(
   return (current.image !== image || outgrown.has(current.id)) && wantsRestart(pod, name, 0);
 }
 
-/** Those that are to run now: init containers one after the other, each when the one before it is done or has started. */
+/**
+ * Returns the containers that should be running now. Init containers run in order, each after the previous
+ * one has succeeded or, for a sidecar, started.
+ */
 function dueContainers(
   { pod, started }: PodView,
   latest: ReadonlyMap<string, RuntimeContainer>,

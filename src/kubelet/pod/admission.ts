@@ -9,20 +9,20 @@ import { checkPodNames } from './paths.ts';
 import type { PodFailure } from './status.ts';
 import { checkSysctls } from './sysctls.ts';
 
-/** A pod as its worker knows it now. */
+/** The view of a pod worker that admission needs. */
 export interface Tenant {
   readonly pod: Pod;
   readonly isEnding: boolean;
 }
 
-/** Which pods have a share of this node, and whether one more may. */
+/** Tracks the resources allocated to admitted pods, and decides whether to admit another. */
 export class PodAdmission {
-  /** Why the node takes no such pod now, however much room there is. */
+  /** Returns the message with which node pressure rejects a pod, regardless of free resources. */
   pressureOn: (pod: Pod) => string | undefined = () => undefined;
   readonly #nodeName: string;
   readonly #cached: Lister<Node>;
   readonly #nodes: ResourceClient<Node>;
-  /** With what each was given: a resize that waits takes no room. */
+  /** The admitted pods and the resources allocated to each. A pending resize is not counted. */
   readonly #tenants = new Map<Tenant, PodSpec>();
 
   constructor(nodeName: string, cached: Lister<Node>, nodes: ResourceClient<Node>) {
@@ -31,12 +31,12 @@ export class PodAdmission {
     this.#nodes = nodes;
   }
 
-  /** Takes a pod without asking: an earlier life of the kubelet has. */
+  /** Admits a pod without checks, because it was already admitted, for example before a kubelet restart. */
   keep(tenant: Tenant): void {
     if (!this.#tenants.has(tenant)) this.#tenants.set(tenant, allocatedTo(tenant.pod));
   }
 
-  /** The pod's spec with the resources that it was granted, or undefined if it was not admitted. */
+  /** Returns the pod's spec with the resources that it was granted, or undefined if it was not admitted. */
   allocationOf(tenant: Tenant): PodSpec | undefined {
     return this.#tenants.get(tenant);
   }
@@ -45,11 +45,15 @@ export class PodAdmission {
     this.#tenants.delete(tenant);
   }
 
-  /** Takes the pod, or says why not. Static pods and those of system priorities are always taken. Rejects when the API does not answer. */
+  /**
+   * Admits the pod, or returns why it is rejected. Static pods and pods with system priorities are always
+   * admitted. Rejects if the API server is unavailable.
+   */
   async admit(tenant: Tenant): Promise<PodFailure | undefined> {
     if (!this.#tenants.has(tenant) && isEvictable(tenant.pod)) {
       const cached = this.#cached.get(this.#nodeName);
-      // A refusal is for ever, and the scheduler may have seen a label that has not got here yet.
+      // A rejection is permanent and the cache may lack a label that the scheduler saw, so confirm it with a
+      // fresh read.
       const isSure = cached !== undefined && this.#refusal(tenant, cached) === undefined;
       const refusal = isSure ? undefined : this.#refusal(tenant, await this.#nodes.get(this.#nodeName));
       if (refusal !== undefined) return rejected(refusal);
@@ -58,7 +62,10 @@ export class PodAdmission {
     return undefined;
   }
 
-  /** Gives a pod that was taken what it asks for now, or says what the others leave too little of. */
+  /**
+   * Allocates an admitted pod's current requests, or returns a message naming the resource that is
+   * insufficient.
+   */
   reallocate(tenant: Tenant): string | undefined {
     const { spec } = tenant.pod;
     const given = this.#tenants.get(tenant);
@@ -94,7 +101,10 @@ function rejected(failure: PodFailure): PodFailure {
   return { ...failure, message: `Pod was rejected: ${failure.message}` };
 }
 
-/** What a pod was given, by its status: a kubelet that was restarted has no other memory. */
+/**
+ * Returns the pod's spec with the resources in its status, which is the only record of allocations after a
+ * kubelet restart.
+ */
 function allocatedTo({ spec, status }: Pod): PodSpec {
   const statuses = allContainerStatuses(status);
   if (statuses.length === 0) return spec;

@@ -5,14 +5,17 @@ import { cgroupParentOf } from '../container/resources.ts';
 import { listIfThere } from '../runtime/files.ts';
 
 const root = '/sys/fs/cgroup';
-/** The kernel keeps a group for a moment after its last process has ended. */
+/** A cgroup stays busy briefly after its last process exits, so removal is retried. */
 const attemptsMax = 10;
 const retryMillis = 50;
 
-/** Removes a pod's own control groups, which its runtime made above those of the containers. Its sandbox is gone. */
+/**
+ * Removes the pod-level cgroups that the runtime created above those of the containers. The sandbox must be
+ * gone.
+ */
 export async function removePodCgroups({ disk, files, clock, logger }: Platform, pod: Pod): Promise<void> {
   const parent = cgroupParentOf(pod);
-  // With version 1 each controller has a hierarchy of its own, with version 2 all are one.
+  // cgroup v1 has one hierarchy per controller. cgroup v2 has a single hierarchy at the root.
   for (const hierarchy of ['', ...(await listIfThere(disk, root)).map((name) => `/${name}`)]) {
     const path = `${root}${hierarchy}${parent}`;
     for (let attempt = 1; ; attempt++) {
@@ -21,7 +24,7 @@ export async function removePodCgroups({ disk, files, clock, logger }: Platform,
         break;
       } catch (error) {
         if (!(error instanceof DiskError)) throw error;
-        // A file of that hierarchy, which is no hierarchy.
+        // The entry is a cgroup v2 control file, not a hierarchy.
         if (error.code === 'ENOTDIR') break;
         if (attempt === attemptsMax) {
           logger.warn('control group of a pod not removed', { path, problem: error.message });

@@ -17,18 +17,18 @@ import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import { fieldOf, resourceOf } from './fields.ts';
 import type { PodFields } from './fields.ts';
 
-/** What a container's environment may refer to. */
+/** The values that a container's environment can refer to. */
 export interface EnvironmentSource extends PodFields {
-  /** By name, of the pod's namespace; absent where there is none. */
+  /** Objects from the pod's namespace, by name. Those that do not exist are absent. */
   readonly configMaps: ReadonlyMap<string, ConfigMap>;
   readonly secrets: ReadonlyMap<string, Secret>;
-  /** What the node has: the limit of who has none. */
+  /** The node's capacity, which stands in for unset limits. */
   readonly capacity: ResourceList;
-  /** Variables of services, which the container's own ones override. */
+  /** Service variables. The container's own variables override them. */
   readonly services: Readonly<Record<string, string>>;
 }
 
-/** ConfigMaps and Secrets that the container's environment names, each in order. */
+/** Returns the sorted names of the ConfigMaps and Secrets that the container's environment refers to. */
 export function sourcesOf({ env = [], envFrom = [] }: Container): {
   readonly configMaps: readonly string[];
   readonly secrets: readonly string[];
@@ -47,7 +47,7 @@ export function sourcesOf({ env = [], envFrom = [] }: Container): {
   };
 }
 
-/** The container's environment, or the message of its CreateContainerConfigError. */
+/** Resolves the container's environment. An error is the message for CreateContainerConfigError. */
 export function resolveEnvironment(
   container: Container,
   source: EnvironmentSource,
@@ -67,7 +67,7 @@ export function resolveEnvironment(
   return ok(environment);
 }
 
-/** Kinds of objects that have values, as messages name them. */
+/** The two spellings of each kind that error messages use. */
 const kinds = { configMaps: ['configmap', 'ConfigMap'], secrets: ['secret', 'Secret'] } as const;
 
 function valuesIn(
@@ -133,7 +133,7 @@ export function variablesIn(text: string): readonly string[] {
   return [...text.matchAll(variablePattern)].flatMap(([, name]) => name ?? []);
 }
 
-/** Replaces `$(NAME)` where NAME is known; `$$(NAME)` stays as `$(NAME)`; anything else stays as it is. */
+/** Replaces `$(NAME)` if NAME is defined, and unescapes `$$(NAME)` to `$(NAME)`. Other text is unchanged. */
 export function expandVariables(text: string, environment: Readonly<Record<string, string>>): string {
   return text.replace(variablePattern, (whole, name: string | undefined) => {
     if (whole === '$$') return '$';
@@ -142,9 +142,9 @@ export function expandVariables(text: string, environment: Readonly<Record<strin
 }
 
 /**
- * `HELLO_SERVICE_HOST`, `HELLO_SERVICE_PORT` and `HELLO_SERVICE_PORT_<NAME>` of each service that has an
- * address: those of the pod's namespace unless it declines them (enableServiceLinks), and the API's own
- * (`default/kubernetes`) always.
+ * Returns `HELLO_SERVICE_HOST`, `HELLO_SERVICE_PORT` and `HELLO_SERVICE_PORT_<NAME>` for Services that have a
+ * cluster IP. It covers `default/kubernetes` always, and the pod's namespace unless enableServiceLinks is
+ * false.
  */
 export function serviceEnvironment(
   pod: Pod,
@@ -173,7 +173,10 @@ export function serviceEnvironment(
   return environment;
 }
 
-/** As Docker's links had them: `HELLO_PORT=tcp://10.96.0.7:80`, `HELLO_PORT_80_TCP_ADDR`. Scripts still find the API so. */
+/**
+ * Returns Docker link variables such as `HELLO_PORT=tcp://10.96.0.7:80` and `HELLO_PORT_80_TCP_ADDR`. Some
+ * scripts still use them to find the API server.
+ */
 function linkVariables(
   name: string,
   host: string,

@@ -1,4 +1,4 @@
-/** What is told about one pod, for `kubectl describe`. */
+/** Records Events for one pod. */
 export interface PodEvents {
   tell(type: 'Normal' | 'Warning', reason: string, message: string): void;
 }

@@ -6,7 +6,7 @@ import { compareStrings } from '../../base/order.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 
-/** What a pod may be told of itself (the downward API), in variables and in files. */
+/** The values that the downward API exposes to a pod, in variables and files. */
 
 export interface PodFields {
   readonly pod: Pod;
@@ -14,7 +14,7 @@ export interface PodFields {
   readonly hostIP: string;
 }
 
-/** A field of the pod as text: `metadata.labels['app']`, `status.podIP`. */
+/** Returns the text of a pod field such as `metadata.labels['app']` or `status.podIP`. */
 export function fieldOf(path: string, { pod, podIPs, hostIP }: PodFields): Result<string, string> {
   const { metadata, spec } = pod;
   const entry = /^metadata\.(labels|annotations)\['([^']+)'\]$/.exec(path);
@@ -50,7 +50,7 @@ export function fieldOf(path: string, { pod, podIPs, hostIP }: PodFields): Resul
   }
 }
 
-/** `app="web"`, a line for each. */
+/** Formats each entry as a line such as `app="web"`, sorted by key. */
 function linesOf(entries: Readonly<Record<string, string>> = {}): string {
   return Object.entries(entries)
     .toSorted(([a], [b]) => compareStrings(a, b))
@@ -58,7 +58,10 @@ function linesOf(entries: Readonly<Record<string, string>> = {}): string {
     .join('\n');
 }
 
-/** `limits.memory` of a container, in units of `divisor`, rounded up. A limit that is not set is what the node has. */
+/**
+ * Returns a container resource such as `limits.memory` in units of `divisor`, rounded up. An unset limit
+ * defaults to the node's capacity.
+ */
 export function resourceOf(
   { containerName, resource, divisor = '1' }: ResourceFieldReference,
   container: Container | undefined,

@@ -9,14 +9,14 @@ import type { TerminationMessages } from '../container/termination-messages.ts';
 const hostsPath = '/etc/hosts';
 const hostsMode = 0o644;
 
-/** The files that every container gets without asking. */
+/** Creates the files that are mounted into every container: /etc/hosts and the termination log. */
 export class PodFiles {
   readonly #platform: Platform;
   readonly #directory: string;
   readonly #domain: string | undefined;
   readonly #messages: TerminationMessages;
 
-  /** `domain`: of the cluster's name service. */
+  /** `domain` is the cluster's DNS domain. */
   constructor(
     platform: Platform,
     directory: string,
@@ -60,7 +60,7 @@ export class PodFiles {
       hostPath,
       containerPath: hostsPath,
       readOnly: false,
-      // Where nothing can be mounted the node's own file does, unless the pod wants more in it.
+      // A runtime that cannot mount may fall back to the node's hosts file, unless the pod has host aliases.
       ...(!isNeeded && { insteadVariable: 'DRYDOCK_HOSTS' }),
     };
   }

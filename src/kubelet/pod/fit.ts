@@ -9,8 +9,9 @@ import type { Node, PodSpec } from '../../api/types/core.ts';
 import type { PodFailure } from './status.ts';
 
 /**
- * Why a pod cannot run on `node` beside `others`, in the real kubelet's words (lifecycle/predicate.go); undefined: it can. A scheduler has
- * asked the same, but a pod may name its node itself, and two schedulers do not know of each other.
+ * Returns why a pod cannot run on `node` alongside `others`, or undefined if it can. The messages are
+ * upstream's (lifecycle/predicate.go). The scheduler checks the same, but a pod can set `nodeName` itself,
+ * and multiple schedulers do not coordinate.
  */
 export function misfitOf(spec: PodSpec, node: Node, others: readonly PodSpec[]): PodFailure | undefined {
   const identity = { name: node.metadata.name, labels: node.metadata.labels ?? {} };
@@ -30,7 +31,10 @@ export function misfitOf(spec: PodSpec, node: Node, others: readonly PodSpec[]):
   return undefined;
 }
 
-/** The first resource of which `others` leave too little. One that the node does not count is somebody else's to hand out. */
+/**
+ * Returns a failure for the first resource of which `others` leave too little. Resources that the node does
+ * not list as allocatable are managed elsewhere and ignored.
+ */
 export function shortfallOf(spec: PodSpec, node: Node, others: readonly PodSpec[]): PodFailure | undefined {
   const allocatable = new Map(Object.entries(node.status?.allocatable ?? {}));
   const taken = others.map(requestsOf);

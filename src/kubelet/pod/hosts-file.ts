@@ -11,7 +11,10 @@ const loopback = [
   'fe00::2\tip6-allrouters',
 ];
 
-/** A pod's /etc/hosts: itself and its hostAliases. On the host's network: the node's own (`nodesFile`), and the aliases. */
+/**
+ * Returns a pod's /etc/hosts, with its own addresses and hostAliases. A host-network pod gets the node's file
+ * (`nodesFile`) plus the aliases.
+ */
 export function hostsFileOf(
   pod: Pod,
   podIPs: readonly string[],
