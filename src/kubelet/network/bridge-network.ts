@@ -89,7 +89,7 @@ export class BridgeNetwork implements PodNetwork {
     const { podCidrs, bridge = defaultBridge, commands, logger = { warn() {} } } = options;
     assert(
       bridge.length <= bridgeNameLengthMax,
-      `a bridge's name has at most ${bridgeNameLengthMax} characters`,
+      `bridge name must have at most ${bridgeNameLengthMax} characters`,
     );
     const [first, ...others] = podCidrs;
     this.#blocks = [new AddressBlock(first), ...others.map((cidr) => new AddressBlock(cidr))];
@@ -109,7 +109,7 @@ export class BridgeNetwork implements PodNetwork {
     const name = this.#namespaceOf(id);
     const path = must(parseAbsolutePath(`${namespaces}/${name}`));
     return await asRuntimeError(
-      `pod ${uid} gets no network`,
+      `failed to set up the network of pod ${uid}`,
       this.#plug(id, path, podInterface, hostPorts, name),
     );
   }
@@ -136,7 +136,7 @@ export class BridgeNetwork implements PodNetwork {
   }
 
   detach(uid: string): Promise<void> {
-    return asRuntimeError(`pod ${uid} keeps its network`, this.#detach(uid));
+    return asRuntimeError(`failed to tear down the network of pod ${uid}`, this.#detach(uid));
   }
 
   async #detach(uid: string): Promise<void> {
@@ -152,7 +152,10 @@ export class BridgeNetwork implements PodNetwork {
   }
 
   async list(): Promise<ReadonlyMap<string, PodAddress>> {
-    const interfaces = await asRuntimeError('pods at the bridge are not known', this.#interfaces());
+    const interfaces = await asRuntimeError(
+      'failed to list the pods attached to the bridge',
+      this.#interfaces(),
+    );
     return new Map(
       interfaces.map(({ uid, host }) => [
         uid,
@@ -284,7 +287,10 @@ export class BridgeNetwork implements PodNetwork {
         this.#pending.delete(host);
       }
     }
-    throw new RuntimeError('NoAddress', `pod ${uid} found every address taken ${attemptsMax} times`);
+    throw new RuntimeError(
+      'NoAddress',
+      `failed to allocate an address for pod ${uid}: ${attemptsMax} attempts conflicted`,
+    );
   }
 
   /**

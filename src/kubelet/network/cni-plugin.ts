@@ -42,7 +42,7 @@ export async function runCniPlugin(
   try {
     config = JSON.parse(input) as CniConfig;
   } catch {
-    return refuse(6, 'the configuration on standard input is not JSON');
+    return refuse(6, 'invalid configuration on standard input: expected JSON');
   }
   cniVersion = config.cniVersion ?? cniVersion;
   const { CNI_COMMAND: command = '', CNI_CONTAINERID: id = '' } = environment;
@@ -50,7 +50,8 @@ export async function runCniPlugin(
     return { exitCode: 0, output: JSON.stringify({ cniVersion, supportedVersions: cniVersions }) };
   }
   const [podCidr, ...others] = config.podCidrs ?? [];
-  if (podCidr === undefined) return refuse(7, 'the configuration has no podCidrs: name this node’s block');
+  if (podCidr === undefined)
+    return refuse(7, "missing podCidrs in the configuration: specify this node's pod CIDR");
   for (const cidr of [podCidr, ...others]) {
     const problem = podCidrProblem(String(cidr));
     if (problem !== undefined) return refuse(7, `invalid podCidrs entry ${JSON.stringify(cidr)}: ${problem}`);
@@ -70,7 +71,7 @@ export async function runCniPlugin(
   try {
     switch (command) {
       case 'ADD': {
-        if (id === '' || namespacePath === '') return refuse(4, 'ADD needs CNI_CONTAINERID and CNI_NETNS');
+        if (id === '' || namespacePath === '') return refuse(4, 'ADD requires CNI_CONTAINERID and CNI_NETNS');
         const invalid = (variable: string, expected: string): CniOutcome =>
           refuse(4, `invalid ${variable} ${JSON.stringify(environment[variable])}: expected ${expected}`);
         const [sandbox, path, link] = [
@@ -103,13 +104,14 @@ export async function runCniPlugin(
         await network.unplug(id);
         return { exitCode: 0, output: '' };
       case 'CHECK':
-        if (!(await network.list()).has(id)) return refuse(3, `container ${id} is not at the bridge`);
+        if (!(await network.list()).has(id))
+          return refuse(3, `container ${id} is not attached to the bridge`);
         return { exitCode: 0, output: '' };
       case 'STATUS':
       case 'GC':
         return { exitCode: 0, output: '' };
       default:
-        return refuse(4, `CNI_COMMAND ${JSON.stringify(command)} is not known`);
+        return refuse(4, `unknown CNI_COMMAND ${JSON.stringify(command)}`);
     }
   } catch (error) {
     const isExpected =

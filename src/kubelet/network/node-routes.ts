@@ -70,7 +70,7 @@ export class NodeRoutes {
     const problems = await this.#apply(wanted);
     this.#applied = JSON.stringify(wanted);
     for (const [podCidr, problem] of problems) {
-      this.#platform.logger.warn('no route to the pods of another node, will try again', {
+      this.#platform.logger.warn("failed to add route to another node's pods, retrying", {
         podCidr,
         problem,
         remedy: 'nodes must reach each other without a router between them',

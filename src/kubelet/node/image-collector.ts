@@ -41,7 +41,7 @@ export class ImageCollector {
         const problem = containFailure(this.#platform, 'background-task', error, {
           task: 'image collection',
         });
-        logger.warn('unused images not removed, will try again', { problem });
+        logger.warn('image garbage collection failed, retrying', { problem });
       }
     } while (await clock.sleep(imageCheckMillis, signal));
   }
@@ -60,10 +60,10 @@ export class ImageCollector {
       await this.#runtime.removeImage(id);
       this.#usedAtMillis.delete(id);
       excessBytes -= sizeBytes;
-      logger.info('unused image removed: its disk is nearly full', { image: tags[0] ?? id, sizeBytes });
+      logger.info('removed unused image to free disk space', { image: tags[0] ?? id, sizeBytes });
     }
     if (excessBytes > 0)
-      logger.warn('the disk of the images is nearly full of what is in use', { path: place.path });
+      logger.warn('image disk is nearly full and no more images can be removed', { path: place.path });
   }
 
   /** Returns the unused images, least recently used first. */

@@ -47,7 +47,7 @@ export class NodeLease {
         const problem = containFailure(this.#platform, 'background-task', error, { task: 'node lease' });
         const fields = { problem, retryMillis: Math.round(delayMillis) };
         if (expected) logger.debug('node lease not renewed yet', fields);
-        else logger.warn('node lease not renewed, will try again', fields);
+        else logger.warn('failed to renew node lease, retrying', fields);
       }
       await clock.sleep(delayMillis, signal);
     }

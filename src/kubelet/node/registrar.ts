@@ -74,7 +74,7 @@ export class NodeRegistrar {
         await this.#wakeup.wait(timing.statusUpdateMillis, signal);
       } catch (error) {
         const retryMillis = this.#backoff.nextMillis();
-        this.#platform.logger.warn('node not registered or its status not written, will try again', {
+        this.#platform.logger.warn('failed to register node or update its status, retrying', {
           problem: containFailure(this.#platform, 'background-task', error, { task: 'node status' }),
           retryMillis: Math.round(retryMillis),
         });
@@ -112,7 +112,7 @@ export class NodeRegistrar {
     try {
       return nodeImages(await this.#runtime.listImages());
     } catch (error) {
-      this.#platform.logger.debug('images not listed', { problem: problemOf(error) });
+      this.#platform.logger.debug('failed to list images', { problem: problemOf(error) });
       return node.status?.images ?? [];
     }
   }

@@ -26,7 +26,7 @@ export const shuttingDown: NodeVerdict = {
  * statuses are written or the grace period expires.
  */
 export async function endAllPods({ clock, logger }: Platform, workers: PodWorkers): Promise<void> {
-  logger.info('the machine goes down: its pods are ended');
+  logger.info('node is shutting down, terminating pods');
   const untilMillis = clock.monotonicMillis() + graceMillis;
   for (const isLast of [false, true]) {
     const chosen = workers.list().filter(({ pod }) => isEvictable(pod) !== isLast);

@@ -71,7 +71,7 @@ export class PodAdmission {
     const given = this.#tenants.get(tenant);
     if (given === undefined || equalJson(given, spec)) return undefined;
     const node = this.#cached.get(this.#nodeName);
-    if (node === undefined) return 'Node is not known yet';
+    if (node === undefined) return "node is not in the kubelet's cache yet";
     const lack = shortfallOf(spec, node, this.#beside(tenant))?.message;
     if (lack === undefined) this.#tenants.set(tenant, spec);
     return lack;

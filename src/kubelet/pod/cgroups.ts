@@ -27,7 +27,7 @@ export async function removePodCgroups({ disk, files, clock, logger }: Platform,
         // The entry is a cgroup v2 control file, not a hierarchy.
         if (error.code === 'ENOTDIR') break;
         if (attempt === attemptsMax) {
-          logger.warn('control group of a pod not removed', { path, problem: error.message });
+          logger.warn('failed to remove pod cgroup', { path, problem: error.message });
           break;
         }
         await clock.sleep(retryMillis);
