@@ -12,7 +12,7 @@ import { PodTokens } from './tokens.ts';
 import type { TaskScope } from '../task-scope.ts';
 import type { VolumeObjects } from '../volumes/volume.ts';
 
-/** So long a pod waits for the first word about an object; then it tries again later. */
+/** How long a pod sync waits for an object's informer to sync before it fails and is retried. */
 const firstWordMillis = 1_000;
 
 interface Watched {
@@ -22,14 +22,17 @@ interface Watched {
 }
 
 /**
- * What the pods of this node refer to. ConfigMaps and Secrets are watched one by one, as long as a pod needs them: a kubelet may see
- * no others, a change is known at once, and an API server that is gone delays no restart (K4).
+ * Provides the objects that this node's pods refer to. Each ConfigMap and Secret is watched individually for
+ * as long as a pod needs it. The kubelet is not authorized to read others, changes arrive immediately, and an
+ * unavailable API server does not delay restarts (K4 in kubelet.ts).
  */
 export class NodeObjects {
   readonly #platform: Platform;
   readonly #client: ApiClient;
   readonly #scope: TaskScope;
-  /** By resource, namespace and name: as many as pods of this node name. */
+  /**
+   * Active watches by resource, namespace and name: one for each object that a pod on this node refers to.
+   */
   readonly #watched = new Map<string, Watched>();
 
   constructor(platform: Platform, client: ApiClient, scope: TaskScope) {
@@ -38,7 +41,9 @@ export class NodeObjects {
     this.#scope = scope;
   }
 
-  /** `changed` is called when one of the objects has changed that the pod has asked for. */
+  /**
+   * Returns the pod's view of the objects. `changed` is called when an object that the pod has read changes.
+   */
   of(pod: Pod, changed: () => void): PodObjects {
     return new PodObjects(this.#platform, this.#client, pod, {
       changed,
@@ -87,7 +92,10 @@ export class NodeObjects {
   }
 }
 
-/** What one pod refers to, in its namespace; undefined where there is no such object. Methods reject with ApiError or NetworkError. */
+/**
+ * Reads the objects that one pod refers to. Methods return undefined if the object does not exist, and reject
+ * with ApiError or NetworkError.
+ */
 export class PodObjects implements VolumeObjects {
   readonly #platform: Platform;
   readonly #client: ApiClient;
@@ -99,7 +107,7 @@ export class PodObjects implements VolumeObjects {
     readonly release: (user: PodObjects) => void;
   };
 
-  /** Made by NodeObjects. */
+  /** Use `NodeObjects.of` to create an instance. */
   constructor(
     platform: Platform,
     client: ApiClient,
@@ -141,7 +149,7 @@ export class PodObjects implements VolumeObjects {
     return this.#tokens.get(request);
   }
 
-  /** The pod needs none of them any more. */
+  /** Releases the pod's watches. */
   release(): void {
     this.#node.release(this);
   }
@@ -156,7 +164,7 @@ export class PodObjects implements VolumeObjects {
       if (!isSynced)
         throw new NetworkError('ETIMEDOUT', `the API server has not told of ${ref.resource} "${name}" yet`);
     }
-    // The reference names the resource, and the resource names T.
+    // The cast is safe because the informer was created for `ref`, whose objects have type T.
     return informer.lister.get(`${this.#namespace ?? 'default'}/${name}`) as T | undefined;
   }
 

@@ -7,7 +7,7 @@ import type { ProbeCount, ProbeListener } from '../container/prober.ts';
 import type { ProbedContainer } from '../container/probe.ts';
 import type { Runtime, RuntimeContainer } from '../runtime/runtime.ts';
 
-/** The probers of one pod: one for each container that runs. */
+/** Manages the probers of one pod, one for each running container. */
 export class PodProbers {
   readonly #platform: Platform;
   readonly #runtime: Runtime;
@@ -20,7 +20,7 @@ export class PodProbers {
     this.#news = news;
   }
 
-  /** Begins with those that run now, and ends with those that do not. */
+  /** Starts probers for containers in `running`, and stops those of all other containers. */
   match(pod: Pod, podIP: string, running: readonly RuntimeContainer[]): void {
     const ids = new Set(running.map(({ id }) => id));
     for (const [id, prober] of this.#probers) {
@@ -42,7 +42,7 @@ export class PodProbers {
     }
   }
 
-  /** By container id. */
+  /** IDs of the containers that are ready. */
   get ready(): ReadonlySet<string> {
     return this.#idsOf((prober) => prober.ready);
   }

@@ -3,17 +3,17 @@ import { cgroupParentOf } from '../container/resources.ts';
 import type { HostPort, PodSandboxConfig } from '../runtime/runtime.ts';
 import { sysctlsOf } from './sysctls.ts';
 
-/** A host name is no longer (RFC 1123). */
+/** The maximum length of a hostname label (RFC 1123). */
 const hostnameLengthMax = 63;
 
-/** The cluster's own name service. */
+/** The cluster's DNS service. */
 export interface ClusterDns {
   readonly servers: readonly string[];
-  /** `cluster.local`. */
+  /** The cluster domain, such as `cluster.local`. */
   readonly domain: string;
 }
 
-/** What a resolver is told; the shape of PodSandboxConfig.dns. */
+/** A resolver configuration. */
 type Dns = NonNullable<PodSandboxConfig['dns']>;
 
 export interface HostResolver {
@@ -25,7 +25,7 @@ export interface HostResolver {
 
 type DnsOptions = HostResolver & { readonly clusterDns?: ClusterDns | undefined };
 
-/** The pod's place on the node. */
+/** Returns the configuration of the pod's sandbox. */
 export function podSandboxConfigOf(pod: Pod, options: DnsOptions): PodSandboxConfig {
   const { metadata, spec } = pod;
   const { name, namespace = 'default', uid } = metadata;
@@ -51,7 +51,7 @@ export function podSandboxConfigOf(pod: Pod, options: DnsOptions): PodSandboxCon
   };
 }
 
-/** What the pod calls itself. */
+/** Returns the pod's hostname. */
 export function hostnameOf({ metadata, spec }: Pod, domain = ''): string {
   if (spec.hostnameOverride !== undefined) return spec.hostnameOverride;
   const hostname = (spec.hostname ?? metadata.name).slice(0, hostnameLengthMax).replace(/[-.]+$/, '');
@@ -59,7 +59,10 @@ export function hostnameOf({ metadata, spec }: Pod, domain = ''): string {
   return fullNameOf({ metadata, spec } as Pod, hostname, domain) ?? hostname;
 }
 
-/** Its name in the cluster's name service, if it has one: pods of a headless Service do. */
+/**
+ * Returns the pod's fully qualified domain name, or undefined if it has no subdomain or the cluster has no
+ * domain.
+ */
 export function fullNameOf({ metadata, spec }: Pod, hostname: string, domain = ''): string | undefined {
   if (spec.subdomain === undefined || spec.subdomain === '' || domain === '') return undefined;
   return `${hostname}.${spec.subdomain}.${metadata.namespace ?? 'default'}.svc.${domain}`;
@@ -80,7 +83,7 @@ function hostPortsOf({ spec }: Pod): readonly HostPort[] {
   );
 }
 
-/** undefined: as the node's own programs. */
+/** Returns the pod's resolver configuration, or undefined to use the node's. */
 function dnsOf({ spec, metadata }: Pod, { clusterDns, ...host }: DnsOptions): Dns | undefined {
   const { dnsPolicy = 'ClusterFirst', dnsConfig, hostNetwork = false } = spec;
   const isCluster = dnsPolicy === 'ClusterFirstWithHostNet' || (dnsPolicy === 'ClusterFirst' && !hostNetwork);
@@ -108,7 +111,7 @@ function dnsOf({ spec, metadata }: Pod, { clusterDns, ...host }: DnsOptions): Dn
   };
 }
 
-/** What resolv.conf(5) says. */
+/** Parses the contents of a resolv.conf(5) file. */
 export function parseResolverFile(text: string): Dns {
   const lines = text.split('\n').map((line) => line.trim().split(/\s+/));
   const valuesOf = (keyword: string): string[][] =>

@@ -5,7 +5,9 @@ import type { ApiObject, Pod } from '../../api/types/core.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 
-/** What an API server would make of a manifest: the pod with its defaults, or why it refuses. Workers count on both. */
+/**
+ * Applies defaults to a manifest and validates it as the API server would. Pod workers rely on both steps.
+ */
 export function checkStaticPod(manifest: object): Result<Pod, string> {
   const canonical = canonicalize(manifest, pods.schema);
   if (!canonical.ok) return canonical;

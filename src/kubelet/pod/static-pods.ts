@@ -17,9 +17,12 @@ import { listIfThere, readWhole } from '../runtime/files.ts';
 const hashAnnotation = 'kubernetes.io/config.hash';
 
 export interface StaticPodSource {
-  /** Manifests of pods, one or more a file: YAML or JSON. */
+  /** The directory of YAML or JSON manifests. A file may hold several pods. */
   readonly directory: string;
-  /** static-pod-check.ts, which most nodes never need to load. */
+  /**
+   * Validates a manifest. It is injected so that static-pod-validation.ts, which most nodes never need, is
+   * loaded on demand.
+   */
   readonly check: (manifest: object) => Promise<Result<Pod, string>>;
 }
 
@@ -27,39 +30,40 @@ export interface StaticPodsOptions extends StaticPodSource {
   readonly nodeName: string;
   readonly checkMillis: number;
   readonly pods: ResourceClient<Pod>;
-  /** This node's, by its name. */
+  /** A cache that contains this node. */
   readonly nodes: Lister<Node>;
-  /** What the API has on this node, mirrors too. */
+  /** The API's pods on this node, including mirror pods. */
   readonly known: Lister<Pod>;
 }
 
 export interface StaticPodNews {
   added(pod: Pod): void;
   removed(pod: Pod): void;
-  /** The API shows it as `mirror`; undefined = not yet, or not any more. */
+  /** Called when the pod's mirror changes. `mirror` is undefined if the pod currently has none. */
   mirrored(pod: Pod, mirror: Pod | undefined): void;
 }
 
-/** Whether it is of a file of this node. */
+/** Reports whether the pod was defined by a manifest file on this node. */
 export function isStatic({ metadata }: Pod): boolean {
   return metadata.annotations?.[hashAnnotation] !== undefined && !isMirror({ metadata });
 }
 
 /**
- * Pods that are files on the node: they run without an API server, and before there is one. The API is shown a mirror of each, which says how it is;
- * deleting the mirror ends nothing, taking the file away does.
+ * Manages the pods that are defined by files on the node. They run without an API server. Each has a mirror
+ * pod in the API that shows its status. Deleting the mirror does not stop the pod, but removing the file
+ * does.
  */
 export class StaticPods implements Lister<Pod> {
   readonly #platform: Platform;
   readonly #options: StaticPodsOptions;
   readonly #wakeup: Wakeup;
-  /** By namespace and name. */
+  /** The static pods, by namespace and name. */
   #pods = new Map<string, Pod>();
   /** The same pods, by the path of their manifest. */
   #byFile = new Map<string, readonly Pod[]>();
-  /** What was said of a file, so that it is said once. */
+  /** The last error logged for each file, so that it is not logged repeatedly. */
   readonly #complaints = new Map<string, string>();
-  /** By uid of the pod. */
+  /** The UID of each pod's mirror, by the pod's UID. */
   readonly #shown = new Map<string, string | undefined>();
 
   constructor(platform: Platform, options: StaticPodsOptions) {
@@ -76,12 +80,12 @@ export class StaticPods implements Lister<Pod> {
     return [...this.#pods.values()];
   }
 
-  /** The API has changed a mirror. */
+  /** Triggers a sync because a mirror pod has changed in the API. */
   mirrorChanged(): void {
     this.#wakeup.notify();
   }
 
-  /** Follows the folder and the mirrors until `signal` aborts. */
+  /** Polls the directory and reconciles the mirror pods until `signal` aborts. */
   async run(news: StaticPodNews, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const before = this.#pods;
@@ -102,7 +106,7 @@ export class StaticPods implements Lister<Pod> {
     }
   }
 
-  /** What is in the folder now. */
+  /** Reloads the pods from the directory. */
   async read(): Promise<void> {
     const { directory } = this.#options;
     const byFile = new Map<string, readonly Pod[]>();
@@ -156,7 +160,7 @@ export class StaticPods implements Lister<Pod> {
     this.#platform.logger.warn('static pod not run', { problem });
   }
 
-  /** A changed file is another pod. */
+  /** Builds the static pod. Its UID is a hash of the file, so a changed file replaces the pod. */
   #podOf({ metadata, spec }: Pod, source: string): Pod {
     const { nodeName } = this.#options;
     const hashOf = (text: string): string => fnv1a64(text).toString(16).padStart(16, '0');
@@ -182,13 +186,13 @@ export class StaticPods implements Lister<Pod> {
       spec: {
         ...spec,
         nodeName,
-        // No taint drives out what no scheduler has placed.
+        // Static pods are not scheduled, so they tolerate all NoExecute taints.
         tolerations: [...(spec.tolerations ?? []), { operator: 'Exists', effect: 'NoExecute' }],
       },
     };
   }
 
-  /** Makes the API show each pod as it is, and none that is gone. */
+  /** Creates missing mirror pods and deletes outdated ones. */
   async #mirror(news: StaticPodNews): Promise<void> {
     const { known, pods } = this.#options;
     try {
@@ -223,7 +227,7 @@ export class StaticPods implements Lister<Pod> {
   async #show(pod: Pod): Promise<void> {
     const { nodeName, nodes, pods } = this.#options;
     const node = nodes.get(nodeName);
-    // Its mirrors go with it: without it there can be none.
+    // The Node owns its mirror pods, so they cannot be created before it exists.
     if (node === undefined) return;
     const { uid, name, namespace, labels, annotations } = pod.metadata;
     const owner = {
@@ -253,7 +257,7 @@ export class StaticPods implements Lister<Pod> {
   }
 }
 
-/** What two listers have; the first one's counts where both have something of a name. */
+/** Merges two listers. If both have an object with the same key, the first one's is used. */
 export function joinedLister<T extends ApiObject>(first: Lister<T>, second: Lister<T>): Lister<T> {
   return {
     get: (key) => first.get(key) ?? second.get(key),

@@ -8,13 +8,13 @@ import type { KubeletTiming } from '../kubelet-options.ts';
 import { isTerminal, resizeConditions } from './status.ts';
 import { isStatic } from './static-pods.ts';
 
-/** What a new pod waits for is told only if it has to wait: most run within this time, and save a write. */
+/** How long a new pod's Pending status is held back. Most pods are running by then, which saves a write. */
 const startingMillis = 100;
 
 /**
- * Brings one pod's status to the API: only the newest, only when it differs from what was written, as
- * often as it takes. After the final one it deletes the pod. It runs beside the pod's worker, so an API
- * that does not answer never holds up a container.
+ * Writes one pod's status to the API. It writes only the latest status, only if it has changed, and retries
+ * until it succeeds. After the final status it deletes the pod. It runs concurrently with the pod's worker,
+ * so an unavailable API server never blocks a container.
  */
 export class PodStatusWriter {
   readonly #platform: Platform;
@@ -22,16 +22,16 @@ export class PodStatusWriter {
   readonly #timing: KubeletTiming;
   readonly #name: string;
   readonly #namespace: string;
-  /** Whose status it is in the API; undefined: nobody's yet, for a static pod without a mirror. */
+  /** The UID of the API object to update. Undefined for a static pod that has no mirror. */
   #uid: string | undefined;
   readonly #wakeup: Wakeup;
-  /** As the API has it, as far as is known. */
+  /** The last known status in the API. */
   #stored: PodStatus | undefined;
   #wanted: PodStatus | undefined;
   #written: PodStatus | undefined;
   #writtenText = '';
   #final = false;
-  /** Nothing was reported yet. */
+  /** True until the first status has been handled. */
   #isNew = true;
   readonly #isStatic: boolean;
 
@@ -47,7 +47,9 @@ export class PodStatusWriter {
     this.#wakeup = new Wakeup(platform.clock);
   }
 
-  /** `final`: nothing of the pod runs any more, and it is to be deleted once this status is written. */
+  /**
+   * Queues a status for writing. If `final`, no container is running, and the pod is deleted after the write.
+   */
   report(status: PodStatus, final: boolean): void {
     this.#wanted = status;
     this.#final ||= final;
@@ -55,8 +57,8 @@ export class PodStatusWriter {
   }
 
   /**
-   * What the API says now. A node controller may have marked the pod unready while this node was cut off:
-   * then what was written stands no more.
+   * Records the status seen in the API. If it contradicts the last write, for example because the node
+   * controller marked the pod unready during a partition, the status is written again.
    */
   observe(status: PodStatus | undefined): void {
     this.#stored = status;
@@ -66,12 +68,12 @@ export class PodStatusWriter {
     this.#wakeup.notify();
   }
 
-  /** Whether the API has what was reported last. */
+  /** Whether the last reported status has been written. */
   get isDone(): boolean {
     return this.#wanted !== undefined && JSON.stringify(this.#wanted) === this.#writtenText;
   }
 
-  /** The API shows a static pod as `mirror`, or not any more. */
+  /** Sets the mirror pod that receives a static pod's status, or undefined if there is none. */
   mirrored(mirror: Pod | undefined): void {
     this.#uid = mirror?.metadata.uid;
     this.#stored = mirror?.status;
@@ -79,7 +81,7 @@ export class PodStatusWriter {
     this.#wakeup.notify();
   }
 
-  /** Ends when the pod is deleted, or `signal` aborts. */
+  /** Runs until the pod is deleted or `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
     let retryMillis = this.#timing.podStatusRetryMillis;
     while (!signal.aborted) {
@@ -99,10 +101,10 @@ export class PodStatusWriter {
         }
         await this.#wakeup.wait(Number.POSITIVE_INFINITY, signal);
       } catch (error) {
-        // The pod is gone: there is nobody left to tell. (After a conflict of uids its worker ends this.)
+        // The pod no longer exists. (After a UID conflict, the pod's worker stops this loop instead.)
         if (isApiError(error, 'NotFound')) {
           if (!this.#isStatic) return;
-          // A mirror is made again, with another uid.
+          // The mirror pod will be recreated with a new UID.
           this.#uid = undefined;
           continue;
         }
@@ -115,7 +117,7 @@ export class PodStatusWriter {
     }
   }
 
-  /** Waits, once, while what is reported of a new pod is that it starts. */
+  /** Delays a new pod's first write by up to `startingMillis` while the pod is Pending. */
   async #letStart(signal: AbortSignal): Promise<void> {
     if (!this.#isNew || this.#wanted === undefined) return;
     this.#isNew = false;
@@ -128,7 +130,7 @@ export class PodStatusWriter {
     }
   }
 
-  /** False when there was nothing to write. */
+  /** Writes the latest status. Returns false if there was nothing to write. */
   async #writeOnce(): Promise<boolean> {
     const status = this.#wanted;
     if (status === undefined || this.#uid === undefined) return false;
@@ -141,7 +143,7 @@ export class PodStatusWriter {
     const patch = statusPatch(keepsPhase ? withoutPhase : status, this.#stored);
     const pod = await this.#pods.patch(
       this.#name,
-      // The uid makes it a precondition: a namesake's status is never overwritten.
+      // The UID acts as a precondition, so the status of another pod with the same name is never overwritten.
       { metadata: { uid: this.#uid }, status: patch },
       { type: 'strategic', namespace: this.#namespace, subresource: 'status' },
     );
@@ -153,8 +155,8 @@ export class PodStatusWriter {
 }
 
 /**
- * What makes `stored` into `wanted`. A strategic merge patch joins lists: a pod that was started anew has another address,
- * and not the old one, too.
+ * Returns the strategic merge patch from `stored` to `wanted`. `podIPs` is replaced instead of merged, so
+ * that a pod with a new sandbox does not keep its old address.
  */
 export function statusPatch(wanted: PodStatus, stored: PodStatus | undefined): unknown {
   const { podIPs } = wanted;
@@ -166,8 +168,8 @@ export function statusPatch(wanted: PodStatus, stored: PodStatus | undefined): u
 }
 
 /**
- * It joins conditions field by field: what only the stored one says (why it was not ready) is taken away by a null. That of a resize goes
- * altogether when the resize is over.
+ * Returns the patch for the conditions. They are merged field by field, so stale fields such as a reason are
+ * set to null. Resize conditions are deleted when the resize is complete.
  */
 function conditionsPatch(
   wanted: readonly Condition[] | undefined,

@@ -16,47 +16,47 @@ import type { ResizeStatus } from '../container/resizer.ts';
 import { isInitialized, latestAttempts, wantsRestart } from './actions.ts';
 import type { PodSandbox, RuntimeContainer } from '../runtime/runtime.ts';
 
-/** Why a container does not run although it should. */
+/** The reason that a container that should be running is not. */
 export interface Waiting {
   readonly reason: string;
   readonly message: string;
 }
 
-/** Why a pod failed although no container of it did. */
+/** A pod failure that no container caused, such as an eviction or a rejection. */
 export interface PodFailure {
   readonly reason: string;
   readonly message: string;
-  /** Tells that it was not the pod's fault. */
+  /** A condition to add, such as DisruptionTarget. */
   readonly condition?: Pick<Condition, 'type' | 'status' | 'reason' | 'message'>;
 }
 
 export interface PodStatusInput {
   readonly pod: Pod;
   readonly hostIP: string;
-  /** `containerd`. */
+  /** The runtime's name in container IDs, such as `containerd`. */
   readonly runtimeName: string;
-  /** The main one first; none while it has no sandbox. */
+  /** The primary IP comes first. Empty while the pod has no sandbox. */
   readonly podIPs: readonly string[];
   readonly sandbox: PodSandbox | undefined;
-  /** Of this sandbox, every attempt. */
+  /** Every attempt of every container in the sandbox. */
   readonly containers: readonly RuntimeContainer[];
-  /** By container name. */
+  /** Waiting reasons, by container name. */
   readonly waiting: ReadonlyMap<string, Waiting>;
-  /** Ids of running containers whose readiness probe, if any, has succeeded. */
+  /** IDs of running containers whose readiness probe, if any, has succeeded. */
   readonly ready: ReadonlySet<string>;
-  /** Ids of those whose startup probe, if any, has succeeded. */
+  /** IDs of running containers whose startup probe, if any, has succeeded. */
   readonly started: ReadonlySet<string>;
-  /** What running containers may use, by name, and whether that is about to change. */
+  /** The resources applied to running containers, and any unfinished resize. */
   readonly resizing: ResizeStatus;
   /** The pod's spec with the resources that the node has granted. Absent if the pod was not admitted. */
   readonly allocated?: PodSpec | undefined;
-  /** The pod is being deleted, and nothing of it runs any more. */
+  /** The pod is being deleted and none of its containers is running. */
   readonly terminated: boolean;
-  /** The node has ended it. */
+  /** Set if the kubelet has failed the pod. */
   readonly failure: PodFailure | undefined;
   /** The status written last; transition times are carried over from it. */
   readonly previous: PodStatus | undefined;
-  /** Wall clock. */
+  /** The wall-clock time. */
   readonly nowMillis: number;
 }
 
@@ -64,12 +64,12 @@ export function isTerminal(status: PodStatus | undefined): boolean {
   return status?.phase === 'Succeeded' || status?.phase === 'Failed';
 }
 
-/** The container's resources in `spec`. */
+/** Returns the named container's resources in `spec`. */
 export function resourcesIn(spec: PodSpec | undefined, name: string): Container['resources'] {
   return spec && allContainers(spec).find((container) => container.name === name)?.resources;
 }
 
-/** The status to report, as the kubelet shapes it. */
+/** Builds the pod status to report, in the same shape as the upstream kubelet. */
 export function buildPodStatus(input: PodStatusInput): PodStatus {
   const { pod, previous, hostIP } = input;
   const latest = latestAttempts(input.containers);
@@ -99,7 +99,7 @@ export function buildPodStatus(input: PodStatusInput): PodStatus {
     conditions: conditionsOf(input, { initStatuses, containerStatuses, phase, isBegun }),
     ...(phase === 'Failed' && why.reason !== undefined && { reason: why.reason }),
     ...(phase === 'Failed' && why.message !== undefined && { message: why.message }),
-    // A machine that is known by its name only has none to tell.
+    // hostIP is omitted if the node advertises a hostname instead of an address.
     ...((isIpV4(hostIP) || isIpV6(hostIP)) && { hostIP, hostIPs: [{ ip: hostIP }] }),
     ...(podIPs.length > 0 && { podIP: podIPs[0]!, podIPs: podIPs.map((ip) => ({ ip })) }),
     startTime: previous?.startTime ?? formatTime(input.nowMillis),
@@ -125,7 +125,7 @@ function containerStatusOf(
     );
   const running = current?.state === 'Running';
   const resources = input.resizing.actual.get(container.name);
-  // Attempts go with their sandbox; what was told of them stands.
+  // Attempts are removed with their sandbox, so fall back to the previously reported status.
   const told = allContainerStatuses(input.previous).find(({ name }) => name === container.name);
   // The containers of an evicted pod are removed, and their final status stays.
   const hasEnded = told?.containerID !== undefined && told.state?.running === undefined;
@@ -167,7 +167,7 @@ function containerStatusOf(
   };
 }
 
-/** As the API shows it: the runtime's name and its id. */
+/** Returns the container ID in the API's format, `runtime://id`. */
 function containerIdOf({ runtimeName }: PodStatusInput, container: RuntimeContainer): string {
   return `${runtimeName}://${container.id}`;
 }
@@ -187,7 +187,7 @@ function terminatedState(
   };
 }
 
-/** The kubelet's getPhase. Succeeded and Failed are never left. */
+/** Computes the pod's phase, like upstream's getPhase. Succeeded and Failed are final. */
 export function phaseOf(
   pod: Pod,
   statuses: readonly ContainerStatus[],
@@ -220,7 +220,7 @@ export function phaseOf(
   }
   if (terminated) return stopped > 0 && succeeded === statuses.length ? 'Succeeded' : 'Failed';
   if (waiting > 0) return 'Pending';
-  // What runs beside the others ends after them, and then the pod.
+  // The pod stays Running until its sidecars have exited too.
   const hasCompany = initStatuses.some(({ state }) => state?.running !== undefined);
   if (running > 0 || restartable > 0 || hasCompany) return 'Running';
   return succeeded === stopped ? 'Succeeded' : 'Failed';
@@ -233,10 +233,13 @@ interface Progress {
   readonly isBegun: boolean;
 }
 
-/** They are there only while something is to be said. */
+/** The type prefix of the resize conditions, which exist only during a resize. */
 export const resizeConditions = 'PodResize';
 
-/** Only the kubelet's own. The patch leaves the others as they are; a copy from here could undo what their owner has just written. */
+/**
+ * Returns only the conditions that the kubelet owns. The patch leaves others unchanged, because a stale copy
+ * could undo their owner's write.
+ */
 function conditionsOf(input: PodStatusInput, progress: Progress): Condition[] {
   const { pod, previous, sandbox } = input;
   const known = previous?.conditions ?? pod.status?.conditions ?? [];
@@ -274,7 +277,7 @@ function initialization({ initStatuses, isBegun, phase }: Progress): Verdict {
   };
 }
 
-/** Of the containers that go on running. */
+/** Returns the ContainersReady condition, which covers regular containers and sidecars. */
 function readiness({ spec }: Pod, { initStatuses, containerStatuses, phase }: Progress): Verdict {
   if (phase === 'Succeeded') return { status: 'False', reason: 'PodCompleted' };
   if (phase === 'Failed') return { status: 'False', reason: 'PodFailed' };
@@ -289,7 +292,7 @@ function readiness({ spec }: Pod, { initStatuses, containerStatuses, phase }: Pr
   };
 }
 
-/** What others have to say before the pod is ready (KEP 580). */
+/** Evaluates the pod's readiness gates (KEP-580). */
 function gates({ spec, status }: Pod): Verdict {
   const messages = (spec.readinessGates ?? []).flatMap(({ conditionType }) => {
     const condition = status?.conditions?.find(({ type }) => type === conditionType);
@@ -302,7 +305,7 @@ function gates({ spec, status }: Pod): Verdict {
   return { status: 'False', reason: 'ReadinessGatesNotReady', message: messages.join(', ') };
 }
 
-/** Set once: a class that the API has is kept. */
+/** Returns the pod's QoS class. The class is immutable, so a stored one takes precedence. */
 export function qosClassOf({ spec, status }: Pod): NonNullable<PodStatus['qosClass']> {
   return status?.qosClass ?? qosClassOfSpec(spec as unknown as JsonMap);
 }

@@ -4,14 +4,17 @@ import type { ResourceClient } from '../../client/api-client.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { problemOf } from '../failures.ts';
 
-/** Used for this part of its life, and never longer than a day: the kubelet's own numbers. */
+/**
+ * As in the upstream kubelet, a token is refreshed after 80% of its lifetime or one day, whichever comes
+ * first.
+ */
 const usedPart = 0.8;
 const usedMillisMax = 24 * 3_600_000;
 const defaultSeconds = 3600;
 
 interface Token {
   readonly text: string;
-  /** Monotonic. */
+  /** When the token was requested, on the monotonic clock. */
   readonly madeAtMillis: number;
   readonly lifeMillis: number;
 }
@@ -21,12 +24,12 @@ interface TokenRequest {
   readonly status: { readonly token: string };
 }
 
-/** Tokens of a pod's service account, which end with the pod. A new one is asked for in time. */
+/** Caches service account tokens that are bound to one pod, and refreshes them before they expire. */
 export class PodTokens {
   readonly #platform: Platform;
   readonly #accounts: ResourceClient<ServiceAccount>;
   readonly #pod: Pod;
-  /** By audience and life: as many as the pod has volumes with tokens. */
+  /** Tokens by audience and lifetime: at most one for each token projection of the pod. */
   readonly #tokens = new Map<string, Token>();
 
   constructor(platform: Platform, accounts: ResourceClient<ServiceAccount>, pod: Pod) {
@@ -35,7 +38,10 @@ export class PodTokens {
     this.#pod = pod;
   }
 
-  /** Rejects with ApiError or NetworkError when there is none that still holds. */
+  /**
+   * Returns a valid token. Rejects with ApiError or NetworkError if the request fails and no cached token is
+   * still valid.
+   */
   async get({ audience, expirationSeconds = defaultSeconds }: TokenProjection): Promise<string> {
     const { clock, logger } = this.#platform;
     const key = JSON.stringify([audience, expirationSeconds]);

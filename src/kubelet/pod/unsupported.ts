@@ -1,7 +1,7 @@
 import { allContainers } from '../../api/pods/all-containers.ts';
 import type { Container, Pod } from '../../api/types/core.ts';
 
-/** Parts of a pod that change what it does, and that this kubelet cannot give it. */
+/** Detects the pod features that affect behavior and that this kubelet does not implement. */
 const asksOfPod: Readonly<Record<string, (pod: Pod) => boolean>> = {
   shareProcessNamespace: ({ spec }) => spec.shareProcessNamespace === true,
   'hostUsers: false': ({ spec }) => spec.hostUsers === false,
@@ -11,7 +11,10 @@ const asksOfPod: Readonly<Record<string, (pod: Pod) => boolean>> = {
     ((spec as { resourceClaims?: readonly unknown[] }).resourceClaims ?? []).length > 0,
 };
 
-/** The default one is what the host's runtime gives, which may be none. */
+/**
+ * Only Localhost profiles are unsupported. RuntimeDefault means whatever the runtime applies, which may be no
+ * profile.
+ */
 function namesAppArmorProfile(
   context: Pod['spec']['securityContext'] | Container['securityContext'],
 ): boolean {
@@ -29,8 +32,9 @@ const asksOfContainer: Readonly<Record<string, (container: Container) => boolean
 };
 
 /**
- * Names what the pod asks for and would not get, or undefined. Running it without would be a lie, so such a
- * pod waits with CreateContainerConfigError. (What kinds of volumes there are volumes/registry.ts says.)
+ * Returns a message naming the unsupported features that the pod uses, or undefined. Such a pod waits with
+ * CreateContainerConfigError instead of silently running without them. volumes/registry.ts lists the
+ * supported volume types.
  */
 export function unsupportedBy(pod: Pod): string | undefined {
   const containers = allContainers(pod.spec);

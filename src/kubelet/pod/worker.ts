@@ -35,12 +35,12 @@ import { messagesDirectoryOf, TerminationMessages } from '../container/terminati
 import { PodVolumes } from '../volumes/pod-volumes.ts';
 import { VolumeImages } from '../volumes/volume-images.ts';
 
-/** What all pod workers of a node share. */
+/** The dependencies that all pod workers of a node share. */
 export interface PodWorkerContext {
   readonly platform: Platform;
   readonly pods: ResourceClient<Pod>;
   readonly objects: NodeObjects;
-  /** Of the node. */
+  /** The node's capacity. */
   readonly capacity: ResourceList;
   readonly admission: PodAdmission;
   readonly services: Lister<Service>;
@@ -50,25 +50,28 @@ export interface PodWorkerContext {
   readonly hostIP: string;
   readonly clusterDns: ClusterDns | undefined;
   readonly serviceAddress: (clusterIP: string) => string;
-  /** Files of pods, in a folder for each uid; `memory` where they never reach a disk. */
+  /**
+   * The roots of the per-pod directories, which are named by UID. Files under `memory` are never written to
+   * disk.
+   */
   readonly directories: { readonly disk: string; readonly memory: string };
   readonly timing: KubeletTiming;
 }
 
-/** The pod as the runtime has it. */
+/** The pod's state in the runtime. */
 interface Observation {
   /** The version of the pod that `resizing` was computed for. */
   readonly pod: Pod;
   readonly sandbox: PodSandbox | undefined;
-  /** Every attempt. */
+  /** Every attempt of every container in the sandbox. */
   readonly containers: readonly RuntimeContainer[];
   readonly podIPs: readonly string[];
   readonly resizing: ResizeStatus;
 }
 
 /**
- * Brings one pod of this node from what it is to what it should be, one step at a time: reads the
- * runtime, asks `planPod`, acts, reports, sleeps until something changes.
+ * Reconciles one pod, one step at a time. Each sync reads the runtime's state, calls `planPod`, reports the
+ * status and performs the actions. The worker then sleeps until something changes.
  */
 export class PodWorker {
   readonly #context: PodWorkerContext;
@@ -88,7 +91,7 @@ export class PodWorker {
   #status: PodStatus | undefined;
   #vanished = false;
   #isRunning = false;
-  /** Why the node has ended it, and how quickly. */
+  /** Why the kubelet has failed the pod, and the maximum grace period for stopping it. */
   #failure: (PodFailure & { readonly graceMillis?: number }) | undefined;
 
   constructor(context: PodWorkerContext, pod: Pod) {
@@ -137,7 +140,7 @@ export class PodWorker {
     if (pod.status?.startTime !== undefined) context.admission.keep(this);
   }
 
-  /** The API has a newer version. */
+  /** Handles a newer version of the pod from the API. */
   update(pod: Pod): void {
     this.#pod = pod;
     // A terminal phase is final, whichever client has set it.
@@ -146,19 +149,19 @@ export class PodWorker {
     this.#wakeup.notify();
   }
 
-  /** The API has it no more; `last` is what it was. */
+  /** Handles the pod's removal from the API. `last` is its last known version. */
   vanish(last: Pod): void {
     this.#pod = last;
     this.#vanished = true;
     this.#wakeup.notify();
   }
 
-  /** The API shows this static pod as `mirror`, or not any more. */
+  /** Sets the mirror of this static pod, or undefined if there is none. */
   mirrored(mirror: Pod | undefined): void {
     this.#writer.mirrored(mirror);
   }
 
-  /** The node ends it: it has failed, and is not deleted. */
+  /** Stops the pod and marks it Failed, without deleting it. */
   end(failure: PodFailure, graceMillis: number): void {
     if (this.isEnding) return;
     this.#failure = { ...failure, graceMillis };
@@ -166,12 +169,12 @@ export class PodWorker {
     this.#wakeup.notify();
   }
 
-  /** Whether nothing of it is to run any more. */
+  /** Whether the pod is terminating or finished, so that no container may start. */
   get isEnding(): boolean {
     return isTerminal(this.#status) || this.#vanished || this.#failure !== undefined || this.#isDeleted;
   }
 
-  /** Whether nothing of it runs any more, and the API knows. */
+  /** Whether all containers have stopped and the final status has been written. */
   get isOver(): boolean {
     return !this.#isRunning && this.isEnding && this.#writer.isDone;
   }
@@ -184,12 +187,15 @@ export class PodWorker {
     return this.#probers.counts;
   }
 
-  /** Where its emptyDirs are. */
+  /** Returns the pod's emptyDir volumes. */
   scratch(): ReturnType<PodVolumes['scratchOf']> {
     return this.#volumes.scratchOf(this.#pod);
   }
 
-  /** The next container waits for the postStart hook of the one before: a mesh's proxy holds its application back so. */
+  /**
+   * Containers wait for the previous container's postStart hook. Service mesh proxies rely on this to delay
+   * the application.
+   */
   get #isHookRunning(): boolean {
     return this.#starter.inPostStart.size > 0;
   }
@@ -198,12 +204,12 @@ export class PodWorker {
     return this.#pod.metadata.deletionTimestamp !== undefined;
   }
 
-  /** Something happened to its containers, or to what they refer to. */
+  /** Triggers a sync because a container or a referenced object has changed. */
   wake(): void {
     this.#wakeup.notify();
   }
 
-  /** Ends when nothing of the pod is left on this node, or `signal` aborts. */
+  /** Runs until the pod has been removed from this node or `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const { platform, timing } = this.#context;
     const ended = new AbortController();
@@ -240,7 +246,7 @@ export class PodWorker {
     }
   }
 
-  /** One pass; returns when the next is due. */
+  /** Syncs the pod once and returns when the next sync is due. */
   async #sync(): Promise<number | 'gone'> {
     const { clock } = this.#context.platform;
     for (let pass = 0; ; pass++) {
@@ -276,7 +282,8 @@ export class PodWorker {
       for (const name of this.#starts.newBackoffs(this.#pod, containers))
         this.#events.tell('Warning', 'BackOff', `Back-off restarting failed container ${name}`);
       await this.#apply(plan, now, isRunning);
-      // Whatever was changed here is looked at again, but a pod never keeps its worker from waiting.
+      // After any change, plan again immediately, but for at most `passesMax` passes so that the worker
+      // cannot spin.
       const changed = plan.actions.some((action) => action.type !== 'stopContainer');
       const retryAtMillis = nowMillis + this.#context.timing.podSyncRetryMillis;
       const resizeAtMillis = now.resizing.condition?.reason === 'Deferred' ? retryAtMillis : Infinity;
@@ -300,7 +307,8 @@ export class PodWorker {
       ? this.#context.platform.clock.setTimer(replacementMillisMax, report)
       : undefined;
     if (!isDeferred) report();
-    // Not before its end is reported: who waits for it waits for the API to know.
+    // Set only after the status is queued, so that `isTerminated` cannot become true before the final status
+    // is written.
     this.#isRunning = isRunning;
     try {
       for (const action of plan.actions) await this.#act(action, now);
@@ -321,7 +329,7 @@ export class PodWorker {
     if (refusal !== undefined) this.end(refusal, 0);
   }
 
-  /** How long the pod may still run; Infinity: as long as it likes. */
+  /** Returns the time left until `activeDeadlineSeconds`, or Infinity if the pod has no deadline. */
   #millisToDeadline(): number {
     const { activeDeadlineSeconds } = this.#pod.spec;
     const startedAtMillis = parseTime(this.#status?.startTime ?? '');
@@ -338,7 +346,7 @@ export class PodWorker {
     const containers = await this.#messages.addTo(own, this.#pod, this.#status);
     this.#starts.observe(containers);
     const ip = this.#pod.spec.hostNetwork === true ? hostIP : sandbox?.ip;
-    // A sandbox that is not Ready may have none.
+    // A sandbox that is not Ready may have no IP.
     const podIPs = sandbox === undefined || ip === undefined || ip === '' ? [] : [ip];
     const begun = containers.filter(
       ({ id, state }) => state === 'Running' && !this.#starter.inPostStart.has(id),
@@ -417,7 +425,7 @@ export class PodWorker {
     }
   }
 
-  /** Keeps the container before the current one, for its log and its last state. */
+  /** Removes old attempts. The caller keeps the previous attempt for its log and last state. */
   async #forgetOld(containers: readonly RuntimeContainer[]): Promise<void> {
     for (const { id } of containers) {
       await this.#context.runtime.removeContainer(id);
@@ -437,5 +445,8 @@ const deadlineExceeded: PodFailure = {
  */
 const replacementMillisMax = 2_000;
 
-/** Steps that one sync may take before it waits: sandbox away, sandbox, containers, and some to spare. */
+/**
+ * The maximum number of extra passes in one sync: enough to remove a sandbox, create one and start
+ * containers, with a margin.
+ */
 const passesMax = 8;

@@ -9,18 +9,18 @@ import type { StaticPods } from './static-pods.ts';
 import type { TaskScope } from '../task-scope.ts';
 import { removePodDirectory } from '../volumes/removal.ts';
 
-/** Where this node's pods come from. */
+/** The sources of this node's pods. */
 export interface PodSources {
   readonly pods: Informer<Pod>;
   readonly services: Informer<Service>;
   readonly staticPods: StaticPods | undefined;
 }
 
-/** One worker for each pod of this node (K1). */
+/** Runs one worker for each pod on this node (K1 in kubelet.ts). */
 export class PodWorkers {
   readonly #context: PodWorkerContext;
   readonly #scope: TaskScope;
-  /** By uid. */
+  /** Workers by pod UID. */
   readonly #workers = new Map<string, PodWorker>();
 
   constructor(context: PodWorkerContext, scope: TaskScope) {
@@ -40,9 +40,9 @@ export class PodWorkers {
     this.#workers.get(uid)?.wake();
   }
 
-  /** Runs static pods at once, and the API's when it is known which are this node's. */
+  /** Starts static pods immediately, and pods from the API once the informers have synced. */
   async follow({ pods, services, staticPods }: PodSources, signal: AbortSignal): Promise<void> {
-    // What runs in them is no orphan.
+    // Read the manifests first, so that running static pods are not mistaken for orphans.
     await staticPods?.read();
     if (staticPods !== undefined) {
       this.#scope.add((ended) =>
@@ -56,7 +56,7 @@ export class PodWorkers {
         ),
       );
     }
-    // Services first: a container's environment names those that exist when it starts.
+    // Wait for Services too, because a container's environment lists those that exist when it starts.
     if (!(await services.waitForSync(signal)) || !(await pods.waitForSync(signal))) return;
     const known = [...pods.lister.list(), ...(staticPods?.list() ?? [])];
     const route = (pod: Pod, act: () => void): void => {
@@ -68,7 +68,8 @@ export class PodWorkers {
       updated: (_before, pod) => route(pod, () => this.#start(pod)?.update(pod)),
       deleted: (pod) => route(pod, () => this.#workers.get(pod.metadata.uid)?.vanish(pod)),
     });
-    // Only now: a pod that vanishes in the meantime has a worker to notice.
+    // Remove orphans only after adding the handlers, so that a pod deleted in the meantime has a worker to
+    // clean it up.
     const { platform, timing } = this.#context;
     while (!(await this.#removeOrphans(known)) && (await platform.clock.sleep(timing.syncMillis, signal)));
   }

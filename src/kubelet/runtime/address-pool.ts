@@ -3,8 +3,8 @@ import { formatIpv4, parseCidr, parseIpv4 } from '../../base/ipv4.ts';
 import type { Cidr } from '../../base/ipv4.ts';
 
 /**
- * Pod addresses of one node. The first address names the block, the second is the node's own by
- * custom, the last is the broadcast address: none of them is given out.
+ * Allocates the pod addresses of one node. It never allocates the network address, the next address (the
+ * node's, by convention) or the broadcast address.
  */
 export class AddressPool {
   readonly #block: Cidr;
@@ -15,7 +15,7 @@ export class AddressPool {
     assert(this.#block.size >= 4, 'a pod block needs room for at least one pod');
   }
 
-  /** The lowest free address, or undefined when all are taken. */
+  /** Allocates the lowest free address. Returns undefined if all are in use. */
   allocate(): string | undefined {
     for (let offset = 2; offset < this.#block.size - 1; offset++) {
       const address = this.#block.base + offset;
@@ -26,7 +26,10 @@ export class AddressPool {
     return undefined;
   }
 
-  /** Takes an address that an earlier life gave out. False when it is taken or from another block. */
+  /**
+   * Reserves an address that was allocated before a restart. Returns false if it is in use or outside the
+   * CIDR.
+   */
   claim(ip: string): boolean {
     const address = parseIpv4(ip);
     if (address === undefined || this.#taken.has(address)) return false;

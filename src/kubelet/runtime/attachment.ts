@@ -3,7 +3,10 @@ import type { OutputReader } from './output-tap.ts';
 import type { RunningContainer } from './running-container.ts';
 import type { AttachOptions, ContainerProcess, TerminalSize } from './runtime.ts';
 
-/** One who talks to a container's own program. What he does to its input when he leaves, its config says. */
+/**
+ * Attaches a client to a container's main process. The container's `input` setting determines whether stdin
+ * is closed when the client detaches.
+ */
 export async function attachTo(
   { program, log, ended }: RunningContainer,
   place: ContainerPlace,
@@ -15,7 +18,7 @@ export async function attachTo(
   const isWriter = options.input && place.input !== undefined;
   const input = isWriter ? await program.openInput(() => options.talks.drained()) : undefined;
   const endInput = (): void => {
-    // With a terminal somebody may come back to it (kubectl says so, and containerd does so).
+    // With a TTY, stdin stays open so that a client can reattach, as kubectl expects and containerd does.
     if (place.input === 'once' && place.terminal !== true) input?.end();
     else input?.leave();
   };

@@ -14,11 +14,11 @@ import { recountLog } from './log-recount.ts';
 import { OutputTap } from './output-tap.ts';
 
 export interface LogBounds {
-  /** A file that has grown beyond this is renamed, and a new one begun. */
+  /** A log file is rotated when it exceeds this size. */
   readonly fileBytesMax: number;
-  /** With the one that is written. */
+  /** The number of files to retain, including the current one. */
   readonly filesMax: number;
-  /** A longer line is written in partial pieces. */
+  /** Longer lines are split into partial entries. */
   readonly lineBytesMax: number;
 }
 
@@ -35,24 +35,27 @@ export interface ContainerLogOptions {
   readonly logger: Logger;
   readonly containment: Containment;
   readonly bounds: LogBounds;
-  /** Where the log file is; absolute. */
+  /** The absolute path of the directory that holds the log file. */
   readonly directory: string;
   readonly name: string;
-  /** Where `position.json` is, for as long as the program's output is. */
+  /** The directory of `position.json`, which exists for as long as the process's spooled output does. */
   readonly positionDirectory: string;
-  /** Whose output it is. */
+  /** The process whose output is logged. */
   readonly program: KeptProcess;
 }
 
-/** Up to here the output is in the log. What came after is counted in the log itself: most containers never need one. */
+/**
+ * A checkpoint up to which the output is in the log. Later progress is recovered from the log itself, so most
+ * containers never need a checkpoint.
+ */
 interface StoredPosition extends Record<OutputStream, OutputPosition> {
-  /** How long the log file was. */
+  /** The size of the log file at the checkpoint. */
   readonly logBytes: number;
-  /** The number that the file was then about to get. */
+  /** If the checkpoint was written for a rotation, the number that the file was about to get. */
   readonly rotation?: number;
 }
 
-/** Where a log that is opened goes on. */
+/** The state from which an opened log continues. */
 interface LogState extends StoredPosition {
   readonly file?: DiskFile;
   readonly rotations: number;
@@ -60,24 +63,25 @@ interface LogState extends StoredPosition {
 
 const streams = ['stdout', 'stderr'] as const;
 const beginning: OutputPosition = { segment: 0, offset: 0 };
-/** How long output waits when the disk does not take it. */
+/** The delay before retrying a failed disk write. */
 const retryMillis = 1000;
 
 /**
- * Brings a container's output from where its shim keeps it into the log file, in CRI's format.
+ * Copies a container's output from the shim's spool into the log file, in the CRI log format.
  *
- * Invariants
- *   L1  Each byte of output is in the log once, whenever this process was killed: the log tells how much of it has been taken.
- *   L2  Output is given back only after the position behind it was written down.
+ * Invariants:
+ * - L1: Each byte of output appears in the log exactly once, whenever this process is killed, because the log
+ *   itself shows how much has been copied.
+ * - L2: Spooled output is discarded only after a later position has been persisted.
  *
- * Log lines are not synced: power loss ends the container, too, and may take its last words.
+ * Log lines are not synced. A power loss also kills the container, and may lose its last lines.
  */
 export class ContainerLog {
   readonly tap = new OutputTap();
   readonly #options: ContainerLogOptions;
   readonly #splitters: Readonly<Record<OutputStream, LineSplitter>>;
   readonly #positions: Record<OutputStream, OutputPosition>;
-  /** Made with the first line. */
+  /** Created when the first line is written. */
   #file: DiskFile | undefined;
   #sizeBytes: number;
   #rotations: number;
@@ -90,12 +94,12 @@ export class ContainerLog {
   #isDrained = false;
   #closed = false;
 
-  /** Of a program that has just been launched. */
+  /** Starts the log of a newly launched process. */
   static begin(options: ContainerLogOptions): ContainerLog {
     return new ContainerLog(options, { logBytes: 0, stdout: beginning, stderr: beginning, rotations: 0 });
   }
 
-  /** Goes on where an earlier life was stopped. */
+  /** Resumes the log where the previous agent process stopped. */
   static async resume(options: ContainerLogOptions): Promise<ContainerLog> {
     const { disk, directory, name, positionDirectory } = options;
     const rotations = rotationsOf(name, await listIfThere(disk, directory)).at(-1) ?? 0;
@@ -139,22 +143,22 @@ export class ContainerLog {
     });
   }
 
-  /** How often the file was begun anew. */
+  /** The number of rotations so far. */
   get rotations(): number {
     return this.#rotations;
   }
 
-  /** While true, nobody can say which file is which. */
+  /** True during a rotation, when file names are changing and readers cannot rely on them. */
   get isRotating(): boolean {
     return this.#isRotating;
   }
 
-  /** True when the last line is in the file. */
+  /** True once the last line has been written. */
   get closed(): boolean {
     return this.#closed;
   }
 
-  /** Takes what is left of a program that has ended. */
+  /** Copies the remaining output of a process that has exited, and closes the log. */
   async close(): Promise<void> {
     this.#isEnding = true;
     this.tap.end();
@@ -172,7 +176,7 @@ export class ContainerLog {
     this.#closed = true;
   }
 
-  /** Leaves the rest of the output to a later life. */
+  /** Stops copying, and leaves the remaining output to the next agent process. */
   async release(): Promise<void> {
     this.#released = true;
     this.tap.end();
@@ -180,7 +184,7 @@ export class ContainerLog {
     if (!this.#closed) await this.#file?.close();
   }
 
-  /** Takes what there is, and what comes in the meantime. */
+  /** Copies all available output, including any that arrives in the meantime. */
   #take(): Promise<void> {
     this.#hasMore = true;
     this.#taking ??= this.#takeAll().finally(() => {
@@ -205,7 +209,7 @@ export class ContainerLog {
     }
   }
 
-  /** Whether there is more already. */
+  /** Copies one chunk and reports whether more output is available. */
   async #takeChunk(stream: OutputStream): Promise<boolean> {
     const { program } = this.#options;
     if (this.tap.mustWait) await this.tap.whenReady();
@@ -215,7 +219,7 @@ export class ContainerLog {
     const pieces = splitter.push(bytes);
     const isNextSegment = next.segment > position.segment;
     if (isNextSegment) {
-      // No line reaches from one segment into the next, so that a position can be told in one of them.
+      // Split lines at segment boundaries, so that a position always lies within one segment.
       const rest = splitter.finish();
       if (rest !== undefined) pieces.push({ content: rest, partial: true });
     }
@@ -244,7 +248,7 @@ export class ContainerLog {
     });
   }
 
-  /** Does `work` again and again until the disk takes it, or the program has ended. */
+  /** Retries `work` after disk errors until it succeeds, the process exits or the log is released. */
   async #insist(work: () => Promise<void>): Promise<void> {
     const { clock, logger } = this.#options;
     while (!this.#released) {
@@ -254,11 +258,11 @@ export class ContainerLog {
         if (!(error instanceof DiskError)) throw error;
         const problem = { code: error.code, problem: error.message };
         if (this.#isEnding) {
-          // Whoever frees the disk may wait for this container's end.
+          // Give up, because freeing disk space may depend on this container's exit.
           logger.error('container log cannot be written: its last lines are lost', problem);
           return;
         }
-        // The program waits in the end, rather than go on without its log.
+        // The process eventually blocks on its output instead of losing log lines.
         logger.warn('container log cannot be written, will try again', { ...problem, retryMillis });
         await clock.sleep(retryMillis);
       }
@@ -269,7 +273,7 @@ export class ContainerLog {
     return this.#sizeBytes > this.#options.bounds.fileBytesMax;
   }
 
-  /** May be done again after it has failed at any step. */
+  /** Rotates the log file. Safe to retry after a failure at any step. */
   async #rotate(): Promise<void> {
     const { disk, directory, name, bounds } = this.#options;
     const path = `${directory}/${name}`;
