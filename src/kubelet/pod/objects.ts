@@ -162,7 +162,10 @@ export class PodObjects implements VolumeObjects {
       const isSynced = await informer.waitForSync(over.signal);
       timer.cancel();
       if (!isSynced)
-        throw new NetworkError('ETIMEDOUT', `the API server has not told of ${ref.resource} "${name}" yet`);
+        throw new NetworkError(
+          'ETIMEDOUT',
+          `timed out waiting for ${ref.resource} "${name}" from the API server`,
+        );
     }
     // The cast is safe because the informer was created for `ref`, whose objects have type T.
     return informer.lister.get(`${this.#namespace ?? 'default'}/${name}`) as T | undefined;

@@ -139,7 +139,7 @@ export class StaticPods implements Lister<Pod> {
     const pods: Pod[] = [];
     for (const object of parsed.value) {
       if (object.kind !== 'Pod') {
-        this.#complain(path, `${path}: holds a ${object.kind}; only pods run from files`);
+        this.#complain(path, `${path}: invalid kind ${object.kind}: expected Pod`);
         continue;
       }
       const checked = await this.#options.check(object);
@@ -157,7 +157,7 @@ export class StaticPods implements Lister<Pod> {
   #complain(path: string, problem: string): void {
     if (this.#complaints.get(path) === problem) return;
     this.#complaints.set(path, problem);
-    this.#platform.logger.warn('static pod not run', { problem });
+    this.#platform.logger.warn('failed to load static pod manifest', { problem });
   }
 
   /** Builds the static pod. Its UID is a hash of the file, so a changed file replaces the pod. */
@@ -218,7 +218,7 @@ export class StaticPods implements Lister<Pod> {
       }
     } catch (error) {
       if (isApiError(error, 'NotFound') || isApiError(error, 'Conflict')) return;
-      this.#platform.logger.warn('static pods not shown to the API, will try again', {
+      this.#platform.logger.warn('failed to sync mirror pods, retrying', {
         problem: containFailure(this.#platform, 'background-task', error, { task: 'mirror pods' }),
       });
     }

@@ -110,7 +110,7 @@ export class PodStatusWriter {
         }
         const pod = `${this.#namespace}/${this.#name}`;
         const problem = containFailure(this.#platform, 'pod-sync', error, { pod });
-        this.#platform.logger.warn('pod status not written, will try again', { pod, problem, retryMillis });
+        this.#platform.logger.warn('failed to update pod status, retrying', { pod, problem, retryMillis });
         await this.#platform.clock.sleep(retryMillis, signal);
         retryMillis = Math.min(retryMillis * 2, this.#timing.podStatusRetryMaxMillis);
       }

@@ -56,7 +56,7 @@ export class PodTokens {
     } catch (error) {
       if (known === undefined || ageMillis >= known.lifeMillis) throw error;
       const { namespace, name } = this.#pod.metadata;
-      logger.warn('token not renewed, the old one still holds', {
+      logger.warn('failed to refresh service account token, using the cached one', {
         pod: `${namespace ?? ''}/${name}`,
         problem: problemOf(error),
       });

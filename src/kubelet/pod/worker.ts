@@ -228,7 +228,7 @@ export class PodWorker {
         } catch (error) {
           const { namespace = '', name } = this.#pod.metadata;
           const problem = containFailure(platform, 'pod-sync', error, { pod: `${namespace}/${name}` });
-          this.#logger.warn('pod not brought forward, will try again', { problem });
+          this.#logger.warn('failed to sync pod, retrying', { problem });
           // A bug is likely to recur, so its delay doubles, up to `syncMillis`.
           const factor = isExpectedFailure(error) ? 1 : 2 ** bugsInARow++;
           wakeAtMillis = platform.clock.monotonicMillis() + timing.podSyncRetryMillis * factor;

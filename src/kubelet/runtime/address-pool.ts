@@ -11,8 +11,8 @@ export class AddressPool {
   readonly #taken = new Set<number>();
 
   constructor(podCidr: string) {
-    this.#block = must(parseCidr(podCidr), () => `podCidr is not an IPv4 block: ${podCidr}`);
-    assert(this.#block.size >= 4, 'a pod block needs room for at least one pod');
+    this.#block = must(parseCidr(podCidr), () => `invalid podCidr "${podCidr}": expected an IPv4 CIDR`);
+    assert(this.#block.size >= 4, 'pod CIDR must have at least four addresses');
   }
 
   /** Allocates the lowest free address. Returns undefined if all are in use. */

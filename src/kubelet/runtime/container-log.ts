@@ -259,11 +259,11 @@ export class ContainerLog {
         const problem = { code: error.code, problem: error.message };
         if (this.#isEnding) {
           // Give up, because freeing disk space may depend on this container's exit.
-          logger.error('container log cannot be written: its last lines are lost', problem);
+          logger.error('failed to write container log, dropping its last lines', problem);
           return;
         }
         // The process eventually blocks on its output instead of losing log lines.
-        logger.warn('container log cannot be written, will try again', { ...problem, retryMillis });
+        logger.warn('failed to write container log, retrying', { ...problem, retryMillis });
         await clock.sleep(retryMillis);
       }
     }
