@@ -30,7 +30,7 @@ import { ImageCollector } from './node/image-collector.ts';
 import type { KubeletOptions } from './kubelet-options.ts';
 import { NodeLease } from './node/lease.ts';
 import { NodeRegistrar } from './node/registrar.ts';
-import { endAllPods, shuttingDown } from './node/shutdown.ts';
+import { terminateAllPods, shuttingDown } from './node/shutdown.ts';
 import { PodAdmission } from './pod/admission.ts';
 import { NodeObjects } from './pod/objects.ts';
 import type { PodWorkerContext } from './pod/worker.ts';
@@ -168,7 +168,7 @@ export class Kubelet {
         changed: () => registrar.notify(),
       });
       registrar.conditions = () => evictor.conditions();
-      context.admission.pressureOn = (pod) => evictor.rejectionFor(pod);
+      context.admission.pressureRejectionFor = (pod) => evictor.rejectionFor(pod);
       scope.add((taskSignal) => evictor.run(taskSignal));
     }
     const stop = async (): Promise<void> => {
@@ -176,7 +176,7 @@ export class Kubelet {
         if ((await this.#options.isMachineStopping?.()) !== true) return;
         registrar.conditions = () => [shuttingDown];
         registrar.notify();
-        await endAllPods(this.#platform, workers);
+        await terminateAllPods(this.#platform, workers);
       } catch (error) {
         const problem = containFailure(this.#platform, 'background-task', error, { task: 'node shutdown' });
         logger.warn('failed to terminate pods for node shutdown', { problem });

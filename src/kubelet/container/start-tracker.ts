@@ -2,7 +2,7 @@ import { allContainers } from '../../api/pods/all-containers.ts';
 import type { Pod } from '../../api/types/core.ts';
 import { must } from '../../base/assert.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { latestAttempts, wantsRestart } from '../pod/actions.ts';
+import { latestAttempts, shouldRestart } from '../pod/actions.ts';
 import type { Waiting } from '../pod/status.ts';
 import { RestartBackoff } from './restart-backoff.ts';
 import type { BackoffLimits } from './restart-backoff.ts';
@@ -110,7 +110,7 @@ export class StartTracker {
 
   #isBackingOff(pod: Pod, container: RuntimeContainer): boolean {
     const { state, name, exitCode = 0 } = container;
-    if (state !== 'Exited' || !wantsRestart(pod, name, exitCode)) return false;
+    if (state !== 'Exited' || !shouldRestart(pod, name, exitCode)) return false;
     return this.#restartAt(container).atMillis > this.#clock.monotonicMillis();
   }
 

@@ -93,12 +93,12 @@ export class ContainerStarter {
     if (hook !== undefined) this.#inPostStart.add(id);
     try {
       await runtime.startContainer(id);
-      events.tell('Normal', 'Started', `Container ${name} started`);
+      events.record('Normal', 'Started', `Container ${name} started`);
     } catch (error) {
       this.#inPostStart.delete(id);
       if (!(error instanceof RuntimeError)) throw error;
       // The runtime reports the container as exited, so the restart policy and backoff apply.
-      events.tell('Warning', 'Failed', `Error: ${error.message}`);
+      events.record('Warning', 'Failed', `Error: ${error.message}`);
       return;
     }
     // Not awaited, so that a slow hook does not block deletion of the pod.
@@ -115,7 +115,7 @@ export class ContainerStarter {
     const target = { container, podIP: podIPs[0] ?? '', run };
     const problem = await runHook(platform, container.lifecycle!.postStart!, target, hookMillisMax);
     if (problem !== undefined) {
-      this.#dependencies.events.tell('Warning', 'FailedPostStartHook', `PostStartHook failed: ${problem}`);
+      this.#dependencies.events.record('Warning', 'FailedPostStartHook', `PostStartHook failed: ${problem}`);
       try {
         await runtime.stopContainer(id, (pod.spec.terminationGracePeriodSeconds ?? 30) * 1000);
       } catch (error) {
@@ -129,7 +129,7 @@ export class ContainerStarter {
   }
 
   #failAndHold(name: string, reason: string, message: string): void {
-    this.#dependencies.events.tell('Warning', 'Failed', `Error: ${message}`);
+    this.#dependencies.events.record('Warning', 'Failed', `Error: ${message}`);
     this.#dependencies.starts.hold(name, reason, message, this.#context.timing.podSyncRetryMillis);
   }
 
@@ -143,7 +143,7 @@ export class ContainerStarter {
     for (const name of pullSecretsOf(pod)) {
       const secret = await objects.secret(name);
       if (secret !== undefined) secrets.push(secret);
-      else events.tell('Warning', 'FailedToRetrieveImagePullSecret', `secret "${name}" not found`);
+      else events.record('Warning', 'FailedToRetrieveImagePullSecret', `secret "${name}" not found`);
     }
     if ((await this.#pull(container, container, secrets)) === undefined) return undefined;
     const imageRefs = new Map<string, string>();
@@ -173,7 +173,7 @@ export class ContainerStarter {
     if (pulled.ok) return pulled.value;
     const { reason, message, delayMillis } = pulled.error;
     const isFirst = reason !== 'ImagePullBackOff';
-    events.tell(
+    events.record(
       'Warning',
       isFirst ? 'Failed' : 'BackOff',
       isFirst ? `Error: ${reason}: ${message}` : message,

@@ -57,7 +57,7 @@ export class ContainerStopper {
       unhealthy: `Container ${name} failed liveness probe, will be restarted`,
       outdated: `Container ${name} definition changed, will be restarted`,
     }[why];
-    this.#events.tell('Normal', 'Killing', message);
+    this.#events.record('Normal', 'Killing', message);
     const stopping: Stopping = { graceMillis, killAtMillis, reschedule: () => {} };
     this.#stopping.set(id, stopping);
     void this.#stop(pod, podIP, action, stopping);
@@ -90,7 +90,7 @@ export class ContainerStopper {
         ]);
         stopping.timer?.cancel();
         if (problem !== undefined)
-          this.#events.tell('Warning', 'FailedPreStopHook', `PreStopHook failed: ${problem}`);
+          this.#events.record('Warning', 'FailedPreStopHook', `PreStopHook failed: ${problem}`);
       }
       const remainingMillis = (): number => {
         const minimumMillis =

@@ -42,7 +42,7 @@ const attemptsMax = 16;
 /** Linux limits interface names to 15 characters, and five are reserved for `-` and the host number. */
 export const bridgeNameLengthMax = 10;
 /** The directory in which `ip netns` mounts named namespaces. */
-const namespaces = '/run/netns';
+const namespaceDirectory = '/run/netns';
 /** A suffix of the interface alias that marks a pod with host ports. */
 const portsSuffix = cmd` ports`;
 const defaultBridge = must(parseName('drydock0'));
@@ -76,7 +76,7 @@ export class BridgeNetwork implements PodNetwork {
    */
   static async open(options: BridgeNetworkOptions): Promise<BridgeNetwork> {
     const network = new BridgeNetwork(options);
-    await network.#makeBridge();
+    await network.#createBridge();
     return network;
   }
 
@@ -107,7 +107,7 @@ export class BridgeNetwork implements PodNetwork {
       );
     }
     const name = this.#namespaceOf(id);
-    const path = must(parseAbsolutePath(`${namespaces}/${name}`));
+    const path = must(parseAbsolutePath(`${namespaceDirectory}/${name}`));
     return await asRuntimeError(
       `failed to set up the network of pod ${uid}`,
       this.#plug(id, path, podInterface, hostPorts, name),
@@ -124,8 +124,8 @@ export class BridgeNetwork implements PodNetwork {
     return await this.#plug(uid, namespacePath, interfaceName, hostPorts, undefined);
   }
 
-  async makeBridgeIfMissing(): Promise<void> {
-    if ((await this.#findBridge()) === undefined) await this.#makeBridge();
+  async ensureBridge(): Promise<void> {
+    if ((await this.#findBridge()) === undefined) await this.#createBridge();
   }
 
   /** Undoes `plug`, leaving the namespace to its creator. Idempotent. */
@@ -145,10 +145,10 @@ export class BridgeNetwork implements PodNetwork {
     // `attach` creates no namespace for such a UID.
     if (id === undefined) return;
     const name = this.#namespaceOf(id);
-    const isThere = (await this.#commands.ipJson(cmd`netns`, cmd`list`)).some(
+    const exists = (await this.#commands.ipJson(cmd`netns`, cmd`list`)).some(
       (each) => (each as { name: string }).name === name,
     );
-    if (isThere) await ignoring(/No such file/, this.#commands.ip([cmd`netns delete ${name}`]));
+    if (exists) await ignoreCommandError(/No such file/, this.#commands.ip([cmd`netns delete ${name}`]));
   }
 
   async list(): Promise<ReadonlyMap<string, PodAddress>> {
@@ -159,7 +159,7 @@ export class BridgeNetwork implements PodNetwork {
     return new Map(
       interfaces.map(({ uid, host }) => [
         uid,
-        { ips: this.#ipsOf(host), namespacePath: `${namespaces}/${this.#bridge}-${uid}` },
+        { ips: this.#ipsOf(host), namespacePath: `${namespaceDirectory}/${this.#bridge}-${uid}` },
       ]),
     );
   }
@@ -181,12 +181,15 @@ export class BridgeNetwork implements PodNetwork {
     const problems = new Map<string, string>();
     for (const block of this.#blocks) {
       const family = familyOf(block.cidr);
-      const wanted = routes.filter(({ podCidr }) => familyOf(podCidr) === family);
-      for (const [podCidr, problem] of await replaceRoutes(this.#commands, block.family, wanted)) {
+      const desired = routes.filter(({ podCidr }) => familyOf(podCidr) === family);
+      for (const [podCidr, problem] of await replaceRoutes(this.#commands, block.family, desired)) {
         problems.set(podCidr, problem);
       }
       const set = cmd`${family.table} ${this.#bridge} cluster`;
-      const members = joinValues([block.cidr, ...wanted.flatMap(({ podCidr, via }) => [podCidr, via])], ', ');
+      const members = joinValues(
+        [block.cidr, ...desired.flatMap(({ podCidr, via }) => [podCidr, via])],
+        ', ',
+      );
       const update = joinLines([cmd`flush set ${set}`, cmd`add element ${set} { ${members} }`]);
       // Writing the table again restores the protection of the loopback addresses if the ruleset was flushed.
       await this.#commands.nft(joinScripts([bridgeTable(this.#bridge, block), update]));
@@ -211,14 +214,14 @@ export class BridgeNetwork implements PodNetwork {
     );
   }
 
-  async #makeBridge(): Promise<void> {
+  async #createBridge(): Promise<void> {
     const bridge = this.#bridge;
     // Without an explicit MAC address, a bridge takes the lowest one of its ports, and pods lose their
     // gateway when that pod leaves. An existing bridge keeps its address, because running pods have it
     // cached.
     const current = parseMacAddress((await this.#findBridge())?.address);
     const mac = current === undefined || current === '00:00:00:00:00:00' ? macOf(this.#blocks[0]) : current;
-    await ignoring(
+    await ignoreCommandError(
       /File exists/,
       this.#commands.ip([cmd`link add name ${bridge} address ${mac} type bridge`]),
     );
@@ -273,7 +276,7 @@ export class BridgeNetwork implements PodNetwork {
             cmd`link set ${link} type bridge_slave hairpin on`,
           ]);
         }
-        await this.#addressPod(namespacePath, interfaceName, host);
+        await this.#configurePodInterface(namespacePath, interfaceName, host);
         await openHostPorts(this.#commands, { bridge: this.#bridge, blocks: this.#blocks, host }, ports);
         return { ips: this.#ipsOf(host), namespacePath };
       } catch (error) {
@@ -311,15 +314,19 @@ export class BridgeNetwork implements PodNetwork {
     }
   }
 
-  async #addressPod(namespacePath: AbsolutePath, interfaceName: Name, host: number): Promise<void> {
+  async #configurePodInterface(
+    namespacePath: AbsolutePath,
+    interfaceName: Name,
+    host: number,
+  ): Promise<void> {
     await this.#commands.inNamespace(namespacePath).ip([
       cmd`link set lo up`,
       cmd`link set ${interfaceName} up`,
       ...this.#blocks.flatMap((block) => {
-        const [all, length, noCheck] =
+        const [all, length, noDad] =
           block.family === 'IPv4' ? [cmd`0.0.0.0/0`, 32, cmd``] : [cmd`::/0`, 128, cmd` nodad`];
         return [
-          cmd`address replace ${block.at(host)}/${length} dev ${interfaceName}${noCheck}`,
+          cmd`address replace ${block.at(host)}/${length} dev ${interfaceName}${noDad}`,
           cmd`route replace ${block.gateway} dev ${interfaceName} scope link`,
           cmd`route replace ${all} via ${block.gateway} dev ${interfaceName}`,
         ];
@@ -329,7 +336,10 @@ export class BridgeNetwork implements PodNetwork {
 
   async #unplug({ host, hasPorts }: BridgePort): Promise<void> {
     if (hasPorts) await closeHostPorts(this.#commands, { bridge: this.#bridge, blocks: this.#blocks, host });
-    await ignoring(/Cannot find device/, this.#commands.ip([cmd`link delete ${this.#interfaceOf(host)}`]));
+    await ignoreCommandError(
+      /Cannot find device/,
+      this.#commands.ip([cmd`link delete ${this.#interfaceOf(host)}`]),
+    );
   }
 
   async #interfaces(): Promise<readonly BridgePort[]> {
@@ -388,11 +398,11 @@ interface BridgePort {
  * Awaits `work` and ignores a command error that matches the pattern, because the desired state already
  * holds.
  */
-async function ignoring(complaint: RegExp, work: Promise<void>): Promise<void> {
+async function ignoreCommandError(pattern: RegExp, work: Promise<void>): Promise<void> {
   try {
     await work;
   } catch (error) {
-    if (!(error instanceof NetworkCommandError) || !complaint.test(error.complaint)) throw error;
+    if (!(error instanceof NetworkCommandError) || !pattern.test(error.complaint)) throw error;
   }
 }
 

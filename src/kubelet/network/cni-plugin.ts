@@ -34,7 +34,7 @@ export async function runCniPlugin(
   input: string,
 ): Promise<CniOutcome> {
   let cniVersion = '1.0.0';
-  const refuse = (code: number, msg: string): CniOutcome => ({
+  const fail = (code: number, msg: string): CniOutcome => ({
     exitCode: 1,
     output: JSON.stringify({ cniVersion, code, msg }),
   });
@@ -42,7 +42,7 @@ export async function runCniPlugin(
   try {
     config = JSON.parse(input) as CniConfig;
   } catch {
-    return refuse(6, 'invalid configuration on standard input: expected JSON');
+    return fail(6, 'invalid configuration on standard input: expected JSON');
   }
   cniVersion = config.cniVersion ?? cniVersion;
   const { CNI_COMMAND: command = '', CNI_CONTAINERID: id = '' } = environment;
@@ -51,15 +51,15 @@ export async function runCniPlugin(
   }
   const [podCidr, ...others] = config.podCidrs ?? [];
   if (podCidr === undefined)
-    return refuse(7, "missing podCidrs in the configuration: specify this node's pod CIDR");
+    return fail(7, "missing podCidrs in the configuration: specify this node's pod CIDR");
   for (const cidr of [podCidr, ...others]) {
     const problem = podCidrProblem(String(cidr));
-    if (problem !== undefined) return refuse(7, `invalid podCidrs entry ${JSON.stringify(cidr)}: ${problem}`);
+    if (problem !== undefined) return fail(7, `invalid podCidrs entry ${JSON.stringify(cidr)}: ${problem}`);
   }
   const bridge = parseName(config.bridge);
   if (config.bridge !== undefined && (bridge === undefined || bridge.length > bridgeNameLengthMax)) {
     const expected = `an interface name of at most ${bridgeNameLengthMax} characters`;
-    return refuse(7, `invalid bridge ${JSON.stringify(config.bridge)}: expected ${expected}`);
+    return fail(7, `invalid bridge ${JSON.stringify(config.bridge)}: expected ${expected}`);
   }
   const network = BridgeNetwork.existing({
     podCidrs: [podCidr, ...others],
@@ -71,19 +71,19 @@ export async function runCniPlugin(
   try {
     switch (command) {
       case 'ADD': {
-        if (id === '' || namespacePath === '') return refuse(4, 'ADD requires CNI_CONTAINERID and CNI_NETNS');
+        if (id === '' || namespacePath === '') return fail(4, 'ADD requires CNI_CONTAINERID and CNI_NETNS');
         const invalid = (variable: string, expected: string): CniOutcome =>
-          refuse(4, `invalid ${variable} ${JSON.stringify(environment[variable])}: expected ${expected}`);
+          fail(4, `invalid ${variable} ${JSON.stringify(environment[variable])}: expected ${expected}`);
         const [sandbox, path, link] = [
           parseName(id),
           parseAbsolutePath(namespacePath),
           parseName(interfaceName),
         ];
-        const word = 'letters, digits, "_", "." and "-"';
-        if (sandbox === undefined) return invalid('CNI_CONTAINERID', word);
-        if (path === undefined) return invalid('CNI_NETNS', `an absolute path of ${word}`);
-        if (link === undefined) return invalid('CNI_IFNAME', word);
-        await network.makeBridgeIfMissing();
+        const allowedCharacters = 'letters, digits, "_", "." and "-"';
+        if (sandbox === undefined) return invalid('CNI_CONTAINERID', allowedCharacters);
+        if (path === undefined) return invalid('CNI_NETNS', `an absolute path of ${allowedCharacters}`);
+        if (link === undefined) return invalid('CNI_IFNAME', allowedCharacters);
+        await network.ensureBridge();
         const { ips } = await network.plug(sandbox, path, link, hostPortsOf(config));
         const { gateways } = network;
         const result = {
@@ -104,21 +104,20 @@ export async function runCniPlugin(
         await network.unplug(id);
         return { exitCode: 0, output: '' };
       case 'CHECK':
-        if (!(await network.list()).has(id))
-          return refuse(3, `container ${id} is not attached to the bridge`);
+        if (!(await network.list()).has(id)) return fail(3, `container ${id} is not attached to the bridge`);
         return { exitCode: 0, output: '' };
       case 'STATUS':
       case 'GC':
         return { exitCode: 0, output: '' };
       default:
-        return refuse(4, `unknown CNI_COMMAND ${JSON.stringify(command)}`);
+        return fail(4, `unknown CNI_COMMAND ${JSON.stringify(command)}`);
     }
   } catch (error) {
     const isExpected =
       error instanceof RuntimeError || error instanceof NetworkCommandError || error instanceof ProcessError;
     if (!isExpected) throw error;
     // CNI error code 11 means "try again later".
-    return refuse(error instanceof RuntimeError && error.code === 'NoAddress' ? 11 : 999, error.message);
+    return fail(error instanceof RuntimeError && error.code === 'NoAddress' ? 11 : 999, error.message);
   }
 }
 

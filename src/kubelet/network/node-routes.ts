@@ -50,7 +50,7 @@ export class NodeRoutes {
     if (!(await this.#nodes.waitForSync(signal))) return;
     const changed = (): void => {
       // Node objects change every few seconds, but their addresses and CIDRs rarely do.
-      if (JSON.stringify(this.#wanted()) !== this.#applied) this.#wakeup.notify();
+      if (JSON.stringify(this.#desiredRoutes()) !== this.#applied) this.#wakeup.notify();
     };
     this.#nodes.addHandler({ added: changed, updated: changed, deleted: changed });
     while (!signal.aborted) {
@@ -66,9 +66,9 @@ export class NodeRoutes {
 
   /** Returns whether every route was applied. */
   async #sync(): Promise<boolean> {
-    const wanted = this.#wanted();
-    const problems = await this.#apply(wanted);
-    this.#applied = JSON.stringify(wanted);
+    const desired = this.#desiredRoutes();
+    const problems = await this.#apply(desired);
+    this.#applied = JSON.stringify(desired);
     for (const [podCidr, problem] of problems) {
       this.#platform.logger.warn("failed to add route to another node's pods, retrying", {
         podCidr,
@@ -80,16 +80,16 @@ export class NodeRoutes {
     return problems.size === 0;
   }
 
-  async #apply(wanted: readonly NodeRoute[]): Promise<ReadonlyMap<string, string>> {
+  async #apply(desired: readonly NodeRoute[]): Promise<ReadonlyMap<string, string>> {
     try {
-      return await this.#network.setRoutes(wanted);
+      return await this.#network.setRoutes(desired);
     } catch (error) {
       if (!(error instanceof NetworkCommandError) && !(error instanceof ProcessError)) throw error;
       return new Map([['all', error.message]]);
     }
   }
 
-  #wanted(): readonly NodeRoute[] {
+  #desiredRoutes(): readonly NodeRoute[] {
     const skipped: SkippedValue[] = [];
     const { podCidrs } = this.#network;
     const routes = this.#nodes.lister

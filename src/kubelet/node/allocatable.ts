@@ -31,10 +31,10 @@ export function allocatableOf({
     ['ephemeral-storage', eviction?.hard['nodefs.available']],
   ] as const) {
     if (capacity[name] === undefined) continue;
-    const all = mustParseQuantity(capacity[name]);
-    const margin = BigInt(Math.ceil(thresholdAmount(threshold, quantityValue(all)))) * nanosPerUnit;
-    const left = all.nanos - margin - mustParseQuantity(reserved?.[name] ?? '0').nanos;
-    allocatable[name] = formatQuantity({ nanos: left > 0n ? left : 0n, format: all.format });
+    const total = mustParseQuantity(capacity[name]);
+    const margin = BigInt(Math.ceil(thresholdAmount(threshold, quantityValue(total)))) * nanosPerUnit;
+    const remaining = total.nanos - margin - mustParseQuantity(reserved?.[name] ?? '0').nanos;
+    allocatable[name] = formatQuantity({ nanos: remaining > 0n ? remaining : 0n, format: total.format });
   }
   return allocatable;
 }

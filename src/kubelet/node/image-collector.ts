@@ -6,8 +6,8 @@ import type { Runtime, RuntimeImage } from '../runtime/runtime.ts';
  * The upstream kubelet's defaults: above 85% disk usage, remove images until usage falls to 80%, but keep
  * images younger than two minutes.
  */
-const highPart = 0.85;
-const lowPart = 0.8;
+const highThreshold = 0.85;
+const lowThreshold = 0.8;
 const ageMillisMin = 120_000;
 const imageCheckMillis = 300_000;
 
@@ -48,12 +48,12 @@ export class ImageCollector {
 
   async collect(): Promise<void> {
     const { clock, files, logger } = this.#platform;
-    const place = await this.#runtime.imageFsInfo();
-    if (place === undefined) return;
+    const imageFs = await this.#runtime.imageFsInfo();
+    if (imageFs === undefined) return;
     const unused = await this.#unused();
-    const { totalBytes, freeBytes } = await files.room(place.path);
-    if (totalBytes - freeBytes <= totalBytes * highPart) return;
-    let excessBytes = totalBytes - freeBytes - totalBytes * lowPart;
+    const { totalBytes, freeBytes } = await files.room(imageFs.path);
+    if (totalBytes - freeBytes <= totalBytes * highThreshold) return;
+    let excessBytes = totalBytes - freeBytes - totalBytes * lowThreshold;
     for (const { id, tags, sizeBytes } of unused) {
       if (excessBytes <= 0) return;
       if (clock.monotonicMillis() - (this.#usedAtMillis.get(id) ?? 0) < ageMillisMin) continue;
@@ -63,7 +63,7 @@ export class ImageCollector {
       logger.info('removed unused image to free disk space', { image: tags[0] ?? id, sizeBytes });
     }
     if (excessBytes > 0)
-      logger.warn('image disk is nearly full and no more images can be removed', { path: place.path });
+      logger.warn('image disk is nearly full and no more images can be removed', { path: imageFs.path });
   }
 
   /** Returns the unused images, least recently used first. */

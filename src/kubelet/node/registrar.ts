@@ -9,7 +9,7 @@ import { Wakeup } from '../../platform/wakeup.ts';
 import { containFailure, problemOf } from '../failures.ts';
 import type { KubeletOptions } from '../kubelet-options.ts';
 import { nodeImages, nodeLabels, nodeStatus, sameEntries, sameNodeStatus } from './status.ts';
-import type { NodeVerdict } from './status.ts';
+import type { NodeConditionState } from './status.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 
 /**
@@ -28,7 +28,7 @@ export class NodeRegistrar {
   readonly #backoff: Backoff;
   #reportedAtMillis = Number.NEGATIVE_INFINITY;
   /** Returns additional conditions to report. A Ready condition in the result replaces the default one. */
-  conditions: () => readonly NodeVerdict[] = () => [];
+  conditions: () => readonly NodeConditionState[] = () => [];
 
   /** `informer` must watch only this node. */
   constructor(

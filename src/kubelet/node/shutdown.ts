@@ -1,6 +1,6 @@
 import type { Platform } from '../../platform/platform.ts';
 import { disruptionCondition, isEvictable } from '../eviction/eviction.ts';
-import type { NodeVerdict } from './status.ts';
+import type { NodeConditionState } from './status.ts';
 import type { PodWorkers } from '../pod/workers.ts';
 
 /**
@@ -14,7 +14,7 @@ const pollMillis = 100;
 const message = 'Pod was terminated in response to imminent node shutdown.';
 
 /** The NotReady condition that stops new pods from being scheduled during shutdown. */
-export const shuttingDown: NodeVerdict = {
+export const shuttingDown: NodeConditionState = {
   type: 'Ready',
   status: 'False',
   reason: 'KubeletNotReady',
@@ -25,13 +25,13 @@ export const shuttingDown: NodeVerdict = {
  * Terminates all pods gracefully before the machine shuts down, critical pods last. Resolves when their final
  * statuses are written or the grace period expires.
  */
-export async function endAllPods({ clock, logger }: Platform, workers: PodWorkers): Promise<void> {
+export async function terminateAllPods({ clock, logger }: Platform, workers: PodWorkers): Promise<void> {
   logger.info('node is shutting down, terminating pods');
   const untilMillis = clock.monotonicMillis() + graceMillis;
-  for (const isLast of [false, true]) {
-    const chosen = workers.list().filter(({ pod }) => isEvictable(pod) !== isLast);
-    const leftMillis = Math.max(criticalMillis, untilMillis - clock.monotonicMillis());
-    const limitMillis = isLast ? leftMillis : leftMillis - criticalMillis;
+  for (const isCritical of [false, true]) {
+    const chosen = workers.list().filter(({ pod }) => isEvictable(pod) !== isCritical);
+    const remainingMillis = Math.max(criticalMillis, untilMillis - clock.monotonicMillis());
+    const limitMillis = isCritical ? remainingMillis : remainingMillis - criticalMillis;
     const failure = { reason: 'Terminated', message, condition: disruptionCondition(message) };
     for (const worker of chosen) worker.end(failure, limitMillis);
     const endMillis = clock.monotonicMillis() + limitMillis;

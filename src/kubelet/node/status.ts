@@ -21,9 +21,9 @@ export function nodeLabels(options: KubeletOptions): Record<string, string> {
 }
 
 /** A node condition without its timestamps. */
-export type NodeVerdict = Pick<Condition, 'type' | 'status' | 'reason' | 'message'>;
+export type NodeConditionState = Pick<Condition, 'type' | 'status' | 'reason' | 'message'>;
 
-const ready: NodeVerdict = {
+const ready: NodeConditionState = {
   type: 'Ready',
   status: 'True',
   reason: 'KubeletReady',
@@ -39,7 +39,7 @@ export function nodeStatus(
   runtimeVersion: string,
   previous: NodeStatus | undefined,
   nowMillis: number,
-  verdicts: readonly NodeVerdict[] = [],
+  verdicts: readonly NodeConditionState[] = [],
 ): NodeStatus {
   const { advertise, capacity } = options;
   const now = formatTime(nowMillis);

@@ -18,7 +18,7 @@ export interface PodView {
   /** IDs of containers whose liveness or startup probe has failed. */
   readonly unhealthy: ReadonlySet<string>;
   /** IDs of containers that must restart to apply a resize. */
-  readonly outgrown: ReadonlySet<string>;
+  readonly needsRestart: ReadonlySet<string>;
   /** IDs of running containers whose startup probe, if any, has succeeded. */
   readonly started: ReadonlySet<string>;
   /** Returns the earliest monotonic time at which the named container may start. */
@@ -62,7 +62,7 @@ export function latestAttempts(containers: readonly RuntimeContainer[]): Map<str
 }
 
 /** Reports whether the named container should restart after exiting with `exitCode`. */
-export function wantsRestart({ spec }: Pod, name: string, exitCode: number): boolean {
+export function shouldRestart({ spec }: Pod, name: string, exitCode: number): boolean {
   const { restartPolicy: policy = 'Always', initContainers = [] } = spec;
   const init = initContainers.find((each) => each.name === name);
   // An init container that has succeeded never runs again.
@@ -80,14 +80,14 @@ export function isInitialized(
   started: ReadonlySet<string>,
 ): boolean {
   if (spec.containers.some(({ name }) => latest.has(name))) return true;
-  return (spec.initContainers ?? []).every((container) => isPassed(container, latest, started));
+  return (spec.initContainers ?? []).every((container) => isInitStepComplete(container, latest, started));
 }
 
 /**
  * Reports whether the next init container may start: this one has succeeded, or is a sidecar that has
  * started.
  */
-function isPassed(
+function isInitStepComplete(
   container: Container,
   latest: ReadonlyMap<string, RuntimeContainer>,
   started: ReadonlySet<string>,
@@ -101,10 +101,10 @@ function isPassed(
  * Reports whether all regular containers have exited and will not restart, in which case the sidecars are
  * stopped.
  */
-function isOver(pod: Pod, latest: ReadonlyMap<string, RuntimeContainer>): boolean {
+function areContainersFinished(pod: Pod, latest: ReadonlyMap<string, RuntimeContainer>): boolean {
   return pod.spec.containers.every(({ name }) => {
     const current = latest.get(name);
-    return current?.state === 'Exited' && !wantsRestart(pod, name, current.exitCode ?? 0);
+    return current?.state === 'Exited' && !shouldRestart(pod, name, current.exitCode ?? 0);
   });
 }
 
@@ -166,7 +166,7 @@ export function planPod(view: PodView): PodPlan {
   }
 
   const latest = latestAttempts(containers);
-  if (isOver(pod, latest)) return plan(stopAll);
+  if (areContainersFinished(pod, latest)) return plan(stopAll);
   // Earlier releases created the sandbox without the pod's sysctls, and then started no container in it.
   const lacksSysctls =
     (pod.spec.securityContext?.sysctls ?? []).length > 0 && sandbox.config.sysctls === undefined;
@@ -184,7 +184,7 @@ export function planPod(view: PodView): PodPlan {
     }
     // A container that was created but never started (after a full disk or an agent crash) always gets
     // another attempt.
-    if (current?.state === 'Exited' && !wantsRestart(pod, container.name, current.exitCode ?? 0)) continue;
+    if (current?.state === 'Exited' && !shouldRestart(pod, container.name, current.exitCode ?? 0)) continue;
     const atMillis = view.startableAtMillis(container.name);
     if (atMillis > view.nowMillis) {
       wakeAtMillis = Math.min(wakeAtMillis, atMillis);
@@ -223,8 +223,8 @@ export function replacesImage({ actions }: PodPlan, containers: readonly Runtime
  * the API.
  */
 function firstAttempt({ status }: Pod, name: string): number {
-  const told = allContainerStatuses(status).find((each) => each.name === name);
-  return told?.containerID === undefined ? 0 : told.restartCount + 1;
+  const reported = allContainerStatuses(status).find((each) => each.name === name);
+  return reported?.containerID === undefined ? 0 : reported.restartCount + 1;
 }
 
 /**
@@ -232,11 +232,11 @@ function firstAttempt({ status }: Pod, name: string): number {
  * policy might not restart is left running.
  */
 function isOutdated(
-  { pod, outgrown }: PodView,
+  { pod, needsRestart: outgrown }: PodView,
   { name, image }: Container,
   current: RuntimeContainer,
 ): boolean {
-  return (current.image !== image || outgrown.has(current.id)) && wantsRestart(pod, name, 0);
+  return (current.image !== image || outgrown.has(current.id)) && shouldRestart(pod, name, 0);
 }
 
 /**
@@ -249,7 +249,7 @@ function dueContainers(
 ): readonly Container[] {
   const { initContainers = [], containers } = pod.spec;
   if (isInitialized(pod, latest, started)) return [...initContainers.filter(isSidecar), ...containers];
-  const next = initContainers.findIndex((container) => !isPassed(container, latest, started));
+  const next = initContainers.findIndex((container) => !isInitStepComplete(container, latest, started));
   return initContainers.filter((container, i) => i === next || (i < next && isSidecar(container)));
 }
 

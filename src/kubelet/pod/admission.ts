@@ -4,13 +4,13 @@ import type { Container, Node, Pod, PodSpec } from '../../api/types/core.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import type { Lister } from '../../client/informer.ts';
 import { isEvictable } from '../eviction/eviction.ts';
-import { misfitOf, shortfallOf } from './fit.ts';
+import { checkPodFit, checkResourceFit } from './fit.ts';
 import { checkPodNames } from './paths.ts';
 import type { PodFailure } from './status.ts';
 import { checkSysctls } from './sysctls.ts';
 
 /** The view of a pod worker that admission needs. */
-export interface Tenant {
+export interface AdmissionCandidate {
   readonly pod: Pod;
   readonly isEnding: boolean;
 }
@@ -18,12 +18,12 @@ export interface Tenant {
 /** Tracks the resources allocated to admitted pods, and decides whether to admit another. */
 export class PodAdmission {
   /** Returns the message with which node pressure rejects a pod, regardless of free resources. */
-  pressureOn: (pod: Pod) => string | undefined = () => undefined;
+  pressureRejectionFor: (pod: Pod) => string | undefined = () => undefined;
   readonly #nodeName: string;
   readonly #cached: Lister<Node>;
   readonly #nodes: ResourceClient<Node>;
   /** The admitted pods and the resources allocated to each. A pending resize is not counted. */
-  readonly #tenants = new Map<Tenant, PodSpec>();
+  readonly #allocations = new Map<AdmissionCandidate, PodSpec>();
 
   constructor(nodeName: string, cached: Lister<Node>, nodes: ResourceClient<Node>) {
     this.#nodeName = nodeName;
@@ -32,33 +32,35 @@ export class PodAdmission {
   }
 
   /** Admits a pod without checks, because it was already admitted, for example before a kubelet restart. */
-  keep(tenant: Tenant): void {
-    if (!this.#tenants.has(tenant)) this.#tenants.set(tenant, allocatedTo(tenant.pod));
+  readmit(candidate: AdmissionCandidate): void {
+    if (!this.#allocations.has(candidate)) this.#allocations.set(candidate, allocatedTo(candidate.pod));
   }
 
   /** Returns the pod's spec with the resources that it was granted, or undefined if it was not admitted. */
-  allocationOf(tenant: Tenant): PodSpec | undefined {
-    return this.#tenants.get(tenant);
+  allocationOf(candidate: AdmissionCandidate): PodSpec | undefined {
+    return this.#allocations.get(candidate);
   }
 
-  release(tenant: Tenant): void {
-    this.#tenants.delete(tenant);
+  release(candidate: AdmissionCandidate): void {
+    this.#allocations.delete(candidate);
   }
 
   /**
    * Admits the pod, or returns why it is rejected. Static pods and pods with system priorities are always
    * admitted. Rejects if the API server is unavailable.
    */
-  async admit(tenant: Tenant): Promise<PodFailure | undefined> {
-    if (!this.#tenants.has(tenant) && isEvictable(tenant.pod)) {
+  async admit(candidate: AdmissionCandidate): Promise<PodFailure | undefined> {
+    if (!this.#allocations.has(candidate) && isEvictable(candidate.pod)) {
       const cached = this.#cached.get(this.#nodeName);
       // A rejection is permanent and the cache may lack a label that the scheduler saw, so confirm it with a
       // fresh read.
-      const isSure = cached !== undefined && this.#refusal(tenant, cached) === undefined;
-      const refusal = isSure ? undefined : this.#refusal(tenant, await this.#nodes.get(this.#nodeName));
-      if (refusal !== undefined) return rejected(refusal);
+      const fitsCachedNode = cached !== undefined && this.#rejection(candidate, cached) === undefined;
+      const rejection = fitsCachedNode
+        ? undefined
+        : this.#rejection(candidate, await this.#nodes.get(this.#nodeName));
+      if (rejection !== undefined) return rejected(rejection);
     }
-    this.keep(tenant);
+    this.readmit(candidate);
     return undefined;
   }
 
@@ -66,27 +68,27 @@ export class PodAdmission {
    * Allocates an admitted pod's current requests, or returns a message naming the resource that is
    * insufficient.
    */
-  reallocate(tenant: Tenant): string | undefined {
-    const { spec } = tenant.pod;
-    const given = this.#tenants.get(tenant);
+  reallocate(candidate: AdmissionCandidate): string | undefined {
+    const { spec } = candidate.pod;
+    const given = this.#allocations.get(candidate);
     if (given === undefined || equalJson(given, spec)) return undefined;
     const node = this.#cached.get(this.#nodeName);
     if (node === undefined) return "node is not in the kubelet's cache yet";
-    const lack = shortfallOf(spec, node, this.#beside(tenant))?.message;
-    if (lack === undefined) this.#tenants.set(tenant, spec);
-    return lack;
+    const shortfall = checkResourceFit(spec, node, this.#otherSpecs(candidate))?.message;
+    if (shortfall === undefined) this.#allocations.set(candidate, spec);
+    return shortfall;
   }
 
-  #refusal(tenant: Tenant, node: Node): PodFailure | undefined {
-    const message = this.pressureOn(tenant.pod);
+  #rejection(candidate: AdmissionCandidate, node: Node): PodFailure | undefined {
+    const message = this.pressureRejectionFor(candidate.pod);
     return message === undefined
-      ? misfitOf(tenant.pod.spec, node, this.#beside(tenant))
+      ? checkPodFit(candidate.pod.spec, node, this.#otherSpecs(candidate))
       : { reason: 'Evicted', message };
   }
 
-  #beside(tenant: Tenant): readonly PodSpec[] {
-    return [...this.#tenants]
-      .filter(([other]) => other !== tenant && !other.isEnding)
+  #otherSpecs(candidate: AdmissionCandidate): readonly PodSpec[] {
+    return [...this.#allocations]
+      .filter(([other]) => other !== candidate && !other.isEnding)
       .map(([, spec]) => spec);
   }
 }

@@ -1,4 +1,4 @@
 /** Records Events for one pod. */
 export interface PodEvents {
-  tell(type: 'Normal' | 'Warning', reason: string, message: string): void;
+  record(type: 'Normal' | 'Warning', reason: string, message: string): void;
 }

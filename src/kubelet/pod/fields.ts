@@ -68,13 +68,13 @@ export function resourceOf(
   pod: Pod,
   capacity: ResourceList,
 ): Result<string, string> {
-  const asked =
+  const target =
     containerName === undefined
       ? container
       : allContainers(pod.spec).find(({ name }) => name === containerName);
   const [, kind, name = ''] = /^(limits|requests)\.(.+)$/.exec(resource) ?? [];
-  if (asked === undefined || kind === undefined) return err(`unsupported container resource: ${resource}`);
-  const { limits = {}, requests = {} } = asked.resources ?? {};
+  if (target === undefined || kind === undefined) return err(`unsupported container resource: ${resource}`);
+  const { limits = {}, requests = {} } = target.resources ?? {};
   const amount = kind === 'limits' ? (limits[name] ?? capacity[name]) : requests[name];
   const unit = mustParseQuantity(divisor === '0' ? '1' : divisor).nanos;
   return ok(String((mustParseQuantity(amount ?? '0').nanos + unit - 1n) / unit));

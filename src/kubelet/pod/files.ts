@@ -42,8 +42,8 @@ export class PodFiles {
 
   async #hosts(pod: Pod, podIPs: readonly string[]): Promise<Mount> {
     const { disk, files } = this.#platform;
-    const isNodes = pod.spec.hostNetwork === true;
-    const nodesFile = isNodes ? await readWhole(disk, hostsPath) : undefined;
+    const isHostNetwork = pod.spec.hostNetwork === true;
+    const nodesFile = isHostNetwork ? await readWhole(disk, hostsPath) : undefined;
     const text = hostsFileOf(pod, podIPs, this.#domain, nodesFile === undefined ? '' : decodeUtf8(nodesFile));
     // Volumes share this directory, and their names have no dots.
     const hostPath = `${this.#directory}/etc.hosts`;

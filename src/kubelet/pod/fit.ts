@@ -13,13 +13,13 @@ import type { PodFailure } from './status.ts';
  * upstream's (lifecycle/predicate.go). The scheduler checks the same, but a pod can set `nodeName` itself,
  * and multiple schedulers do not coordinate.
  */
-export function misfitOf(spec: PodSpec, node: Node, others: readonly PodSpec[]): PodFailure | undefined {
+export function checkPodFit(spec: PodSpec, node: Node, others: readonly PodSpec[]): PodFailure | undefined {
   const identity = { name: node.metadata.name, labels: node.metadata.labels ?? {} };
   if (spec.os !== undefined && spec.os.name !== node.status?.nodeInfo?.['operatingSystem']) {
     const message = "Failed to admit pod as the OS field doesn't match node OS";
     return { reason: 'PodOSNotSupported', message };
   }
-  const shortfall = shortfallOf(spec, node, others);
+  const shortfall = checkResourceFit(spec, node, others);
   if (shortfall !== undefined) return shortfall;
   if (!isSelected(spec.nodeSelector ?? {}, identity) || !isRequired(spec.affinity?.nodeAffinity, identity))
     return failed('NodeAffinity', "node(s) didn't match Pod's node affinity/selector");
@@ -35,7 +35,11 @@ export function misfitOf(spec: PodSpec, node: Node, others: readonly PodSpec[]):
  * Returns a failure for the first resource of which `others` leave too little. Resources that the node does
  * not list as allocatable are managed elsewhere and ignored.
  */
-export function shortfallOf(spec: PodSpec, node: Node, others: readonly PodSpec[]): PodFailure | undefined {
+export function checkResourceFit(
+  spec: PodSpec,
+  node: Node,
+  others: readonly PodSpec[],
+): PodFailure | undefined {
   const allocatable = new Map(Object.entries(node.status?.allocatable ?? {}));
   const taken = others.map(requestsOf);
   for (const [name, requested] of requestsOf(spec)) {

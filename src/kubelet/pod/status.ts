@@ -13,7 +13,7 @@ import type {
   PodStatus,
 } from '../../api/types/core.ts';
 import type { ResizeStatus } from '../container/resizer.ts';
-import { isInitialized, latestAttempts, wantsRestart } from './actions.ts';
+import { isInitialized, latestAttempts, shouldRestart } from './actions.ts';
 import type { PodSandbox, RuntimeContainer } from '../runtime/runtime.ts';
 
 /** The reason that a container that should be running is not. */
@@ -198,7 +198,7 @@ export function phaseOf(
   if (previous === 'Succeeded' || previous === 'Failed') return previous;
   const hasFailed = initStatuses.some(({ name, state }) => {
     const exitCode = state?.terminated?.exitCode ?? 0;
-    return exitCode !== 0 && !wantsRestart(pod, name, exitCode);
+    return exitCode !== 0 && !shouldRestart(pod, name, exitCode);
   });
   if (hasFailed) return 'Failed';
   let waiting = 0;
@@ -213,7 +213,7 @@ export function phaseOf(
     } else if (end !== undefined) {
       stopped++;
       if (end.exitCode === 0) succeeded++;
-      if (wantsRestart(pod, name, end.exitCode)) restartable++;
+      if (shouldRestart(pod, name, end.exitCode)) restartable++;
     } else {
       waiting++;
     }

@@ -106,12 +106,12 @@ export class PodWorker {
     this.#starts = new StartTracker(platform.clock, timing.restartBackoff);
     const changed = (): void => this.wake();
     const events: PodEvents = {
-      tell: (type, reason, message) => context.events.record(this.#pod, type, reason, message),
+      record: (type, reason, message) => context.events.record(this.#pod, type, reason, message),
     };
     this.#events = events;
     this.#probers = new PodProbers(platform, runtime, {
       changed,
-      failed: (kind, message) => events.tell('Warning', 'Unhealthy', `${kind} probe failed: ${message}`),
+      failed: (kind, message) => events.record('Warning', 'Unhealthy', `${kind} probe failed: ${message}`),
     });
     const objects = context.objects.of(pod, changed);
     const directory = `${directories.disk}/${uid}`;
@@ -137,7 +137,7 @@ export class PodWorker {
       changed,
     });
     this.#stopper = new ContainerStopper(platform, runtime, events);
-    if (pod.status?.startTime !== undefined) context.admission.keep(this);
+    if (pod.status?.startTime !== undefined) context.admission.readmit(this);
   }
 
   /** Handles a newer version of the pod from the API. */
@@ -165,7 +165,7 @@ export class PodWorker {
   end(failure: PodFailure, graceMillis: number): void {
     if (this.isEnding) return;
     this.#failure = { ...failure, graceMillis };
-    this.#events.tell('Warning', failure.reason, failure.message);
+    this.#events.record('Warning', failure.reason, failure.message);
     this.#wakeup.notify();
   }
 
@@ -266,7 +266,7 @@ export class PodWorker {
         graceMillis: this.#failure?.graceMillis,
         sandbox,
         containers,
-        outgrown: this.#resizer.needsRestart,
+        needsRestart: this.#resizer.needsRestart,
         unhealthy: this.#probers.unhealthy,
         started: this.#probers.started,
         startableAtMillis: (name) =>
@@ -280,7 +280,7 @@ export class PodWorker {
         return 'gone';
       }
       for (const name of this.#starts.newBackoffs(this.#pod, containers))
-        this.#events.tell('Warning', 'BackOff', `Back-off restarting failed container ${name}`);
+        this.#events.record('Warning', 'BackOff', `Back-off restarting failed container ${name}`);
       await this.#apply(plan, now, isRunning);
       // After any change, plan again immediately, but for at most `passesMax` passes so that the worker
       // cannot spin.
@@ -324,7 +324,7 @@ export class PodWorker {
     const { admission } = this.#context;
     const unsafe = checkPodSafety(this.#pod);
     if (unsafe !== undefined) return this.end(unsafe, 0);
-    if (sandbox !== undefined) return admission.keep(this);
+    if (sandbox !== undefined) return admission.readmit(this);
     const refusal = await admission.admit(this);
     if (refusal !== undefined) this.end(refusal, 0);
   }
@@ -362,7 +362,7 @@ export class PodWorker {
     const missing = await this.#volumes.setUp(this.#pod);
     if (missing === undefined) return this.#starts.release(volumesHold);
     if (this.#starts.hold(volumesHold, 'ContainerCreating', missing, timing.podSyncRetryMillis))
-      this.#events.tell('Warning', 'FailedMount', missing);
+      this.#events.record('Warning', 'FailedMount', missing);
   }
 
   #statusOf({ pod, sandbox, containers, podIPs, resizing }: Observation, terminated: boolean): PodStatus {
@@ -420,7 +420,7 @@ export class PodWorker {
       this.#starts.release(sandboxHold);
     } catch (error) {
       const message = `Failed to create pod sandbox: ${problemOf(error)}`;
-      this.#events.tell('Warning', 'FailedCreatePodSandBox', message);
+      this.#events.record('Warning', 'FailedCreatePodSandBox', message);
       this.#starts.hold(sandboxHold, 'ContainerCreating', message, timing.podSyncRetryMillis);
     }
   }

@@ -13,7 +13,7 @@ function view(options: Partial<PodView> = {}): PodView {
     sandbox,
     containers: [],
     unhealthy: new Set(),
-    outgrown: new Set(),
+    needsRestart: new Set(),
     started: new Set((options.containers ?? []).map(({ id }) => id)),
     startableAtMillis: () => 0,
     nowMillis: 100_000,
@@ -76,7 +76,7 @@ describe('what to do with a pod', () => {
     ],
     [
       'so is one that needs that for its limits',
-      { containers: [running()], outgrown: new Set(['c0']) },
+      { containers: [running()], needsRestart: new Set(['c0']) },
       ['stop c0 in 30s (outdated)'],
     ],
     [
