@@ -37,7 +37,7 @@ import { readTuning } from '../flags/apiserver/tuning.ts';
 import { UserError } from '../../base/user-error.ts';
 import { aborted, runUntilSignal } from '../../host/component.ts';
 import { consoleFiles } from '../../host/console-files.ts';
-import { withCors } from '../flags/cors.ts';
+import { withCors } from '../../host/cors.ts';
 import { http2StreamsMax, withHttp2 } from '../../host/http2.ts';
 import { durationMillis, FlagSet, listValue, usage, type FlagValues } from '../flags/flag-set.ts';
 import { addComponentFlags, componentLogger } from '../flags/kube-command.ts';

@@ -6,7 +6,7 @@ import type { ApiClient, ResourceRef } from '../../client/api-client.ts';
 import { serviceAccounts } from '../../client/resources.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
-import { connect } from '../flags/api-connection.ts';
+import { connect } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import { consolePath } from '../../host/console-files.ts';
 import { readKubeconfig, usualKubeconfig } from '../../host/files/kubeconfig-file.ts';

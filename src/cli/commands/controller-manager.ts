@@ -14,7 +14,7 @@ import type { SignCertificate } from '../../platform/credentials.ts';
 import { certificateSignerOf } from '../../platform/os/os-certificate-signer.ts';
 import { authorityOf } from '../../platform/os/pki.ts';
 import { processFacts } from '../../platform/os/process-facts.ts';
-import { connect } from '../flags/api-connection.ts';
+import { connect } from '../../host/api-connection.ts';
 import { serveComponentPages } from '../flags/component-serving.ts';
 import { flagGroups, type FlagName } from '../flags/controller-manager-flag-table.ts';
 import {

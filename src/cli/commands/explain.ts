@@ -9,7 +9,7 @@ import { NetworkError } from '../../platform/errors.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import type { DecisionRecord } from '../../scheduler/decision-record.ts';
 import { lookAgain } from '../../scheduler/second-look.ts';
-import { connect } from '../flags/api-connection.ts';
+import { connect } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import { decisionLogName, findDecision, type LoggedDecision } from '../../host/files/decision-log.ts';
 import { explanation } from '../output/explanation.ts';

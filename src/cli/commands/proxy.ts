@@ -23,7 +23,7 @@ import { ProxyMetrics } from '../../proxy/proxy-metrics.ts';
 import { ServiceProxy } from '../../proxy/service-proxy.ts';
 import { UserspaceBackend } from '../../proxy/userspace-backend.ts';
 import { nftablesProblem } from '../../host/runtime/agent-network.ts';
-import { connect } from '../flags/api-connection.ts';
+import { connect } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import { FlagSet, listValue, usage, type FlagValues, type GivenFlags } from '../flags/flag-set.ts';
 import { actAsComponent, componentLogger } from '../flags/kube-command.ts';

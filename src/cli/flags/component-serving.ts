@@ -7,7 +7,7 @@ import type { ApiClient, ResourceRef } from '../../client/api-client.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Identity, Listener } from '../../platform/network.ts';
-import type { ApiConnection } from './api-connection.ts';
+import type { ApiConnection } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { ServingFlag } from './component-flag-table.ts';
 import { listValue, usage, type FlagValues } from './flag-set.ts';

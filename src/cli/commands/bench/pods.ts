@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 
 import { measurePodStart } from '../../../../bench/scheduling/experiments/pods/pod-start.ts';
 import { ConsoleLogger } from '../../../platform/os/console-logger.ts';
-import { connect } from '../../flags/api-connection.ts';
+import { connect } from '../../../host/api-connection.ts';
 import { textTable } from '../../output/tables.ts';
 
 interface PodsOptions {
