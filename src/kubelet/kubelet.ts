@@ -152,7 +152,7 @@ export class Kubelet {
     };
     const workers = new PodWorkers(context, scope);
     server.probedPods = () => workers.list();
-    server.emptyDirsOf = (uid) => workers.get(uid)?.scratch() ?? [];
+    server.emptyDirsOf = (uid) => workers.get(uid)?.emptyDirs() ?? [];
     const unsubscribe = runtime.subscribe((podUid) => workers.wake(podUid));
     const { eviction: policy, machineUsage, dataDirectory: directory } = this.#options;
     if (policy !== undefined) {

@@ -16,7 +16,7 @@ import type { PodObjects } from '../pod/objects.ts';
 import type { PodWorkerContext } from '../pod/worker.ts';
 import { RuntimeError } from '../runtime/runtime.ts';
 import type { ContainerConfig, PodSandbox, RuntimeContainer } from '../runtime/runtime.ts';
-import { unsupportedBy } from '../pod/unsupported.ts';
+import { checkUnsupportedFeatures } from '../pod/unsupported.ts';
 import type { PodVolumes } from '../volumes/pod-volumes.ts';
 import type { VolumeImages } from '../volumes/volume-images.ts';
 
@@ -191,7 +191,7 @@ export class ContainerStarter {
     imageRefs: ReadonlyMap<string, string>,
   ): Promise<ContainerConfig | string> {
     const { volumes, files } = this.#dependencies;
-    const unsupported = unsupportedBy(pod);
+    const unsupported = checkUnsupportedFeatures(pod);
     if (unsupported !== undefined) return unsupported;
     const environment = await this.#environment(pod, container, podIPs);
     if (!environment.ok) return environment.error;

@@ -146,7 +146,7 @@ export class Evictor {
     return (
       last !== undefined &&
       nowMillis < last.untilMillis &&
-      this.#options.workers.get(last.uid)?.isOver === false
+      this.#options.workers.get(last.uid)?.isTerminated === false
     );
   }
 
@@ -181,7 +181,7 @@ export class Evictor {
       const { uid, namespace = '', name } = pod.metadata;
       emptyDirs.set(pod, []);
       try {
-        const usages = await measureEmptyDirs(this.#platform.files, workers.get(uid)?.scratch() ?? []);
+        const usages = await measureEmptyDirs(this.#platform.files, workers.get(uid)?.emptyDirs() ?? []);
         emptyDirs.set(pod, usages);
         const excess = isEvictable(pod) ? storageExcessOf(pod, usages, containers?.get(uid)) : undefined;
         // No DisruptionTarget condition, because the pod caused this itself.
@@ -258,6 +258,6 @@ export class Evictor {
       pod: `${pod.metadata.namespace}/${pod.metadata.name}`,
       message: failure.message,
     });
-    worker.end({ reason: 'Evicted', ...failure }, graceMillis);
+    worker.fail({ reason: 'Evicted', ...failure }, graceMillis);
   }
 }

@@ -33,9 +33,9 @@ export async function terminateAllPods({ clock, logger }: Platform, workers: Pod
     const remainingMillis = Math.max(criticalMillis, untilMillis - clock.monotonicMillis());
     const limitMillis = isCritical ? remainingMillis : remainingMillis - criticalMillis;
     const failure = { reason: 'Terminated', message, condition: disruptionCondition(message) };
-    for (const worker of chosen) worker.end(failure, limitMillis);
+    for (const worker of chosen) worker.fail(failure, limitMillis);
     const endMillis = clock.monotonicMillis() + limitMillis;
-    while (chosen.some(({ isOver }) => !isOver) && clock.monotonicMillis() < endMillis)
+    while (chosen.some(({ isTerminated: isOver }) => !isOver) && clock.monotonicMillis() < endMillis)
       await clock.sleep(pollMillis);
   }
 }

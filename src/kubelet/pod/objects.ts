@@ -13,12 +13,12 @@ import type { TaskScope } from '../task-scope.ts';
 import type { VolumeObjects } from '../volumes/volume.ts';
 
 /** How long a pod sync waits for an object's informer to sync before it fails and is retried. */
-const firstWordMillis = 1_000;
+const syncTimeoutMillis = 1_000;
 
 interface Watched {
   readonly informer: Informer<ApiObject>;
   readonly users: Set<PodObjects>;
-  readonly left: AbortController;
+  readonly controller: AbortController;
 }
 
 /**
@@ -66,17 +66,17 @@ export class NodeObjects {
         fieldSelector: `metadata.name=${name}`,
       });
       const users = new Set<PodObjects>();
-      const tell = (): void => users.forEach((each) => each.changed());
-      informer.addHandler({ added: tell, updated: tell, deleted: tell });
-      const left = new AbortController();
-      this.#scope.add(async (ended) => {
-        const stop = (): void => left.abort();
-        ended.addEventListener('abort', stop, { once: true });
-        if (ended.aborted) stop();
-        await informer.run(left.signal);
-        ended.removeEventListener('abort', stop);
+      const notifyUsers = (): void => users.forEach((each) => each.changed());
+      informer.addHandler({ added: notifyUsers, updated: notifyUsers, deleted: notifyUsers });
+      const controller = new AbortController();
+      this.#scope.add(async (signal) => {
+        const stop = (): void => controller.abort();
+        signal.addEventListener('abort', stop, { once: true });
+        if (signal.aborted) stop();
+        await informer.run(controller.signal);
+        signal.removeEventListener('abort', stop);
       });
-      watched = { informer, users, left };
+      watched = { informer, users, controller };
       this.#watched.set(key, watched);
     }
     watched.users.add(user);
@@ -84,9 +84,9 @@ export class NodeObjects {
   }
 
   #release(user: PodObjects): void {
-    for (const [key, { users, left }] of this.#watched) {
+    for (const [key, { users, controller }] of this.#watched) {
       if (!users.delete(user) || users.size > 0) continue;
-      left.abort();
+      controller.abort();
       this.#watched.delete(key);
     }
   }
@@ -157,9 +157,9 @@ export class PodObjects implements VolumeObjects {
   async #watched<T extends ApiObject>(ref: ResourceRef<T>, name: string): Promise<T | undefined> {
     const informer = this.#node.watch(ref, name, this);
     if (!informer.synced) {
-      const over = new AbortController();
-      const timer = this.#platform.clock.setTimer(firstWordMillis, () => over.abort());
-      const isSynced = await informer.waitForSync(over.signal);
+      const timeout = new AbortController();
+      const timer = this.#platform.clock.setTimer(syncTimeoutMillis, () => timeout.abort());
+      const isSynced = await informer.waitForSync(timeout.signal);
       timer.cancel();
       if (!isSynced)
         throw new NetworkError(

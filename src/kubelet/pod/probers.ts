@@ -11,17 +11,17 @@ import type { Runtime, RuntimeContainer } from '../runtime/runtime.ts';
 export class PodProbers {
   readonly #platform: Platform;
   readonly #runtime: Runtime;
-  readonly #news: ProbeListener;
+  readonly #listener: ProbeListener;
   readonly #probers = new Map<string, ContainerProber>();
 
-  constructor(platform: Platform, runtime: Runtime, news: ProbeListener) {
+  constructor(platform: Platform, runtime: Runtime, listener: ProbeListener) {
     this.#platform = platform;
     this.#runtime = runtime;
-    this.#news = news;
+    this.#listener = listener;
   }
 
   /** Starts probers for containers in `running`, and stops those of all other containers. */
-  match(pod: Pod, podIP: string, running: readonly RuntimeContainer[]): void {
+  sync(pod: Pod, podIP: string, running: readonly RuntimeContainer[]): void {
     const ids = new Set(running.map(({ id }) => id));
     for (const [id, prober] of this.#probers) {
       if (ids.has(id)) continue;
@@ -33,12 +33,15 @@ export class PodProbers {
       if (container === undefined || this.#probers.has(id)) continue;
       const run: ProbedContainer['run'] = (command, timeoutMillis) =>
         runInContainer(this.#platform.clock, this.#runtime, id, command, timeoutMillis);
-      const told = allContainerStatuses(pod.status).find(({ containerID }) =>
+      const reported = allContainerStatuses(pod.status).find(({ containerID }) =>
         containerID?.endsWith(`//${id}`),
       );
       const ageMillis = Math.max(0, this.#platform.clock.wallMillis() - startedAtMillis);
-      const past = { ageMillis, started: told?.started === true, ready: told?.ready === true };
-      this.#probers.set(id, new ContainerProber(this.#platform, { container, podIP, run }, past, this.#news));
+      const initial = { ageMillis, started: reported?.started === true, ready: reported?.ready === true };
+      this.#probers.set(
+        id,
+        new ContainerProber(this.#platform, { container, podIP, run }, initial, this.#listener),
+      );
     }
   }
 
@@ -63,7 +66,7 @@ export class PodProbers {
     for (const prober of this.#probers.values()) prober.stop();
   }
 
-  #idsOf(isMeant: (prober: ContainerProber) => boolean): ReadonlySet<string> {
-    return new Set([...this.#probers].filter(([, prober]) => isMeant(prober)).map(([id]) => id));
+  #idsOf(predicate: (prober: ContainerProber) => boolean): ReadonlySet<string> {
+    return new Set([...this.#probers].filter(([, prober]) => predicate(prober)).map(([id]) => id));
   }
 }

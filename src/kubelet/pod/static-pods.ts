@@ -36,7 +36,7 @@ export interface StaticPodsOptions extends StaticPodSource {
   readonly known: Lister<Pod>;
 }
 
-export interface StaticPodNews {
+export interface StaticPodListener {
   added(pod: Pod): void;
   removed(pod: Pod): void;
   /** Called when the pod's mirror changes. `mirror` is undefined if the pod currently has none. */
@@ -62,9 +62,9 @@ export class StaticPods implements Lister<Pod> {
   /** The same pods, by the path of their manifest. */
   #byFile = new Map<string, readonly Pod[]>();
   /** The last error logged for each file, so that it is not logged repeatedly. */
-  readonly #complaints = new Map<string, string>();
+  readonly #loggedErrors = new Map<string, string>();
   /** The UID of each pod's mirror, by the pod's UID. */
-  readonly #shown = new Map<string, string | undefined>();
+  readonly #mirrorUids = new Map<string, string | undefined>();
 
   constructor(platform: Platform, options: StaticPodsOptions) {
     this.#platform = platform;
@@ -86,7 +86,7 @@ export class StaticPods implements Lister<Pod> {
   }
 
   /** Polls the directory and reconciles the mirror pods until `signal` aborts. */
-  async run(news: StaticPodNews, signal: AbortSignal): Promise<void> {
+  async run(listener: StaticPodListener, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const before = this.#pods;
       try {
@@ -97,11 +97,11 @@ export class StaticPods implements Lister<Pod> {
       }
       for (const [key, pod] of before) {
         if (this.#pods.get(key)?.metadata.uid === pod.metadata.uid) continue;
-        this.#shown.delete(pod.metadata.uid);
-        news.removed(pod);
+        this.#mirrorUids.delete(pod.metadata.uid);
+        listener.removed(pod);
       }
-      for (const pod of this.#pods.values()) news.added(pod);
-      await this.#mirror(news);
+      for (const pod of this.#pods.values()) listener.added(pod);
+      await this.#syncMirrors(listener);
       await this.#wakeup.wait(this.#options.checkMillis, signal);
     }
   }
@@ -116,7 +116,7 @@ export class StaticPods implements Lister<Pod> {
       try {
         byFile.set(path, await this.#readFile(path));
       } catch (error) {
-        this.#complain(path, containFailure(this.#platform, 'background-task', error, { path }));
+        this.#logErrorOnce(path, containFailure(this.#platform, 'background-task', error, { path }));
         // The file may be unchanged, so its pods keep running.
         byFile.set(path, this.#byFile.get(path) ?? []);
       }
@@ -133,18 +133,18 @@ export class StaticPods implements Lister<Pod> {
     const text = decodeUtf8(bytes);
     const parsed = parseManifests(text, path);
     if (!parsed.ok) {
-      this.#complain(path, parsed.error);
+      this.#logErrorOnce(path, parsed.error);
       return [];
     }
     const pods: Pod[] = [];
     for (const object of parsed.value) {
       if (object.kind !== 'Pod') {
-        this.#complain(path, `${path}: invalid kind ${object.kind}: expected Pod`);
+        this.#logErrorOnce(path, `${path}: invalid kind ${object.kind}: expected Pod`);
         continue;
       }
       const checked = await this.#options.check(object);
       if (!checked.ok) {
-        this.#complain(path, `${path}: ${checked.error}`);
+        this.#logErrorOnce(path, `${path}: ${checked.error}`);
         continue;
       }
       const pod = this.#podOf(checked.value, `${path}\n${text}`);
@@ -154,9 +154,9 @@ export class StaticPods implements Lister<Pod> {
     return pods;
   }
 
-  #complain(path: string, problem: string): void {
-    if (this.#complaints.get(path) === problem) return;
-    this.#complaints.set(path, problem);
+  #logErrorOnce(path: string, problem: string): void {
+    if (this.#loggedErrors.get(path) === problem) return;
+    this.#loggedErrors.set(path, problem);
     this.#platform.logger.warn('failed to load static pod manifest', { problem });
   }
 
@@ -193,15 +193,15 @@ export class StaticPods implements Lister<Pod> {
   }
 
   /** Creates missing mirror pods and deletes outdated ones. */
-  async #mirror(news: StaticPodNews): Promise<void> {
+  async #syncMirrors(listener: StaticPodListener): Promise<void> {
     const { known, pods } = this.#options;
     try {
       for (const mirror of known.list().filter(isMirror)) {
         const pod = this.#pods.get(keyOf(mirror));
         const { name, namespace, uid, annotations, deletionTimestamp } = mirror.metadata;
-        const isRight =
+        const isCurrent =
           annotations?.[mirrorAnnotation] === pod?.metadata.uid && deletionTimestamp === undefined;
-        if (isRight) continue;
+        if (isCurrent) continue;
         await pods.delete(name, {
           ...(namespace !== undefined && { namespace }),
           gracePeriodSeconds: 0,
@@ -210,11 +210,12 @@ export class StaticPods implements Lister<Pod> {
       }
       for (const pod of this.#pods.values()) {
         const mirror = known.get(keyOf(pod));
-        const isShown = mirror?.metadata.annotations?.[mirrorAnnotation] === pod.metadata.uid;
-        if (mirror === undefined) await this.#show(pod);
-        if (this.#shown.get(pod.metadata.uid) === (isShown ? mirror.metadata.uid : undefined)) continue;
-        this.#shown.set(pod.metadata.uid, isShown ? mirror.metadata.uid : undefined);
-        news.mirrored(pod, isShown ? mirror : undefined);
+        const isMirrored = mirror?.metadata.annotations?.[mirrorAnnotation] === pod.metadata.uid;
+        if (mirror === undefined) await this.#createMirror(pod);
+        if (this.#mirrorUids.get(pod.metadata.uid) === (isMirrored ? mirror.metadata.uid : undefined))
+          continue;
+        this.#mirrorUids.set(pod.metadata.uid, isMirrored ? mirror.metadata.uid : undefined);
+        listener.mirrored(pod, isMirrored ? mirror : undefined);
       }
     } catch (error) {
       if (isApiError(error, 'NotFound') || isApiError(error, 'Conflict')) return;
@@ -224,7 +225,7 @@ export class StaticPods implements Lister<Pod> {
     }
   }
 
-  async #show(pod: Pod): Promise<void> {
+  async #createMirror(pod: Pod): Promise<void> {
     const { nodeName, nodes, pods } = this.#options;
     const node = nodes.get(nodeName);
     // The Node owns its mirror pods, so they cannot be created before it exists.

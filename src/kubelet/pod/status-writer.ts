@@ -27,7 +27,7 @@ export class PodStatusWriter {
   readonly #wakeup: Wakeup;
   /** The last known status in the API. */
   #stored: PodStatus | undefined;
-  #wanted: PodStatus | undefined;
+  #desired: PodStatus | undefined;
   #written: PodStatus | undefined;
   #writtenText = '';
   #final = false;
@@ -51,7 +51,7 @@ export class PodStatusWriter {
    * Queues a status for writing. If `final`, no container is running, and the pod is deleted after the write.
    */
   report(status: PodStatus, final: boolean): void {
-    this.#wanted = status;
+    this.#desired = status;
     this.#final ||= final;
     this.#wakeup.notify();
   }
@@ -70,7 +70,7 @@ export class PodStatusWriter {
 
   /** Whether the last reported status has been written. */
   get isDone(): boolean {
-    return this.#wanted !== undefined && JSON.stringify(this.#wanted) === this.#writtenText;
+    return this.#desired !== undefined && JSON.stringify(this.#desired) === this.#writtenText;
   }
 
   /** Sets the mirror pod that receives a static pod's status, or undefined if there is none. */
@@ -86,7 +86,7 @@ export class PodStatusWriter {
     let retryMillis = this.#timing.podStatusRetryMillis;
     while (!signal.aborted) {
       try {
-        await this.#letStart(signal);
+        await this.#delayFirstWrite(signal);
         if (await this.#writeOnce()) {
           retryMillis = this.#timing.podStatusRetryMillis;
           continue;
@@ -118,21 +118,21 @@ export class PodStatusWriter {
   }
 
   /** Delays a new pod's first write by up to `startingMillis` while the pod is Pending. */
-  async #letStart(signal: AbortSignal): Promise<void> {
-    if (!this.#isNew || this.#wanted === undefined) return;
+  async #delayFirstWrite(signal: AbortSignal): Promise<void> {
+    if (!this.#isNew || this.#desired === undefined) return;
     this.#isNew = false;
     const { clock } = this.#platform;
     const untilMillis = clock.monotonicMillis() + startingMillis;
-    while (this.#wanted.phase === 'Pending' && !this.#final && !signal.aborted) {
-      const leftMillis = untilMillis - clock.monotonicMillis();
-      if (leftMillis <= 0) return;
-      await this.#wakeup.wait(leftMillis, signal);
+    while (this.#desired.phase === 'Pending' && !this.#final && !signal.aborted) {
+      const remainingMillis = untilMillis - clock.monotonicMillis();
+      if (remainingMillis <= 0) return;
+      await this.#wakeup.wait(remainingMillis, signal);
     }
   }
 
   /** Writes the latest status. Returns false if there was nothing to write. */
   async #writeOnce(): Promise<boolean> {
-    const status = this.#wanted;
+    const status = this.#desired;
     if (status === undefined || this.#uid === undefined) return false;
     const text = JSON.stringify(status);
     if (text === this.#writtenText) return false;
@@ -175,15 +175,15 @@ function conditionsPatch(
   wanted: readonly Condition[] | undefined,
   stored: readonly Condition[] | undefined,
 ): Readonly<Record<string, unknown>>[] {
-  const over = (stored ?? [])
+  const finishedResizes = (stored ?? [])
     .filter(({ type }) => type.startsWith(resizeConditions) && !wanted?.some((each) => each.type === type))
     .map(({ type }) => ({ type, $patch: 'delete' }));
-  const told = (wanted ?? []).map((condition) => {
+  const updated = (wanted ?? []).map((condition) => {
     const before = stored?.find((candidate) => candidate.type === condition.type) ?? {};
     const removed = Object.keys(before).filter((name) => !(name in condition));
     return { ...condition, ...Object.fromEntries(removed.map((name) => [name, null])) };
   });
-  return [...told, ...over];
+  return [...updated, ...finishedResizes];
 }
 
 function readyOf(status: PodStatus): string | undefined {

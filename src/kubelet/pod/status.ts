@@ -74,31 +74,31 @@ export function buildPodStatus(input: PodStatusInput): PodStatus {
   const { pod, previous, hostIP } = input;
   const latest = latestAttempts(input.containers);
   const { initContainers = [], containers, ephemeralContainers = [] } = pod.spec;
-  const isBegun = isInitialized(pod, latest, input.started);
+  const initialized = isInitialized(pod, latest, input.started);
   const initStatuses = initContainers.map((container) => {
     const status = containerStatusOf(input, container, latest.get(container.name), 'PodInitializing');
     return isSidecar(container) ? status : { ...status, ready: status.state?.terminated?.exitCode === 0 };
   });
-  const begins = isBegun ? 'ContainerCreating' : 'PodInitializing';
+  const initialReason = initialized ? 'ContainerCreating' : 'PodInitializing';
   const containerStatuses = containers
-    .map((container) => containerStatusOf(input, container, latest.get(container.name), begins))
+    .map((container) => containerStatusOf(input, container, latest.get(container.name), initialReason))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const ephemeralContainerStatuses = ephemeralContainers.map((container) => ({
-    ...containerStatusOf(input, container, latest.get(container.name), begins),
+    ...containerStatusOf(input, container, latest.get(container.name), initialReason),
     ready: false,
   }));
   const failure = isTerminal(previous) ? undefined : input.failure;
   const phase = failure
     ? 'Failed'
     : phaseOf(pod, containerStatuses, input.terminated, previous?.phase, initStatuses);
-  const why = failure ?? { reason: previous?.reason, message: previous?.message };
+  const cause = failure ?? { reason: previous?.reason, message: previous?.message };
   const known = previous?.podIPs?.map(({ ip }) => ip) ?? [];
   const podIPs = input.podIPs.length > 0 ? input.podIPs : known;
   return {
     phase,
-    conditions: conditionsOf(input, { initStatuses, containerStatuses, phase, isBegun }),
-    ...(phase === 'Failed' && why.reason !== undefined && { reason: why.reason }),
-    ...(phase === 'Failed' && why.message !== undefined && { message: why.message }),
+    conditions: conditionsOf(input, { initStatuses, containerStatuses, phase, initialized }),
+    ...(phase === 'Failed' && cause.reason !== undefined && { reason: cause.reason }),
+    ...(phase === 'Failed' && cause.message !== undefined && { message: cause.message }),
     // hostIP is omitted if the node advertises a hostname instead of an address.
     ...((isIpV4(hostIP) || isIpV6(hostIP)) && { hostIP, hostIPs: [{ ip: hostIP }] }),
     ...(podIPs.length > 0 && { podIP: podIPs[0]!, podIPs: podIPs.map((ip) => ({ ip })) }),
@@ -115,7 +115,7 @@ function containerStatusOf(
   input: PodStatusInput,
   container: Pod['spec']['containers'][number],
   current: RuntimeContainer | undefined,
-  begins: 'ContainerCreating' | 'PodInitializing',
+  initialReason: 'ContainerCreating' | 'PodInitializing',
 ): ContainerStatus {
   const waiting = input.waiting.get(container.name);
   const before =
@@ -126,21 +126,21 @@ function containerStatusOf(
   const running = current?.state === 'Running';
   const resources = input.resizing.actual.get(container.name);
   // Attempts are removed with their sandbox, so fall back to the previously reported status.
-  const told = allContainerStatuses(input.previous).find(({ name }) => name === container.name);
+  const reported = allContainerStatuses(input.previous).find(({ name }) => name === container.name);
   // The containers of an evicted pod are removed, and their final status stays.
-  const hasEnded = told?.containerID !== undefined && told.state?.running === undefined;
-  if (current === undefined && hasEnded && isTerminal(input.previous)) return told;
+  const hasEnded = reported?.containerID !== undefined && reported.state?.running === undefined;
+  if (current === undefined && hasEnded && isTerminal(input.previous)) return reported;
   const allocatedResources = resourcesIn(input.allocated, container.name)?.requests;
-  const containerID = current === undefined ? told?.containerID : containerIdOf(input, current);
-  const toldEnd =
-    current === undefined && told?.state?.terminated !== undefined ? told.state : told?.lastState;
+  const containerID = current === undefined ? reported?.containerID : containerIdOf(input, current);
+  const reportedLastState =
+    current === undefined && reported?.state?.terminated !== undefined ? reported.state : reported?.lastState;
   let state: ContainerState;
   let lastState: ContainerState =
     before?.state === 'Exited'
       ? { terminated: terminatedState(input, before) }
       : current?.attempt === 0
         ? {}
-        : (toldEnd ?? {});
+        : (reportedLastState ?? {});
   if (running) {
     state = { running: { startedAt: formatTime(current.startedAtMillis ?? current.createdAtMillis) } };
   } else if (waiting !== undefined && !input.terminated) {
@@ -149,7 +149,7 @@ function containerStatusOf(
   } else if (current?.state === 'Exited') {
     state = { terminated: terminatedState(input, current) };
   } else {
-    state = { waiting: { reason: begins } };
+    state = { waiting: { reason: initialReason } };
   }
   return {
     name: container.name,
@@ -157,7 +157,7 @@ function containerStatusOf(
     lastState,
     ready: running && input.ready.has(current.id),
     started: running && input.started.has(current.id),
-    restartCount: current?.attempt ?? told?.restartCount ?? 0,
+    restartCount: current?.attempt ?? reported?.restartCount ?? 0,
     image: container.image,
     imageID: current?.imageRef ?? '',
     ...(containerID !== undefined && { containerID }),
@@ -221,8 +221,8 @@ export function phaseOf(
   if (terminated) return stopped > 0 && succeeded === statuses.length ? 'Succeeded' : 'Failed';
   if (waiting > 0) return 'Pending';
   // The pod stays Running until its sidecars have exited too.
-  const hasCompany = initStatuses.some(({ state }) => state?.running !== undefined);
-  if (running > 0 || restartable > 0 || hasCompany) return 'Running';
+  const hasRunningSidecar = initStatuses.some(({ state }) => state?.running !== undefined);
+  if (running > 0 || restartable > 0 || hasRunningSidecar) return 'Running';
   return succeeded === stopped ? 'Succeeded' : 'Failed';
 }
 
@@ -230,7 +230,7 @@ interface Progress {
   readonly initStatuses: readonly ContainerStatus[];
   readonly containerStatuses: readonly ContainerStatus[];
   readonly phase: NonNullable<PodStatus['phase']>;
-  readonly isBegun: boolean;
+  readonly initialized: boolean;
 }
 
 /** The type prefix of the resize conditions, which exist only during a resize. */
@@ -265,10 +265,10 @@ function conditionsOf(input: PodStatusInput, progress: Progress): Condition[] {
   });
 }
 
-type Verdict = Pick<Condition, 'status' | 'reason' | 'message'>;
+type ConditionState = Pick<Condition, 'status' | 'reason' | 'message'>;
 
-function initialization({ initStatuses, isBegun, phase }: Progress): Verdict {
-  if (isBegun || phase === 'Succeeded') return { status: 'True' };
+function initialization({ initStatuses, initialized, phase }: Progress): ConditionState {
+  if (initialized || phase === 'Succeeded') return { status: 'True' };
   const incomplete = initStatuses.filter(({ ready }) => !ready).map(({ name }) => name);
   return {
     status: 'False',
@@ -278,12 +278,12 @@ function initialization({ initStatuses, isBegun, phase }: Progress): Verdict {
 }
 
 /** Returns the ContainersReady condition, which covers regular containers and sidecars. */
-function readiness({ spec }: Pod, { initStatuses, containerStatuses, phase }: Progress): Verdict {
+function readiness({ spec }: Pod, { initStatuses, containerStatuses, phase }: Progress): ConditionState {
   if (phase === 'Succeeded') return { status: 'False', reason: 'PodCompleted' };
   if (phase === 'Failed') return { status: 'False', reason: 'PodFailed' };
   const sidecars = new Set((spec.initContainers ?? []).filter(isSidecar).map(({ name }) => name));
-  const lasting = [...initStatuses.filter(({ name }) => sidecars.has(name)), ...containerStatuses];
-  const unready = lasting.filter((status) => !status.ready).map((status) => status.name);
+  const longRunning = [...initStatuses.filter(({ name }) => sidecars.has(name)), ...containerStatuses];
+  const unready = longRunning.filter((status) => !status.ready).map((status) => status.name);
   if (unready.length === 0) return { status: 'True' };
   return {
     status: 'False',
@@ -293,7 +293,7 @@ function readiness({ spec }: Pod, { initStatuses, containerStatuses, phase }: Pr
 }
 
 /** Evaluates the pod's readiness gates (KEP-580). */
-function gates({ spec, status }: Pod): Verdict {
+function gates({ spec, status }: Pod): ConditionState {
   const messages = (spec.readinessGates ?? []).flatMap(({ conditionType }) => {
     const condition = status?.conditions?.find(({ type }) => type === conditionType);
     if (condition?.status === 'True') return [];

@@ -8,15 +8,15 @@ import { problemOf } from '../failures.ts';
  * As in the upstream kubelet, a token is refreshed after 80% of its lifetime or one day, whichever comes
  * first.
  */
-const usedPart = 0.8;
-const usedMillisMax = 24 * 3_600_000;
+const refreshFraction = 0.8;
+const refreshMillisMax = 24 * 3_600_000;
 const defaultSeconds = 3600;
 
 interface Token {
   readonly text: string;
   /** When the token was requested, on the monotonic clock. */
-  readonly madeAtMillis: number;
-  readonly lifeMillis: number;
+  readonly requestedAtMillis: number;
+  readonly lifetimeMillis: number;
 }
 
 interface TokenRequest {
@@ -45,28 +45,31 @@ export class PodTokens {
   async get({ audience, expirationSeconds = defaultSeconds }: TokenProjection): Promise<string> {
     const { clock, logger } = this.#platform;
     const key = JSON.stringify([audience, expirationSeconds]);
-    const known = this.#tokens.get(key);
-    const ageMillis = clock.monotonicMillis() - (known?.madeAtMillis ?? -Infinity);
-    if (known !== undefined && ageMillis < Math.min(known.lifeMillis * usedPart, usedMillisMax))
-      return known.text;
+    const cached = this.#tokens.get(key);
+    const ageMillis = clock.monotonicMillis() - (cached?.requestedAtMillis ?? -Infinity);
+    if (
+      cached !== undefined &&
+      ageMillis < Math.min(cached.lifetimeMillis * refreshFraction, refreshMillisMax)
+    )
+      return cached.text;
     try {
       const token = await this.#request(audience, expirationSeconds);
       this.#tokens.set(key, token);
       return token.text;
     } catch (error) {
-      if (known === undefined || ageMillis >= known.lifeMillis) throw error;
+      if (cached === undefined || ageMillis >= cached.lifetimeMillis) throw error;
       const { namespace, name } = this.#pod.metadata;
       logger.warn('failed to refresh service account token, using the cached one', {
         pod: `${namespace ?? ''}/${name}`,
         problem: problemOf(error),
       });
-      return known.text;
+      return cached.text;
     }
   }
 
   async #request(audience: string | undefined, expirationSeconds: number): Promise<Token> {
     const { metadata, spec } = this.#pod;
-    const madeAtMillis = this.#platform.clock.monotonicMillis();
+    const requestedAtMillis = this.#platform.clock.monotonicMillis();
     const body = {
       apiVersion: 'authentication.k8s.io/v1',
       kind: 'TokenRequest',
@@ -77,13 +80,13 @@ export class PodTokens {
         boundObjectRef: { apiVersion: 'v1', kind: 'Pod', name: metadata.name, uid: metadata.uid },
       },
     };
-    const answer = await this.#accounts.subresource<TokenRequest>(
+    const response = await this.#accounts.subresource<TokenRequest>(
       'POST',
       spec.serviceAccountName ?? 'default',
       'token',
       { ...(metadata.namespace !== undefined && { namespace: metadata.namespace }), body },
     );
-    const lifeMillis = (answer.spec.expirationSeconds ?? expirationSeconds) * 1000;
-    return { text: answer.status.token, madeAtMillis, lifeMillis };
+    const lifetimeMillis = (response.spec.expirationSeconds ?? expirationSeconds) * 1000;
+    return { text: response.status.token, requestedAtMillis, lifetimeMillis };
   }
 }

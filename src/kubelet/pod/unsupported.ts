@@ -2,7 +2,7 @@ import { allContainers } from '../../api/pods/all-containers.ts';
 import type { Container, Pod } from '../../api/types/core.ts';
 
 /** Detects the pod features that affect behavior and that this kubelet does not implement. */
-const asksOfPod: Readonly<Record<string, (pod: Pod) => boolean>> = {
+const podFeatures: Readonly<Record<string, (pod: Pod) => boolean>> = {
   shareProcessNamespace: ({ spec }) => spec.shareProcessNamespace === true,
   'hostUsers: false': ({ spec }) => spec.hostUsers === false,
   runtimeClassName: ({ spec }) => spec.runtimeClassName !== undefined,
@@ -21,7 +21,7 @@ function namesAppArmorProfile(
   return context?.appArmorProfile?.type === 'Localhost';
 }
 
-const asksOfContainer: Readonly<Record<string, (container: Container) => boolean>> = {
+const containerFeatures: Readonly<Record<string, (container: Container) => boolean>> = {
   volumeDevices: ({ volumeDevices = [] }) => volumeDevices.length > 0,
   'container securityContext.appArmorProfile': ({ securityContext }) => namesAppArmorProfile(securityContext),
   fileKeyRef: ({ env = [] }) => env.some(({ valueFrom }) => valueFrom?.fileKeyRef !== undefined),
@@ -36,11 +36,11 @@ const asksOfContainer: Readonly<Record<string, (container: Container) => boolean
  * CreateContainerConfigError instead of silently running without them. volumes/registry.ts lists the
  * supported volume types.
  */
-export function unsupportedBy(pod: Pod): string | undefined {
+export function checkUnsupportedFeatures(pod: Pod): string | undefined {
   const containers = allContainers(pod.spec);
-  const asked = [
-    ...Object.keys(asksOfPod).filter((name) => asksOfPod[name]!(pod)),
-    ...Object.keys(asksOfContainer).filter((name) => containers.some(asksOfContainer[name]!)),
+  const used = [
+    ...Object.keys(podFeatures).filter((name) => podFeatures[name]!(pod)),
+    ...Object.keys(containerFeatures).filter((name) => containers.some(containerFeatures[name]!)),
   ];
-  return asked.length === 0 ? undefined : `this kubelet does not support ${asked.join(', ')}`;
+  return used.length === 0 ? undefined : `this kubelet does not support ${used.join(', ')}`;
 }

@@ -150,7 +150,7 @@ export class PodWorker {
   }
 
   /** Handles the pod's removal from the API. `last` is its last known version. */
-  vanish(last: Pod): void {
+  markRemoved(last: Pod): void {
     this.#pod = last;
     this.#vanished = true;
     this.#wakeup.notify();
@@ -162,7 +162,7 @@ export class PodWorker {
   }
 
   /** Stops the pod and marks it Failed, without deleting it. */
-  end(failure: PodFailure, graceMillis: number): void {
+  fail(failure: PodFailure, graceMillis: number): void {
     if (this.isEnding) return;
     this.#failure = { ...failure, graceMillis };
     this.#events.record('Warning', failure.reason, failure.message);
@@ -175,7 +175,7 @@ export class PodWorker {
   }
 
   /** Whether all containers have stopped and the final status has been written. */
-  get isOver(): boolean {
+  get isTerminated(): boolean {
     return !this.#isRunning && this.isEnding && this.#writer.isDone;
   }
 
@@ -188,7 +188,7 @@ export class PodWorker {
   }
 
   /** Returns the pod's emptyDir volumes. */
-  scratch(): ReturnType<PodVolumes['scratchOf']> {
+  emptyDirs(): ReturnType<PodVolumes['scratchOf']> {
     return this.#volumes.scratchOf(this.#pod);
   }
 
@@ -212,10 +212,10 @@ export class PodWorker {
   /** Runs until the pod has been removed from this node or `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const { platform, timing } = this.#context;
-    const ended = new AbortController();
-    const onAbort = (): void => ended.abort();
+    const writerController = new AbortController();
+    const onAbort = (): void => writerController.abort();
     signal.addEventListener('abort', onAbort, { once: true });
-    const writing = this.#writer.run(ended.signal);
+    const writing = this.#writer.run(writerController.signal);
     let bugsInARow = 0;
     try {
       while (!signal.aborted) {
@@ -241,7 +241,7 @@ export class PodWorker {
       this.#objects.release();
       this.#context.admission.release(this);
       signal.removeEventListener('abort', onAbort);
-      ended.abort();
+      writerController.abort();
       await writing;
     }
   }
@@ -253,8 +253,8 @@ export class PodWorker {
       const now = await this.#observe();
       const { sandbox, containers } = now;
       if (!this.isEnding) await this.#admit(now);
-      const leftMillis = this.#millisToDeadline();
-      if (leftMillis <= 0) this.#failure ??= deadlineExceeded;
+      const remainingMillis = this.#millisToDeadline();
+      if (remainingMillis <= 0) this.#failure ??= deadlineExceeded;
       const finished = this.#failure !== undefined || isTerminal(this.#status);
       const isEnding = this.#vanished || this.#isDeleted;
       if (!finished && !isEnding) await this.#setUpVolumes();
@@ -288,7 +288,7 @@ export class PodWorker {
       const retryAtMillis = nowMillis + this.#context.timing.podSyncRetryMillis;
       const resizeAtMillis = now.resizing.condition?.reason === 'Deferred' ? retryAtMillis : Infinity;
       if (!changed)
-        return Math.min(plan.wakeAtMillis, resizeAtMillis, finished ? Infinity : nowMillis + leftMillis);
+        return Math.min(plan.wakeAtMillis, resizeAtMillis, finished ? Infinity : nowMillis + remainingMillis);
       if (pass === passesMax) return retryAtMillis;
     }
   }
@@ -323,10 +323,10 @@ export class PodWorker {
   async #admit({ sandbox }: Observation): Promise<void> {
     const { admission } = this.#context;
     const unsafe = checkPodSafety(this.#pod);
-    if (unsafe !== undefined) return this.end(unsafe, 0);
+    if (unsafe !== undefined) return this.fail(unsafe, 0);
     if (sandbox !== undefined) return admission.readmit(this);
-    const refusal = await admission.admit(this);
-    if (refusal !== undefined) this.end(refusal, 0);
+    const rejection = await admission.admit(this);
+    if (rejection !== undefined) this.fail(rejection, 0);
   }
 
   /** Returns the time left until `activeDeadlineSeconds`, or Infinity if the pod has no deadline. */
@@ -348,12 +348,12 @@ export class PodWorker {
     const ip = this.#pod.spec.hostNetwork === true ? hostIP : sandbox?.ip;
     // A sandbox that is not Ready may have no IP.
     const podIPs = sandbox === undefined || ip === undefined || ip === '' ? [] : [ip];
-    const begun = containers.filter(
+    const running = containers.filter(
       ({ id, state }) => state === 'Running' && !this.#starter.inPostStart.has(id),
     );
-    this.#probers.match(this.#pod, podIPs[0] ?? '', begun);
+    this.#probers.sync(this.#pod, podIPs[0] ?? '', running);
     const pod = this.#pod;
-    const resizing = await this.#resizer.resize(pod, begun, this.#status, admission.reallocate(this));
+    const resizing = await this.#resizer.resize(pod, running, this.#status, admission.reallocate(this));
     return { pod, sandbox, containers, podIPs, resizing };
   }
 
@@ -401,9 +401,9 @@ export class PodWorker {
         // While a resize is pending, the container starts with the resources that it was granted.
         const resources = resourcesIn(this.#context.admission.allocationOf(this), action.container.name);
         const container = resources === undefined ? action.container : { ...action.container, resources };
-        const place = { sandbox: must(sandbox), podIPs };
-        await this.#starter.start(this.#pod, container, attempt, place, containers);
-        return await this.#forgetOld(
+        const placement = { sandbox: must(sandbox), podIPs };
+        await this.#starter.start(this.#pod, container, attempt, placement, containers);
+        return await this.#removeOldAttempts(
           containers.filter(({ name, attempt: old }) => name === container.name && old < attempt - 1),
         );
       }
@@ -426,7 +426,7 @@ export class PodWorker {
   }
 
   /** Removes old attempts. The caller keeps the previous attempt for its log and last state. */
-  async #forgetOld(containers: readonly RuntimeContainer[]): Promise<void> {
+  async #removeOldAttempts(containers: readonly RuntimeContainer[]): Promise<void> {
     for (const { id } of containers) {
       await this.#context.runtime.removeContainer(id);
       for (const part of [this.#starts, this.#stopper, this.#messages, this.#resizer]) part.forget(id);

@@ -45,14 +45,14 @@ export class PodWorkers {
     // Read the manifests first, so that running static pods are not mistaken for orphans.
     await staticPods?.read();
     if (staticPods !== undefined) {
-      this.#scope.add((ended) =>
+      this.#scope.add((taskSignal) =>
         staticPods.run(
           {
             added: (pod) => void this.#start(pod),
-            removed: (pod) => this.#workers.get(pod.metadata.uid)?.vanish(pod),
+            removed: (pod) => this.#workers.get(pod.metadata.uid)?.markRemoved(pod),
             mirrored: (pod, mirror) => this.#workers.get(pod.metadata.uid)?.mirrored(mirror),
           },
-          ended,
+          taskSignal,
         ),
       );
     }
@@ -66,7 +66,7 @@ export class PodWorkers {
     pods.addHandler({
       added: (pod) => route(pod, () => this.#start(pod)),
       updated: (_before, pod) => route(pod, () => this.#start(pod)?.update(pod)),
-      deleted: (pod) => route(pod, () => this.#workers.get(pod.metadata.uid)?.vanish(pod)),
+      deleted: (pod) => route(pod, () => this.#workers.get(pod.metadata.uid)?.markRemoved(pod)),
     });
     // Remove orphans only after adding the handlers, so that a pod deleted in the meantime has a worker to
     // clean it up.

@@ -62,7 +62,7 @@ interface LogState extends StoredPosition {
 }
 
 const streams = ['stdout', 'stderr'] as const;
-const beginning: OutputPosition = { segment: 0, offset: 0 };
+const startPosition: OutputPosition = { segment: 0, offset: 0 };
 /** The delay before retrying a failed disk write. */
 const retryMillis = 1000;
 
@@ -87,16 +87,21 @@ export class ContainerLog {
   #rotations: number;
   #isRotating = false;
   #hasMore = false;
-  #taking: Promise<void> | undefined;
+  #copying: Promise<void> | undefined;
   #released = false;
-  #isEnding = false;
+  #isClosing = false;
   /** True once `close` has read all output. A later read would open files that nothing closes. */
   #isDrained = false;
   #closed = false;
 
   /** Starts the log of a newly launched process. */
   static begin(options: ContainerLogOptions): ContainerLog {
-    return new ContainerLog(options, { logBytes: 0, stdout: beginning, stderr: beginning, rotations: 0 });
+    return new ContainerLog(options, {
+      logBytes: 0,
+      stdout: startPosition,
+      stderr: startPosition,
+      rotations: 0,
+    });
   }
 
   /** Resumes the log where the previous agent process stopped. */
@@ -106,7 +111,7 @@ export class ContainerLog {
     const bytes = await readWhole(disk, `${positionDirectory}/position.json`);
     const stored: StoredPosition =
       bytes === undefined
-        ? { logBytes: 0, stdout: beginning, stderr: beginning }
+        ? { logBytes: 0, stdout: startPosition, stderr: startPosition }
         : (JSON.parse(decodeUtf8(bytes)) as StoredPosition);
     const isRotated = stored.rotation !== undefined && stored.rotation <= rotations;
     const file = await openIfThere(disk, `${directory}/${name}`, 'update');
@@ -139,7 +144,7 @@ export class ContainerLog {
     const { lineBytesMax } = options.bounds;
     this.#splitters = { stdout: new LineSplitter(lineBytesMax), stderr: new LineSplitter(lineBytesMax) };
     options.program.onOutput(() => {
-      if (!this.#isDrained) void this.#take();
+      if (!this.#isDrained) void this.#copy();
     });
   }
 
@@ -160,11 +165,11 @@ export class ContainerLog {
 
   /** Copies the remaining output of a process that has exited, and closes the log. */
   async close(): Promise<void> {
-    this.#isEnding = true;
+    this.#isClosing = true;
     this.tap.end();
-    await this.#take();
+    await this.#copy();
     this.#isDrained = true;
-    await this.#taking;
+    await this.#copying;
     if (this.#released) return;
     // A last line without a newline is a partial entry, so that readers get exactly the bytes that were written.
     const last = streams.flatMap((stream) => {
@@ -180,25 +185,25 @@ export class ContainerLog {
   async release(): Promise<void> {
     this.#released = true;
     this.tap.end();
-    await this.#taking;
+    await this.#copying;
     if (!this.#closed) await this.#file?.close();
   }
 
   /** Copies all available output, including any that arrives in the meantime. */
-  #take(): Promise<void> {
+  #copy(): Promise<void> {
     this.#hasMore = true;
-    this.#taking ??= this.#takeAll().finally(() => {
-      this.#taking = undefined;
+    this.#copying ??= this.#copyAll().finally(() => {
+      this.#copying = undefined;
     });
-    return this.#taking;
+    return this.#copying;
   }
 
-  async #takeAll(): Promise<void> {
+  async #copyAll(): Promise<void> {
     while (this.#hasMore && !this.#released) {
       this.#hasMore = false;
       for (const stream of streams) {
         try {
-          while (!this.#released && (await this.#takeChunk(stream)));
+          while (!this.#released && (await this.#copyChunk(stream)));
         } catch (error) {
           // The next notification of output makes another attempt.
           const { logger, directory } = this.#options;
@@ -210,7 +215,7 @@ export class ContainerLog {
   }
 
   /** Copies one chunk and reports whether more output is available. */
-  async #takeChunk(stream: OutputStream): Promise<boolean> {
+  async #copyChunk(stream: OutputStream): Promise<boolean> {
     const { program } = this.#options;
     if (this.tap.mustWait) await this.tap.whenReady();
     const position = this.#positions[stream];
@@ -227,12 +232,12 @@ export class ContainerLog {
     this.tap.write(stream, bytes);
     this.#positions[stream] = next;
     if (isNextSegment) {
-      await this.#insist(async () => {
+      await this.#retryOnDiskError(async () => {
         await this.#storePosition();
         await program.discard(stream, next);
       });
     }
-    if (this.#isFull) await this.#insist(() => this.#rotate());
+    if (this.#isFull) await this.#retryOnDiskError(() => this.#rotate());
     return hasMore;
   }
 
@@ -241,7 +246,7 @@ export class ContainerLog {
     const { clock, disk, directory, name } = this.#options;
     const timeMillis = clock.wallMillis();
     const bytes = concatBytes(pieces.map((piece) => formatLogEntry({ timeMillis, stream, ...piece })));
-    await this.#insist(async () => {
+    await this.#retryOnDiskError(async () => {
       this.#file ??= await openEmpty(disk, `${directory}/${name}`);
       await this.#file.write(this.#sizeBytes, bytes);
       this.#sizeBytes += bytes.length;
@@ -249,7 +254,7 @@ export class ContainerLog {
   }
 
   /** Retries `work` after disk errors until it succeeds, the process exits or the log is released. */
-  async #insist(work: () => Promise<void>): Promise<void> {
+  async #retryOnDiskError(work: () => Promise<void>): Promise<void> {
     const { clock, logger } = this.#options;
     while (!this.#released) {
       try {
@@ -257,7 +262,7 @@ export class ContainerLog {
       } catch (error) {
         if (!(error instanceof DiskError)) throw error;
         const problem = { code: error.code, problem: error.message };
-        if (this.#isEnding) {
+        if (this.#isClosing) {
           // Give up, because freeing disk space may depend on this container's exit.
           logger.error('failed to write container log, dropping its last lines', problem);
           return;

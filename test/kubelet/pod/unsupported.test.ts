@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
 import type { Container, PodSpec } from '../../../src/api/types/core.ts';
-import { unsupportedBy } from '../../../src/kubelet/pod/unsupported.ts';
+import { checkUnsupportedFeatures } from '../../../src/kubelet/pod/unsupported.ts';
 import { podOf } from '../objects.ts';
 
 it.each([
@@ -25,5 +25,7 @@ it.each([
 ])('%j with %j: %s', (spec, container, expected) => {
   // Fields that the types leave out come from the API all the same.
   const main = { name: 'main', image: 'host', ...container } as Container;
-  expect(unsupportedBy(podOf({ spec: { containers: [main], ...spec } as Partial<PodSpec> }))).toBe(expected);
+  expect(checkUnsupportedFeatures(podOf({ spec: { containers: [main], ...spec } as Partial<PodSpec> }))).toBe(
+    expected,
+  );
 });
