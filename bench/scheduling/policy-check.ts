@@ -1,6 +1,7 @@
 import { syntheticDefaults, syntheticTrace } from './traces/synthetic.ts';
 import { traceNode, tracePod } from './traces/objects.ts';
-import type { Node, Pod } from '../../src/api/types/core.ts';
+import type { Node } from '../../src/api/types/node.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import { must } from '../../src/base/assert.ts';
 import { SchedulerCache } from '../../src/scheduler/cache.ts';
 import { SchedulingCycle, type Decision } from '../../src/scheduler/cycle.ts';

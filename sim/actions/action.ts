@@ -1,4 +1,4 @@
-import type { ApiObject, NewObject } from '../../src/api/types/core.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import type { Host } from '../core/host.ts';
 import type { Known } from '../scenario/known.ts';

@@ -1,4 +1,5 @@
-import type { ApiObject, NewObject, Pod } from '../../src/api/types/core.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import { isApiError } from '../../src/api/meta/status.ts';
 import { must } from '../../src/base/assert.ts';
 import { pods } from '../../src/client/resources.ts';

@@ -1,4 +1,4 @@
-import type { Pod } from '../../src/api/types/core.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /** A pod is bound once: its spec.nodeName never changes after it was set. */

@@ -1,4 +1,4 @@
-import type { ApiObject } from '../../src/api/types/core.ts';
+import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 const windowMillis = 5000;

@@ -1,5 +1,6 @@
 import { mustParseQuantity } from '../../src/api/formats/quantity.ts';
-import type { Node, Pod } from '../../src/api/types/core.ts';
+import type { Node } from '../../src/api/types/node.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /** In nanos of their units: exact. */

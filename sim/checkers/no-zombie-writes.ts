@@ -1,4 +1,4 @@
-import type { Lease } from '../../src/api/types/core.ts';
+import type { Lease } from '../../src/api/types/coordination.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 interface Write {

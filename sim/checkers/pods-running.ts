@@ -1,4 +1,4 @@
-import type { Pod } from '../../src/api/types/core.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import { compareStrings } from '../../src/base/order.ts';
 import { isPodReady } from '../../src/api/pods/state.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';

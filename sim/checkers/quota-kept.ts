@@ -8,7 +8,8 @@ import {
 import { addQuantities, subtractQuantities } from '../../src/api/formats/quantity.ts';
 import { evaluatorOf } from '../../src/api/quota/evaluators.ts';
 import { builtinResources } from '../../src/api/meta/resources.ts';
-import type { ApiObject, ResourceQuota } from '../../src/api/types/core.ts';
+import type { ResourceQuota } from '../../src/api/types/core.ts';
+import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 const zero = mustParseQuantity('0');

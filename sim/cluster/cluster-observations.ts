@@ -1,4 +1,4 @@
-import type { ApiObject, WatchEvent } from '../../src/api/types/core.ts';
+import type { ApiObject, WatchEvent } from '../../src/api/types/meta.ts';
 import type { ApiClient, ResourceClient, ResourceRef } from '../../src/client/api-client.ts';
 import { withCalls, type EtcdClient } from '../../src/etcd/client/client.ts';
 import type { Host } from '../core/host.ts';

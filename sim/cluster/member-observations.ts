@@ -1,5 +1,5 @@
 import { must } from '../../src/base/assert.ts';
-import type { ApiObject } from '../../src/api/types/core.ts';
+import type { ApiObject } from '../../src/api/types/meta.ts';
 import { decodeUtf8 } from '../../src/base/bytes.ts';
 import type { MemberObserver } from '../../src/etcd/member/observer.ts';
 import { decodeProposal } from '../../src/etcd/member/proposal-codec.ts';

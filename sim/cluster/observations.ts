@@ -1,4 +1,4 @@
-import type { ApiObject, WatchEvent } from '../../src/api/types/core.ts';
+import type { ApiObject, WatchEvent } from '../../src/api/types/meta.ts';
 import type { ObservedOpening } from '../../src/etcd/member/observer.ts';
 import type { Request, RequestAuth } from '../../src/etcd/member/request.ts';
 import type { Event, KeyRange, LeaseId } from '../../src/mvcc/types.ts';

@@ -1,4 +1,4 @@
-import type { ApiObject } from '../../src/api/types/core.ts';
+import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { MemberId } from '../../src/raft/types.ts';
 import type { Host } from '../core/host.ts';
 import type { KvOperation, KvOutcome } from '../history/kv-history.ts';

@@ -1,4 +1,4 @@
-import type { ApiObject, NewObject } from '../../src/api/types/core.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import { must } from '../../src/base/assert.ts';
 import { isApiError } from '../../src/api/meta/status.ts';
 import type { ApiClient, ResourceRef } from '../../src/client/api-client.ts';

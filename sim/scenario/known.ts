@@ -1,5 +1,5 @@
 import { suggestion } from '../../src/base/nearest.ts';
-import type { ApiObject, NewObject } from '../../src/api/types/core.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import type { PodsRunningOptions } from '../checkers/pods-running.ts';
 
 /** What is known of a scenario's world at a step before anything runs. */

@@ -1,7 +1,7 @@
 import { findManifestMistake } from '../../src/api/manifests/manifest-check.ts';
 import { manifestsIn, parseManifests, type ManifestMistake } from '../../src/api/manifests/manifest.ts';
 import type { YamlPath } from '../../src/api/manifests/yaml-positions.ts';
-import type { ApiObject, NewObject } from '../../src/api/types/core.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
 import { creatableKinds } from './create-objects.ts';
 

@@ -1,4 +1,4 @@
-import type { ApiObject, NewObject } from '../../src/api/types/core.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import type { Action } from '../actions/action.ts';
 import type { Bounds } from '../checkers/bounds.ts';
 import type { CheckerName } from '../checkers/registry.ts';

@@ -8,7 +8,7 @@ import {
 import { ApiError } from '../api/meta/status.ts';
 import { storeMembers } from '../api/meta/store-members.ts';
 import type { MemberAnswer } from '../api/meta/store-members.ts';
-import type { Node } from '../api/types/core.ts';
+import type { Node } from '../api/types/node.ts';
 import { emptyBytes } from '../base/bytes.ts';
 import type { ProcessFacts } from '../base/process-metrics.ts';
 import type { EtcdClient } from '../etcd/client/client.ts';

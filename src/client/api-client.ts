@@ -1,5 +1,5 @@
 import type { LeaseTurn } from '../api/meta/fencing-token.ts';
-import type { ApiList, ApiObject, NewObject, WatchEvent } from '../api/types/core.ts';
+import type { ApiList, ApiObject, NewObject, WatchEvent } from '../api/types/meta.ts';
 
 /**
  * client/: how every part talks to the API server, in client-go's words.

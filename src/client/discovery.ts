@@ -1,4 +1,4 @@
-import type { ApiObject } from '../api/types/core.ts';
+import type { ApiObject } from '../api/types/meta.ts';
 import type { ApiClient, ResourceRef } from './api-client.ts';
 
 /** A resource that a server has, and what it does with it. */

@@ -1,5 +1,5 @@
 import { TokenBucket } from '../base/token-bucket.ts';
-import type { ObjectReference } from '../api/types/core.ts';
+import type { ObjectReference } from '../api/types/meta.ts';
 
 /** What a component tells about an object, for `kubectl describe`. */
 export interface Occurrence {

@@ -1,7 +1,8 @@
 import { toHex } from '../base/bytes.ts';
 import { ApiError, isApiError } from '../api/meta/status.ts';
 import { formatTime } from '../api/formats/time.ts';
-import type { ApiObject, CoreEvent, NewObject, ObjectReference } from '../api/types/core.ts';
+import type { CoreEvent } from '../api/types/core.ts';
+import type { ApiObject, NewObject, ObjectReference } from '../api/types/meta.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ApiClient, ResourceClient } from './api-client.ts';

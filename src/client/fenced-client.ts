@@ -1,4 +1,4 @@
-import type { ApiObject } from '../api/types/core.ts';
+import type { ApiObject } from '../api/types/meta.ts';
 import type { LeaseTurn } from '../api/meta/fencing-token.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { ApiClient, ResourceClient, ResourceRef } from './api-client.ts';

@@ -5,7 +5,7 @@ import { leaseTurnHeader } from '../api/meta/fencing-token.ts';
 import { apiVersionOf } from '../api/meta/resource.ts';
 import { ApiError } from '../api/meta/status.ts';
 import type { Status, StatusReason } from '../api/meta/status.ts';
-import type { ApiList, ApiObject, NewObject, WatchEvent } from '../api/types/core.ts';
+import type { ApiList, ApiObject, NewObject, WatchEvent } from '../api/types/meta.ts';
 import type { HttpRequest, HttpRequestOptions } from '../platform/http.ts';
 import type { Address } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';

@@ -4,7 +4,7 @@ import { assert, must } from '../base/assert.ts';
 import { deferred } from '../base/deferred.ts';
 import { ApiError, isApiError } from '../api/meta/status.ts';
 import { formatMicroTime } from '../api/formats/time.ts';
-import type { Lease } from '../api/types/core.ts';
+import type { Lease } from '../api/types/coordination.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ApiClient, ResourceClient } from './api-client.ts';

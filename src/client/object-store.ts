@@ -1,6 +1,6 @@
 import { assert, must } from '../base/assert.ts';
 import { compareStrings } from '../base/order.ts';
-import type { ApiObject } from '../api/types/core.ts';
+import type { ApiObject } from '../api/types/meta.ts';
 import type { Lister, ObjectKey } from './informer.ts';
 
 /** Objects by key, listed in key order (client-go's cache.Store). */

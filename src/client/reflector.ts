@@ -1,5 +1,5 @@
 import { isApiError, ApiError } from '../api/meta/status.ts';
-import type { ApiList, ApiObject, WatchEvent } from '../api/types/core.ts';
+import type { ApiList, ApiObject, WatchEvent } from '../api/types/meta.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';

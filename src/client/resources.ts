@@ -1,4 +1,19 @@
-import type * as api from '../api/types/core.ts';
+import type { Lease } from '../api/types/coordination.ts';
+import type {
+  ConfigMap,
+  CoreEvent,
+  Namespace,
+  ReplicationController,
+  ResourceQuota,
+  Secret,
+  ServiceAccount,
+} from '../api/types/core.ts';
+import type { ApiObject } from '../api/types/meta.ts';
+import type { Node } from '../api/types/node.ts';
+import type { Pod } from '../api/types/pod.ts';
+import type { PodDisruptionBudget } from '../api/types/policy.ts';
+import type { ClusterRole } from '../api/types/rbac.ts';
+import type { EndpointSlice, Endpoints, Service } from '../api/types/service.ts';
 import type * as apps from '../api/types/apps.ts';
 import type * as autoscaling from '../api/types/autoscaling.ts';
 import type * as batch from '../api/types/batch.ts';
@@ -9,28 +24,24 @@ import type * as storage from '../api/types/storage.ts';
 import type { ResourceRef } from './api-client.ts';
 
 /** The resources drydock's parts work with. */
-export const namespaces: ResourceRef<api.Namespace> = global('v1', 'namespaces', 'Namespace');
-export const nodes: ResourceRef<api.Node> = global('v1', 'nodes', 'Node');
-export const pods: ResourceRef<api.Pod> = namespaced('v1', 'pods', 'Pod');
-export const replicationControllers: ResourceRef<api.ReplicationController> = namespaced(
+export const namespaces: ResourceRef<Namespace> = global('v1', 'namespaces', 'Namespace');
+export const nodes: ResourceRef<Node> = global('v1', 'nodes', 'Node');
+export const pods: ResourceRef<Pod> = namespaced('v1', 'pods', 'Pod');
+export const replicationControllers: ResourceRef<ReplicationController> = namespaced(
   'v1',
   'replicationcontrollers',
   'ReplicationController',
 );
-export const services: ResourceRef<api.Service> = namespaced('v1', 'services', 'Service');
-export const configMaps: ResourceRef<api.ConfigMap> = namespaced('v1', 'configmaps', 'ConfigMap');
-export const secrets: ResourceRef<api.Secret> = namespaced('v1', 'secrets', 'Secret');
-export const serviceAccounts: ResourceRef<api.ServiceAccount> = namespaced(
+export const services: ResourceRef<Service> = namespaced('v1', 'services', 'Service');
+export const configMaps: ResourceRef<ConfigMap> = namespaced('v1', 'configmaps', 'ConfigMap');
+export const secrets: ResourceRef<Secret> = namespaced('v1', 'secrets', 'Secret');
+export const serviceAccounts: ResourceRef<ServiceAccount> = namespaced(
   'v1',
   'serviceaccounts',
   'ServiceAccount',
 );
-export const resourceQuotas: ResourceRef<api.ResourceQuota> = namespaced(
-  'v1',
-  'resourcequotas',
-  'ResourceQuota',
-);
-export const events: ResourceRef<api.CoreEvent> = namespaced('v1', 'events', 'Event');
+export const resourceQuotas: ResourceRef<ResourceQuota> = namespaced('v1', 'resourcequotas', 'ResourceQuota');
+export const events: ResourceRef<CoreEvent> = namespaced('v1', 'events', 'Event');
 export const replicaSets: ResourceRef<apps.ReplicaSet> = namespaced('apps/v1', 'replicasets', 'ReplicaSet');
 export const deployments: ResourceRef<apps.Deployment> = namespaced('apps/v1', 'deployments', 'Deployment');
 export const statefulSets: ResourceRef<apps.StatefulSet> = namespaced(
@@ -61,7 +72,7 @@ export const storageClasses: ResourceRef<storage.StorageClass> = global(
   'storageclasses',
   'StorageClass',
 );
-export const volumeAttributesClasses: ResourceRef<api.ApiObject> = global(
+export const volumeAttributesClasses: ResourceRef<ApiObject> = global(
   'storage.k8s.io/v1',
   'volumeattributesclasses',
   'VolumeAttributesClass',
@@ -87,17 +98,17 @@ export const resourceClaimTemplates: ResourceRef<ResourceClaimTemplate> = namesp
   'resourceclaimtemplates',
   'ResourceClaimTemplate',
 );
-export const podDisruptionBudgets: ResourceRef<api.PodDisruptionBudget> = namespaced(
+export const podDisruptionBudgets: ResourceRef<PodDisruptionBudget> = namespaced(
   'policy/v1',
   'poddisruptionbudgets',
   'PodDisruptionBudget',
 );
-export const endpointSlices: ResourceRef<api.EndpointSlice> = namespaced(
+export const endpointSlices: ResourceRef<EndpointSlice> = namespaced(
   'discovery.k8s.io/v1',
   'endpointslices',
   'EndpointSlice',
 );
-export const endpoints: ResourceRef<api.Endpoints> = namespaced('v1', 'endpoints', 'Endpoints');
+export const endpoints: ResourceRef<Endpoints> = namespaced('v1', 'endpoints', 'Endpoints');
 export const networkPolicies: ResourceRef<NetworkPolicy> = namespaced(
   'networking.k8s.io/v1',
   'networkpolicies',
@@ -109,8 +120,8 @@ export const serviceCidrs: ResourceRef<ServiceCidr> = global(
   'ServiceCIDR',
 );
 export const ipAddresses: ResourceRef<IpAddress> = global('networking.k8s.io/v1', 'ipaddresses', 'IPAddress');
-export const leases: ResourceRef<api.Lease> = namespaced('coordination.k8s.io/v1', 'leases', 'Lease');
-export const clusterRoles: ResourceRef<api.ClusterRole> = global(
+export const leases: ResourceRef<Lease> = namespaced('coordination.k8s.io/v1', 'leases', 'Lease');
+export const clusterRoles: ResourceRef<ClusterRole> = global(
   'rbac.authorization.k8s.io/v1',
   'clusterroles',
   'ClusterRole',
@@ -141,7 +152,7 @@ export const tokenReviews: ResourceRef<certificates.TokenReview> = global(
   'TokenReview',
 );
 
-type Place = Omit<ResourceRef<api.ApiObject>, 'type'>;
+type Place = Omit<ResourceRef<ApiObject>, 'type'>;
 
 function namespaced(apiVersion: string, resource: string, kind: string): Place {
   return { ...groupVersion(apiVersion), resource, kind, namespaced: true };

@@ -1,7 +1,7 @@
 import { assert, unreachable } from '../base/assert.ts';
 import { deferred } from '../base/deferred.ts';
 import type { Deferred } from '../base/deferred.ts';
-import type { ApiObject, WatchEvent } from '../api/types/core.ts';
+import type { ApiObject, WatchEvent } from '../api/types/meta.ts';
 import type { Containment } from '../platform/containment.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ApiClient, ResourceRef } from './api-client.ts';

@@ -8,7 +8,7 @@
 
 import { ApiError, isApiError } from '../api/meta/status.ts';
 import { parseTime } from '../api/formats/time.ts';
-import type { Lease } from '../api/types/core.ts';
+import type { Lease } from '../api/types/coordination.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { configMaps, leases } from '../client/resources.ts';
 import { NetworkError } from '../platform/errors.ts';

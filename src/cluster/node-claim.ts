@@ -10,7 +10,7 @@ import {
   previousPodCidrAnnotation,
 } from '../controllers/nodes/node-ownership.ts';
 import { isApiError } from '../api/meta/status.ts';
-import type { Node } from '../api/types/core.ts';
+import type { Node } from '../api/types/node.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { nodes } from '../client/resources.ts';
 import { writeFileAtomically } from '../host/files/atomic-file.ts';

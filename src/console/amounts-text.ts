@@ -6,7 +6,8 @@ import {
   quantityMilliValue,
   type Quantity,
 } from '../api/formats/quantity.ts';
-import type { Pod, ResourceList } from '../api/types/core.ts';
+import type { ResourceList } from '../api/types/node.ts';
+import type { Pod } from '../api/types/pod.ts';
 
 const told = ['cpu', 'memory'];
 

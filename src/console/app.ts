@@ -1,6 +1,6 @@
 import { isApiError } from '../api/meta/status.ts';
 import type { ReplicaSet } from '../api/types/apps.ts';
-import type { Pod } from '../api/types/core.ts';
+import type { Pod } from '../api/types/pod.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { keyOf } from '../client/informer.ts';
 import { element, type Child } from '../page/element.ts';

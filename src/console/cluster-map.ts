@@ -1,5 +1,6 @@
 import { isNodeReady } from '../api/nodes/node-state.ts';
-import type { Node, Pod } from '../api/types/core.ts';
+import type { Node } from '../api/types/node.ts';
+import type { Pod } from '../api/types/pod.ts';
 import { keyOf } from '../client/informer.ts';
 import { element } from '../page/element.ts';
 import { lookOf, podLooks, type PodLook } from './looks.ts';

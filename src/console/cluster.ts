@@ -1,6 +1,9 @@
 import type { StoreMember } from '../api/meta/store-members.ts';
 import { isApiError } from '../api/meta/status.ts';
-import type { ApiObject, CoreEvent, Node, Pod } from '../api/types/core.ts';
+import type { CoreEvent } from '../api/types/core.ts';
+import type { ApiObject } from '../api/types/meta.ts';
+import type { Node } from '../api/types/node.ts';
+import type { Pod } from '../api/types/pod.ts';
 import type { ApiClient, ResourceRef } from '../client/api-client.ts';
 import type { Informer } from '../client/informer.ts';
 import * as resources from '../client/resources.ts';

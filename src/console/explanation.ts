@@ -1,4 +1,4 @@
-import type { Pod } from '../api/types/core.ts';
+import type { Pod } from '../api/types/pod.ts';
 import { element, table, type Child } from '../page/element.ts';
 import type { Platform } from '../platform/platform.ts';
 import { defaultPolicy } from '../scheduler/policies/registry.ts';

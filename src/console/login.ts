@@ -1,5 +1,5 @@
 import { ApiError, isApiError } from '../api/meta/status.ts';
-import type { ApiObject } from '../api/types/core.ts';
+import type { ApiObject } from '../api/types/meta.ts';
 import type { ApiClient, ResourceRef } from '../client/api-client.ts';
 import { element } from '../page/element.ts';
 import { NetworkError } from '../platform/errors.ts';

@@ -1,5 +1,5 @@
 import { isPodReady, isPodTerminating } from '../api/pods/state.ts';
-import type { Pod } from '../api/types/core.ts';
+import type { Pod } from '../api/types/pod.ts';
 
 /** How a pod is, in as many words as one can tell apart at a glance. */
 export const podLooks = ['ready', 'starting', 'waiting', 'failing', 'leaving', 'ended'] as const;

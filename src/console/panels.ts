@@ -1,7 +1,9 @@
 import { isNodeReady } from '../api/nodes/node-state.ts';
 import type { StoreMember } from '../api/meta/store-members.ts';
 import { humanDuration } from '../api/formats/duration.ts';
-import type { CoreEvent, Node, Pod } from '../api/types/core.ts';
+import type { CoreEvent } from '../api/types/core.ts';
+import type { Node } from '../api/types/node.ts';
+import type { Pod } from '../api/types/pod.ts';
 import { keyOf } from '../client/informer.ts';
 import { element, type Child } from '../page/element.ts';
 import { timeOf } from './cluster.ts';

@@ -1,6 +1,6 @@
 import { isApiError } from '../api/meta/status.ts';
 import { matchesLabelSelector } from '../api/meta/selector.ts';
-import type { ApiObject, LabelSelector, OwnerReference } from '../api/types/core.ts';
+import type { ApiObject, LabelSelector, OwnerReference } from '../api/types/meta.ts';
 import type { ResourceClient, ResourceRef } from '../client/api-client.ts';
 import { keyOf, type Lister, type ObjectKey } from '../client/informer.ts';
 import { listNamespace } from '../client/object-store.ts';

@@ -1,5 +1,5 @@
 import { isApiError } from '../api/meta/status.ts';
-import type { ApiObject } from '../api/types/core.ts';
+import type { ApiObject } from '../api/types/meta.ts';
 import type { ResourceClient } from '../client/api-client.ts';
 
 /** Keeps the object, once it is deleted, until the finalizer is taken away. */

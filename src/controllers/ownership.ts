@@ -1,5 +1,5 @@
 import { matchesLabelSelector } from '../api/meta/selector.ts';
-import type { ApiObject, LabelSelector, OwnerReference } from '../api/types/core.ts';
+import type { ApiObject, LabelSelector, OwnerReference } from '../api/types/meta.ts';
 
 /** The owner that controls the object; there is at most one (metav1.GetControllerOf). */
 export function controllerOf(object: ApiObject): OwnerReference | undefined {

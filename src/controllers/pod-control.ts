@@ -1,5 +1,6 @@
 import { isApiError } from '../api/meta/status.ts';
-import type { ApiObject, NewObject, ObjectMeta, Pod, PodTemplateSpec } from '../api/types/core.ts';
+import type { ApiObject, NewObject, ObjectMeta } from '../api/types/meta.ts';
+import type { Pod, PodTemplateSpec } from '../api/types/pod.ts';
 import type { ResourceClient } from '../client/api-client.ts';
 import type { EventRecorder } from '../client/event-recorder.ts';
 import { keyOf } from '../client/informer.ts';

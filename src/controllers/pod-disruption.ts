@@ -1,7 +1,7 @@
 import { isPodTerminal } from '../api/pods/state.ts';
 import { isApiError } from '../api/meta/status.ts';
 import { formatTime } from '../api/formats/time.ts';
-import type { Pod } from '../api/types/core.ts';
+import type { Pod } from '../api/types/pod.ts';
 import { pods } from '../client/resources.ts';
 import type { ControllerContext } from './controller.ts';
 

@@ -1,5 +1,5 @@
 import { splitGroupVersion } from '../api/meta/resource.ts';
-import type { ApiObject } from '../api/types/core.ts';
+import type { ApiObject } from '../api/types/meta.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { discoverResources, type ServedRef } from '../client/discovery.ts';
 import { keyOf, type Informer } from '../client/informer.ts';

@@ -1,4 +1,4 @@
-import type { ApiObject } from '../api/types/core.ts';
+import type { ApiObject } from '../api/types/meta.ts';
 import { keyOf, type Informer, type Lister, type ObjectKey } from '../client/informer.ts';
 import type { WorkQueue } from '../client/work-queue.ts';
 

@@ -1,6 +1,6 @@
 import { groupByService } from '../api/services/endpoint-slices.ts';
 import { ipOf, ipText } from '../api/formats/ip.ts';
-import type { Endpoint, EndpointSlice, Service } from '../api/types/core.ts';
+import type { Endpoint, EndpointSlice, Service } from '../api/types/service.ts';
 import type { Lister } from '../client/informer.ts';
 import { listNamespace } from '../client/object-store.ts';
 import { anyType, recordTypes } from './dns-message.ts';

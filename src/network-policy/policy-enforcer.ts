@@ -11,7 +11,7 @@
  *   E5  An invalid peer or port allows nothing, and its policy still isolates the selected pods.
  */
 
-import type { ApiObject } from '../api/types/core.ts';
+import type { ApiObject } from '../api/types/meta.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { namespaces, networkPolicies, pods } from '../client/resources.ts';
 import { runTogether } from '../client/run-together.ts';

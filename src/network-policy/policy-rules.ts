@@ -1,5 +1,6 @@
 import { matchesLabelSelector } from '../api/meta/selector.ts';
-import type { Namespace, Pod } from '../api/types/core.ts';
+import type { Namespace } from '../api/types/core.ts';
+import type { Pod } from '../api/types/pod.ts';
 import type { NetworkPolicy, PolicyPeer, PolicyPort } from '../api/types/networking.ts';
 import { compareStrings } from '../base/order.ts';
 import { addressInName, cmd, joinValues, protocolKeywords } from '../linux/command-text.ts';

@@ -1,4 +1,4 @@
-import type { Endpoint, EndpointSlice } from '../api/types/core.ts';
+import type { Endpoint, EndpointSlice } from '../api/types/service.ts';
 import { compareStrings } from '../base/order.ts';
 import { isIpv6, parseIpAddress, parsePort } from '../linux/command-values.ts';
 import type { Skip } from '../linux/skipped-values.ts';

@@ -1,4 +1,4 @@
-import type { EndpointSlice, Service } from '../api/types/core.ts';
+import type { EndpointSlice, Service } from '../api/types/service.ts';
 import { groupByService } from '../api/services/endpoint-slices.ts';
 import { encodeUtf8 } from '../base/bytes.ts';
 import { NetworkError } from '../platform/errors.ts';

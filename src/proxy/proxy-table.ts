@@ -1,5 +1,5 @@
 import { compareStrings } from '../base/order.ts';
-import type { EndpointSlice, Service, ServicePort } from '../api/types/core.ts';
+import type { EndpointSlice, Service, ServicePort } from '../api/types/service.ts';
 import { groupByService } from '../api/services/endpoint-slices.ts';
 import { isIpv6, parseIpAddress, parseIpPrefix, parsePort, parseProtocol } from '../linux/command-values.ts';
 import type { IpAddress, IpPrefix, Port, Protocol } from '../linux/command-values.ts';

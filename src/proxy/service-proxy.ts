@@ -18,7 +18,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import type { ResourceEventHandler } from '../client/informer.ts';
 import { endpointSlices, nodes, services } from '../client/resources.ts';
 import { createInformer } from '../client/shared-informer.ts';
-import type { ApiObject } from '../api/types/core.ts';
+import type { ApiObject } from '../api/types/meta.ts';
 import { SkippedValueLog } from '../linux/skipped-values.ts';
 import type { SkippedValue } from '../linux/skipped-values.ts';
 import type { Platform } from '../platform/platform.ts';

@@ -5,7 +5,7 @@ import {
   quantityValue,
   type Quantity,
 } from '../api/formats/quantity.ts';
-import type { ResourceList } from '../api/types/core.ts';
+import type { ResourceList } from '../api/types/node.ts';
 
 /** The two resources that every pod uses, and so the two that scores look at. */
 export interface CpuAndMemory {

@@ -1,5 +1,5 @@
 import type { Labels } from '../api/meta/selector.ts';
-import type { LabelSelector } from '../api/types/core.ts';
+import type { LabelSelector } from '../api/types/meta.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../api/types/storage.ts';
 
 /** Kinds of workloads that say by a selector which pods are theirs. */

@@ -1,6 +1,7 @@
 import { assert, must } from '../base/assert.ts';
 import { isPodTerminal } from '../api/pods/state.ts';
-import type { Node, Pod } from '../api/types/core.ts';
+import type { Node } from '../api/types/node.ts';
+import type { Pod } from '../api/types/pod.ts';
 import { SchedulerCache } from './cache.ts';
 import type { ObjectKinds } from './cluster-objects.ts';
 import { SchedulingCycle, type DecideOptions, type Decision, type Scheduled } from './cycle.ts';

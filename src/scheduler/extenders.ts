@@ -1,6 +1,7 @@
 import { decodeUtf8, encodeUtf8, gatherBytes } from '../base/bytes.ts';
 import { isMap, listOf, mapOf, textOf, type JsonMap } from '../api/formats/json.ts';
-import type { Node, Pod } from '../api/types/core.ts';
+import type { Node } from '../api/types/node.ts';
+import type { Pod } from '../api/types/pod.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { ForeignTls } from '../platform/http.ts';
 import type { Address } from '../platform/network.ts';

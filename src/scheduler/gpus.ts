@@ -1,4 +1,5 @@
-import type { ObjectMeta, ResourceList } from '../api/types/core.ts';
+import type { ObjectMeta } from '../api/types/meta.ts';
+import type { ResourceList } from '../api/types/node.ts';
 import { amountNamed, type Amounts } from './amounts.ts';
 
 /**

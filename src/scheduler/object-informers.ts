@@ -1,4 +1,4 @@
-import type { ApiObject } from '../api/types/core.ts';
+import type { ApiObject } from '../api/types/meta.ts';
 import type { ApiClient, ResourceRef } from '../client/api-client.ts';
 import { keyOf, type Informer } from '../client/informer.ts';
 import * as resources from '../client/resources.ts';

@@ -1,6 +1,7 @@
 import { ApiError } from '../api/meta/status.ts';
 import { formatTime } from '../api/formats/time.ts';
-import type { Condition, Pod } from '../api/types/core.ts';
+import type { Condition } from '../api/types/meta.ts';
+import type { Pod } from '../api/types/pod.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { EventRecorder } from '../client/event-recorder.ts';
 import type { Lister } from '../client/informer.ts';

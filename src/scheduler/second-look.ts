@@ -1,7 +1,9 @@
 import { timeout } from '../api/meta/errors.ts';
 import { isPodTerminal } from '../api/pods/state.ts';
 import { isApiError } from '../api/meta/status.ts';
-import type { ApiObject, Node, Pod } from '../api/types/core.ts';
+import type { ApiObject } from '../api/types/meta.ts';
+import type { Node } from '../api/types/node.ts';
+import type { Pod } from '../api/types/pod.ts';
 import type { ApiClient, ListOptions, ResourceRef } from '../client/api-client.ts';
 import { listAllPages } from '../client/reflector.ts';
 import * as resources from '../client/resources.ts';

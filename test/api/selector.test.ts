@@ -7,7 +7,7 @@ import { jobs } from '../../src/api/kinds/jobs.ts';
 import { priorityClasses } from '../../src/api/kinds/priorityclasses.ts';
 import { nodes } from '../../src/api/kinds/nodes.ts';
 import { matchesLabelSelector, parseFieldSelector, parseLabelSelector } from '../../src/api/meta/selector.ts';
-import type { ApiObject } from '../../src/api/types/core.ts';
+import type { ApiObject } from '../../src/api/types/meta.ts';
 
 function selects(text: string, labels: Record<string, string>): boolean | string {
   const matcher = parseLabelSelector(text);

@@ -12,7 +12,10 @@ import { fieldErrorText } from '../../src/api/validation/field-error.ts';
 import type { Resource } from '../../src/api/meta/resource.ts';
 import { storageKey } from '../../src/api/meta/resource.ts';
 import { builtinResources } from '../../src/api/meta/resources.ts';
-import type { ApiObject, Pod, ReplicationController, Service } from '../../src/api/types/core.ts';
+import type { ReplicationController } from '../../src/api/types/core.ts';
+import type { ApiObject } from '../../src/api/types/meta.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
+import type { Service } from '../../src/api/types/service.ts';
 import { describeRecorded, recordedJson } from './recorded.ts';
 
 function make<T extends ApiObject>(resource: Resource, object: object): T {

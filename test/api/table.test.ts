@@ -5,7 +5,7 @@ import { pods } from '../../src/api/kinds/pods.ts';
 import { builtinResources } from '../../src/api/meta/resources.ts';
 import { toTable } from '../../src/api/meta/table.ts';
 import { parseTime } from '../../src/api/formats/time.ts';
-import type { ApiObject } from '../../src/api/types/core.ts';
+import type { ApiObject } from '../../src/api/types/meta.ts';
 import { describeRecorded, recordedJson } from './recorded.ts';
 
 describeRecorded('tables of recorded lists', () => {

@@ -7,7 +7,7 @@ import { builtinResources } from '../../src/api/meta/resources.ts';
 import { typeName } from '../../src/api/schema/schema.ts';
 import { decodeJson, decodeYaml } from '../../src/api/schema/walker.ts';
 import type { FieldValidation } from '../../src/api/schema/walker.ts';
-import type { ApiObject } from '../../src/api/types/core.ts';
+import type { ApiObject } from '../../src/api/types/meta.ts';
 import { describeRecorded, recordedText } from './recorded.ts';
 
 interface Case {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import type { Pod, Toleration } from '../../src/api/types/core.ts';
+import type { Toleration } from '../../src/api/types/node.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import type { AdmissionContext, ObjectRequest } from '../../src/apiserver/admission/admission.ts';
 import { defaultTolerationSeconds } from '../../src/apiserver/admission/default-toleration-seconds.ts';
 

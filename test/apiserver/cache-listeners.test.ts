@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { ApiObject } from '../../src/api/types/core.ts';
+import type { ApiObject } from '../../src/api/types/meta.ts';
 import { CacheEvent } from '../../src/apiserver/watch/cache-event.ts';
 import { CacheListeners } from '../../src/apiserver/watch/cache-listeners.ts';
 import { EncodedObject } from '../../src/apiserver/serialization/encoded-object.ts';

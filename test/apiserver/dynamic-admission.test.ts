@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { configMaps } from '../../src/api/kinds/configmaps.ts';
-import type { ApiObject } from '../../src/api/types/core.ts';
+import type { ApiObject } from '../../src/api/types/meta.ts';
 import type {
   AdmissionContext,
   AdmissionRequest,

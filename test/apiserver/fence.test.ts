@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { leaseTurnHeader, leaseTurnOf } from '../../src/api/meta/fencing-token.ts';
-import type { Lease } from '../../src/api/types/core.ts';
+import type { Lease } from '../../src/api/types/coordination.ts';
 import { Harness } from './harness.ts';
 import type { Json } from './harness.ts';
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { nodes } from '../../src/api/kinds/nodes.ts';
 import { pods } from '../../src/api/kinds/pods.ts';
-import type { ApiObject } from '../../src/api/types/core.ts';
+import type { ApiObject } from '../../src/api/types/meta.ts';
 import type {
   AdmissionContext,
   AdmissionRequest,

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
-import type { Node } from '../../src/api/types/core.ts';
+import type { Node } from '../../src/api/types/node.ts';
 import { policies } from '../../src/scheduler/policies/registry.ts';
 import { prepareTrace, runFgd } from '../../bench/scheduling/experiments/fgd/experiment.ts';
 import {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import type { CoreEvent, Node } from '../../src/api/types/core.ts';
+import type { CoreEvent } from '../../src/api/types/core.ts';
+import type { Node } from '../../src/api/types/node.ts';
 import { EventRecorder } from '../../src/client/event-recorder.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import { FakeApiServer, failure } from './fake-api-server.ts';

@@ -2,7 +2,7 @@ import { concatBytes, decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
 import { deferred } from '../../src/base/deferred.ts';
 import { compareStrings } from '../../src/base/order.ts';
 import type { Status, StatusReason } from '../../src/api/meta/status.ts';
-import type { ApiObject, ObjectMeta, WatchEvent } from '../../src/api/types/core.ts';
+import type { ApiObject, ObjectMeta, WatchEvent } from '../../src/api/types/meta.ts';
 import type { HttpHandler, HttpResponse, HttpServerRequest } from '../../src/platform/http.ts';
 
 type Json = Record<string, unknown>;

@@ -1,7 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { ApiObject, ConfigMap } from '../../src/api/types/core.ts';
+import type { ConfigMap } from '../../src/api/types/core.ts';
+import type { ApiObject } from '../../src/api/types/meta.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import { keyOf } from '../../src/client/informer.ts';
 import { listNamespace } from '../../src/client/object-store.ts';

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { Lease } from '../../src/api/types/core.ts';
+import type { Lease } from '../../src/api/types/coordination.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import { LeaderElector } from '../../src/client/leader-elector.ts';
 import { FakeApiServer, failure } from './fake-api-server.ts';

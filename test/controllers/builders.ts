@@ -1,11 +1,8 @@
-import type {
-  Node,
-  ObjectMeta,
-  Pod,
-  PodStatus,
-  ReplicationController,
-  Service,
-} from '../../src/api/types/core.ts';
+import type { ReplicationController } from '../../src/api/types/core.ts';
+import type { ObjectMeta } from '../../src/api/types/meta.ts';
+import type { Node } from '../../src/api/types/node.ts';
+import type { Pod, PodStatus } from '../../src/api/types/pod.ts';
+import type { Service } from '../../src/api/types/service.ts';
 
 /** Objects as the server would hold them, with only what a test wants to say. */
 

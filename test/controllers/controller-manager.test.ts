@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
-import type { EndpointSlice, Lease, Node, Pod } from '../../src/api/types/core.ts';
+import type { Lease } from '../../src/api/types/coordination.ts';
+import type { Node } from '../../src/api/types/node.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
+import type { EndpointSlice } from '../../src/api/types/service.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import { ControllerManager } from '../../src/controllers/controller-manager.ts';
 import { fastControllerTiming } from '../../src/controllers/timing.ts';

@@ -1,5 +1,5 @@
 import { formatTime } from '../../src/api/formats/time.ts';
-import type { Pod } from '../../src/api/types/core.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import { EventRecorder } from '../../src/client/event-recorder.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import { Informers } from '../../src/client/shared-informer.ts';

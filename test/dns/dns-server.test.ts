@@ -4,7 +4,7 @@ import { buffer } from 'node:stream/consumers';
 
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import type { EndpointSlice, Service } from '../../src/api/types/core.ts';
+import type { EndpointSlice, Service } from '../../src/api/types/service.ts';
 import { ObjectStore } from '../../src/client/object-store.ts';
 import { ClusterZone } from '../../src/dns/cluster-zone.ts';
 import { recordTypes, writeQuery } from '../../src/dns/dns-message.ts';

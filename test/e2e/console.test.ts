@@ -3,7 +3,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { chromium, type Browser, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import type { Condition, Node, Pod } from '../../src/api/types/core.ts';
+import type { Condition } from '../../src/api/types/meta.ts';
+import type { Node } from '../../src/api/types/node.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import * as resources from '../../src/client/resources.ts';

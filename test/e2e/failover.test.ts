@@ -3,7 +3,7 @@ import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import type { Pod } from '../../src/api/types/core.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import * as resources from '../../src/client/resources.ts';
 import { drydock, eventually, LiveCluster, type Summary } from './live-cluster.ts';

@@ -6,7 +6,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { apiVersionOf } from '../../src/api/meta/resource.ts';
 import { builtinResources } from '../../src/api/meta/resources.ts';
-import type { Node, Pod, ReplicationController } from '../../src/api/types/core.ts';
+import type { ReplicationController } from '../../src/api/types/core.ts';
+import type { Node } from '../../src/api/types/node.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import { certificateRequest } from '../controllers/certificates/requests.ts';
 import { drydock, eventually, findKubectl, LiveCluster, runCommand, type Summary } from './live-cluster.ts';
 

@@ -1,7 +1,7 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import type { Pod } from '../../src/api/types/core.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import { isNodeUsable } from '../../src/host/supervisor/verify.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import {

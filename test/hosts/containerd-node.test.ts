@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { isPodReady } from '../../src/api/pods/state.ts';
-import type { Container, Pod } from '../../src/api/types/core.ts';
+import type { Container, Pod } from '../../src/api/types/pod.ts';
 import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
 import { hostsCanRun, TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';

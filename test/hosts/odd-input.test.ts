@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 
 import { isApiError } from '../../src/api/meta/status.ts';
-import type { Pod } from '../../src/api/types/core.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { inParallel } from '../../src/base/parallel.ts';
 import { readKubeconfig } from '../../src/host/files/kubeconfig-file.ts';

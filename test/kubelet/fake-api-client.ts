@@ -3,7 +3,8 @@ import { deferred } from '../../src/base/deferred.ts';
 import { compareStrings } from '../../src/base/order.ts';
 import { ApiError } from '../../src/api/meta/status.ts';
 import type { StatusReason } from '../../src/api/meta/status.ts';
-import type { ApiObject, NewObject, Pod, WatchEvent } from '../../src/api/types/core.ts';
+import type { ApiObject, NewObject, WatchEvent } from '../../src/api/types/meta.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import type { ApiClient, ResourceClient, ResourceRef, WatchOptions } from '../../src/client/api-client.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 

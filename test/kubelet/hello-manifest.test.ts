@@ -5,13 +5,10 @@ import { parseAllDocuments } from 'yaml';
 
 import { must } from '../../src/base/assert.ts';
 import { concatBytes, decodeUtf8 } from '../../src/base/bytes.ts';
-import type {
-  EndpointSlice,
-  NewObject,
-  Pod,
-  ReplicationController,
-  Service,
-} from '../../src/api/types/core.ts';
+import type { ReplicationController } from '../../src/api/types/core.ts';
+import type { NewObject } from '../../src/api/types/meta.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
+import type { EndpointSlice, Service } from '../../src/api/types/service.ts';
 import { Kubelet } from '../../src/kubelet/kubelet.ts';
 import { fastKubeletTiming } from '../../src/kubelet/kubelet-options.ts';
 import type { Platform } from '../../src/platform/platform.ts';

@@ -1,4 +1,5 @@
-import type { ContainerStatus, NewObject, Pod, PodStatus } from '../../src/api/types/core.ts';
+import type { NewObject } from '../../src/api/types/meta.ts';
+import type { ContainerStatus, Pod, PodStatus } from '../../src/api/types/pod.ts';
 import { concatBytes, decodeUtf8 } from '../../src/base/bytes.ts';
 import { Kubelet } from '../../src/kubelet/kubelet.ts';
 import { defaultKubeletTiming } from '../../src/kubelet/kubelet-options.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 
-import type { Pod } from '../../src/api/types/core.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import { must } from '../../src/base/assert.ts';
 import { decodeUtf8 } from '../../src/base/bytes.ts';
 import { RuntimeError } from '../../src/kubelet/runtime/runtime.ts';

@@ -1,7 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
 import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
-import type { ConfigMap, CoreEvent, Lease, Node, Pod } from '../../src/api/types/core.ts';
+import type { Lease } from '../../src/api/types/coordination.ts';
+import type { ConfigMap, CoreEvent } from '../../src/api/types/core.ts';
+import type { Node } from '../../src/api/types/node.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import { readWhole, replaceWhole } from '../../src/kubelet/runtime/files.ts';
 import type { Program } from '../platform/worlds.ts';
 import { getText, isEmpty, withKubelet } from './kubelet-fixture.ts';

@@ -1,4 +1,5 @@
-import type { Container, ObjectMeta, Pod, PodSpec } from '../../src/api/types/core.ts';
+import type { ObjectMeta } from '../../src/api/types/meta.ts';
+import type { Container, Pod, PodSpec } from '../../src/api/types/pod.ts';
 import type { PodSandbox, RuntimeContainer } from '../../src/kubelet/runtime/runtime.ts';
 
 /** A pod bound to node-1 with one container `main`, for tests to vary. */

@@ -1,7 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import type { Container, Node, Pod } from '../../src/api/types/core.ts';
+import type { Node } from '../../src/api/types/node.ts';
+import type { Container, Pod } from '../../src/api/types/pod.ts';
 import { SchedulerCache } from '../../src/scheduler/cache.ts';
 import { SchedulingCycle, type Decision } from '../../src/scheduler/cycle.ts';
 import { plugins } from '../../src/scheduler/plugins/registry.ts';

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import type { Namespace, Pod } from '../../src/api/types/core.ts';
+import type { Namespace } from '../../src/api/types/core.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import type { NetworkPolicy } from '../../src/api/types/networking.ts';
 import { BridgeNetwork } from '../../src/kubelet/network/bridge-network.ts';
 import type { PodAddress } from '../../src/kubelet/runtime/pod-network.ts';

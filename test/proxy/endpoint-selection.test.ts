@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import type { Endpoint, EndpointSlice } from '../../src/api/types/core.ts';
+import type { Endpoint, EndpointSlice } from '../../src/api/types/service.ts';
 import { selectEndpoints } from '../../src/proxy/endpoint-selection.ts';
 import { healthChecksOf } from '../../src/proxy/health-checks.ts';
 import { buildProxyTable } from '../../src/proxy/proxy-table.ts';

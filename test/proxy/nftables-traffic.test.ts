@@ -1,7 +1,7 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import type { EndpointSlice, Service } from '../../src/api/types/core.ts';
+import type { EndpointSlice, Service } from '../../src/api/types/service.ts';
 import { BridgeNetwork } from '../../src/kubelet/network/bridge-network.ts';
 import type { PodAddress } from '../../src/kubelet/runtime/pod-network.ts';
 import { NftablesBackend } from '../../src/proxy/nftables-backend.ts';

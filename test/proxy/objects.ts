@@ -1,4 +1,4 @@
-import type { Endpoint, EndpointSlice, Service } from '../../src/api/types/core.ts';
+import type { Endpoint, EndpointSlice, Service } from '../../src/api/types/service.ts';
 import type { ProxyRule } from '../../src/proxy/proxy-table.ts';
 
 const metadata = {

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { EndpointSlice, Service } from '../../src/api/types/core.ts';
+import type { EndpointSlice, Service } from '../../src/api/types/service.ts';
 import { buildProxyTable, diffProxyTables } from '../../src/proxy/proxy-table.ts';
 import type { ProxyTable } from '../../src/proxy/proxy-table.ts';
 import { ruleOf, serviceOf, sliceOf } from './objects.ts';

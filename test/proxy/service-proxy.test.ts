@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 
-import type { EndpointSlice, NewObject, Service } from '../../src/api/types/core.ts';
+import type { NewObject } from '../../src/api/types/meta.ts';
+import type { EndpointSlice, Service } from '../../src/api/types/service.ts';
 import type { ProxyBackend } from '../../src/proxy/proxy-backend.ts';
 import { ServiceProxy } from '../../src/proxy/service-proxy.ts';
 import { FakeApiClient } from '../kubelet/fake-api-client.ts';

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import type { Affinity, Node, Pod, TopologySpreadConstraint } from '../../src/api/types/core.ts';
+import type { Node } from '../../src/api/types/node.ts';
+import type { Affinity, Pod, TopologySpreadConstraint } from '../../src/api/types/pod.ts';
 import { SchedulerCache } from '../../src/scheduler/cache.ts';
 import type { Plugin } from '../../src/scheduler/framework.ts';
 import type { NodeSnapshot } from '../../src/scheduler/node-view.ts';

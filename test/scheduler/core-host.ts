@@ -1,4 +1,4 @@
-import type { Pod } from '../../src/api/types/core.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import { SchedulerCore, type Action, type CoreOptions, type News } from '../../src/scheduler/core.ts';
 import type { Plugin } from '../../src/scheduler/framework.ts';
 import { defaultPolicy } from '../../src/scheduler/policies/registry.ts';

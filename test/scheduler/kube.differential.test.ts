@@ -1,7 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { Node, Pod } from '../../src/api/types/core.ts';
+import type { Node } from '../../src/api/types/node.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import { SchedulerCache } from '../../src/scheduler/cache.ts';
 import { SchedulingCycle } from '../../src/scheduler/cycle.ts';
 import type { Plugin, Profile } from '../../src/scheduler/framework.ts';

@@ -1,15 +1,6 @@
-import type {
-  LabelSelector,
-  Node,
-  NodeSelectorTerm,
-  Pod,
-  PodAffinity,
-  PodAffinityTerm,
-  ResourceList,
-  SelectorRequirement,
-  Taint,
-  TopologySpreadConstraint,
-} from '../../src/api/types/core.ts';
+import type { LabelSelector, SelectorRequirement } from '../../src/api/types/meta.ts';
+import type { Node, NodeSelectorTerm, ResourceList, Taint } from '../../src/api/types/node.ts';
+import type { Pod, PodAffinity, PodAffinityTerm, TopologySpreadConstraint } from '../../src/api/types/pod.ts';
 
 /**
  * What kube-scheduler's default plugins say, a second time: from the documented formulas, on the objects as the API

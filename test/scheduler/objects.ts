@@ -1,4 +1,5 @@
-import type { Node, Pod, PodSpec, ResourceList, Taint } from '../../src/api/types/core.ts';
+import type { Node, ResourceList, Taint } from '../../src/api/types/node.ts';
+import type { Pod, PodSpec } from '../../src/api/types/pod.ts';
 import { SchedulerCache } from '../../src/scheduler/cache.ts';
 import { gpuAnnotations, nodeWithGpus, type GpuRequest } from '../../src/scheduler/gpus.ts';
 import { NodeInfo, type NodeSnapshot } from '../../src/scheduler/node-view.ts';

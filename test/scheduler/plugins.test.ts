@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import type { NodeSelectorTerm, Taint, Toleration } from '../../src/api/types/core.ts';
+import type { NodeSelectorTerm, Taint, Toleration } from '../../src/api/types/node.ts';
 import type { Plugin } from '../../src/scheduler/framework.ts';
 import type { NodeView } from '../../src/scheduler/node-view.ts';
 import { nodeAffinity as nodeAffinityWith } from '../../src/scheduler/plugins/node-affinity.ts';

@@ -2,7 +2,9 @@ import { describe, expect, it } from 'vitest';
 
 import { decodeUtf8 } from '../../src/base/bytes.ts';
 import { deferred } from '../../src/base/deferred.ts';
-import type { Binding, CoreEvent, Node, Pod } from '../../src/api/types/core.ts';
+import type { CoreEvent } from '../../src/api/types/core.ts';
+import type { Node } from '../../src/api/types/node.ts';
+import type { Binding, Pod } from '../../src/api/types/pod.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import type { HttpResponse, HttpServerRequest } from '../../src/platform/http.ts';
 import { haveASay } from '../../src/scheduler/extenders.ts';

@@ -1,14 +1,8 @@
 import * as fc from 'fast-check';
 
-import type {
-  Affinity,
-  LabelSelector,
-  Node,
-  Pod,
-  PodAffinityTerm,
-  Taint,
-  TopologySpreadConstraint,
-} from '../../src/api/types/core.ts';
+import type { LabelSelector } from '../../src/api/types/meta.ts';
+import type { Node, Taint } from '../../src/api/types/node.ts';
+import type { Affinity, Pod, PodAffinityTerm, TopologySpreadConstraint } from '../../src/api/types/pod.ts';
 import type { World } from './kube.ts';
 
 /** Small clusters and pods that use everything that the default plugins look at, often at once. */

@@ -4,7 +4,7 @@ import { Cluster } from '../../sim/cluster/cluster.ts';
 import { World } from '../../sim/core/world.ts';
 import { mapOf } from '../../src/api/formats/json.ts';
 import { ApiError } from '../../src/api/meta/status.ts';
-import type { ApiObject } from '../../src/api/types/core.ts';
+import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { ApiClient, ResourceClient } from '../../src/client/api-client.ts';
 import type { Clock } from '../../src/platform/clock.ts';
 import { mutated, mutationsOf, type Mutation } from '../api/specimens/mutations.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { encodeUtf8 } from '../../src/base/bytes.ts';
-import type { Pod } from '../../src/api/types/core.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import { index, memberId, noMember, term, type Entry } from '../../src/raft/types.ts';
 import { judgesOf, type Bounds } from '../../sim/checkers/bounds.ts';
 import { DurableBeforeAck } from '../../sim/checkers/durable-before-ack.ts';

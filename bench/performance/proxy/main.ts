@@ -4,7 +4,7 @@ import { createConnection, createServer } from 'node:net';
 import Table from 'cli-table3';
 import { Command } from 'commander';
 
-import type { EndpointSlice, Service } from '../../../src/api/types/core.ts';
+import type { EndpointSlice, Service } from '../../../src/api/types/service.ts';
 import { must } from '../../../src/base/assert.ts';
 import { cmd } from '../../../src/linux/command-text.ts';
 import { parseIpAddress } from '../../../src/linux/command-values.ts';

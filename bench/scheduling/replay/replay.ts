@@ -1,7 +1,7 @@
 import { must } from '../../../src/base/assert.ts';
 import { Heap } from '../../../src/base/heap.ts';
 import { formatTime } from '../../../src/api/formats/time.ts';
-import type { Pod } from '../../../src/api/types/core.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
 import { SchedulerCore, type Action, type News } from '../../../src/scheduler/core.ts';
 import type { DecisionRecord } from '../../../src/scheduler/decision-record.ts';
 import type { Profile } from '../../../src/scheduler/framework.ts';

@@ -1,4 +1,5 @@
-import type { Node, Pod } from '../../../src/api/types/core.ts';
+import type { Node } from '../../../src/api/types/node.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
 
 /**
  * What comes to a cluster, and when: read from the log of a real one (bench/traces), or made. Every policy gets the same, so that

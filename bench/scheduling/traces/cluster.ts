@@ -1,5 +1,5 @@
 import { UserError } from '../../../src/base/user-error.ts';
-import type { Node } from '../../../src/api/types/core.ts';
+import type { Node } from '../../../src/api/types/node.ts';
 import { traceNode } from './objects.ts';
 
 /** Equal nodes: `300x32c256g8gpu` is 300 of 32 cores, 256 GiB and 8 GPUs; several kinds with a plus between them. @throws UserError */

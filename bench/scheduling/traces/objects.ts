@@ -1,4 +1,5 @@
-import type { Node, Pod } from '../../../src/api/types/core.ts';
+import type { Node } from '../../../src/api/types/node.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
 import { gpuAnnotations, nodeWithGpus, type GpuRequest } from '../../../src/scheduler/gpus.ts';
 
 /** API objects with only what a trace says, so that a replay reads them as the scheduler reads a live cluster's. */

@@ -2,7 +2,8 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { UserError } from '../../../src/base/user-error.ts';
-import type { Node, Pod } from '../../../src/api/types/core.ts';
+import type { Node } from '../../../src/api/types/node.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
 import type { GpuRequest } from '../../../src/scheduler/gpus.ts';
 import type { Job } from '../replay/trace.ts';
 import { traceNode, tracePod } from './objects.ts';

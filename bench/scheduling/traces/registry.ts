@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { UserError } from '../../../src/base/user-error.ts';
-import type { Node } from '../../../src/api/types/core.ts';
+import type { Node } from '../../../src/api/types/node.ts';
 import { Draw } from '../statistics/draw.ts';
 import type { Job, Trace } from '../replay/trace.ts';
 import { readAlibaba2020 } from './alibaba-2020.ts';

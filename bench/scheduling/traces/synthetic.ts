@@ -1,5 +1,6 @@
 import { must } from '../../../src/base/assert.ts';
-import type { Node, Pod, Taint, Toleration } from '../../../src/api/types/core.ts';
+import type { Node, Taint, Toleration } from '../../../src/api/types/node.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
 import { listedAmounts } from '../../../src/scheduler/amounts.ts';
 import { Draw } from '../statistics/draw.ts';
 import type { Job, Trace } from '../replay/trace.ts';

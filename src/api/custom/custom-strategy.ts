@@ -5,7 +5,7 @@ import type { JsonMap } from '../formats/json.ts';
 import { dnsSubdomainProblems } from '../validation/names.ts';
 import { standardFinalizers, validateObjectMeta, validateObjectMetaUpdate } from '../meta/object-meta.ts';
 import type { Strategy, Warn } from '../meta/resource.ts';
-import type { ApiObject } from '../types/core.ts';
+import type { ApiObject } from '../types/meta.ts';
 import { budgeted } from '../validation/work-budget.ts';
 import type { Form } from './form.ts';
 import { growthMax } from './growth.ts';

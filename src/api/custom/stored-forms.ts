@@ -2,7 +2,7 @@ import { must } from '../../base/assert.ts';
 import { mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import type { Resource } from '../meta/resource.ts';
-import type { ApiObject } from '../types/core.ts';
+import type { ApiObject } from '../types/meta.ts';
 import { Form } from './form.ts';
 
 /** The forms of a kind's versions by their apiVersion, each made when it is first asked for; undefined for one that is gone. */

@@ -9,7 +9,7 @@ import { writeStruct } from '../schema/protobuf-writer.ts';
 import { isReadAs, kindOfType, unrecognized, wrongKind } from '../schema/decode-errors.ts';
 import type { Decoded } from '../schema/walker.ts';
 import type { ApiError } from '../meta/status.ts';
-import type { ApiObject } from '../types/core.ts';
+import type { ApiObject } from '../types/meta.ts';
 
 /** `application/vnd.kubernetes.protobuf` bodies of built-in kinds, read and written by the schema. */
 

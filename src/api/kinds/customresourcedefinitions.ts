@@ -7,7 +7,7 @@ import type { JsonMap } from '../formats/json.ts';
 import { dnsSubdomainProblems } from '../validation/names.ts';
 import type { Resource } from '../meta/resource.ts';
 import { formatTime } from '../formats/time.ts';
-import type { ApiObject } from '../types/core.ts';
+import type { ApiObject } from '../types/meta.ts';
 import { budgeted } from '../validation/work-budget.ts';
 import { define } from './define.ts';
 

@@ -6,7 +6,7 @@ import type { Resource, Strategy, WriteContext } from '../meta/resource.ts';
 import { structNamed } from '../schema/library.ts';
 import { resourceFacts } from '../schema/resource-info.ts';
 import { typeName } from '../schema/schema.ts';
-import type { ApiObject } from '../types/core.ts';
+import type { ApiObject } from '../types/meta.ts';
 
 /** How objects of another version say what those of the stored version say; kind and apiVersion are not its business. */
 export interface Conversion {

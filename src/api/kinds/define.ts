@@ -15,7 +15,7 @@ import { resourceFacts } from '../schema/resource-info.ts';
 import type { ResourceFacts } from '../schema/resource-info.ts';
 import { typeName } from '../schema/schema.ts';
 import type { Struct } from '../schema/schema.ts';
-import type { ApiObject } from '../types/core.ts';
+import type { ApiObject } from '../types/meta.ts';
 
 /**
  * What a file in kinds/ says about its kind, beyond the facts that Kubernetes publishes of it (names, verbs, columns,

@@ -7,7 +7,7 @@ import { must } from '../../base/assert.ts';
 import { validateObjectMeta, validateObjectMetaUpdate } from '../meta/object-meta.ts';
 import type { Resource } from '../meta/resource.ts';
 import { goName, internalForm } from '../schema/internal-form.ts';
-import type { ApiObject } from '../types/core.ts';
+import type { ApiObject } from '../types/meta.ts';
 import { nameOf, sinceText } from './cells.ts';
 import { defineVersion } from './define-version.ts';
 import { define, textAt } from './define.ts';

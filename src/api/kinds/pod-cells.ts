@@ -3,7 +3,8 @@ import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import type { RowCondition } from '../meta/resource.ts';
 import { parseTime } from '../formats/time.ts';
-import type { ApiObject, Pod } from '../types/core.ts';
+import type { ApiObject } from '../types/meta.ts';
+import type { Pod } from '../types/pod.ts';
 import { isSidecar } from '../pods/all-containers.ts';
 import { ageOf, nameOf, none } from './cells.ts';
 

@@ -19,7 +19,8 @@ import { resize } from '../pods/resize.ts';
 import { podWarnings } from '../pods/warnings.ts';
 import type { Resource, WriteContext } from '../meta/resource.ts';
 import { formatTime } from '../formats/time.ts';
-import type { ApiObject, Pod } from '../types/core.ts';
+import type { ApiObject } from '../types/meta.ts';
+import type { Pod } from '../types/pod.ts';
 import { define, withParts } from './define.ts';
 import { podCells, podRowConditions } from './pod-cells.ts';
 

@@ -7,7 +7,7 @@ import { builtinResources, findResource } from '../meta/resources.ts';
 import { canonicalize, findMistake, type Mistake } from '../schema/canonical.ts';
 import { structNamed } from '../schema/library.ts';
 import { typeName, type FieldType, type Scalar } from '../schema/schema.ts';
-import type { ApiObject, NewObject } from '../types/core.ts';
+import type { ApiObject, NewObject } from '../types/meta.ts';
 
 /** A kind that may be created, and where it is served. */
 export interface CreatableKind {

@@ -3,7 +3,7 @@ import { LineCounter, parseAllDocuments } from 'yaml';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { roundingProblem } from '../formats/rounded-integers.ts';
-import type { ApiObject, NewObject } from '../types/core.ts';
+import type { ApiObject, NewObject } from '../types/meta.ts';
 import { lineOf, roundedIn, toPlain, yamlSentence, type YamlPath } from './yaml-positions.ts';
 
 /** No file of manifests has more; a bound against YAML that expands. */

@@ -1,4 +1,4 @@
-import type { Lease } from '../types/core.ts';
+import type { Lease } from '../types/coordination.ts';
 
 /**
  * One turn of a leader: from when its Lease names it until it names somebody else, or nobody. As the API server and its clients

@@ -5,7 +5,7 @@ import type { JsonMap } from '../formats/json.ts';
 import { labelValueProblems, qualifiedNameProblems } from '../validation/names.ts';
 import { matchesLabelSelector } from './selector.ts';
 import type { Labels } from './selector.ts';
-import type { LabelSelector } from '../types/core.ts';
+import type { LabelSelector } from '../types/meta.ts';
 
 /** The rules for selectors inside of objects (apimachinery's `ValidateLabelSelector`). An absent one is valid. */
 

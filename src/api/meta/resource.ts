@@ -1,7 +1,7 @@
 import type { FieldError } from '../validation/field-error.ts';
 import type { JsonMap } from '../formats/json.ts';
 import type { Struct } from '../schema/schema.ts';
-import type { ApiObject } from '../types/core.ts';
+import type { ApiObject } from '../types/meta.ts';
 
 /**
  * api/: Kubernetes' API machinery, pure. What a kind is, how its bytes are read, what it defaults to, which

@@ -2,7 +2,7 @@ import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { labelValueProblems, qualifiedNameProblems } from '../validation/names.ts';
 import type { Resource } from './resource.ts';
-import type { ApiObject, LabelSelector, SelectorRequirement } from '../types/core.ts';
+import type { ApiObject, LabelSelector, SelectorRequirement } from '../types/meta.ts';
 
 /**
  * Label and field selectors: `app=web,tier in (a,b),!x` and `spec.nodeName=n1,status.phase!=Failed`.

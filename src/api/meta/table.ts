@@ -1,6 +1,6 @@
 import { apiVersionOf } from './resource.ts';
 import type { Column, Resource, RowCondition } from './resource.ts';
-import type { ApiObject, ListMeta } from '../types/core.ts';
+import type { ApiObject, ListMeta } from '../types/meta.ts';
 
 /** What a kind must say to be shown as a Table. */
 export type Tabular = Pick<

@@ -1,5 +1,6 @@
 import type { Labels } from '../meta/selector.ts';
-import type { NodeAffinity, NodeSelectorTerm, SelectorRequirement } from '../types/core.ts';
+import type { SelectorRequirement } from '../types/meta.ts';
+import type { NodeAffinity, NodeSelectorTerm } from '../types/node.ts';
 
 /** Which nodes pods may be on, by their nodeSelector and node affinity (component-helpers' nodeaffinity). */
 

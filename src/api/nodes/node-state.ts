@@ -1,4 +1,4 @@
-import type { Node } from '../types/core.ts';
+import type { Node } from '../types/node.ts';
 
 /** Whether its kubelet says so, and has been heard of lately. */
 export function isNodeReady({ status }: Node): boolean {

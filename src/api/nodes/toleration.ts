@@ -1,5 +1,5 @@
 import { equalJson } from '../formats/json.ts';
-import type { Taint, Toleration } from '../types/core.ts';
+import type { Taint, Toleration } from '../types/node.ts';
 
 /** Whether one toleration covers a taint (component-helpers' `ToleratesTaint`). */
 export function tolerates(toleration: Toleration, taint: Taint): boolean {

@@ -1,4 +1,4 @@
-import type { Container, ContainerStatus, PodSpec, PodStatus } from '../types/core.ts';
+import type { Container, ContainerStatus, PodSpec, PodStatus } from '../types/pod.ts';
 
 /** In the order in which they start. */
 export function allContainers({

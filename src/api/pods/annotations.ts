@@ -1,7 +1,7 @@
 import type { FieldErrors } from '../validation/field-errors.ts';
 import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
-import type { ApiObject } from '../types/core.ts';
+import type { ApiObject } from '../types/meta.ts';
 import { checkRelativePath } from './paths.ts';
 
 /** The rules for annotations that mean something to a pod, most of them older than the fields that replaced them. */

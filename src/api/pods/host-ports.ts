@@ -1,4 +1,4 @@
-import type { PodSpec } from '../types/core.ts';
+import type { PodSpec } from '../types/pod.ts';
 
 export interface HostPort {
   readonly protocol: string;

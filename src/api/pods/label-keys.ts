@@ -2,7 +2,8 @@ import type { FieldErrors } from '../validation/field-errors.ts';
 import { listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import type { Labels } from '../meta/selector.ts';
-import type { LabelSelector, PodAffinityTerm, SelectorRequirement } from '../types/core.ts';
+import type { LabelSelector, SelectorRequirement } from '../types/meta.ts';
+import type { PodAffinityTerm } from '../types/pod.ts';
 
 /** `matchLabelKeys` and `mismatchLabelKeys`: a term selects pods that have the same value as its own pod, or another (KEP-3243, KEP-3633). */
 

@@ -1,4 +1,4 @@
-import type { Container } from '../types/core.ts';
+import type { Container } from '../types/pod.ts';
 
 /** Whether a container that ended so is started again: its rules decide, else its own policy, else its pod's (KEP-5307). */
 export function restartsAfter(

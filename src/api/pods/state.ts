@@ -1,5 +1,6 @@
 import { parseTime } from '../formats/time.ts';
-import type { Condition, Pod } from '../types/core.ts';
+import type { Condition } from '../types/meta.ts';
+import type { Pod } from '../types/pod.ts';
 
 export function readyCondition(pod: Pod): Condition | undefined {
   return pod.status?.conditions?.find(({ type }) => type === 'Ready');

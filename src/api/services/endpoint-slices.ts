@@ -1,4 +1,4 @@
-import type { EndpointSlice } from '../types/core.ts';
+import type { EndpointSlice } from '../types/service.ts';
 
 /** Tells whose endpoints a slice has. */
 const serviceNameLabel = 'kubernetes.io/service-name';

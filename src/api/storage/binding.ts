@@ -1,7 +1,7 @@
 import { matchesNodeTerm, type NodeIdentity } from '../nodes/node-selector.ts';
 import { compareQuantities, parseQuantity, type Quantity } from '../formats/quantity.ts';
 import { matchesLabelSelector } from '../meta/selector.ts';
-import type { Pod } from '../types/core.ts';
+import type { Pod } from '../types/pod.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../types/storage.ts';
 
 /** Which volume is for which claim: what scheduler and volume binder must agree on (component-helpers/storage/volume). */

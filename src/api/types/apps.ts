@@ -1,4 +1,5 @@
-import type { ApiObject, Condition, LabelSelector, PodTemplateSpec } from './core.ts';
+import type { ApiObject, Condition, LabelSelector } from './meta.ts';
+import type { PodTemplateSpec } from './pod.ts';
 import type { PersistentVolumeClaim } from './storage.ts';
 
 /** The kinds of apps/v1, as far as drydock's own parts read them. */

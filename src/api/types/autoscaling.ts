@@ -1,4 +1,5 @@
-import type { ApiObject, Condition, LabelSelector, ResourceList } from './core.ts';
+import type { ApiObject, Condition, LabelSelector } from './meta.ts';
+import type { ResourceList } from './node.ts';
 
 /** autoscaling/v2 and the metrics that it scales by, as far as drydock's own parts read them. */
 

@@ -1,4 +1,5 @@
-import type { ApiObject, Condition, LabelSelector, ObjectMeta, PodTemplateSpec } from './core.ts';
+import type { ApiObject, Condition, LabelSelector, ObjectMeta } from './meta.ts';
+import type { PodTemplateSpec } from './pod.ts';
 
 /** The kinds of batch/v1, as far as drydock's own parts read them. */
 

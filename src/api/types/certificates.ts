@@ -1,4 +1,4 @@
-import type { ApiObject, Condition } from './core.ts';
+import type { ApiObject, Condition } from './meta.ts';
 
 /** Requests for certificates, and who may do what, as far as drydock's own parts read them. */
 

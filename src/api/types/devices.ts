@@ -1,4 +1,4 @@
-import type { ApiObject, ObjectMeta } from './core.ts';
+import type { ApiObject, ObjectMeta } from './meta.ts';
 
 /** resource.k8s.io/v1, as far as drydock's own parts read it. */
 

@@ -1,4 +1,4 @@
-import type { ApiObject, Condition, LabelSelector } from './core.ts';
+import type { ApiObject, Condition, LabelSelector } from './meta.ts';
 
 /** networking.k8s.io/v1. */
 export interface NetworkPolicy extends ApiObject {

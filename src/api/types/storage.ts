@@ -1,5 +1,6 @@
 import type { HostPathSource } from './volumes.ts';
-import type { ApiObject, LabelSelector, NodeSelectorTerm, ResourceList } from './core.ts';
+import type { ApiObject, LabelSelector } from './meta.ts';
+import type { NodeSelectorTerm, ResourceList } from './node.ts';
 
 /** Volumes and the claims on them, as far as drydock's own parts read them. */
 

@@ -1,5 +1,5 @@
 import type { Resource } from '../../api/meta/resource.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { Authorization } from '../authorization/authorization.ts';
 import type { Companions } from '../registry/companions.ts';

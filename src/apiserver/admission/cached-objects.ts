@@ -1,6 +1,6 @@
 import type { Resource } from '../../api/meta/resource.ts';
 import { isApiError } from '../../api/meta/status.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { compareStrings } from '../../base/order.ts';
 import type { Registries } from '../registry/registries.ts';
 import type { Registry } from '../registry/registry.ts';

@@ -1,5 +1,5 @@
 import { classAnnotation } from '../../api/kinds/volumes.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import type { AdmissionContext, AdmissionPlugin } from './admission.ts';
 import { defaultOf } from './cached-objects.ts';
 import { isAbout } from './requests.ts';

@@ -1,4 +1,5 @@
-import type { Pod, Toleration } from '../../api/types/core.ts';
+import type { Toleration } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { AdmissionContext, AdmissionPlugin } from './admission.ts';
 import { isAbout } from './requests.ts';
 

@@ -2,7 +2,7 @@ import { notFound } from '../../api/meta/errors.ts';
 import { listOf, mapOf, textOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import { isMirror, mirrorAnnotation } from '../../api/pods/annotations.ts';
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { namedObjects } from '../authorization/node/pod-references.ts';
 import type { CachedObjects } from './cached-objects.ts';
 

@@ -1,5 +1,6 @@
 import { namespaceTerminating, notFound } from '../../api/meta/errors.ts';
-import type { ApiObject, Namespace } from '../../api/types/core.ts';
+import type { Namespace } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import type { AdmissionContext, AdmissionPlugin, ObjectRequest } from './admission.ts';
 import { namespaces } from './cached-objects.ts';
 

@@ -2,7 +2,7 @@ import { readRequest, requestBytes } from '../../api/certificates/request.ts';
 import { notFound } from '../../api/meta/errors.ts';
 import { equalJson, listOf, mapOf, textOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import type { User } from '../authentication/user.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';

@@ -1,7 +1,8 @@
 import type { JsonMap } from '../../api/formats/json.ts';
 import { storageClassOf } from '../../api/kinds/volumes.ts';
 import { compareQuantities, mustParseQuantity } from '../../api/formats/quantity.ts';
-import type { ApiObject, ResourceList } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
+import type { ResourceList } from '../../api/types/node.ts';
 import type { AdmissionContext, AdmissionPlugin } from './admission.ts';
 import { isAbout, refusal } from './requests.ts';
 

@@ -14,7 +14,7 @@ import {
 import type { Policy, Standard } from '../../api/pod-security/policy.ts';
 import type { JudgedPod } from '../../api/pod-security/violations.ts';
 import { templatePlace } from '../../api/pods/template-path.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
 import { namespaces } from './cached-objects.ts';
 import { isAbout, refusal } from './requests.ts';

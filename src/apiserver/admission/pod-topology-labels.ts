@@ -1,4 +1,5 @@
-import type { ApiObject, Binding, Pod } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
+import type { Binding, Pod } from '../../api/types/pod.ts';
 import type { AdmissionContext, AdmissionPlugin } from './admission.ts';
 
 const nodes = { group: '', version: 'v1', resource: 'nodes' } as const;

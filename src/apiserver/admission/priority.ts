@@ -1,4 +1,5 @@
-import type { ApiObject, Pod } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
 import type { CachedObjects } from './cached-objects.ts';
 import { isAbout, refusal } from './requests.ts';

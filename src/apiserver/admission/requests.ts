@@ -2,7 +2,7 @@ import { forbidden } from '../../api/meta/errors.ts';
 import { mapOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import type { ApiError } from '../../api/meta/status.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import type { AdmissionRequest } from './admission.ts';
 
 /** Whether a request is about objects of a resource themselves, not what hangs below them. */

@@ -11,7 +11,7 @@ import {
 } from '../../api/formats/quantity.ts';
 import type { Quantity } from '../../api/formats/quantity.ts';
 import { evaluatorOf, isInScopes } from '../../api/quota/evaluators.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { ownWrites } from '../requests/write-options.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
 import { refusal, specOf } from './requests.ts';

@@ -1,7 +1,8 @@
 import { forbidden, notFound } from '../../api/meta/errors.ts';
 import { equalJson, isMap, listOf, mapOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
-import type { ApiObject, PolicyRule } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
+import type { PolicyRule } from '../../api/types/rbac.ts';
 import { compareStrings } from '../../base/order.ts';
 import type { User } from '../authentication/user.ts';
 import type { ResourceAttributes } from '../authorization/authorizer.ts';

@@ -1,6 +1,8 @@
 import { equalJson } from '../../api/formats/json.ts';
 import { withoutNeedless } from '../../api/nodes/toleration.ts';
-import type { ApiObject, Pod, ResourceList, Toleration } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
+import type { ResourceList, Toleration } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
 import { makesPod, refusal, specOf } from './requests.ts';
 

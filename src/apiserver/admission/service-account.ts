@@ -3,7 +3,8 @@ import { listOf, mapOf, textOf } from '../../api/formats/json.ts';
 import { generateName } from '../../api/validation/names.ts';
 import { isMirror } from '../../api/pods/annotations.ts';
 import { secretReferences } from '../../api/pods/secret-references.ts';
-import type { ApiObject, Pod } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
 import { makesPod, refusal } from './requests.ts';
 

@@ -1,4 +1,4 @@
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import type { AdmissionPlugin } from './admission.ts';
 import { isAbout } from './requests.ts';
 

@@ -1,4 +1,4 @@
-import type { Node, Taint } from '../../api/types/core.ts';
+import type { Node, Taint } from '../../api/types/node.ts';
 import type { AdmissionPlugin } from './admission.ts';
 import { isAbout } from './requests.ts';
 

@@ -7,7 +7,7 @@ import type { ForeignSchemas } from '../../api/openapi/foreign-schemas.ts';
 import { splitGroupVersion } from '../../api/meta/resource.ts';
 import type { ServedResource } from '../../api/meta/resource.ts';
 import { formatTime } from '../../api/formats/time.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { User } from '../authentication/user.ts';

@@ -3,7 +3,7 @@ import type { JsonMap } from '../../api/formats/json.ts';
 import { apiServices } from '../../api/kinds/apiservices.ts';
 import type { ServedResource } from '../../api/meta/resource.ts';
 import { isApiError } from '../../api/meta/status.ts';
-import type { ApiObject, NewObject } from '../../api/types/core.ts';
+import type { ApiObject, NewObject } from '../../api/types/meta.ts';
 import type { DeleteOptions } from '../requests/delete-options.ts';
 import type { Registries } from '../registry/registries.ts';
 import { ownWrites } from '../requests/write-options.ts';

@@ -2,7 +2,7 @@ import { equalJson, listOf, mapOf, textOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import { embeddedJson } from '../../api/formats/nesting.ts';
 import type { ServedResource, Subresource, Verb } from '../../api/meta/resource.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import { urlComponent } from '../../base/percent.ts';

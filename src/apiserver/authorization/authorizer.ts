@@ -1,4 +1,4 @@
-import type { PolicyRule } from '../../api/types/core.ts';
+import type { PolicyRule } from '../../api/types/rbac.ts';
 import type { FieldRequirement } from '../../api/meta/selector.ts';
 import type { User } from '../authentication/user.ts';
 

@@ -2,7 +2,7 @@ import { apiVersionOf } from '../../api/meta/resource.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import { isApiError } from '../../api/meta/status.ts';
-import type { ApiObject, NewObject, ObjectMeta } from '../../api/types/core.ts';
+import type { ApiObject, NewObject, ObjectMeta } from '../../api/types/meta.ts';
 import type { Registries } from '../registry/registries.ts';
 import { ownWrites } from '../requests/write-options.ts';
 

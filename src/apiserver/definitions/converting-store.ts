@@ -3,7 +3,7 @@ import { apiVersionOf } from '../../api/meta/resource.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import { parseExactJson } from '../../api/schema/json-reader.ts';
 import { ApiError } from '../../api/meta/status.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import type { EtcdClient, Event, KeyValue, RequestOp, Watch, WatchEvents } from '../../etcd/client/client.ts';
 import type { ObjectStore } from '../storage/storage.ts';

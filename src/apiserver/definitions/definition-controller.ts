@@ -9,7 +9,7 @@ import { customResourceDefinitions } from '../../api/kinds/customresourcedefinit
 import type { Resource } from '../../api/meta/resource.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import { formatTime } from '../../api/formats/time.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { compareStrings } from '../../base/order.ts';
 import { Slots } from '../../base/slots.ts';
 import type { Platform } from '../../platform/platform.ts';

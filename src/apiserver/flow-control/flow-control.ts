@@ -1,4 +1,4 @@
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { compareStrings } from '../../base/order.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Attributes } from '../authorization/authorizer.ts';

@@ -1,4 +1,5 @@
-import type { ApiObject, PolicyRule } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
+import type { PolicyRule } from '../../api/types/rbac.ts';
 import type { User } from '../authentication/user.ts';
 import { serviceAccountOf } from '../authentication/well-known-users.ts';
 import type { Attributes, ResourceAttributes } from '../authorization/authorizer.ts';

@@ -1,4 +1,4 @@
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { FairQueues } from './fair-queues.ts';
 import type { QueueSettings, Seat } from './fair-queues.ts';

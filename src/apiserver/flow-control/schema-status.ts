@@ -3,7 +3,7 @@ import { listOf, mapOf } from '../../api/formats/json.ts';
 import { applyConfiguration } from '../../api/managed/apply.ts';
 import type { Writer } from '../../api/managed/tracking.ts';
 import type { Struct } from '../../api/schema/schema.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { assert } from '../../base/assert.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Changes } from '../definitions/changes.ts';

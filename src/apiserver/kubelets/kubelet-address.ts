@@ -1,5 +1,5 @@
 import { internal } from '../../api/meta/errors.ts';
-import type { Node } from '../../api/types/core.ts';
+import type { Node } from '../../api/types/node.ts';
 import type { Address } from '../../platform/network.ts';
 
 /** Which of a node's addresses is used: the first kind that it has. */

@@ -1,6 +1,6 @@
 import { badRequest, internal } from '../../api/meta/errors.ts';
 import { ApiError } from '../../api/meta/status.ts';
-import type { Node } from '../../api/types/core.ts';
+import type { Node } from '../../api/types/node.ts';
 import { concatBytes, decodeUtf8 } from '../../base/bytes.ts';
 import { inParallel } from '../../base/parallel.ts';
 import { NetworkError } from '../../platform/errors.ts';

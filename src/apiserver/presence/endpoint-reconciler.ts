@@ -1,7 +1,8 @@
 import { equalJson } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import { isApiError } from '../../api/meta/status.ts';
-import type { ApiObject, Endpoints } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
+import type { Endpoints } from '../../api/types/service.ts';
 import type { Address } from '../../platform/network.ts';
 import type { FirstObject } from '../bootstrap/first-objects.ts';
 import { ensureObject } from '../bootstrap/first-objects.ts';

@@ -2,7 +2,7 @@ import { sha256 } from '@noble/hashes/sha2.js';
 
 import { isApiError } from '../../api/meta/status.ts';
 import { formatMicroTime } from '../../api/formats/time.ts';
-import type { ApiObject, NewObject } from '../../api/types/core.ts';
+import type { ApiObject, NewObject } from '../../api/types/meta.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { Registries } from '../registry/registries.ts';

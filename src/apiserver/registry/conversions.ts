@@ -3,7 +3,7 @@ import type { JsonMap } from '../../api/formats/json.ts';
 import type { InVersion, Versioned } from '../../api/managed/versions.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import { canonicalize } from '../../api/schema/canonical.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { Answers } from '../answers.ts';
 
 /** What is served, and what makes a version of a kind of another. */

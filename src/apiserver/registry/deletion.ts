@@ -1,7 +1,8 @@
 import { conflict, forbidden } from '../../api/meta/errors.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import { formatTime, parseTime } from '../../api/formats/time.ts';
-import type { ApiObject, Namespace } from '../../api/types/core.ts';
+import type { Namespace } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { must } from '../../base/assert.ts';
 import type { DeleteOptions } from '../requests/delete-options.ts';
 import type { Decision } from '../storage/storage.ts';

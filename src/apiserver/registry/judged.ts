@@ -1,6 +1,6 @@
 import type { FieldError } from '../../api/validation/field-error.ts';
 import type { Resource } from '../../api/meta/resource.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 
 /** A kind in a cluster with a rule of its own: `judge` makes of what is wrong with an object what is wrong with it here. */
 export function judged(

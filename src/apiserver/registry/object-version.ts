@@ -1,7 +1,7 @@
 import { conflict, unclassified } from '../../api/meta/errors.ts';
 import { storageKey } from '../../api/meta/resource.ts';
 import type { Resource } from '../../api/meta/resource.ts';
-import type { ApiObject, ObjectMeta } from '../../api/types/core.ts';
+import type { ApiObject, ObjectMeta } from '../../api/types/meta.ts';
 
 /** The state that an object says it is from; '0' = none. @throws ApiError for what is no number */
 export function objectVersionOf({ resourceVersion }: Partial<ObjectMeta>): string {

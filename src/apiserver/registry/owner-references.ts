@@ -1,4 +1,4 @@
-import type { ApiObject, NewObject, OwnerReference } from '../../api/types/core.ts';
+import type { ApiObject, NewObject, OwnerReference } from '../../api/types/meta.ts';
 
 /**
  * The object with each of its owners once. Clients that name one twice are warned; `moment` says when they did, if not in

@@ -6,7 +6,7 @@ import { trackUpdate } from '../../api/managed/tracking.ts';
 import { validateObjectMetaUpdate } from '../../api/meta/object-meta.ts';
 import type { Resource, WriteContext } from '../../api/meta/resource.ts';
 import { formatTime } from '../../api/formats/time.ts';
-import type { ApiObject, NewObject, ObjectMeta } from '../../api/types/core.ts';
+import type { ApiObject, NewObject, ObjectMeta } from '../../api/types/meta.ts';
 import { assert } from '../../base/assert.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { Admission, AdmissionRequest } from '../admission/admission.ts';

@@ -1,6 +1,6 @@
 import { apiVersionOf } from '../../api/meta/resource.ts';
 import type { Resource } from '../../api/meta/resource.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { assert, must } from '../../base/assert.ts';
 import type { EtcdClient } from '../../etcd/client/client.ts';
 import type { Platform } from '../../platform/platform.ts';

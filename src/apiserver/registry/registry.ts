@@ -17,7 +17,7 @@ import { generateName } from '../../api/validation/names.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import type { ApiError } from '../../api/meta/status.ts';
-import type { ApiObject, NewObject } from '../../api/types/core.ts';
+import type { ApiObject, NewObject } from '../../api/types/meta.ts';
 import type { Key } from '../../etcd/client/client.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { Admission } from '../admission/admission.ts';

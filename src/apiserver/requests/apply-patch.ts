@@ -12,7 +12,7 @@ import { structNamed } from '../../api/schema/library.ts';
 import type { TypeReference } from '../../api/schema/schema.ts';
 import type { Decoded } from '../../api/schema/walker.ts';
 import { readYaml } from '../../api/schema/yaml-reader.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
 import type { HttpRequest } from '../../platform/http.ts';
 import { cannotUnmarshal } from './patch-body.ts';

@@ -7,7 +7,7 @@ import type { TypeReference } from '../../api/schema/schema.ts';
 import { apiVersionOf } from '../../api/meta/resource.ts';
 import type { Decoded, FieldValidation } from '../../api/schema/walker.ts';
 import { decodeJson, decodeYaml } from '../../api/schema/walker.ts';
-import type { ApiObject, NewObject } from '../../api/types/core.ts';
+import type { ApiObject, NewObject } from '../../api/types/meta.ts';
 import type { HttpRequest } from '../../platform/http.ts';
 import { json } from '../serialization/json.ts';
 import { mediaTypeOf } from '../serialization/negotiation.ts';

@@ -4,7 +4,7 @@ import { FieldErrors } from '../../api/validation/field-errors.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import { fieldPinOf, parseFieldSelector, parseLabelSelector } from '../../api/meta/selector.ts';
 import type { FieldPin, Selectable } from '../../api/meta/selector.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { integerParameter } from './query-parameters.ts';
 import { isTrue } from './request-info.ts';
 

@@ -24,7 +24,7 @@ import type { Struct, TypeReference } from '../../api/schema/schema.ts';
 import { duplicateFieldError, unknownFieldError } from '../../api/schema/strict-errors.ts';
 import type { Decoded, FieldValidation } from '../../api/schema/walker.ts';
 import { goText, strategicMerge } from '../../api/patch/strategic-merge-patch.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { assert } from '../../base/assert.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
 import type { HttpRequest } from '../../platform/http.ts';

@@ -1,6 +1,6 @@
 import { encodeProtobufMessage } from '../../api/formats/protobuf.ts';
 import { partialMetadata } from '../../api/meta/table.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { encodeUtf8, equalBytes } from '../../base/bytes.ts';
 import type { Key } from '../../etcd/client/client.ts';
 import { storedJsonOf, withResourceVersion } from '../storage/stored-value.ts';

@@ -2,7 +2,7 @@ import type { JsonMap } from '../../api/formats/json.ts';
 import { stringifyJson } from '../../api/formats/large-integers.ts';
 import { parseExactJson } from '../../api/schema/json-reader.ts';
 import type { TableRow } from '../../api/meta/table.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import type { EncodedObject } from './encoded-object.ts';
 import { canLayOut, isShortEnough } from './layout.ts';

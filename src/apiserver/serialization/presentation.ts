@@ -4,7 +4,7 @@ import { apiVersionOf, listKindOf } from '../../api/meta/resource.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import { partialMetadata, rowOf, toTable } from '../../api/meta/table.ts';
 import type { MetaVersion, TableOptions, Tabular } from '../../api/meta/table.ts';
-import type { ApiObject, ListMeta } from '../../api/types/core.ts';
+import type { ApiObject, ListMeta } from '../../api/types/meta.ts';
 import type { SeenEvent } from '../watch/cache-event.ts';
 import type { EncodedObject } from './encoded-object.ts';
 import { json, tablePieces } from './json.ts';

@@ -1,5 +1,5 @@
 import type { JsonMap } from '../../api/formats/json.ts';
-import type { ListMeta } from '../../api/types/core.ts';
+import type { ListMeta } from '../../api/types/meta.ts';
 import type { EncodedObject } from './encoded-object.ts';
 
 /**

@@ -4,7 +4,7 @@ import { listOf, mapOf, textOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import { formatTime } from '../../api/formats/time.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import type { EtcdClient, Key } from '../../etcd/client/client.ts';
 import { prefixEnd } from '../../etcd/client/client.ts';
 import type { Platform } from '../../platform/platform.ts';

@@ -1,6 +1,6 @@
 import { specOfBeta } from '../../api/custom/definition.ts';
 import { mapOf } from '../../api/formats/json.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 
 /**
  * What kube-apiserver stores in a beta version although it serves v1, by group: definitions and API services always, the others in the

@@ -1,7 +1,8 @@
 import { badRequest, conflict } from '../../api/meta/errors.ts';
 import { leaseTurnOf } from '../../api/meta/fencing-token.ts';
 import type { LeaseTurn } from '../../api/meta/fencing-token.ts';
-import type { ApiObject, Lease } from '../../api/types/core.ts';
+import type { Lease } from '../../api/types/coordination.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { encodeUtf8, equalBytes } from '../../base/bytes.ts';
 import type { Compare, Key, KeyValue } from '../../etcd/client/client.ts';
 import type { RegistryHooks } from '../registry/registry.ts';

@@ -1,5 +1,5 @@
 import { ApiError } from '../../api/meta/status.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { assert } from '../../base/assert.ts';
 import { encodeUtf8, equalBytes } from '../../base/bytes.ts';
 import { byteStringOf } from '../../base/protobuf.ts';

@@ -6,7 +6,7 @@ import type { Resource } from '../../api/meta/resource.ts';
 import { canonicalize, withoutEmptyLists } from '../../api/schema/canonical.ts';
 import { parseExactJson } from '../../api/schema/json-reader.ts';
 import { startsWithMagic } from '../../api/schema/protobuf-envelope.ts';
-import type { ApiObject, ObjectMeta } from '../../api/types/core.ts';
+import type { ApiObject, ObjectMeta } from '../../api/types/meta.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { hasStoredBeta, inStableVersion, stableVersionOf } from './beta-versions.ts';
 

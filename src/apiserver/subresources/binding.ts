@@ -1,6 +1,7 @@
 import { badRequest, conflict, success, unclassified } from '../../api/meta/errors.ts';
 import { formatTime } from '../../api/formats/time.ts';
-import type { Binding, Condition, Pod } from '../../api/types/core.ts';
+import type { Condition } from '../../api/types/meta.ts';
+import type { Binding, Pod } from '../../api/types/pod.ts';
 import { refuseOtherUid } from '../registry/object-version.ts';
 import { statusResponse } from '../requests/responses.ts';
 import type { SubresourceHandler } from './subresources.ts';

@@ -1,4 +1,4 @@
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { encodeBase64 } from '../../base/base64.ts';
 import { emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
 import { bodyInWebSocket } from '../../streaming/body-socket.ts';

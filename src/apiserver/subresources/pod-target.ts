@@ -1,6 +1,7 @@
 import { badRequest } from '../../api/meta/errors.ts';
 import { allContainers } from '../../api/pods/all-containers.ts';
-import type { Node, Pod } from '../../api/types/core.ts';
+import type { Node } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { Registries } from '../registry/registries.ts';
 
 const defaultContainerAnnotation = 'kubectl.kubernetes.io/default-container';

@@ -1,7 +1,8 @@
 import { badRequest, internal, serviceUnavailable } from '../../api/meta/errors.ts';
 import { listOf, mapOf, textOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
-import type { Node, Pod } from '../../api/types/core.ts';
+import type { Node } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';

@@ -1,5 +1,6 @@
 import { badRequest } from '../../api/meta/errors.ts';
-import type { Node, Pod } from '../../api/types/core.ts';
+import type { Node } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import type { HttpResponse } from '../../platform/http.ts';
 import type { ByteStream, StreamEvents } from '../../platform/streams.ts';

@@ -1,5 +1,5 @@
 import { ApiError } from '../../api/meta/status.ts';
-import type { Node } from '../../api/types/core.ts';
+import type { Node } from '../../api/types/node.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import { inParallel } from '../../base/parallel.ts';
 import { NetworkError } from '../../platform/errors.ts';

@@ -1,7 +1,7 @@
 import { methodNotAllowed, notFound, notSupported } from '../../api/meta/errors.ts';
 import { apiVersionOf } from '../../api/meta/resource.ts';
 import { ApiError } from '../../api/meta/status.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import { parseListOptions } from '../requests/list-options.ts';
 import type { ResourceRequest } from '../requests/request-info.ts';

@@ -4,7 +4,8 @@ import { nodeMetrics, podMetrics, resourceMetrics } from '../../api/kinds/resour
 import { formatQuantity } from '../../api/formats/quantity.ts';
 import { apiVersionOf } from '../../api/meta/resource.ts';
 import { formatTime } from '../../api/formats/time.ts';
-import type { Node, Pod } from '../../api/types/core.ts';
+import type { Node } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { CachedObjects } from '../admission/cached-objects.ts';
 import { knownKubeletAddress } from '../kubelets/kubelet-address.ts';

@@ -2,7 +2,7 @@ import { methodNotAllowed, unknownResource } from '../../api/meta/errors.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import type { ServedResource } from '../../api/meta/resource.ts';
 import { partialMetadata } from '../../api/meta/table.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { User } from '../authentication/user.ts';

@@ -3,7 +3,7 @@ import type { View } from '../../api/kinds/define.ts';
 import type { ServedResource } from '../../api/meta/resource.ts';
 import { resourceFacts } from '../../api/schema/resource-info.ts';
 import type { ApiError } from '../../api/meta/status.ts';
-import type { ObjectMeta } from '../../api/types/core.ts';
+import type { ObjectMeta } from '../../api/types/meta.ts';
 import type { User } from '../authentication/user.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { assert } from '../../base/assert.ts';
 import type { Key } from '../../etcd/client/client.ts';
 import type { EncodedObject } from '../serialization/encoded-object.ts';

@@ -1,5 +1,5 @@
 import type { FieldPin } from '../../api/meta/selector.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { noContainment, type Containment } from '../../platform/containment.ts';
 import type { CacheEvent } from './cache-event.ts';
 

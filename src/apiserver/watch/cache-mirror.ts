@@ -1,4 +1,4 @@
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import type { Registry } from '../registry/registry.ts';
 
 /** Who keeps something that is derived from a resource's objects. */

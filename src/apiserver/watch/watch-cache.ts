@@ -1,6 +1,6 @@
 import type { FieldPin } from '../../api/meta/selector.ts';
 import { ApiError } from '../../api/meta/status.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { compactBytes } from '../../base/bytes.ts';
 import { assert } from '../../base/assert.ts';
 import type { Deferred } from '../../base/deferred.ts';

@@ -3,7 +3,7 @@ import type { JsonMap } from '../../api/formats/json.ts';
 import { apiVersionOf } from '../../api/meta/resource.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import { canonicalize } from '../../api/schema/canonical.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import { must } from '../../base/assert.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { schemaTypeOf } from '../requests/body.ts';

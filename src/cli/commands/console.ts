@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 
-import type { ApiObject, NewObject } from '../../api/types/core.ts';
+import type { ApiObject, NewObject } from '../../api/types/meta.ts';
 import { ApiError, isApiError } from '../../api/meta/status.ts';
 import type { ApiClient, ResourceRef } from '../../client/api-client.ts';
 import { serviceAccounts } from '../../client/resources.ts';

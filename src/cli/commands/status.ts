@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 import { isNodeReady } from '../../api/nodes/node-state.ts';
 import { ApiError } from '../../api/meta/status.ts';
 import { storeMembers } from '../../api/meta/store-members.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import type { ResourceRef } from '../../client/api-client.ts';
 import { tunnelStatusPath } from '../../apiserver/kubelets/kubelet-client.ts';
 import type { TunnelStatus } from '../../apiserver/kubelets/kubelet-client.ts';

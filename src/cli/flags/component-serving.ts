@@ -2,7 +2,7 @@ import { join } from 'node:path';
 
 import { encodeUtf8 } from '../../base/bytes.ts';
 import { ApiError } from '../../api/meta/status.ts';
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import type { ApiClient, ResourceRef } from '../../client/api-client.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';

@@ -3,7 +3,9 @@ import Table from 'cli-table3';
 import { builtinResources } from '../../api/meta/resources.ts';
 import { must } from '../../base/assert.ts';
 import { toTable } from '../../api/meta/table.ts';
-import type { ApiObject, Node, Pod } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
+import type { Node } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
 
 /** A plain table, columns aligned, no frame: what kubectl users are used to. */
 export function textTable(head: readonly string[], rows: readonly (readonly unknown[])[]): string {

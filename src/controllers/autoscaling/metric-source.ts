@@ -1,6 +1,6 @@
 import { formatQuantity, mustParseQuantity, quantityMilliValue } from '../../api/formats/quantity.ts';
 import { isSidecar } from '../../api/pods/all-containers.ts';
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { MetricSpec, MetricTarget, ObjectName } from '../../api/types/autoscaling.ts';
 import { isRefusal } from '../reconcile-loop.ts';
 import { NoMetricsError, type MetricsApis } from './metrics-apis.ts';

@@ -1,5 +1,5 @@
 import { parseTime } from '../../api/formats/time.ts';
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { isPodReady, readyCondition } from '../../api/pods/state.ts';
 
 /** How many replicas one metric asks for (replica_calculator.go). Values are thousandths. */

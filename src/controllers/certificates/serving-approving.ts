@@ -1,6 +1,6 @@
 import { readRequest, requestBytes } from '../../api/certificates/request.ts';
 import type { RequestedCertificate } from '../../api/certificates/request.ts';
-import type { Node } from '../../api/types/core.ts';
+import type { Node } from '../../api/types/node.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import { keyOf } from '../../client/informer.ts';
 import { certificateSigningRequests, nodes } from '../../client/resources.ts';

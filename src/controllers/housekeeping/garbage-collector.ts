@@ -1,6 +1,6 @@
 import { equalJson } from '../../api/formats/json.ts';
 import { isApiError } from '../../api/meta/status.ts';
-import type { ApiObject, OwnerReference } from '../../api/types/core.ts';
+import type { ApiObject, OwnerReference } from '../../api/types/meta.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import { keyOf } from '../../client/informer.ts';
 import { WorkQueue } from '../../client/work-queue.ts';

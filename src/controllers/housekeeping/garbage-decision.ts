@@ -1,4 +1,4 @@
-import type { ApiObject, OwnerReference } from '../../api/types/core.ts';
+import type { ApiObject, OwnerReference } from '../../api/types/meta.ts';
 import type { PropagationPolicy } from '../../client/api-client.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { ApiObject } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 
 /** Objects by the uids of what owns them. */
 export class OwnedObjects {

@@ -1,6 +1,7 @@
 import { isNodeReady } from '../../api/nodes/node-state.ts';
 import { compareStrings } from '../../base/order.ts';
-import type { Node, Pod } from '../../api/types/core.ts';
+import type { Node } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { unreachableTaint } from '../nodes/node-health.ts';
 import { isPodTerminal, isPodTerminating } from '../../api/pods/state.ts';
 

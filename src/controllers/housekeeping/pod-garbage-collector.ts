@@ -1,5 +1,6 @@
 import { isApiError } from '../../api/meta/status.ts';
-import type { Node, Pod } from '../../api/types/core.ts';
+import type { Node } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { Lister } from '../../client/informer.ts';
 import { nodes as nodeResource, pods as podResource } from '../../client/resources.ts';
 import type { Controller, ControllerContext } from '../controller.ts';

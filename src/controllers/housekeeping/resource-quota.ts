@@ -7,7 +7,8 @@ import {
 } from '../../api/formats/quantity.ts';
 import { evaluatorOf, isInScopes } from '../../api/quota/evaluators.ts';
 import { isApiError } from '../../api/meta/status.ts';
-import type { ApiObject, ResourceQuota } from '../../api/types/core.ts';
+import type { ResourceQuota } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import type { ServedRef } from '../../client/discovery.ts';
 import { keyOf, type ObjectKey } from '../../client/informer.ts';
 import { listNamespace } from '../../client/object-store.ts';

@@ -1,6 +1,6 @@
 import { equalJson } from '../../api/formats/json.ts';
 import { matchesLabelSelector } from '../../api/meta/selector.ts';
-import type { ClusterRole, PolicyRule } from '../../api/types/core.ts';
+import type { ClusterRole, PolicyRule } from '../../api/types/rbac.ts';
 import { compareStrings } from '../../base/order.ts';
 import { keyOf } from '../../client/informer.ts';
 import { clusterRoles } from '../../client/resources.ts';

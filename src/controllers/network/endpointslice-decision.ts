@@ -1,7 +1,8 @@
 import { ipOf, type IpFamily } from '../../api/formats/ip.ts';
 import { isSidecar } from '../../api/pods/all-containers.ts';
 import { isPodReady, isPodTerminal, isPodTerminating } from '../../api/pods/state.ts';
-import type { Endpoint, EndpointSlice, Pod, Service, ServicePort } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
+import type { Endpoint, EndpointSlice, Service, ServicePort } from '../../api/types/service.ts';
 import { controllerReference, selectsLabels } from '../ownership.ts';
 import {
   groupKey,

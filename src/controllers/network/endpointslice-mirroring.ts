@@ -1,5 +1,5 @@
 import { ipOf, type IpFamily } from '../../api/formats/ip.ts';
-import type { Endpoint, Endpoints, EndpointSlice } from '../../api/types/core.ts';
+import type { Endpoint, Endpoints, EndpointSlice } from '../../api/types/service.ts';
 import { endpoints as endpointsResource, services } from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';
 import { controllerReference } from '../ownership.ts';

@@ -1,5 +1,5 @@
 import { isApiError } from '../../api/meta/status.ts';
-import type { EndpointSlice } from '../../api/types/core.ts';
+import type { EndpointSlice } from '../../api/types/service.ts';
 import type { Lister, ObjectKey } from '../../client/informer.ts';
 import { listNamespace } from '../../client/object-store.ts';
 import { endpointSlices } from '../../client/resources.ts';

@@ -1,4 +1,5 @@
-import type { Pod, Service } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
+import type { Service } from '../../api/types/service.ts';
 import { keyOf } from '../../client/informer.ts';
 import type { Lister, ObjectKey } from '../../client/informer.ts';
 import { listNamespace } from '../../client/object-store.ts';

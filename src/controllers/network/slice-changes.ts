@@ -1,5 +1,6 @@
 import { equalJson } from '../../api/formats/json.ts';
-import type { Endpoint, EndpointSlice, NewObject, OwnerReference } from '../../api/types/core.ts';
+import type { NewObject, OwnerReference } from '../../api/types/meta.ts';
+import type { Endpoint, EndpointSlice } from '../../api/types/service.ts';
 
 export const endpointsPerSliceMax = 100;
 export const serviceNameLabel = 'kubernetes.io/service-name';

@@ -1,4 +1,4 @@
-import type { Node } from '../../api/types/core.ts';
+import type { Node } from '../../api/types/node.ts';
 import { isNodeReady } from '../../api/nodes/node-state.ts';
 import { isRidOfPods } from './node-health.ts';
 

@@ -1,4 +1,6 @@
-import type { Condition, Lease, Node, Taint } from '../../api/types/core.ts';
+import type { Lease } from '../../api/types/coordination.ts';
+import type { Condition } from '../../api/types/meta.ts';
+import type { Node, Taint } from '../../api/types/node.ts';
 
 export const notReadyTaint = 'node.kubernetes.io/not-ready';
 export const unreachableTaint = 'node.kubernetes.io/unreachable';

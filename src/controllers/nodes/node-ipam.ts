@@ -1,5 +1,5 @@
 import { previousPodCidrAnnotation } from './node-ownership.ts';
-import type { Node } from '../../api/types/core.ts';
+import type { Node } from '../../api/types/node.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import { keyOf } from '../../client/informer.ts';
 import { nodes as nodeResource } from '../../client/resources.ts';

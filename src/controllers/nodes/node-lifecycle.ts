@@ -1,7 +1,9 @@
 import { isNodeReady } from '../../api/nodes/node-state.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import { formatTime } from '../../api/formats/time.ts';
-import type { Lease, Node, Pod } from '../../api/types/core.ts';
+import type { Lease } from '../../api/types/coordination.ts';
+import type { Node } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import type { Lister } from '../../client/informer.ts';
 import { leases, nodes as nodeResource, pods as podResource } from '../../client/resources.ts';

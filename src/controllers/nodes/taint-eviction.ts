@@ -1,4 +1,5 @@
-import type { Node, Pod } from '../../api/types/core.ts';
+import type { Node } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { keyOf } from '../../client/informer.ts';
 import type { Lister } from '../../client/informer.ts';
 import { nodes as nodeResource, pods as podResource } from '../../client/resources.ts';

@@ -1,5 +1,5 @@
 import { tolerates } from '../../api/nodes/toleration.ts';
-import type { Taint, Toleration } from '../../api/types/core.ts';
+import type { Taint, Toleration } from '../../api/types/node.ts';
 import { notReadyTaint, unreachableTaint } from './node-health.ts';
 
 /** What the DefaultTolerationSeconds admission gives. */

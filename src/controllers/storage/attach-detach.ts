@@ -4,7 +4,7 @@ import { isPodTerminal } from '../../api/pods/state.ts';
 import { claimsOf } from '../../api/storage/binding.ts';
 import { equalJson } from '../../api/formats/json.ts';
 import { isApiError } from '../../api/meta/status.ts';
-import type { Node } from '../../api/types/core.ts';
+import type { Node } from '../../api/types/node.ts';
 import type { PersistentVolume, VolumeAttachment } from '../../api/types/storage.ts';
 import { encodeUtf8, toHex } from '../../base/bytes.ts';
 import {

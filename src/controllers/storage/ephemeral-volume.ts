@@ -1,5 +1,5 @@
 import { isApiError } from '../../api/meta/status.ts';
-import type { ObjectMeta } from '../../api/types/core.ts';
+import type { ObjectMeta } from '../../api/types/meta.ts';
 import type { PersistentVolumeClaim } from '../../api/types/storage.ts';
 import { keyOf } from '../../client/informer.ts';
 import { persistentVolumeClaims, pods } from '../../client/resources.ts';

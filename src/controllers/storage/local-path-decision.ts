@@ -3,7 +3,9 @@ import {
   provisionedByAnnotation,
   selectedNodeAnnotation,
 } from '../../api/storage/binding.ts';
-import type { NewObject, Node, Pod } from '../../api/types/core.ts';
+import type { NewObject } from '../../api/types/meta.ts';
+import type { Node } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../api/types/storage.ts';
 import { controllerReference } from '../ownership.ts';
 

@@ -5,7 +5,8 @@ import {
   selectedNodeAnnotation,
 } from '../../api/storage/binding.ts';
 import { isApiError } from '../../api/meta/status.ts';
-import type { Node, Pod } from '../../api/types/core.ts';
+import type { Node } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../api/types/storage.ts';
 import type { Lister, ObjectKey } from '../../client/informer.ts';
 import {

@@ -1,5 +1,5 @@
 import { claimsOf } from '../../api/storage/binding.ts';
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { listNamespace } from '../../client/object-store.ts';
 import {
   persistentVolumeClaims,

@@ -1,6 +1,7 @@
 import { isRequired, isSelected } from '../../api/nodes/node-selector.ts';
 import { isRepelled, isTolerated } from '../../api/nodes/toleration.ts';
-import type { Node, Pod, PodSpec, Toleration } from '../../api/types/core.ts';
+import type { Node, Toleration } from '../../api/types/node.ts';
+import type { Pod, PodSpec } from '../../api/types/pod.ts';
 import type { DaemonSet, DaemonSetStatus } from '../../api/types/apps.ts';
 import { compareStrings } from '../../base/order.ts';
 import { isPodReady, isPodTerminal, isPodTerminating, millisUntilAvailable } from '../../api/pods/state.ts';

@@ -1,6 +1,7 @@
 import { equalJson } from '../../api/formats/json.ts';
 import { parseTime } from '../../api/formats/time.ts';
-import type { Node, Pod } from '../../api/types/core.ts';
+import type { Node } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { DaemonSet } from '../../api/types/apps.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import { keyOf, type Lister, type ObjectKey } from '../../client/informer.ts';

@@ -1,5 +1,5 @@
 import { isApiError } from '../../api/meta/status.ts';
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { Deployment, DeploymentStatus, ReplicaSet } from '../../api/types/apps.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import { keyOf, type Lister, type ObjectKey } from '../../client/informer.ts';

@@ -1,5 +1,7 @@
 import { formatTime, parseTime } from '../../api/formats/time.ts';
-import type { Condition, DisruptionStatus, Pod, PodDisruptionBudget } from '../../api/types/core.ts';
+import type { Condition } from '../../api/types/meta.ts';
+import type { Pod } from '../../api/types/pod.ts';
+import type { DisruptionStatus, PodDisruptionBudget } from '../../api/types/policy.ts';
 import { isPodReady, isPodTerminating } from '../../api/pods/state.ts';
 import { resolveShare } from './rollout.ts';
 

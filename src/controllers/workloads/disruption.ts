@@ -1,14 +1,10 @@
 import { equalJson } from '../../api/formats/json.ts';
 import { matchesLabelSelector } from '../../api/meta/selector.ts';
 import { isApiError } from '../../api/meta/status.ts';
-import type {
-  ApiObject,
-  DisruptionStatus,
-  OwnerReference,
-  Pod,
-  PodDisruptionBudget,
-  Scale,
-} from '../../api/types/core.ts';
+import type { Scale } from '../../api/types/core.ts';
+import type { ApiObject, OwnerReference } from '../../api/types/meta.ts';
+import type { Pod } from '../../api/types/pod.ts';
+import type { DisruptionStatus, PodDisruptionBudget } from '../../api/types/policy.ts';
 import type { ResourceClient, ResourceRef } from '../../client/api-client.ts';
 import { keyOf, type Lister, type ObjectKey } from '../../client/informer.ts';
 import { listNamespace } from '../../client/object-store.ts';

@@ -1,6 +1,6 @@
 import { isPodReady, isPodTerminal, isPodTerminating } from '../../api/pods/state.ts';
 import { formatTime, parseTime } from '../../api/formats/time.ts';
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { Job, JobStatus } from '../../api/types/batch.ts';
 import { endOf, failuresUpTo, retryAtMillis, type IndexFailures } from './job-failures.ts';
 import { indexOf, textOfIndexes } from './job-indexes.ts';

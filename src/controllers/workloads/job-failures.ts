@@ -1,6 +1,6 @@
 import { isPodTerminating } from '../../api/pods/state.ts';
 import { parseTime } from '../../api/formats/time.ts';
-import type { ContainerStatus, Pod } from '../../api/types/core.ts';
+import type { ContainerStatus, Pod } from '../../api/types/pod.ts';
 import type { FailureRule, Job } from '../../api/types/batch.ts';
 
 /** What the failure of a pod means for its Job (pod_failure_policy.go, backoff_utils.go). */

@@ -1,4 +1,4 @@
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 
 /** The indexes of an Indexed Job: on its pods, and in its status (indexed_job_utils.go). */
 

@@ -1,5 +1,5 @@
 import { isPodActive, isPodTerminal } from '../../api/pods/state.ts';
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { Job } from '../../api/types/batch.ts';
 import { failuresUpTo, hasFailed, rulingOn } from './job-failures.ts';
 import { indexesIn, indexOf } from './job-indexes.ts';

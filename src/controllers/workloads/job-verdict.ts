@@ -1,5 +1,5 @@
 import { formatTime } from '../../api/formats/time.ts';
-import type { Condition } from '../../api/types/core.ts';
+import type { Condition } from '../../api/types/meta.ts';
 import type { Job } from '../../api/types/batch.ts';
 import { containerStatusesOf, rulingOn } from './job-failures.ts';
 import { rangesIn } from './job-indexes.ts';

@@ -1,6 +1,7 @@
 import { equalJson } from '../../api/formats/json.ts';
 import { isApiError } from '../../api/meta/status.ts';
-import type { Container, NewObject, Pod } from '../../api/types/core.ts';
+import type { NewObject } from '../../api/types/meta.ts';
+import type { Container, Pod } from '../../api/types/pod.ts';
 import type { Job } from '../../api/types/batch.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import type { Lister, ObjectKey } from '../../client/informer.ts';

@@ -1,5 +1,7 @@
 import { formatTime, parseTime } from '../../api/formats/time.ts';
-import type { Condition, Pod, ReplicationController } from '../../api/types/core.ts';
+import type { ReplicationController } from '../../api/types/core.ts';
+import type { Condition } from '../../api/types/meta.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { ReplicaSet, ReplicaSetStatus } from '../../api/types/apps.ts';
 import { compareStrings } from '../../base/order.ts';
 import { selectsLabels } from '../ownership.ts';

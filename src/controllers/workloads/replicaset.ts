@@ -1,4 +1,5 @@
-import type { LabelSelector, Pod } from '../../api/types/core.ts';
+import type { LabelSelector } from '../../api/types/meta.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { ResourceClient, ResourceRef } from '../../client/api-client.ts';
 import type { ObjectKey } from '../../client/informer.ts';
 import { pods as podResource, replicaSets, replicationControllers } from '../../client/resources.ts';

@@ -1,7 +1,7 @@
 import { equalJson } from '../../api/formats/json.ts';
 import { isPodActive, isPodTerminal } from '../../api/pods/state.ts';
 import { isApiError } from '../../api/meta/status.ts';
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { ResourceClaim, ResourceClaimTemplate } from '../../api/types/devices.ts';
 import { keyOf, type Lister, type ObjectKey } from '../../client/informer.ts';
 import { pods as podResource, resourceClaims, resourceClaimTemplates } from '../../client/resources.ts';

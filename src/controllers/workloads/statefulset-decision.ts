@@ -1,4 +1,5 @@
-import type { OwnerReference, Pod } from '../../api/types/core.ts';
+import type { OwnerReference } from '../../api/types/meta.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { StatefulSet, StatefulSetStatus } from '../../api/types/apps.ts';
 import { isPodReady, isPodTerminal, isPodTerminating, millisUntilAvailable } from '../../api/pods/state.ts';
 import { controllerReference } from '../ownership.ts';

@@ -1,6 +1,7 @@
 import { equalJson } from '../../api/formats/json.ts';
 import { isApiError } from '../../api/meta/status.ts';
-import type { NewObject, OwnerReference, Pod, PodTemplateSpec } from '../../api/types/core.ts';
+import type { NewObject, OwnerReference } from '../../api/types/meta.ts';
+import type { Pod, PodTemplateSpec } from '../../api/types/pod.ts';
 import type { StatefulSet } from '../../api/types/apps.ts';
 import type { PersistentVolumeClaim } from '../../api/types/storage.ts';
 import type { ResourceClient } from '../../client/api-client.ts';

@@ -1,6 +1,6 @@
 import { fnv1a32 } from '../../base/hash.ts';
 import { equalJson, sortedJson } from '../../api/formats/json.ts';
-import type { PodTemplateSpec } from '../../api/types/core.ts';
+import type { PodTemplateSpec } from '../../api/types/pod.ts';
 
 export const templateHashLabel = 'pod-template-hash';
 /** Names the revision of the template that a daemon set's or stateful set's pod was made of. */

@@ -1,6 +1,6 @@
 import { isMap, mapOf, sortedJson } from '../../api/formats/json.ts';
 import { isApiError } from '../../api/meta/status.ts';
-import type { PodTemplateSpec } from '../../api/types/core.ts';
+import type { PodTemplateSpec } from '../../api/types/pod.ts';
 import type { ControllerRevision, RevisionedOwner } from '../../api/types/apps.ts';
 import { compareStrings } from '../../base/order.ts';
 import type { ResourceClient, ResourceRef } from '../../client/api-client.ts';

@@ -3,14 +3,11 @@ import { relative } from 'node:path';
 import { parseManifests } from '../../api/manifests/manifest.ts';
 import { findManifestMistake } from '../../api/manifests/manifest-check.ts';
 import { isApiError } from '../../api/meta/status.ts';
-import type {
-  ApiObject,
-  NewObject,
-  Node,
-  Pod,
-  ReplicationController,
-  Service,
-} from '../../api/types/core.ts';
+import type { ReplicationController } from '../../api/types/core.ts';
+import type { ApiObject, NewObject } from '../../api/types/meta.ts';
+import type { Node } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
+import type { Service } from '../../api/types/service.ts';
 import type { ApiClient, ResourceRef } from '../../client/api-client.ts';
 import * as resources from '../../client/resources.ts';
 import { isNodeReady } from '../../api/nodes/node-state.ts';

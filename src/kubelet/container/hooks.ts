@@ -1,4 +1,4 @@
-import type { LifecycleHandler } from '../../api/types/core.ts';
+import type { LifecycleHandler } from '../../api/types/pod.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { containFailure } from '../failures.ts';
 import { httpGetStatus } from './probe.ts';

@@ -1,5 +1,6 @@
 import { mapOf } from '../../api/formats/json.ts';
-import type { Container, Pod, Secret } from '../../api/types/core.ts';
+import type { Secret } from '../../api/types/core.ts';
+import type { Container, Pod } from '../../api/types/pod.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import { err, ok } from '../../base/result.ts';

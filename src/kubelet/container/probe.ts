@@ -1,4 +1,4 @@
-import type { Container, HttpGetAction, Probe } from '../../api/types/core.ts';
+import type { Container, HttpGetAction, Probe } from '../../api/types/pod.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { checkGrpcHealth } from './grpc-health.ts';

@@ -1,4 +1,4 @@
-import type { Probe } from '../../api/types/core.ts';
+import type { Probe } from '../../api/types/pod.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { containFailure } from '../failures.ts';
 import { probeTiming, ProbeVerdict, runProbe, type ProbedContainer, type ProbeOutcome } from './probe.ts';

@@ -1,6 +1,8 @@
 import { allContainers, allContainerStatuses } from '../../api/pods/all-containers.ts';
 import { mustParseQuantity } from '../../api/formats/quantity.ts';
-import type { Condition, Container, Pod, PodStatus, ResourceList } from '../../api/types/core.ts';
+import type { Condition } from '../../api/types/meta.ts';
+import type { ResourceList } from '../../api/types/node.ts';
+import type { Container, Pod, PodStatus } from '../../api/types/pod.ts';
 import { containerResourcesOf } from './resources.ts';
 import { RuntimeError } from '../runtime/runtime.ts';
 import type { Runtime, RuntimeContainer } from '../runtime/runtime.ts';

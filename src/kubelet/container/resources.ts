@@ -1,5 +1,6 @@
 import { quantityMilliValue, quantityValue, mustParseQuantity } from '../../api/formats/quantity.ts';
-import type { Container, Pod, ResourceList } from '../../api/types/core.ts';
+import type { ResourceList } from '../../api/types/node.ts';
+import type { Container, Pod } from '../../api/types/pod.ts';
 import { uidSegmentOf } from '../pod/paths.ts';
 import { qosClassOf } from '../pod/status.ts';
 import type { ContainerResources } from '../runtime/runtime.ts';

@@ -1,4 +1,4 @@
-import type { Container, Pod } from '../../api/types/core.ts';
+import type { Container, Pod } from '../../api/types/pod.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import type { ContainerSecurity } from '../runtime/runtime.ts';

@@ -1,5 +1,5 @@
 import { allContainers } from '../../api/pods/all-containers.ts';
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { must } from '../../base/assert.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { latestAttempts, shouldRestart } from '../pod/actions.ts';

@@ -1,4 +1,5 @@
-import type { Container, Pod, Secret } from '../../api/types/core.ts';
+import type { Secret } from '../../api/types/core.ts';
+import type { Container, Pod } from '../../api/types/pod.ts';
 import { runInContainer } from './command.ts';
 import { runHook } from './hooks.ts';
 import type { ContainerResizer } from './resizer.ts';

@@ -1,5 +1,5 @@
 import { allContainers, allContainerStatuses } from '../../api/pods/all-containers.ts';
-import type { Container, Pod, PodStatus } from '../../api/types/core.ts';
+import type { Container, Pod, PodStatus } from '../../api/types/pod.ts';
 import { concatBytes, decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { normalizeContainerPath } from '../pod/paths.ts';

@@ -1,4 +1,5 @@
-import type { Condition, Pod } from '../../api/types/core.ts';
+import type { Condition } from '../../api/types/meta.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { Lister } from '../../client/informer.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { containFailure } from '../failures.ts';

@@ -2,7 +2,7 @@ import { mapOf } from '../../api/formats/json.ts';
 import { allContainers } from '../../api/pods/all-containers.ts';
 import { podTotals } from '../../api/pods/totals.ts';
 import { formatQuantity, mustParseQuantity, quantityValue } from '../../api/formats/quantity.ts';
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { podStorageOf } from '../pod/storage.ts';
 import type { ContainerStorage, EmptyDirUsage } from '../pod/storage.ts';
 

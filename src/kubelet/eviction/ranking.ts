@@ -1,4 +1,4 @@
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { mustParseQuantity, quantityValue } from '../../api/formats/quantity.ts';
 import { allContainers } from '../../api/pods/all-containers.ts';
 

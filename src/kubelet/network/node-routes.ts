@@ -1,4 +1,4 @@
-import type { Node } from '../../api/types/core.ts';
+import type { Node } from '../../api/types/node.ts';
 import type { Informer } from '../../client/informer.ts';
 import {
   hostPrefixOf,

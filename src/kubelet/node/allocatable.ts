@@ -1,5 +1,5 @@
 import { formatQuantity, mustParseQuantity, quantityValue } from '../../api/formats/quantity.ts';
-import type { ResourceList } from '../../api/types/core.ts';
+import type { ResourceList } from '../../api/types/node.ts';
 import { thresholdAmount } from '../eviction/signals.ts';
 import type { KubeletOptions } from '../kubelet-options.ts';
 

@@ -1,6 +1,7 @@
 import { isApiError } from '../../api/meta/status.ts';
 import { formatMicroTime } from '../../api/formats/time.ts';
-import type { Lease, Node } from '../../api/types/core.ts';
+import type { Lease } from '../../api/types/coordination.ts';
+import type { Node } from '../../api/types/node.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import { Backoff } from '../../client/backoff.ts';
 import { leases, nodes } from '../../client/resources.ts';

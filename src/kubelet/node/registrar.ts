@@ -1,5 +1,5 @@
 import { isApiError } from '../../api/meta/status.ts';
-import type { Node } from '../../api/types/core.ts';
+import type { Node } from '../../api/types/node.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import { Backoff } from '../../client/backoff.ts';
 import type { Informer } from '../../client/informer.ts';

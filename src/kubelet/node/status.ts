@@ -1,6 +1,7 @@
 import { equalJson } from '../../api/formats/json.ts';
 import { formatTime } from '../../api/formats/time.ts';
-import type { Condition, Node } from '../../api/types/core.ts';
+import type { Condition } from '../../api/types/meta.ts';
+import type { Node } from '../../api/types/node.ts';
 import { compareStrings } from '../../base/order.ts';
 import { allocatableOf } from './allocatable.ts';
 import type { KubeletOptions } from '../kubelet-options.ts';

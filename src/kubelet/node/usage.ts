@@ -1,4 +1,4 @@
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { Lister } from '../../client/informer.ts';
 import type { ContainerStats, Runtime, RuntimeContainer } from '../runtime/runtime.ts';
 

@@ -1,6 +1,6 @@
 import { allContainerStatuses, isSidecar } from '../../api/pods/all-containers.ts';
 import { restartsAfter } from '../../api/pods/restarts.ts';
-import type { Container, Pod } from '../../api/types/core.ts';
+import type { Container, Pod } from '../../api/types/pod.ts';
 import type { PodSandbox, RuntimeContainer } from '../runtime/runtime.ts';
 
 /** All inputs that determine the next actions for a pod. */

@@ -1,6 +1,7 @@
 import { equalJson } from '../../api/formats/json.ts';
 import { allContainerStatuses } from '../../api/pods/all-containers.ts';
-import type { Container, Node, Pod, PodSpec } from '../../api/types/core.ts';
+import type { Node } from '../../api/types/node.ts';
+import type { Container, Pod, PodSpec } from '../../api/types/pod.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import type { Lister } from '../../client/informer.ts';
 import { isEvictable } from '../eviction/eviction.ts';

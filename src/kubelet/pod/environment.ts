@@ -1,17 +1,10 @@
 import { compareStrings } from '../../base/order.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
-import type {
-  ConfigMap,
-  Container,
-  EnvFrom,
-  EnvVar,
-  KeyReference,
-  Pod,
-  ResourceList,
-  Secret,
-  Service,
-} from '../../api/types/core.ts';
+import type { ConfigMap, Secret } from '../../api/types/core.ts';
+import type { ResourceList } from '../../api/types/node.ts';
+import type { Container, EnvFrom, EnvVar, KeyReference, Pod } from '../../api/types/pod.ts';
+import type { Service } from '../../api/types/service.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import { fieldOf, resourceOf } from './fields.ts';

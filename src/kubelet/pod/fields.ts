@@ -1,6 +1,7 @@
 import { allContainers } from '../../api/pods/all-containers.ts';
 import { mustParseQuantity } from '../../api/formats/quantity.ts';
-import type { Container, Pod, ResourceList } from '../../api/types/core.ts';
+import type { ResourceList } from '../../api/types/node.ts';
+import type { Container, Pod } from '../../api/types/pod.ts';
 import type { ResourceFieldReference } from '../../api/types/volumes.ts';
 import { compareStrings } from '../../base/order.ts';
 import { err, ok } from '../../base/result.ts';

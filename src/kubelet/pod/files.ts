@@ -1,4 +1,4 @@
-import type { Container, Pod } from '../../api/types/core.ts';
+import type { Container, Pod } from '../../api/types/pod.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { hostsFileOf } from './hosts-file.ts';

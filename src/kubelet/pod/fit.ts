@@ -5,7 +5,8 @@ import { podTotals } from '../../api/pods/totals.ts';
 import { mustParseQuantity, quantityMilliValue, quantityValue } from '../../api/formats/quantity.ts';
 import type { Quantity } from '../../api/formats/quantity.ts';
 import { isTolerated } from '../../api/nodes/toleration.ts';
-import type { Node, PodSpec } from '../../api/types/core.ts';
+import type { Node } from '../../api/types/node.ts';
+import type { PodSpec } from '../../api/types/pod.ts';
 import type { PodFailure } from './status.ts';
 
 /**

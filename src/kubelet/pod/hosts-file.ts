@@ -1,4 +1,4 @@
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { fullNameOf, hostnameOf } from './sandbox-config.ts';
 
 const head = '# Kubernetes-managed hosts file';

@@ -1,5 +1,7 @@
 import { isApiError } from '../../api/meta/status.ts';
-import type { ApiObject, ConfigMap, Pod, Secret } from '../../api/types/core.ts';
+import type { ConfigMap, Secret } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../api/types/storage.ts';
 import type { TokenProjection } from '../../api/types/volumes.ts';
 import type { ApiClient, ResourceRef } from '../../client/api-client.ts';

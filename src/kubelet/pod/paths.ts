@@ -4,7 +4,7 @@
  */
 
 import { allContainers } from '../../api/pods/all-containers.ts';
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { fnv1a64 } from '../../base/hash.ts';
 import type { PodFailure } from './status.ts';
 

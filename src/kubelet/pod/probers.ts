@@ -1,5 +1,5 @@
 import { allContainers, allContainerStatuses } from '../../api/pods/all-containers.ts';
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { runInContainer } from '../container/command.ts';
 import { ContainerProber } from '../container/prober.ts';

@@ -1,4 +1,4 @@
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { cgroupParentOf } from '../container/resources.ts';
 import type { HostPort, PodSandboxConfig } from '../runtime/runtime.ts';
 import { sysctlsOf } from './sysctls.ts';

@@ -1,7 +1,8 @@
 import { fieldErrorText } from '../../api/validation/field-error.ts';
 import { pods } from '../../api/kinds/pods.ts';
 import { canonicalize } from '../../api/schema/canonical.ts';
-import type { ApiObject, Pod } from '../../api/types/core.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 

@@ -1,5 +1,6 @@
 import { isApiError } from '../../api/meta/status.ts';
-import type { Condition, Pod, PodStatus } from '../../api/types/core.ts';
+import type { Condition } from '../../api/types/meta.ts';
+import type { Pod, PodStatus } from '../../api/types/pod.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';

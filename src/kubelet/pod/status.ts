@@ -3,15 +3,15 @@ import { allContainers, allContainerStatuses, isSidecar } from '../../api/pods/a
 import type { JsonMap } from '../../api/formats/json.ts';
 import { qosClassOf as qosClassOfSpec } from '../../api/pods/qos-class.ts';
 import { formatTime } from '../../api/formats/time.ts';
+import type { Condition } from '../../api/types/meta.ts';
 import type {
-  Condition,
   Container,
   ContainerState,
   ContainerStatus,
   Pod,
   PodSpec,
   PodStatus,
-} from '../../api/types/core.ts';
+} from '../../api/types/pod.ts';
 import type { ResizeStatus } from '../container/resizer.ts';
 import { isInitialized, latestAttempts, shouldRestart } from './actions.ts';
 import type { PodSandbox, RuntimeContainer } from '../runtime/runtime.ts';

@@ -1,5 +1,5 @@
 import { safeSysctls } from '../../api/pod-security/baseline.ts';
-import type { PodSpec } from '../../api/types/core.ts';
+import type { PodSpec } from '../../api/types/pod.ts';
 import type { PodFailure } from './status.ts';
 
 const safeNames: ReadonlySet<string> = new Set(safeSysctls.map(([name]) => name));

@@ -1,4 +1,5 @@
-import type { Pod, ServiceAccount } from '../../api/types/core.ts';
+import type { ServiceAccount } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { TokenProjection } from '../../api/types/volumes.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import type { Platform } from '../../platform/platform.ts';

@@ -1,5 +1,5 @@
 import { allContainers } from '../../api/pods/all-containers.ts';
-import type { Container, Pod } from '../../api/types/core.ts';
+import type { Container, Pod } from '../../api/types/pod.ts';
 
 /** Detects the pod features that affect behavior and that this kubelet does not implement. */
 const podFeatures: Readonly<Record<string, (pod: Pod) => boolean>> = {

@@ -1,5 +1,7 @@
 import { parseTime } from '../../api/formats/time.ts';
-import type { Pod, PodStatus, ResourceList, Service } from '../../api/types/core.ts';
+import type { ResourceList } from '../../api/types/node.ts';
+import type { Pod, PodStatus } from '../../api/types/pod.ts';
+import type { Service } from '../../api/types/service.ts';
 import { must } from '../../base/assert.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import type { EventRecorder } from '../../client/event-recorder.ts';

@@ -1,5 +1,6 @@
 import { isMirror } from '../../api/pods/annotations.ts';
-import type { Pod, Service } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
+import type { Service } from '../../api/types/service.ts';
 import type { Informer } from '../../client/informer.ts';
 import { containFailure } from '../failures.ts';
 import { PodWorker } from './worker.ts';

@@ -1,6 +1,6 @@
 import { allContainers, allContainerStatuses } from '../../api/pods/all-containers.ts';
 import { parseTime } from '../../api/formats/time.ts';
-import type { ContainerStatus, Pod } from '../../api/types/core.ts';
+import type { ContainerStatus, Pod } from '../../api/types/pod.ts';
 import type { Lister } from '../../client/informer.ts';
 import type { HttpResponse } from '../../platform/http.ts';
 import { RuntimeError } from '../runtime/runtime.ts';

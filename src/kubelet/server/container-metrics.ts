@@ -1,4 +1,4 @@
-import type { ResourceList } from '../../api/types/core.ts';
+import type { ResourceList } from '../../api/types/node.ts';
 import { allContainers } from '../../api/pods/all-containers.ts';
 import { mustParseQuantity, quantityValue } from '../../api/formats/quantity.ts';
 import { cgroupParentOf, containerResourcesOf } from '../container/resources.ts';

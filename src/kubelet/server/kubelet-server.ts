@@ -1,4 +1,5 @@
-import type { Pod, ResourceList } from '../../api/types/core.ts';
+import type { ResourceList } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { dictionary } from '../../base/dictionary.ts';
 import { Metrics } from '../../base/metrics.ts';
 import { percentDecoded } from '../../base/percent.ts';

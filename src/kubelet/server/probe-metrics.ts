@@ -1,4 +1,4 @@
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { ProbeCount } from '../container/prober.ts';
 import { familiesText, type Sample } from './metric-families.ts';
 

@@ -1,4 +1,4 @@
-import type { Pod } from '../../api/types/core.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import type { Lister } from '../../client/informer.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';

@@ -1,5 +1,6 @@
 import { allContainers } from '../../api/pods/all-containers.ts';
-import type { Container, Pod, ResourceList } from '../../api/types/core.ts';
+import type { ResourceList } from '../../api/types/node.ts';
+import type { Container, Pod } from '../../api/types/pod.ts';
 import type { Volume } from '../../api/types/volumes.ts';
 import { must } from '../../base/assert.ts';
 import type { Platform } from '../../platform/platform.ts';

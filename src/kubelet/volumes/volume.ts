@@ -1,4 +1,6 @@
-import type { ConfigMap, Pod, ResourceList, Secret } from '../../api/types/core.ts';
+import type { ConfigMap, Secret } from '../../api/types/core.ts';
+import type { ResourceList } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../api/types/storage.ts';
 import type { TokenProjection, Volume } from '../../api/types/volumes.ts';
 import type { Platform } from '../../platform/platform.ts';

@@ -1,4 +1,4 @@
-import type { Binding } from '../../api/types/core.ts';
+import type { Binding } from '../../api/types/pod.ts';
 import { pods } from '../../client/resources.ts';
 import type { Plugin } from '../framework.ts';
 import { deviceAnnotations } from '../gpus.ts';

@@ -1,4 +1,4 @@
-import type { LabelSelector } from '../../api/types/core.ts';
+import type { LabelSelector } from '../../api/types/meta.ts';
 import type { ClusterObjects } from '../cluster-objects.ts';
 import type { PodShape } from '../pod-view.ts';
 

@@ -1,5 +1,5 @@
 import { isRequired, isSelected, matchesNodeTerm } from '../../api/nodes/node-selector.ts';
-import type { NodeAffinity } from '../../api/types/core.ts';
+import type { NodeAffinity } from '../../api/types/node.ts';
 import { checkAffinity } from '../../api/pods/affinity.ts';
 import { fields, struct, type Decoder } from '../decoders.ts';
 import { unresolvable, type Plugin } from '../framework.ts';

@@ -1,4 +1,4 @@
-import type { Taint } from '../../api/types/core.ts';
+import type { Taint } from '../../api/types/node.ts';
 import { unresolvable, type Plugin } from '../framework.ts';
 import { isTolerated } from '../../api/nodes/toleration.ts';
 

@@ -1,6 +1,7 @@
 import { selectorWithKeys } from '../../api/pods/label-keys.ts';
 import { matchesLabelSelector } from '../../api/meta/selector.ts';
-import type { LabelSelector, PodAffinity, PodAffinityTerm } from '../../api/types/core.ts';
+import type { LabelSelector } from '../../api/types/meta.ts';
+import type { PodAffinity, PodAffinityTerm } from '../../api/types/pod.ts';
 import type { ClusterObjects } from '../cluster-objects.ts';
 import type { PodShape } from '../pod-view.ts';
 

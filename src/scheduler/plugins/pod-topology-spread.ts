@@ -1,5 +1,5 @@
 import { checkSpreadConstraints } from '../../api/pods/scheduling.ts';
-import type { TopologySpreadConstraint } from '../../api/types/core.ts';
+import type { TopologySpreadConstraint } from '../../api/types/pod.ts';
 import { fields, list, oneOf, struct, type Decoder } from '../decoders.ts';
 import {
   nodeScoreMax,

@@ -1,7 +1,7 @@
 import { isEmptySelector } from '../../api/meta/label-selector.ts';
 import { selectorWithKeys } from '../../api/pods/label-keys.ts';
 import { matchesLabelSelector } from '../../api/meta/selector.ts';
-import type { TopologySpreadConstraint } from '../../api/types/core.ts';
+import type { TopologySpreadConstraint } from '../../api/types/pod.ts';
 import type { NodeSnapshot, NodeView } from '../node-view.ts';
 import type { PodIndex } from '../pod-indexes.ts';
 import type { PodShape, PodView } from '../pod-view.ts';

@@ -1,4 +1,4 @@
-import type { TopologySpreadConstraint } from '../../api/types/core.ts';
+import type { TopologySpreadConstraint } from '../../api/types/pod.ts';
 import type { ClusterObjects } from '../cluster-objects.ts';
 import type { PodIndexMaker } from '../pod-indexes.ts';
 import type { PodShape } from '../pod-view.ts';

@@ -5,7 +5,7 @@ import {
   horizontalPodAutoscalersV1,
 } from '../../../src/api/kinds/horizontalpodautoscalers.ts';
 import { podDisruptionBudgets } from '../../../src/api/kinds/poddisruptionbudgets.ts';
-import type { ApiObject } from '../../../src/api/types/core.ts';
+import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { Trial } from './trial.ts';
 import type { Change } from './trial.ts';
 

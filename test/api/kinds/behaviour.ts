@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { fieldErrorText } from '../../../src/api/validation/field-error.ts';
 import { apiVersionOf } from '../../../src/api/meta/resource.ts';
 import type { Resource } from '../../../src/api/meta/resource.ts';
-import type { ApiObject } from '../../../src/api/types/core.ts';
+import type { ApiObject } from '../../../src/api/types/meta.ts';
 
 /** A part of an object, as a client would write it; the rest is filled in. */
 export type Snippet = Readonly<Record<string, unknown>>;

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { fieldErrorText } from '../../../src/api/validation/field-error.ts';
 import { certificateSigningRequests } from '../../../src/api/kinds/certificatesigningrequests.ts';
-import type { ApiObject } from '../../../src/api/types/core.ts';
+import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { must } from '../../../src/base/assert.ts';
 import { behaves, created } from './behaviour.ts';
 

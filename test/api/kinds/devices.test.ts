@@ -4,7 +4,7 @@ import { fieldErrorText } from '../../../src/api/validation/field-error.ts';
 import { deviceClasses } from '../../../src/api/kinds/deviceclasses.ts';
 import { resourceClaims, resourceClaimTemplates } from '../../../src/api/kinds/resourceclaims.ts';
 import { resourceSlices } from '../../../src/api/kinds/resourceslices.ts';
-import type { ApiObject } from '../../../src/api/types/core.ts';
+import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { must } from '../../../src/base/assert.ts';
 import { behaves, created } from './behaviour.ts';
 import type { Snippet } from './behaviour.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { pods } from '../../../src/api/kinds/pods.ts';
-import type { Pod } from '../../../src/api/types/core.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
 import { Trial } from './trial.ts';
 
 const whole = { cpu: '1', memory: '1Gi' };

@@ -4,7 +4,7 @@ import { fieldErrorText } from '../../../src/api/validation/field-error.ts';
 import { namespaces } from '../../../src/api/kinds/namespaces.ts';
 import { secrets } from '../../../src/api/kinds/secrets.ts';
 import { serviceAccounts } from '../../../src/api/kinds/serviceaccounts.ts';
-import type { ApiObject } from '../../../src/api/types/core.ts';
+import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { must } from '../../../src/base/assert.ts';
 import { behaves, created } from './behaviour.ts';
 

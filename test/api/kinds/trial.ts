@@ -1,6 +1,6 @@
 import { fieldErrorText } from '../../../src/api/validation/field-error.ts';
 import type { Resource } from '../../../src/api/meta/resource.ts';
-import type { ApiObject } from '../../../src/api/types/core.ts';
+import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { created } from './behaviour.ts';
 import type { Snippet } from './behaviour.ts';
 

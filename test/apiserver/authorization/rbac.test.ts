@@ -1,4 +1,4 @@
-import type { ClusterRole, PolicyRule } from '../../../src/api/types/core.ts';
+import type { ClusterRole, PolicyRule } from '../../../src/api/types/rbac.ts';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 

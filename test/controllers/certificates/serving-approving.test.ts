@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import type { Node } from '../../../src/api/types/core.ts';
+import type { Node } from '../../../src/api/types/node.ts';
 import { servingProblem } from '../../../src/controllers/certificates/serving-approving.ts';
 
 const requested = {

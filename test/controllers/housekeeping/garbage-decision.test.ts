@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import type { ApiObject } from '../../../src/api/types/core.ts';
+import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { decideDependant, decideOwner } from '../../../src/controllers/housekeeping/garbage-decision.ts';
 import type { OwnerState } from '../../../src/controllers/housekeeping/garbage-decision.ts';
 import { ownedByWeb, pod, replicationController } from '../builders.ts';

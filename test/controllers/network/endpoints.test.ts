@@ -1,6 +1,6 @@
 import { afterEach, expect, it } from 'vitest';
 
-import type { Endpoints, EndpointSlice } from '../../../src/api/types/core.ts';
+import type { Endpoints, EndpointSlice } from '../../../src/api/types/service.ts';
 import { endpoints } from '../../../src/controllers/network/endpoints.ts';
 import { reconcileSlices } from '../../../src/controllers/network/endpointslice-decision.ts';
 import { endpointSliceMirroring } from '../../../src/controllers/network/endpointslice-mirroring.ts';

@@ -1,7 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import type { EndpointSlice, NewObject, Pod, Service } from '../../../src/api/types/core.ts';
+import type { NewObject } from '../../../src/api/types/meta.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
+import type { EndpointSlice, Service } from '../../../src/api/types/service.ts';
 import { reconcileSlices } from '../../../src/controllers/network/endpointslice-decision.ts';
 import { endpointsPerSliceMax, type SliceChanges } from '../../../src/controllers/network/slice-changes.ts';
 import { meta, pod, service } from '../builders.ts';

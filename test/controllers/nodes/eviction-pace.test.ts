@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import type { Node } from '../../../src/api/types/core.ts';
+import type { Node } from '../../../src/api/types/node.ts';
 import { EvictionPace } from '../../../src/controllers/nodes/eviction-pace.ts';
 import { node } from '../builders.ts';
 

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import type { Lease, Taint } from '../../../src/api/types/core.ts';
+import type { Lease } from '../../../src/api/types/coordination.ts';
+import type { Taint } from '../../../src/api/types/node.ts';
 import {
   isSilent,
   nextTaints,

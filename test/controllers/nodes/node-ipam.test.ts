@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 
-import type { Node } from '../../../src/api/types/core.ts';
+import type { Node } from '../../../src/api/types/node.ts';
 import { CidrPool } from '../../../src/controllers/nodes/cidr-pool.ts';
 import { nodeIpam } from '../../../src/controllers/nodes/node-ipam.ts';
 import { failure } from '../../client/fake-api-server.ts';

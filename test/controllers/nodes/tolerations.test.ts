@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import type { Taint, Toleration } from '../../../src/api/types/core.ts';
+import type { Taint, Toleration } from '../../../src/api/types/node.ts';
 import { tolerates } from '../../../src/api/nodes/toleration.ts';
 import { stayMillis } from '../../../src/controllers/nodes/tolerations.ts';
 

@@ -1,6 +1,6 @@
 import { afterEach, expect, it } from 'vitest';
 
-import type { Node } from '../../../src/api/types/core.ts';
+import type { Node } from '../../../src/api/types/node.ts';
 import type { VolumeAttachment } from '../../../src/api/types/storage.ts';
 import { attachDetach } from '../../../src/controllers/storage/attach-detach.ts';
 import { meta, pod } from '../builders.ts';

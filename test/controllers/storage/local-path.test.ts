@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
-import type { Pod } from '../../../src/api/types/core.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../src/api/types/storage.ts';
 import { localPath } from '../../../src/controllers/storage/local-path.ts';
 import { volumeBinder } from '../../../src/controllers/storage/volume-binder.ts';

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 
-import type { Pod } from '../../../src/api/types/core.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../src/api/types/storage.ts';
 import { ephemeralVolume } from '../../../src/controllers/storage/ephemeral-volume.ts';
 import { claimProtection, volumeProtection } from '../../../src/controllers/storage/protection.ts';

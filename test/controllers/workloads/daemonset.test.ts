@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 
-import type { Node, Pod } from '../../../src/api/types/core.ts';
+import type { Node } from '../../../src/api/types/node.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
 import type { DaemonSet } from '../../../src/api/types/apps.ts';
 import { daemonSet } from '../../../src/controllers/workloads/daemonset.ts';
 import { isPodActive } from '../../../src/api/pods/state.ts';

@@ -1,7 +1,8 @@
 import * as fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
 
-import type { CoreEvent, Pod } from '../../../src/api/types/core.ts';
+import type { CoreEvent } from '../../../src/api/types/core.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
 import type { Deployment, ReplicaSet } from '../../../src/api/types/apps.ts';
 import { isPodActive, isPodReady } from '../../../src/api/pods/state.ts';
 import { deployment } from '../../../src/controllers/workloads/deployment.ts';

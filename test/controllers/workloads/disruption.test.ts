@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 
-import type { Pod, PodDisruptionBudget } from '../../../src/api/types/core.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
+import type { PodDisruptionBudget } from '../../../src/api/types/policy.ts';
 import { disruption } from '../../../src/controllers/workloads/disruption.ts';
 import { replicationController as controller } from '../../../src/controllers/workloads/replicaset.ts';
 import { meta, replicationController } from '../builders.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import type { Pod } from '../../../src/api/types/core.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
 import {
   burstReplicas,
   nextAvailabilityMillis,

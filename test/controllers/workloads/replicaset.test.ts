@@ -2,7 +2,8 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { deferred } from '../../../src/base/deferred.ts';
-import type { Pod, ReplicationController } from '../../../src/api/types/core.ts';
+import type { ReplicationController } from '../../../src/api/types/core.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
 import { EventRecorder } from '../../../src/client/event-recorder.ts';
 import { createApiClient } from '../../../src/client/http-api-client.ts';
 import { Informers } from '../../../src/client/shared-informer.ts';

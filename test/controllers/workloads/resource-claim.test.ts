@@ -1,6 +1,6 @@
 import { afterEach, expect, it } from 'vitest';
 
-import type { Pod } from '../../../src/api/types/core.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
 import type { ResourceClaim } from '../../../src/api/types/devices.ts';
 import { resourceClaim } from '../../../src/controllers/workloads/resource-claim.ts';
 import { meta, pod } from '../builders.ts';

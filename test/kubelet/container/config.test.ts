@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import type { Container, PodSpec, Secret } from '../../../src/api/types/core.ts';
+import type { Secret } from '../../../src/api/types/core.ts';
+import type { Container, PodSpec } from '../../../src/api/types/pod.ts';
 import { encodeBase64 } from '../../../src/base/base64.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { cgroupParentOf, containerResourcesOf } from '../../../src/kubelet/container/resources.ts';

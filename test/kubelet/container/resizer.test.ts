@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import type { Container, Pod, PodStatus } from '../../../src/api/types/core.ts';
+import type { Container, Pod, PodStatus } from '../../../src/api/types/pod.ts';
 import { ContainerResizer } from '../../../src/kubelet/container/resizer.ts';
 import { RuntimeError } from '../../../src/kubelet/runtime/runtime.ts';
 import type { ContainerResources, Runtime } from '../../../src/kubelet/runtime/runtime.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import type { Node } from '../../../src/api/types/core.ts';
+import type { Node } from '../../../src/api/types/node.ts';
 import { routesTo } from '../../../src/kubelet/network/node-routes.ts';
 
 it('leads to each block of another node by its address of that family', () => {

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 
-import type { Container, Node, PodSpec } from '../../../src/api/types/core.ts';
+import type { Node } from '../../../src/api/types/node.ts';
+import type { Container, PodSpec } from '../../../src/api/types/pod.ts';
 import type { ResourceClient } from '../../../src/client/api-client.ts';
 import type { Lister } from '../../../src/client/informer.ts';
 import { allocatableOf } from '../../../src/kubelet/node/allocatable.ts';

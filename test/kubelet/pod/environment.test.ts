@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import type { ConfigMap, Container, EnvVar, Secret, Service } from '../../../src/api/types/core.ts';
+import type { ConfigMap, Secret } from '../../../src/api/types/core.ts';
+import type { Container, EnvVar } from '../../../src/api/types/pod.ts';
+import type { Service } from '../../../src/api/types/service.ts';
 import {
   expandVariables,
   resolveEnvironment,

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { structNamed } from '../../../src/api/schema/library.ts';
 import { strategicMerge } from '../../../src/api/patch/strategic-merge-patch.ts';
-import type { PodStatus } from '../../../src/api/types/core.ts';
+import type { PodStatus } from '../../../src/api/types/pod.ts';
 import { statusPatch } from '../../../src/kubelet/pod/status-writer.ts';
 import { buildPodStatus, qosClassOf } from '../../../src/kubelet/pod/status.ts';
 import type { PodStatusInput } from '../../../src/kubelet/pod/status.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import type { Container, PodSpec } from '../../../src/api/types/core.ts';
+import type { Container, PodSpec } from '../../../src/api/types/pod.ts';
 import { checkUnsupportedFeatures } from '../../../src/kubelet/pod/unsupported.ts';
 import { podOf } from '../objects.ts';
 

@@ -5,7 +5,9 @@ import { join } from 'node:path';
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import type { ConfigMap, Container, NewObject, Pod, PodSpec, Secret } from '../../../src/api/types/core.ts';
+import type { ConfigMap, Secret } from '../../../src/api/types/core.ts';
+import type { NewObject } from '../../../src/api/types/meta.ts';
+import type { Container, Pod, PodSpec } from '../../../src/api/types/pod.ts';
 import { cgroupParentOf } from '../../../src/kubelet/container/resources.ts';
 import { Kubelet } from '../../../src/kubelet/kubelet.ts';
 import { fastKubeletTiming } from '../../../src/kubelet/kubelet-options.ts';

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import type { ConfigMap, Pod, PodSpec, Secret } from '../../../src/api/types/core.ts';
+import type { ConfigMap, Secret } from '../../../src/api/types/core.ts';
+import type { Pod, PodSpec } from '../../../src/api/types/pod.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../src/api/types/storage.ts';
 import type { Volume, VolumeMount } from '../../../src/api/types/volumes.ts';
 import { decodeUtf8 } from '../../../src/base/bytes.ts';

@@ -1,5 +1,5 @@
 import { mapOf, textOf } from '../../../src/api/formats/json.ts';
-import type { ApiObject } from '../../../src/api/types/core.ts';
+import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { valuesOf, withoutChance } from '../answers/statements.ts';
 
 /** What depends on who wrote, and in how many steps. */

@@ -2,7 +2,8 @@ import type { ChildProcess } from 'node:child_process';
 
 import type { JsonMap } from '../../../src/api/formats/json.ts';
 import { formatTime } from '../../../src/api/formats/time.ts';
-import type { ApiObject, Pod } from '../../../src/api/types/core.ts';
+import type { ApiObject } from '../../../src/api/types/meta.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
 import { nodeOf } from '../../../src/controllers/workloads/daemonset-decision.ts';
 import { specimenOf } from '../../api/specimens/specimens.ts';
 import { ApiServerProcess, type Flavour } from '../../e2e/apiserver-process.ts';

@@ -1,6 +1,7 @@
 import { assert } from '../../../../src/base/assert.ts';
 import { compareStrings } from '../../../../src/base/order.ts';
-import type { Node, Pod } from '../../../../src/api/types/core.ts';
+import type { Node } from '../../../../src/api/types/node.ts';
+import type { Pod } from '../../../../src/api/types/pod.ts';
 import { SchedulerCache } from '../../../../src/scheduler/cache.ts';
 import { SchedulingCycle } from '../../../../src/scheduler/cycle.ts';
 import { nodeFragmentation } from '../../../../src/scheduler/fragmentation.ts';

@@ -1,4 +1,5 @@
-import type { ApiObject, NewObject, Pod } from '../../../../src/api/types/core.ts';
+import type { ApiObject, NewObject } from '../../../../src/api/types/meta.ts';
+import type { Pod } from '../../../../src/api/types/pod.ts';
 import type { ApiClient } from '../../../../src/client/api-client.ts';
 import { namespaces, nodes, pods } from '../../../../src/client/resources.ts';
 import { createInformer } from '../../../../src/client/shared-informer.ts';

@@ -1,5 +1,5 @@
 import { must } from '../../../../src/base/assert.ts';
-import type { Pod } from '../../../../src/api/types/core.ts';
+import type { Pod } from '../../../../src/api/types/pod.ts';
 import { SchedulerCore, type News } from '../../../../src/scheduler/core.ts';
 import type { Sampling } from '../../../../src/scheduler/framework.ts';
 import { kubeDefault } from '../../../../src/scheduler/policies/kube-default.ts';

@@ -1,4 +1,5 @@
-import type { Node, Pod, PodSpec } from '../../../../src/api/types/core.ts';
+import type { Node } from '../../../../src/api/types/node.ts';
+import type { Pod, PodSpec } from '../../../../src/api/types/pod.ts';
 
 /** Workloads of kube-scheduler's own benchmark (test/integration/scheduler_perf), by its names. */
 export interface PerfWorkload {

@@ -1,6 +1,7 @@
 import { isPodTerminating } from '../../../../src/api/pods/state.ts';
 import { isApiError } from '../../../../src/api/meta/status.ts';
-import type { NewObject, Pod } from '../../../../src/api/types/core.ts';
+import type { NewObject } from '../../../../src/api/types/meta.ts';
+import type { Pod } from '../../../../src/api/types/pod.ts';
 import type { ApiClient } from '../../../../src/client/api-client.ts';
 import { pods } from '../../../../src/client/resources.ts';
 import { createInformer } from '../../../../src/client/shared-informer.ts';

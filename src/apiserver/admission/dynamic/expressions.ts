@@ -10,7 +10,7 @@ import type { Value } from '../../../api/cel/values.ts';
 import { listOf, mapOf, textOf } from '../../../api/formats/json.ts';
 import { err, ok } from '../../../base/result.ts';
 import type { Result } from '../../../base/result.ts';
-import type { ApiObject } from '../../../api/types/core.ts';
+import type { ApiObject } from '../../../api/types/meta.ts';
 import type { AdmissionRequest } from '../admission.ts';
 import { reviewedObject, reviewOf } from './request-review.ts';
 import type { Verdicts } from './verdicts.ts';

@@ -1,7 +1,7 @@
 import { listOf, mapOf } from '../../../api/formats/json.ts';
 import type { JsonMap } from '../../../api/formats/json.ts';
 import { matchesLabelSelector } from '../../../api/meta/selector.ts';
-import type { ApiObject, LabelSelector } from '../../../api/types/core.ts';
+import type { ApiObject, LabelSelector } from '../../../api/types/meta.ts';
 import type { Resource } from '../../../api/meta/resource.ts';
 import type { AdmissionContext, AdmissionRequest } from '../admission.ts';
 import { namespaces } from '../cached-objects.ts';

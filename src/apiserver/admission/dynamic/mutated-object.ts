@@ -3,7 +3,7 @@ import { isMap, mapOf } from '../../../api/formats/json.ts';
 import type { JsonMap } from '../../../api/formats/json.ts';
 import { schemaTypeOfObject } from '../../../api/formats/protobuf.ts';
 import { canonicalizeAs } from '../../../api/schema/custom-object.ts';
-import type { ApiObject } from '../../../api/types/core.ts';
+import type { ApiObject } from '../../../api/types/meta.ts';
 import { schemaTypeOf } from '../../requests/body.ts';
 import type { ObjectRequest } from '../admission.ts';
 import { defaulted } from '../requests.ts';

@@ -6,7 +6,7 @@ import type { JsonMap } from '../../../api/formats/json.ts';
 import { stringifyJson } from '../../../api/formats/large-integers.ts';
 import { mergeObjects } from '../../../api/managed/typed-merge.ts';
 import { ApiError } from '../../../api/meta/status.ts';
-import type { ApiObject } from '../../../api/types/core.ts';
+import type { ApiObject } from '../../../api/types/meta.ts';
 import { err, ok } from '../../../base/result.ts';
 import type { Result } from '../../../base/result.ts';
 import type { AdmissionContext, AdmissionPlugin, ObjectRequest } from '../admission.ts';

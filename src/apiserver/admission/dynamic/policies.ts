@@ -2,7 +2,7 @@ import { listOf, mapOf, textOf } from '../../../api/formats/json.ts';
 import type { JsonMap } from '../../../api/formats/json.ts';
 import { apiVersionOf } from '../../../api/meta/resource.ts';
 import { matchesLabelSelector } from '../../../api/meta/selector.ts';
-import type { ApiObject, LabelSelector } from '../../../api/types/core.ts';
+import type { ApiObject, LabelSelector } from '../../../api/types/meta.ts';
 import { err, ok } from '../../../base/result.ts';
 import type { Result } from '../../../base/result.ts';
 import type { AdmissionContext, AdmissionRequest } from '../admission.ts';

@@ -1,6 +1,6 @@
 import { apiVersionOf } from '../../../api/meta/resource.ts';
 import type { Resource } from '../../../api/meta/resource.ts';
-import type { ApiObject } from '../../../api/types/core.ts';
+import type { ApiObject } from '../../../api/types/meta.ts';
 import type { AdmissionContext, AdmissionRequest } from '../admission.ts';
 
 /** A request as those see it who know another version of its kind (matchPolicy Equivalent). Rejects with ApiError. */

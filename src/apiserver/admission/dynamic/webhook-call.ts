@@ -6,7 +6,7 @@ import { canonicalize } from '../../../api/schema/canonical.ts';
 import { readJson } from '../../../api/schema/json-reader.ts';
 import { ApiError } from '../../../api/meta/status.ts';
 import type { Status } from '../../../api/meta/status.ts';
-import type { ApiObject } from '../../../api/types/core.ts';
+import type { ApiObject } from '../../../api/types/meta.ts';
 import { decodeBase64 } from '../../../base/base64.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../base/bytes.ts';
 import { err, ok } from '../../../base/result.ts';

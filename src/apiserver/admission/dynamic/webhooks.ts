@@ -2,7 +2,7 @@ import { badRequest, forbidden, internal } from '../../../api/meta/errors.ts';
 import { equalJson, listOf, mapOf, textOf } from '../../../api/formats/json.ts';
 import type { JsonMap } from '../../../api/formats/json.ts';
 import { applyOperations } from '../../../api/patch/json-patch.ts';
-import type { ApiObject } from '../../../api/types/core.ts';
+import type { ApiObject } from '../../../api/types/meta.ts';
 import type { AdmissionContext, AdmissionPlugin, AdmissionRequest, ObjectRequest } from '../admission.ts';
 import { Expressions } from './expressions.ts';
 import { isExempt, matchedVersion, registrationPlace } from './matching.ts';

@@ -5,7 +5,7 @@ import {
   secretTokenIssuer,
   type SecretTokenClaim,
 } from '../../../api/tokens/secret-token.ts';
-import type { ApiObject } from '../../../api/types/core.ts';
+import type { ApiObject } from '../../../api/types/meta.ts';
 import { decodeBase64 } from '../../../base/base64.ts';
 import { decodeUtf8 } from '../../../base/bytes.ts';
 import type { KeyRing } from '../../../platform/credentials.ts';

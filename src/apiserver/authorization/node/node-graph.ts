@@ -1,6 +1,7 @@
 import { listOf, mapOf, textOf } from '../../../api/formats/json.ts';
 import type { JsonMap } from '../../../api/formats/json.ts';
-import type { ApiObject, Pod } from '../../../api/types/core.ts';
+import type { ApiObject } from '../../../api/types/meta.ts';
+import type { Pod } from '../../../api/types/pod.ts';
 import { mirrorCache } from '../../watch/cache-mirror.ts';
 import type { Registries } from '../../registry/registries.ts';
 import { referencesOf, volumeSecrets } from './pod-references.ts';

@@ -1,7 +1,7 @@
 import { listOf, mapOf, textOf } from '../../../api/formats/json.ts';
 import type { JsonMap } from '../../../api/formats/json.ts';
 import { isMirror } from '../../../api/pods/annotations.ts';
-import type { Pod } from '../../../api/types/core.ts';
+import type { Pod } from '../../../api/types/pod.ts';
 
 interface Reference {
   readonly resource: string;

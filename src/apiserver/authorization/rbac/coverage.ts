@@ -1,4 +1,4 @@
-import type { PolicyRule } from '../../../api/types/core.ts';
+import type { PolicyRule } from '../../../api/types/rbac.ts';
 import { ruleCovers } from './policy-rule.ts';
 
 /** A rule stands for the product of its lists: a few kilobytes make more pieces than there is memory for. */

@@ -1,4 +1,4 @@
-import type { PolicyRule } from '../../../api/types/core.ts';
+import type { PolicyRule } from '../../../api/types/rbac.ts';
 import type { Attributes } from '../authorizer.ts';
 
 export function ruleAllows(rule: PolicyRule, attributes: Attributes): boolean {

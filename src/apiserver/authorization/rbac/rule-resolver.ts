@@ -1,6 +1,7 @@
 import { notFound } from '../../../api/meta/errors.ts';
 import { listOf } from '../../../api/formats/json.ts';
-import type { ApiObject, PolicyRule } from '../../../api/types/core.ts';
+import type { ApiObject } from '../../../api/types/meta.ts';
+import type { PolicyRule } from '../../../api/types/rbac.ts';
 import { must } from '../../../base/assert.ts';
 import { compareStrings } from '../../../base/order.ts';
 import type { User } from '../../authentication/user.ts';

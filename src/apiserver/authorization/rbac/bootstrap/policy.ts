@@ -1,4 +1,5 @@
-import type { ApiObject, PolicyRule } from '../../../../api/types/core.ts';
+import type { ApiObject } from '../../../../api/types/meta.ts';
+import type { PolicyRule } from '../../../../api/types/rbac.ts';
 import { clusterRoleSubjects, namespaceBindings } from './bindings.ts';
 import { clusterRoles } from './cluster-roles.ts';
 import { controllerRoles } from './controller-roles.ts';

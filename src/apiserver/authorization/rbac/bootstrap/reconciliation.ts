@@ -1,7 +1,8 @@
 import { equalJson, listOf, mapOf } from '../../../../api/formats/json.ts';
 import type { JsonMap } from '../../../../api/formats/json.ts';
 import { isApiError } from '../../../../api/meta/status.ts';
-import type { ApiObject, PolicyRule } from '../../../../api/types/core.ts';
+import type { ApiObject } from '../../../../api/types/meta.ts';
+import type { PolicyRule } from '../../../../api/types/rbac.ts';
 import { must } from '../../../../base/assert.ts';
 import type { Random } from '../../../../platform/random.ts';
 import type { Registries } from '../../../registry/registries.ts';

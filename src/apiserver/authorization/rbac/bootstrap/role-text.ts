@@ -1,4 +1,4 @@
-import type { PolicyRule } from '../../../../api/types/core.ts';
+import type { PolicyRule } from '../../../../api/types/rbac.ts';
 
 /**
  * Roles as text: a name, and below it, indented, its rules, each of them

@@ -1,0 +1,22 @@
+import type { ApiObject, Condition, LabelSelector } from './meta.ts';
+
+/** policy/v1. */
+export interface PodDisruptionBudget extends ApiObject {
+  readonly spec: {
+    readonly selector?: LabelSelector;
+    readonly minAvailable?: number | string;
+    readonly maxUnavailable?: number | string;
+  };
+  readonly status?: DisruptionStatus;
+}
+
+export interface DisruptionStatus {
+  readonly observedGeneration?: number;
+  /** When each pod was evicted that is not seen to be gone yet, by its name. */
+  readonly disruptedPods?: Readonly<Record<string, string>>;
+  readonly disruptionsAllowed: number;
+  readonly currentHealthy?: number;
+  readonly desiredHealthy?: number;
+  readonly expectedPods?: number;
+  readonly conditions?: readonly Condition[];
+}
