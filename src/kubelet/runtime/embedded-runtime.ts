@@ -45,21 +45,27 @@ import type {
 import { terminalResizer } from './terminal-size.ts';
 import { WritableLayers } from './writable-layers.ts';
 
-/** A start is work for the processors: of a hundred that go on together the first would run as late as the last. */
+/**
+ * Limits concurrent container starts. They are CPU-bound, so without a limit the first would finish as late
+ * as the last.
+ */
 const startsAtOnceMax = 8;
 
 /**
- * The runtime that needs nothing installed. A container is a program under a shim of its own (`Processes.launch`), so it outlives the
- * agent: the next one finds it again, with all it wrote and how it ended.
+ * The built-in container runtime, which needs nothing installed. Each container is a process under its own
+ * shim (`Processes.launch`), so it outlives the agent. A restarted agent adopts it, with its output and exit
+ * status.
  *
- * Disk: `directory/pods/NS_NAME_UID/` holds `state.json`, the working folder `work/`, the logs `CONTAINER/ATTEMPT.log` in CRI's format,
- * and `CONTAINER/ATTEMPT.run/`, the shim's folder, until the container's end is written down.
+ * On disk, `directory/pods/NS_NAME_UID/` holds `state.json`, the working directory `work/`, the logs
+ * `CONTAINER/ATTEMPT.log` in the CRI format, and the shim's directory `CONTAINER/ATTEMPT.run/` until the
+ * container's exit is persisted.
  *
- * Invariants
- *   R1  No two sandboxes that are Ready have the same address.
- *   R2  A container is written down as Running before its program is launched: whatever runs is found again.
- *   R3  A container that is Exited never runs again; a restart is a new container.
- *   R4  The shim's folder goes only after the last of its output is in the log, and its end in state.json.
+ * Invariants:
+ * - R1: No two Ready sandboxes have the same address.
+ * - R2: A container is persisted as Running before its process is launched, so every running process can be
+ *   recovered.
+ * - R3: An Exited container never runs again. A restart creates a new container.
+ * - R4: The shim's directory is removed only after all output is in the log and the exit is in state.json.
  */
 export class EmbeddedRuntime implements Runtime {
   readonly #platform: Platform;
@@ -74,7 +80,7 @@ export class EmbeddedRuntime implements Runtime {
   readonly #writableLayers: WritableLayers | undefined;
   #isShutDown = false;
 
-  /** Takes over what an earlier life left running. */
+  /** Opens the runtime and adopts the containers that a previous agent process left running. */
   static async open(platform: Platform, options: EmbeddedRuntimeOptions): Promise<EmbeddedRuntime> {
     const runtime = new EmbeddedRuntime(platform, options);
     await runtime.#recover();
@@ -128,7 +134,7 @@ export class EmbeddedRuntime implements Runtime {
     const sandbox = this.#sandboxes.get(sandboxId);
     if (sandbox === undefined || sandbox.state === 'NotReady') return;
     await Promise.all(sandbox.containers.map((container) => this.stopContainer(container.id, 0)));
-    // Another call may have come first while the containers ended.
+    // A concurrent call may have stopped the sandbox while the containers were exiting.
     if (this.#sandboxes.get(sandboxId)?.state !== 'Ready') return;
     sandbox.state = 'NotReady';
     await this.#options.network.detach(sandbox.config.uid);
@@ -165,7 +171,7 @@ export class EmbeddedRuntime implements Runtime {
     return await this.#imagesFor(image).pull(image, options);
   }
 
-  /** `host` is the node itself, and takes no room of its own. */
+  /** The image `host` is not listed, because it is the node's own file system and uses no extra space. */
   listImages(): Promise<readonly RuntimeImage[]> {
     return Promise.resolve(this.#options.images?.list() ?? []);
   }
@@ -243,7 +249,7 @@ export class EmbeddedRuntime implements Runtime {
       program = await processes.launch({
         folder,
         ...launch,
-        // An empty input would end what is typed at a terminal.
+        // A terminal needs an open stdin, because end of file would close the session.
         hasInput: terminal || input !== undefined,
       });
     } catch (error) {
@@ -382,7 +388,7 @@ export class EmbeddedRuntime implements Runtime {
     );
   }
 
-  /** Undefined for `host`. */
+  /** Returns the unpacked image, or undefined for the image `host`. */
   async #imageOf(image: string): Promise<UnpackedImage | undefined> {
     if (image === 'host') return undefined;
     const found = await this.#imagesFor(image).find(image);
@@ -407,7 +413,7 @@ export class EmbeddedRuntime implements Runtime {
     return resolved;
   }
 
-  /** What the container is to look like from inside. */
+  /** Builds the plan from which the isolation sets up the container. */
   async #plan(
     container: ContainerRecord,
     sandbox: SandboxRecord,
@@ -438,7 +444,8 @@ export class EmbeddedRuntime implements Runtime {
   }
 
   /**
-   * Follows a container to its end. A step that fails does not stop the next, so the exit is always reported.
+   * Waits for a container to exit and cleans up. A failed step does not stop the next, so the exit is always
+   * reported.
    */
   async #watch(container: ContainerRecord, running: RunningContainer): Promise<void> {
     const exit = await this.#attempt('wait', container, () => running.program.exited);
@@ -527,7 +534,7 @@ export class EmbeddedRuntime implements Runtime {
     for (const name of await listIfThere(disk, `${directory}/pods`)) {
       const bytes = await readWhole(disk, `${this.#folderOf(name)}/state.json`);
       if (bytes === undefined) {
-        // Its agent ended before the sandbox was written down: nothing was ever started in it.
+        // The agent exited before it persisted the sandbox, so no container was started in it.
         await disk.removeTree(this.#folderOf(name));
         continue;
       }
@@ -576,11 +583,11 @@ export class EmbeddedRuntime implements Runtime {
     this.#follow(container, program, log);
   }
 
-  /** Writes the sandbox down; calls for one sandbox take their turn. */
+  /** Persists the sandbox. Writes for one sandbox are serialized. */
   #save(sandbox: SandboxRecord): Promise<void> {
     const turn = sandbox.saving.catch(ignoreDiskError).then(async () => {
       const { containers } = sandbox;
-      // A container that was only created has nothing to be found again.
+      // A container that has not been started has nothing to recover.
       const started = containers.filter((container) => container.state !== 'Created');
       const stored: StoredSandbox = { ...publicSandbox(sandbox), containers: started };
       const text = encodeUtf8(JSON.stringify(stored, undefined, 2));
@@ -623,13 +630,13 @@ export class EmbeddedRuntime implements Runtime {
 }
 
 export interface EmbeddedRuntimeOptions {
-  /** Absolute. */
+  /** The absolute path of the runtime's state directory. */
   readonly directory: string;
   readonly network: PodNetwork;
   readonly isolation: Isolation;
-  /** Default: none but `host`. */
+  /** If unset, only the image `host` is available. */
   readonly images?: ImageStore;
-  /** PATH of containers that set none. */
+  /** The PATH of containers that do not set one. */
   readonly programPath: string;
   readonly logBounds?: LogBounds;
 }
@@ -642,6 +649,6 @@ interface ContainerEnd {
 }
 
 function ignoreDiskError(error: unknown): void {
-  // Whoever asked for that write was told of its failure; the next write stands on its own.
+  // The caller of the failed write has already received the error, and the next write does not depend on it.
   if (!(error instanceof DiskError)) throw error;
 }

@@ -1,12 +1,12 @@
 import type { Disk, DiskFile } from '../../platform/disk.ts';
 import { DiskError } from '../../platform/errors.ts';
 
-/** The whole file, or undefined when there is none. */
+/** Reads a whole file. Returns undefined if it does not exist. */
 export function readWhole(disk: Disk, path: string): Promise<Uint8Array | undefined> {
   return readEnd(disk, path, Infinity);
 }
 
-/** The last `bytesMax` of a file, or undefined when there is none. */
+/** Reads the last `bytesMax` bytes of a file. Returns undefined if it does not exist. */
 export async function readEnd(disk: Disk, path: string, bytesMax: number): Promise<Uint8Array | undefined> {
   const file = await openIfThere(disk, path);
   if (file === undefined) return undefined;
@@ -37,7 +37,7 @@ export async function replaceWhole(
   await disk.syncDirectory(directory);
 }
 
-/** An empty file at `path`, whatever was there. */
+/** Creates or truncates the file at `path` and opens it for writing. */
 export async function openEmpty(disk: Disk, path: string): Promise<DiskFile> {
   try {
     return await disk.open(path, 'create');
@@ -75,7 +75,7 @@ export async function removeIfThere(disk: Disk, path: string): Promise<void> {
   }
 }
 
-/** Names in a folder; none when it is missing. */
+/** Lists a directory. Returns an empty list if it does not exist. */
 export async function listIfThere(disk: Disk, directory: string): Promise<readonly string[]> {
   try {
     return await disk.list(directory);

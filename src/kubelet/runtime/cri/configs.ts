@@ -11,29 +11,31 @@ import { usualProfileDirectory } from '../seccomp/seccomp.ts';
 import { mountPropagation, namespaceMode, profileType, protocol } from './messages.ts';
 import type { ContainerConfig, SandboxConfig } from './messages.ts';
 
-/** What the agent asks for, in the messages of CRI. */
+/** Converts the kubelet's sandbox and container configurations to CRI messages. */
 
 type Message<T extends { readonly value?: unknown }> = Sparse<NonNullable<T['value']>>;
 
-/** The labels by which crictl and others know pods. */
+/** The standard labels by which crictl and other tools identify pods. */
 export const labels = {
   podName: 'io.kubernetes.pod.name',
   podNamespace: 'io.kubernetes.pod.namespace',
   podUid: 'io.kubernetes.pod.uid',
   container: 'io.kubernetes.container.name',
-  /** Whose agent made it: several may share a runtime, and none touches what is not its own. */
+  /**
+   * The node that owns the object. Several agents may share a runtime, and each manages only its own objects.
+   */
   node: 'drydock.dev/node',
 } as const;
 
-/** Annotations: what CRI gives back in no other way. */
+/** Annotations that store what CRI does not otherwise return. */
 export const annotations = {
   /** The PodSandboxConfig as JSON. */
   config: 'drydock.dev/config',
-  /** What the container's image was called by who asked for it. */
+  /** The image name as the pod specifies it. */
   image: 'drydock.dev/image',
 } as const;
 
-/** Of each 100 ms, as ContainerResources counts. */
+/** The CFS period that the quota in ContainerResources refers to. */
 const cpuPeriodMicros = 100_000;
 
 /** Lets any user of a pod bind low ports. This is the default of containerd 2, but not of 1.6 and 1.7. */
@@ -61,7 +63,7 @@ export function sandboxMessage(
   const { name, namespace, uid, host, dns, hostPorts = [], cgroupParent = '' } = config;
   return {
     metadata: { name, namespace, uid },
-    // On the host's network it has the host's name, and runc refuses another.
+    // A host-network pod uses the host's name, and runc rejects any other.
     hostname: host?.network === true ? '' : (config.hostname ?? name),
     logDirectory: own.logDirectory,
     dnsConfig: dns,
@@ -81,8 +83,8 @@ export function sandboxMessage(
       cgroupParent: own.cgroupDriver === 'systemd' ? sliceOf(cgroupParent) : cgroupParent,
       securityContext: {
         namespaceOptions: namespacesOf(config),
-        // Its containers are not known yet, and a runtime refuses privileged ones in a sandbox that is not. All that runs in it by
-        // itself is a program that sleeps.
+        // Runtimes reject privileged containers in an unprivileged sandbox, and the containers are not known
+        // yet. The sandbox itself runs only the pause process.
         privileged: true,
       },
       sysctls: entriesOf({ ...(host?.network !== true && defaultSysctls), ...config.sysctls }),
@@ -159,13 +161,16 @@ export function resourcesMessage(resources: ContainerResources) {
   };
 }
 
-/** Who runs the image's program when nobody says. */
+/** The image's default user. */
 export interface ImageUser {
   readonly uid: number | undefined;
   readonly name: string;
 }
 
-/** A group alone is refused by runtimes: then the image's own user goes with it. */
+/**
+ * Returns the user and group fields. Runtimes reject a group without a user, so the image's user is filled
+ * in.
+ */
 function userOf(security: ContainerSecurity, image: ImageUser) {
   const { user, group, mustNotBeRoot } = security;
   const effective = user ?? image.uid ?? (image.name === '' ? 0 : image.name);
@@ -187,7 +192,7 @@ function userOf(security: ContainerSecurity, image: ImageUser) {
   };
 }
 
-/** `RuntimeDefault`, or `Localhost/` and the path of a profile below that folder. */
+/** `profile` is `RuntimeDefault`, or `Localhost/` followed by a path relative to the profile directory. */
 function seccompOf(profile: string | undefined) {
   if (profile === undefined) return undefined;
   const { RuntimeDefault, Localhost } = profileType.values;
@@ -207,7 +212,10 @@ function namespacesOf({ host }: PodSandboxConfig) {
   };
 }
 
-/** systemd's name of a cgroup: `/kubepods/burstable/pod1-2` → `kubepods-burstable-pod1_2.slice`. */
+/**
+ * Converts a cgroup path to a systemd slice: `/kubepods/burstable/pod1-2` →
+ * `kubepods-burstable-pod1_2.slice`.
+ */
 function sliceOf(cgroupParent: string): string {
   const parts = cgroupParent.split('/').filter((part) => part !== '');
   return parts.length === 0 ? '' : `${parts.map((part) => part.replaceAll('-', '_')).join('-')}.slice`;

@@ -12,8 +12,8 @@ interface Row {
 }
 
 /**
- * The containers of one node, as the runtime told of them last. A list says in which state each is; the rest of it is asked for only
- * when that is another than before.
+ * Caches the containers of one node. A refresh lists all containers, and fetches the full status of only
+ * those whose state has changed.
  */
 export class ContainerTable {
   readonly #client: CriClient;
@@ -23,26 +23,29 @@ export class ContainerTable {
   #refreshing: Promise<void> | undefined;
   #next: Promise<void> | undefined;
 
-  /** `changed` is told of pods whose containers are not as they were. */
+  /** `changed` is called for each pod whose containers have changed. */
   constructor(client: CriClient, node: string, changed: (podUid: string) => void) {
     this.#client = client;
     this.#node = node;
     this.#changed = changed;
   }
 
-  /** As of the last refresh. */
+  /** Returns the container as of the last refresh. */
   get(id: string): Row | undefined {
     return this.#rows.get(id);
   }
 
-  /** Those that run, as of the last refresh. */
+  /** Returns the containers that were running at the last refresh. */
   running(): { readonly id: string; readonly logPath: string }[] {
     return [...this.#rows]
       .filter(([, { view }]) => view.state === 'Running')
       .map(([id, { logPath }]) => ({ id, logPath }));
   }
 
-  /** Asks the runtime; what was true when this was called is known afterwards. Many who ask at once share the answer. */
+  /**
+   * Refreshes the cache, so that it reflects at least the state at the time of the call. Concurrent callers
+   * share a request.
+   */
   refresh(): Promise<void> {
     if (this.#refreshing === undefined) {
       this.#refreshing = this.#refresh().finally(() => {
@@ -50,7 +53,7 @@ export class ContainerTable {
       });
       return this.#refreshing;
     }
-    // The one under way may have asked before what the caller wants to know was so.
+    // The refresh in progress may have read the state before this call, so queue another.
     this.#next ??= this.#refreshing
       .catch(() => {})
       .then(() => {
@@ -84,7 +87,7 @@ export class ContainerTable {
 
   async #describe(container: Listed): Promise<Row | undefined> {
     const { id } = container;
-    // The runtime has lost sight of it. It may still run, and its successor must not run beside it.
+    // The runtime has lost track of the container. It may still be running, so stop it before it is replaced.
     if (container.state === containerState.values.UNKNOWN) {
       await unlessGone(this.#client.call('StopContainer', { containerId: id, timeout: 0 }));
     }
@@ -107,7 +110,7 @@ export class ContainerTable {
         createdAtMillis: millisOf(status.createdAt),
         ...(status.startedAt > 0 && { startedAtMillis: millisOf(status.startedAt) }),
         ...(isOver && {
-          // containerd notes the start once its call is over: a program may have ended before that.
+          // containerd records the start time after its call returns, which can be later than the exit.
           finishedAtMillis: millisOf(Math.max(status.startedAt, status.finishedAt)),
           exitCode: status.exitCode,
           reason: status.reason === '' ? 'ContainerStatusUnknown' : status.reason,
@@ -124,7 +127,7 @@ export function millisOf(nanos: number): number {
   return Math.floor(nanos / 1e6);
 }
 
-/** undefined where the thing asked about is not there any more. */
+/** Resolves to undefined instead of rejecting with NotFound. */
 export async function unlessGone<T>(answer: Promise<T>): Promise<T | undefined> {
   try {
     return await answer;

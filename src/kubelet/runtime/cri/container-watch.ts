@@ -5,11 +5,14 @@ import type { ContainerTable } from './container-table.ts';
 import type { CriClient } from './cri-client.ts';
 import type { LogRotation } from './log-rotation.ts';
 
-/** How often all containers are looked at where the runtime tells of no events, and where it does. */
+/** The polling intervals without and with an event stream from the runtime. */
 const listMillis = 1_000;
 const listWithEventsMillis = 5_000;
 
-/** Keeps a table of containers fresh: by the runtime's events where it has them (containerd 1.7 and later), else by asking each second. */
+/**
+ * Keeps the container table up to date. It uses the runtime's events if available (containerd 1.7 and later),
+ * and otherwise polls every second.
+ */
 export class ContainerWatch {
   readonly #platform: Platform;
   readonly #client: CriClient;
@@ -26,7 +29,7 @@ export class ContainerWatch {
     this.#wakeup = new Wakeup(platform.clock);
   }
 
-  /** Something was changed from here: do not wait for the runtime to tell. */
+  /** Triggers a refresh after a local change, without waiting for the runtime's event. */
   notify(): void {
     this.#wakeup.notify();
   }

@@ -11,7 +11,7 @@ type Methods = typeof methods;
 type Request<M extends keyof Methods> = Methods[M][0] extends MessageType<infer T> ? Sparse<T> : never;
 type Answer<M extends keyof Methods> = Methods[M][1] extends MessageType<infer T> ? T : never;
 
-/** As long as the kubelet waits for anything but images. */
+/** The timeout of all calls except image pulls. */
 const callMillisMax = 120_000;
 const connectMillisMax = 2_000;
 /** Selects the namespace in which containerd keeps the images of CRI. */
@@ -23,7 +23,7 @@ const errorCodes: Readonly<Record<number, RuntimeErrorCode>> = {
   [grpcCode.unimplemented]: 'Unsupported',
 };
 
-/** The methods of runtime.v1 at one Unix socket. */
+/** A client of the runtime.v1 gRPC services on a Unix socket. */
 export class CriClient {
   readonly #channel: GrpcChannel;
   readonly #socket: string;
@@ -37,7 +37,10 @@ export class CriClient {
     );
   }
 
-  /** Rejects with a RuntimeError: 'NotFound', 'InvalidArgument', 'Unsupported' for what this runtime is too old for, else 'Unavailable'. */
+  /**
+   * Calls a unary method. Rejects with a RuntimeError whose code is 'NotFound', 'InvalidArgument',
+   * 'Unsupported' (the runtime does not implement the method) or 'Unavailable'.
+   */
   async call<M extends keyof Methods>(
     method: M,
     request: Request<M>,
@@ -56,7 +59,10 @@ export class CriClient {
     }
   }
 
-  /** Calls `changed` for each event until the stream ends, and says whether the runtime has such a stream at all. */
+  /**
+   * Calls `changed` for each container event until the stream ends. Resolves to false if the runtime does not
+   * implement events.
+   */
   watch(changed: () => void, signal: AbortSignal): Promise<boolean> {
     return new Promise((resolve) => {
       const call = this.#channel.stream(

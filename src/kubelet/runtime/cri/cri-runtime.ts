@@ -1,15 +1,14 @@
 /**
- * cri/: containers of a runtime that speaks CRI (runtime.v1 over a Unix socket): containerd, CRI-O.
+ * Implements `Runtime` on a CRI runtime such as containerd or CRI-O (runtime.v1 over a Unix socket).
  *
- * Boundary: translates the verbs of `Runtime` into calls and messages. On disk it keeps only the logs, which
- * the runtime writes, and the mount points of image volumes. It asks the runtime for everything else. Methods
- * that old runtimes lack are tried, not guessed from versions. Only fields that they ignore silently depend
- * on the version (image-volumes.ts).
+ * The only state on disk is the logs, which the runtime writes, and the mount points of image volumes.
+ * Everything else is read from the runtime. Support for a method is detected by calling it. The version is
+ * checked only for fields that old runtimes ignore silently (image-volumes.ts).
  *
- * Invariants
- *   C1  Containers go on without the agent; `shutdown` ends none.
- *   C2  Only sandboxes and containers with this node's label are listed, stopped or removed.
- *   C3  What fails rejects with a RuntimeError, which names the method and the runtime's own words.
+ * Invariants:
+ * - C1: Containers keep running without the agent. `shutdown` does not stop them.
+ * - C2: Only sandboxes and containers with this node's label are listed, stopped or removed.
+ * - C3: Failures reject with a RuntimeError that contains the method name and the runtime's message.
  */
 
 import { compareStrings } from '../../../base/order.ts';
@@ -60,13 +59,13 @@ export interface CriRuntimeOptions {
    * The absolute path of the container logs. Image volumes are mounted next to it, in `PATH-image-volumes`.
    */
   readonly logDirectory: string;
-  /** The node's address, which pods on its network have. */
+  /** The node's address, which host-network pods share. */
   readonly hostIP: string;
-  /** Of one file of a container's log. Default: as the agent's own runtime. */
+  /** The size at which a container log is rotated. Defaults to that of the embedded runtime. */
   readonly logBytesMax?: number;
 }
 
-/** A large image over a slow line. */
+/** The timeout of an image pull, long enough for a large image on a slow link. */
 const pullMillisMax = 30 * 60_000;
 
 /**
@@ -82,14 +81,14 @@ export class CriRuntime implements Runtime {
   readonly #watch: ContainerWatch;
   readonly #imageVolumes: ImageVolumes;
   readonly #listeners = new Set<(podUid: string) => void>();
-  /** Sandboxes that are being made, by uid. */
+  /** Sandbox creations in progress, by pod UID. */
   readonly #starting = new Map<string, Promise<string>>();
-  /** Of sandboxes, by id: they never change. */
+  /** Sandbox IPs by sandbox ID. They never change, so they are cached. */
   readonly #addresses = new Map<string, string>();
   #cgroupDriver: 'cgroupfs' | 'systemd' = 'cgroupfs';
   #watching: AbortController | undefined;
 
-  /** Rejects with 'Unavailable' when nobody answers at the socket. */
+  /** Connects to the runtime. Rejects with 'Unavailable' if it does not respond or is not ready. */
   static async open(platform: Platform, options: CriRuntimeOptions): Promise<CriRuntime> {
     const runtime = new CriRuntime(platform, options);
     try {
@@ -159,7 +158,8 @@ export class CriRuntime implements Runtime {
 
   async networkPath(podSandboxId: string): Promise<string | undefined> {
     const answer = await unlessGone(this.#client.call('PodSandboxStatus', { podSandboxId, verbose: true }));
-    // CRI has no field for it. The path is the pod's own for ever; a pid could become another's.
+    // CRI has no field for the namespace. The path belongs to the pod permanently, whereas a PID could be
+    // reused.
     return /"type":"network","path":"([^"]+)"/.exec(valueOf(answer?.info ?? [], 'info') ?? '')?.[1];
   }
 
@@ -224,7 +224,7 @@ export class CriRuntime implements Runtime {
     if (sandbox === undefined) throw new RuntimeError('NotFound', `no sandbox ${sandboxId}`);
     if (sandbox.state !== 'Ready') throw new RuntimeError('NotFound', `sandbox ${sandboxId} is stopped`);
     if (config.stopSignal !== undefined) {
-      // A newer CRI has a field for it, which older runtimes would pass over in silence.
+      // Newer CRI versions have a field for it, but older runtimes would ignore that field silently.
       const message = `containerd stops containers as their image says: lifecycle.stopSignal ${config.stopSignal} is not for this node`;
       throw new RuntimeError('Unsupported', message);
     }
@@ -278,7 +278,7 @@ export class CriRuntime implements Runtime {
   }
 
   async stopContainer(containerId: string, timeoutMillis: number): Promise<void> {
-    // CRI counts whole seconds, and 0 kills at once.
+    // CRI timeouts are whole seconds, and 0 kills immediately.
     const timeout = Math.ceil(timeoutMillis / 1000);
     const answerMillis = timeoutMillis + 120_000;
     await unlessGone(this.#client.call('StopContainer', { containerId, timeout }, answerMillis));
@@ -327,7 +327,7 @@ export class CriRuntime implements Runtime {
         return isRotating();
       },
     };
-    // Somebody must look whether it has ended.
+    // A subscription keeps the table refreshed, so that the reader notices when the container exits.
     const unsubscribe = options.follow ? this.subscribe(() => {}) : undefined;
     try {
       const source = {
@@ -433,7 +433,7 @@ export class CriRuntime implements Runtime {
     const known = this.#addresses.get(sandboxId);
     if (known !== undefined || !isReady) return known ?? '';
     const answer = await unlessGone(this.#client.call('PodSandboxStatus', { podSandboxId: sandboxId }));
-    // On the node's network it has none of its own.
+    // A host-network sandbox has no IP of its own.
     const ip = answer?.status?.network?.ip || this.#options.hostIP;
     this.#addresses.set(sandboxId, ip);
     return ip;
@@ -469,7 +469,10 @@ export class CriRuntime implements Runtime {
     }
   }
 
-  /** Who names cgroups. Runtimes before RuntimeConfig (containerd 2.0) tell it only in the text of their own configuration. */
+  /**
+   * Returns the runtime's cgroup driver. Runtimes without RuntimeConfig (before containerd 2.0) report it
+   * only in their verbose status.
+   */
   async #findCgroupDriver(): Promise<'cgroupfs' | 'systemd'> {
     try {
       const { linux } = await this.#client.call('RuntimeConfig', {});

@@ -8,7 +8,10 @@ import type { SpdyStream } from '../../../streaming/spdy-connection.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { AttachOptions, ContainerProcess } from '../runtime.ts';
 
-/** Ends are told as a Status; the end of the input can be told as well, which the same over a WebSocket could not. */
+/**
+ * Version 4 reports the exit as a Status. SPDY is used because it can close stdin, which version 4 over
+ * WebSocket cannot.
+ */
 const streamProtocol = 'v4.channel.k8s.io';
 
 interface Status {
@@ -18,8 +21,8 @@ interface Status {
 }
 
 /**
- * Talks to a container's own program, or to one that the runtime starts in it once somebody comes to `url`, which it gave out for that.
- * Who leaves leaves the program: nobody can signal it.
+ * Connects to the streaming URL that the runtime returned for an Exec or Attach call. The protocol cannot
+ * send signals, so `signal` only disconnects and leaves the process running.
  */
 export async function openExecSession(
   { network }: Platform,
@@ -34,7 +37,7 @@ export async function openExecSession(
     );
   }
   const exited = deferred<ExitStatus>();
-  // Whoever wants to know awaits it; that nobody does is no bug.
+  // Callers need not await the exit, so avoid an unhandled rejection.
   exited.promise.catch(() => {});
   const { terminal, output, talks } = options;
   let connection: SpdyConnection | undefined;
@@ -71,7 +74,8 @@ export async function openExecSession(
   const open = (streamtype: string, take: (bytes: Uint8Array) => void): SpdyStream =>
     session.open({ streamtype }, { data: take, ended: () => {}, broken: () => {} });
 
-  // It comes last, after all output; some runtimes then end the stream, and some the whole connection.
+  // The status arrives after all output. Some runtimes then close the stream, and others the whole
+  // connection.
   let status = '';
   const finish = (): void => {
     if (status !== '') settle(status, exited);

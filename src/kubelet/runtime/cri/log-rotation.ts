@@ -8,10 +8,13 @@ import { unlessGone } from './container-table.ts';
 import type { ContainerTable } from './container-table.ts';
 import type { CriClient } from './cri-client.ts';
 
-/** How often logs are measured: the kubelet's containerLogMonitorInterval. */
+/** How often log sizes are checked, like upstream's containerLogMonitorInterval. */
 const measureMillis = 10_000;
 
-/** Keeps the logs of running containers in bounds. CRI runtimes write them and never look at their size; the last files stay. */
+/**
+ * Rotates the logs of running containers and retains the newest files. CRI runtimes write logs but never
+ * rotate them.
+ */
 export class LogRotation {
   readonly #platform: Platform;
   readonly #client: CriClient;
@@ -28,7 +31,7 @@ export class LogRotation {
     this.#bytesMax = bytesMax ?? defaultLogBounds.fileBytesMax;
   }
 
-  /** Looks how often a log was begun anew, in this life of the agent or before. */
+  /** Loads a log's rotation count from its file names, which includes rotations before an agent restart. */
   async learn(containerId: string, path: string): Promise<void> {
     if (this.#counts.has(containerId)) return;
     const { directory, name } = logFileAt(path);
@@ -40,12 +43,12 @@ export class LogRotation {
     return this.#rotating.has(containerId);
   }
 
-  /** To be asked after `learn`. */
+  /** Returns the rotation count. Call `loadCount` first. */
   countOf(containerId: string): number {
     return this.#counts.get(containerId) ?? 0;
   }
 
-  /** Measures all logs when it is time to. Rejects with a RuntimeError. */
+  /** Rotates oversized logs if a check is due. Rejects with a RuntimeError. */
   async run(): Promise<void> {
     const { clock, logger } = this.#platform;
     if (clock.monotonicMillis() < this.#dueAtMillis) return;

@@ -12,12 +12,15 @@ import {
 } from '../../../grpc/message-type.ts';
 import type { MessageType } from '../../../grpc/message-type.ts';
 
-/** runtime.v1 (kubernetes/cri-api, api.proto), as much of it as an agent on Linux says and hears. Times are nanoseconds since 1970. */
+/**
+ * The subset of runtime.v1 (kubernetes/cri-api, api.proto) that a Linux agent uses. Times are nanoseconds
+ * since the Unix epoch.
+ */
 
-/** A message within another. */
+/** Declares a nested message field. */
 const part = <T extends object>(number: number, type: MessageType<T>) => nested(number, () => type);
 
-/** `map<string, string>` as it travels. */
+/** The wire format of a `map<string, string>` entry. */
 const Entry = message('Entry', { key: string(1), value: string(2) });
 const map = (number: number) => repeated(part(number, Entry));
 
@@ -163,7 +166,7 @@ export const ContainerConfig = message('ContainerConfig', {
   command: repeated(string(3)),
   args: repeated(string(4)),
   working_dir: string(5),
-  // The value has the same form on the wire whether the runtime calls it a string, as it did, or bytes.
+  // Older CRI versions declare the value as a string and newer ones as bytes. The wire format is the same.
   envs: repeated(part(6, message('KeyValue', { key: string(1), value: string(2) }))),
   mounts: repeated(part(7, Mount)),
   labels: map(9),
@@ -238,13 +241,13 @@ const ofSandbox = message('SandboxRequest', { pod_sandbox_id: string(1) });
 const ofContainer = message('ContainerRequest', { container_id: string(1) });
 const ofImage = message('ImageRequest', { image: part(1, ImageSpec) });
 
-/** Which of all things, by their labels. The number is that of the selector in the filter. */
+/** A list request with a label selector. `number` is the selector's field number in the filter. */
 const filtered = (number: number) =>
   message('ListRequest', {
     filter: part(1, message('Filter', { label_selector: map(number) })),
   });
 
-/** RuntimeService: request and answer of each method. */
+/** The request and response types of each RuntimeService method. */
 export const runtimeService = {
   Version: [
     message('VersionRequest', { version: string(1) }),
@@ -272,7 +275,7 @@ export const runtimeService = {
       info: map(2),
     }),
   ],
-  /** Since 1.28. */
+  /** Added in Kubernetes 1.28. */
   RuntimeConfig: [
     nothing,
     message('RuntimeConfigResponse', {
@@ -338,7 +341,7 @@ export const runtimeService = {
   ],
 } as const;
 
-/** ImageService: request and answer of each method. */
+/** The request and response types of each ImageService method. */
 export const imageService = {
   ListImages: [nothing, message('ListImagesResponse', { images: repeated(part(1, Image)) })],
   ImageStatus: [
@@ -384,5 +387,8 @@ export const snapshotService = {
   Remove: [ofSnapshot, nothing],
 } as const;
 
-/** What GetContainerEvents streams, since 1.26: that something changed is all that is read of it. */
+/**
+ * The GetContainerEvents stream, added in Kubernetes 1.26. Events only trigger a refresh, so they are not
+ * decoded.
+ */
 export const containerEvents = { request: nothing, path: '/runtime.v1.RuntimeService/GetContainerEvents' };
