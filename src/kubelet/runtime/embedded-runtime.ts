@@ -190,14 +190,14 @@ export class EmbeddedRuntime implements Runtime {
     const { isolation } = this.#options;
     const refused = await isolation.refusals(config);
     if (refused.length > 0) {
-      const message = `this node cannot give a container ${refused.join(', ')}: ${isolation.description}`;
+      const message = `this node does not support ${refused.join(', ')}: ${isolation.description}`;
       throw new RuntimeError('Unsupported', message);
     }
     const [program] = commandOf(config, (await this.#imageOf(config.image))?.config);
     if (program === undefined) {
       throw new RuntimeError(
         'InvalidArgument',
-        `image "${config.image}" has no program of its own: the container needs a command`,
+        `image "${config.image}" has no entrypoint or command: set the container's command`,
       );
     }
     const { mounts = [] } = config;
@@ -230,7 +230,7 @@ export class EmbeddedRuntime implements Runtime {
     const container = this.#container(containerId);
     const { config, imageMounts = [] } = container;
     if (container.state !== 'Created' || config === undefined) {
-      throw new RuntimeError('InvalidArgument', `container ${containerId} was started before`);
+      throw new RuntimeError('InvalidArgument', `container ${containerId} was already started`);
     }
     delete container.config;
     delete container.imageMounts;
@@ -329,7 +329,7 @@ export class EmbeddedRuntime implements Runtime {
   async updateContainerResources(containerId: string, resources: ContainerResources): Promise<void> {
     const container = this.#container(containerId);
     if (container.state === 'Exited')
-      throw new RuntimeError('NotFound', `container ${containerId} has ended`);
+      throw new RuntimeError('NotFound', `container ${containerId} has exited`);
     if (container.place !== undefined) {
       await this.#options.isolation.update(container.place, resources);
     } else if (container.config !== undefined) {
@@ -342,7 +342,7 @@ export class EmbeddedRuntime implements Runtime {
     const running = this.#running.get(containerId);
     const place = this.#containers.get(containerId)?.place;
     if (running === undefined || place === undefined) {
-      throw new RuntimeError('NotFound', `container ${containerId} does not run`);
+      throw new RuntimeError('NotFound', `container ${containerId} is not running`);
     }
     try {
       const child = await this.#options.isolation.exec(place, running.program, options);
@@ -357,7 +357,7 @@ export class EmbeddedRuntime implements Runtime {
     const running = this.#running.get(containerId);
     const place = this.#containers.get(containerId)?.place;
     if (running === undefined || place === undefined) {
-      throw new RuntimeError('NotFound', `container ${containerId} does not run`);
+      throw new RuntimeError('NotFound', `container ${containerId} is not running`);
     }
     const resize = place.terminal === true ? this.#resizer(running.program.pid) : () => {};
     return await attachTo(running, place, options, resize);
@@ -472,7 +472,7 @@ export class EmbeddedRuntime implements Runtime {
     const unknown = {
       exitCode: 137,
       reason: 'ContainerStatusUnknown',
-      message: 'nobody saw how it ended: the host lost power, or its shim was killed',
+      message: "exit status unknown: the host lost power or the container's shim was killed",
       atMillis: this.#platform.clock.wallMillis(),
     };
     const end = exit && { ...exit, reason: exit.exitCode === 0 ? 'Completed' : 'Error' };
@@ -551,7 +551,7 @@ export class EmbeddedRuntime implements Runtime {
       if (hasItsAddress) {
         attached.delete(uid);
       } else {
-        logger.warn('a pod has lost its address, and is made anew', { pod: sandbox.id, ip: sandbox.ip });
+        logger.warn('pod lost its address, recreating its sandbox', { pod: sandbox.id, ip: sandbox.ip });
         await this.stopPodSandbox(sandbox.id);
       }
     }
@@ -574,7 +574,7 @@ export class EmbeddedRuntime implements Runtime {
     const { clock, processes } = this.#platform;
     const program = await processes.find(this.#runFolder(container));
     if (program === undefined) {
-      const message = 'the agent ended before the program was launched';
+      const message = 'the agent exited before the process was launched';
       const end = { exitCode: 128, reason: 'StartError', message, atMillis: clock.wallMillis() };
       await this.#writeEnd(container, end);
       return;
@@ -599,13 +599,13 @@ export class EmbeddedRuntime implements Runtime {
 
   #sandbox(id: string): SandboxRecord {
     const sandbox = this.#sandboxes.get(id);
-    if (sandbox === undefined) throw new RuntimeError('NotFound', `no sandbox ${id}`);
+    if (sandbox === undefined) throw new RuntimeError('NotFound', `sandbox ${id} not found`);
     return sandbox;
   }
 
   #container(id: string): ContainerRecord {
     const container = this.#containers.get(id);
-    if (container === undefined) throw new RuntimeError('NotFound', `no container ${id}`);
+    if (container === undefined) throw new RuntimeError('NotFound', `container ${id} not found`);
     return container;
   }
 

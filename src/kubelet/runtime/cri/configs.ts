@@ -177,11 +177,11 @@ function userOf(security: ContainerSecurity, image: ImageUser) {
   if (mustNotBeRoot === true && (effective === 0 || effective === 'root')) {
     throw new RuntimeError(
       'InvalidArgument',
-      'the container must not run as root, and its image does: set runAsUser',
+      'container has runAsNonRoot and its image runs as root: set runAsUser',
     );
   }
   if (mustNotBeRoot === true && typeof effective === 'string') {
-    const message = `whether the user ${effective} of the image is root cannot be told: set runAsUser to a number`;
+    const message = `cannot verify that the image's non-numeric user ${effective} is not root: set runAsUser to a number`;
     throw new RuntimeError('InvalidArgument', message);
   }
   const asked = group === undefined ? user : effective;

@@ -42,12 +42,12 @@ export class ContainerWatch {
       try {
         await this.#table.refresh();
         await this.#logs.run();
-        if (isSilent) logger.info('the container runtime answers again');
+        if (isSilent) logger.info('container runtime is available again');
         isSilent = false;
       } catch (error) {
         if (error instanceof RuntimeError) {
           if (signal.aborted) return;
-          if (!isSilent) logger.warn('containers cannot be watched', { problem: error.message });
+          if (!isSilent) logger.warn('failed to list containers', { problem: error.message });
           isSilent = true;
         } else containment.contain('background-task', error, { task: 'list containers' });
       }

@@ -87,7 +87,7 @@ export class CriClient {
     if (!(error instanceof GrpcError)) return error;
     const isSilent = error.code === grpcCode.unavailable || error.code === grpcCode.deadlineExceeded;
     const message = isSilent
-      ? `the container runtime at ${this.#socket} does not answer ${method}: ${error.message}`
+      ? `no response to ${method} from the container runtime at ${this.#socket}: ${error.message}`
       : `${method}: ${error.message}`;
     return new RuntimeError(errorCodes[error.code] ?? 'Unavailable', message, { cause: error });
   }

@@ -188,7 +188,7 @@ export class CriRuntime implements Runtime {
       return (await this.#client.call('PullImage', request, pullMillisMax)).imageRef;
     } catch (error) {
       if (!(error instanceof RuntimeError)) throw error;
-      throw new RuntimeError('ImagePull', `image "${image}" cannot be pulled: ${error.message}`, {
+      throw new RuntimeError('ImagePull', `failed to pull image "${image}": ${error.message}`, {
         cause: error,
       });
     }
@@ -221,17 +221,17 @@ export class CriRuntime implements Runtime {
 
   async createContainer(sandboxId: string, config: ContainerConfig): Promise<string> {
     const sandbox = (await this.listPodSandbox()).find(({ id }) => id === sandboxId);
-    if (sandbox === undefined) throw new RuntimeError('NotFound', `no sandbox ${sandboxId}`);
+    if (sandbox === undefined) throw new RuntimeError('NotFound', `sandbox ${sandboxId} not found`);
     if (sandbox.state !== 'Ready') throw new RuntimeError('NotFound', `sandbox ${sandboxId} is stopped`);
     if (config.stopSignal !== undefined) {
       // Newer CRI versions have a field for it, but older runtimes would ignore that field silently.
-      const message = `containerd stops containers as their image says: lifecycle.stopSignal ${config.stopSignal} is not for this node`;
+      const message = `lifecycle.stopSignal ${config.stopSignal} is not supported on this node: containerd uses the image's stop signal`;
       throw new RuntimeError('Unsupported', message);
     }
     const imageRef = await this.pullImage(config.image);
     const image = await this.#imageStatus(imageRef);
     if (image === undefined)
-      throw new RuntimeError('ImagePull', `image "${config.image}" has just been removed`);
+      throw new RuntimeError('ImagePull', `image "${config.image}" was removed after it was pulled`);
     const { nodeName } = this.#options;
     const logDirectory = this.#logDirectoryOf(sandbox.config);
     await this.#platform.disk.makeDirectory(`${logDirectory}/${config.name}`);
@@ -255,14 +255,14 @@ export class CriRuntime implements Runtime {
 
   async updateContainerResources(containerId: string, resources: ContainerResources): Promise<void> {
     const { state } = await this.containerStatus(containerId);
-    if (state === 'Exited') throw new RuntimeError('NotFound', `container ${containerId} has ended`);
+    if (state === 'Exited') throw new RuntimeError('NotFound', `container ${containerId} has exited`);
     await this.#client.call('UpdateContainerResources', { containerId, linux: resourcesMessage(resources) });
   }
 
   async startContainer(containerId: string): Promise<void> {
     const { state } = await this.containerStatus(containerId);
     if (state !== 'Created') {
-      throw new RuntimeError('InvalidArgument', `container ${containerId} was started before`);
+      throw new RuntimeError('InvalidArgument', `container ${containerId} was already started`);
     }
     try {
       await this.#client.call('StartContainer', { containerId });
@@ -369,7 +369,7 @@ export class CriRuntime implements Runtime {
 
   async exec(containerId: string, options: ExecOptions): Promise<ContainerProcess> {
     const { state } = await this.containerStatus(containerId);
-    if (state !== 'Running') throw new RuntimeError('NotFound', `container ${containerId} does not run`);
+    if (state !== 'Running') throw new RuntimeError('NotFound', `container ${containerId} is not running`);
     const { command, terminal } = options;
     const request = {
       containerId,
@@ -385,7 +385,7 @@ export class CriRuntime implements Runtime {
 
   async attach(containerId: string, options: AttachOptions): Promise<ContainerProcess> {
     const { state } = await this.containerStatus(containerId);
-    if (state !== 'Running') throw new RuntimeError('NotFound', `container ${containerId} does not run`);
+    if (state !== 'Running') throw new RuntimeError('NotFound', `container ${containerId} is not running`);
     const { terminal, input } = options;
     const request = { containerId, stdin: input, tty: terminal, stdout: true, stderr: !terminal };
     const { url } = await this.#client.call('Attach', request);
@@ -420,7 +420,7 @@ export class CriRuntime implements Runtime {
   async #row(containerId: string) {
     await this.#table.refresh();
     const row = this.#table.get(containerId);
-    if (row === undefined) throw new RuntimeError('NotFound', `no container ${containerId}`);
+    if (row === undefined) throw new RuntimeError('NotFound', `container ${containerId} not found`);
     return row;
   }
 
@@ -460,12 +460,9 @@ export class CriRuntime implements Runtime {
       throw new RuntimeError('Unavailable', `the container runtime is not ready: ${unready}`);
     const withoutNetwork = problem('NetworkReady');
     if (withoutNetwork !== undefined) {
-      this.#platform.logger.warn(
-        'only pods with hostNetwork can run: the container runtime has no pod network',
-        {
-          problem: withoutNetwork,
-        },
-      );
+      this.#platform.logger.warn('container runtime has no pod network, only hostNetwork pods can run', {
+        problem: withoutNetwork,
+      });
     }
   }
 

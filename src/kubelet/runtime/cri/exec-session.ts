@@ -33,7 +33,7 @@ export async function openExecSession(
   if (host === '') {
     throw new RuntimeError(
       'Unsupported',
-      `programs are talked to over plain HTTP, and the runtime offers ${url}`,
+      `unsupported streaming URL ${url} from the container runtime: expected plain HTTP`,
     );
   }
   const exited = deferred<ExitStatus>();
@@ -53,7 +53,10 @@ export async function openExecSession(
           drained: () => talks.drained(),
           closed: () => {
             exited.reject(
-              new RuntimeError('Unavailable', 'the container runtime broke off while a program ran'),
+              new RuntimeError(
+                'Unavailable',
+                'the container runtime closed the stream before the process exited',
+              ),
             );
           },
         });
@@ -63,7 +66,7 @@ export async function openExecSession(
     if (connection === undefined) {
       throw new RuntimeError(
         'Unavailable',
-        `the container runtime answers ${answer.status} to who wants to run a program`,
+        `the container runtime rejected the streaming request with status ${answer.status}`,
       );
     }
   } catch (error) {

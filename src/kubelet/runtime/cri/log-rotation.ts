@@ -61,7 +61,7 @@ export class LogRotation {
         if (sizeBytes > this.#bytesMax) await this.#rotate(id, logPath);
       } catch (error) {
         if (!(error instanceof DiskError)) throw error;
-        logger.warn('a container log cannot be begun anew', { path: logPath, problem: error.message });
+        logger.warn('failed to rotate container log', { path: logPath, problem: error.message });
       }
     }
   }
