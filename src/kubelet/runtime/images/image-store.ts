@@ -18,29 +18,29 @@ import type { ImageReference } from './reference.ts';
 import { RegistryClient } from './registry-client.ts';
 
 export interface ImageStoreOptions extends LayerToolsOptions {
-  /** Absolute, and for nothing else. */
+  /** The absolute path of a directory that only the store uses. */
   readonly directory: string;
-  /** As Go calls it: amd64, arm64. */
+  /** The architecture in Go's naming, such as amd64 or arm64. */
   readonly architecture: string;
 }
 
-/** An image as a container needs it. */
+/** An image that is ready to be used by a container. */
 export interface UnpackedImage {
   readonly id: string;
-  /** Folders, the top layer first. */
+  /** The layer directories, top layer first. */
   readonly layers: readonly string[];
   /** Whether each layer has an index (layer-index.ts). Layers of format 1 have none. */
   readonly hasIndexes: boolean;
   readonly config: NonNullable<ImageConfig['config']>;
 }
 
-/** `images.json`. */
+/** An entry of `images.json`. */
 interface StoredImage {
   readonly id: string;
   readonly tags: readonly string[];
   readonly digests: readonly string[];
   readonly sizeBytes: number;
-  /** Names below `layers/`, the top one first. */
+  /** Directory names under `layers/`, top layer first. */
   readonly layers: readonly string[];
   /** The format of `layers`. Absent in format 1. */
   readonly layerFormat?: number;
@@ -48,14 +48,14 @@ interface StoredImage {
   readonly retiredLayers?: readonly string[];
 }
 
-/** Where the parts of an image come from: a registry, or a layout on disk. */
+/** A source of manifests and blobs: a registry or an OCI layout on disk. */
 interface ImageSource {
   manifest(version: string): Promise<Uint8Array>;
   blob(digest: string): Promise<AsyncIterable<Uint8Array>>;
 }
 
 const chunkBytes = 1024 * 1024;
-/** Short: the names of all layers must fit into one mount option of 4096 bytes. */
+/** Layer names are short, because all of an image's must fit in one mount option of 4096 bytes. */
 const layerNameLength = 16;
 /**
  * The version of the layer directories. Format 1 lacks extended attributes, the attributes of unlisted
@@ -64,13 +64,14 @@ const layerNameLength = 16;
 const layerFormat = 2;
 
 /**
- * The images of a node. Layers are unpacked once and shared: `layers/ID` is named after the layer and all those below it (the chain id of
- * the OCI image spec, shortened). `images.json` says which image is made of which.
+ * Stores the images of a node. Layers are unpacked once and shared. `layers/ID` is named after the layer and
+ * all layers below it, like a shortened OCI chain ID. `images.json` lists each image's layers.
  *
- * Invariants
- *   M1  Bytes are used only after their digest was found to be right.
- *   M2  An image is in images.json only when all of its layers are there; what an interrupted pull left is found by the next one.
- *   M3  A layer directory never changes. An image that is unpacked again gets new directories.
+ * Invariants:
+ * - M1: Content is used only after its digest has been verified.
+ * - M2: An image is in images.json only if all its layers exist. The next pull reuses what an interrupted
+ *   pull left.
+ * - M3: A layer directory never changes. An image that is unpacked again gets new directories.
  */
 export class ImageStore {
   readonly #platform: Platform;
@@ -79,7 +80,7 @@ export class ImageStore {
   /** This process's one attempt for each image of an older format, by id. */
   readonly #upgrades = new Map<string, Promise<void>>();
   #images: readonly StoredImage[] = [];
-  /** One pull or removal at a time. */
+  /** Serializes pulls and removals. */
   #turn: Promise<unknown> = Promise.resolve();
 
   static async open(platform: Platform, options: ImageStoreOptions): Promise<ImageStore> {
@@ -110,7 +111,7 @@ export class ImageStore {
     return { path: directory, usedBytes: (await this.#platform.files.usage(directory)).bytes };
   }
 
-  /** By id, tag or digest. */
+  /** Looks up an image by ID, tag or digest. */
   async find(image: string): Promise<UnpackedImage | undefined> {
     const stored = this.#find(image);
     if (stored === undefined) return undefined;
@@ -121,12 +122,12 @@ export class ImageStore {
     return { id: stored.id, layers, hasIndexes: stored.layerFormat !== undefined, config };
   }
 
-  /** Returns the image's id. */
+  /** Pulls an image according to the options and returns its ID. */
   async pull(image: string, { always, never, credentials }: PullOptions = {}): Promise<string> {
     const reference = parseReference(image);
     if (reference === undefined)
       throw new RuntimeError('ImagePull', `"${image}" is not the name of an image`);
-    // `drydock image import` may have brought it.
+    // Reload, because `drydock image import` may have added the image.
     await this.#read();
     const known = this.#find(image);
     if (known !== undefined && always !== true) {
@@ -138,7 +139,10 @@ export class ImageStore {
     return await this.#pullFromRegistry(reference, credentials);
   }
 
-  /** Takes the images of an OCI layout on disk; `name` instead of the one that it says. Returns their names. */
+  /**
+   * Imports the images of an OCI layout on disk and returns their names. `name` overrides the name in the
+   * layout.
+   */
   async importLayout(directory: string, name?: string): Promise<readonly string[]> {
     const { disk } = this.#platform;
     const read = async (path: string): Promise<Uint8Array> => {
@@ -255,7 +259,7 @@ export class ImageStore {
   async #take(source: ImageSource, version: string, name: string): Promise<string> {
     let bytes = await source.manifest(version);
     let parsed = parseManifest(bytes);
-    // Of the index, where there is one: that is what people pin.
+    // For a multi-platform image this is the digest of the index, which is what users pin.
     const digest = digestOf(bytes);
     if (version.startsWith('sha256:')) requireDigest(version, digest, name);
     if ('manifests' in parsed) {
@@ -295,7 +299,7 @@ export class ImageStore {
         (each) => !folders.includes(each),
       ),
     };
-    // A tag names one image.
+    // Remove the tag from any other image.
     const others = this.#images
       .filter(({ id }) => id !== image.id)
       .map((other) => ({ ...other, tags: other.tags.filter((tag) => tag !== name) }));
@@ -304,7 +308,7 @@ export class ImageStore {
     return image.id;
   }
 
-  /** Brings a blob to disk, unless it is there. */
+  /** Downloads and verifies a blob, unless it is already on disk. */
   async #fetch(source: ImageSource, { digest, size }: Descriptor, name: string): Promise<void> {
     const { disk } = this.#platform;
     const path = this.#blobPath(digest);

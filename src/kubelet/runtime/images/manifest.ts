@@ -2,7 +2,7 @@ import { isMap, mapOf, textOf, type JsonMap } from '../../../api/formats/json.ts
 import { decodeUtf8 } from '../../../base/bytes.ts';
 import { RuntimeError } from '../runtime.ts';
 
-/** A part of an image by its contents (OCI image spec, descriptor.md). */
+/** A reference to content by its digest (OCI image spec, descriptor.md). */
 export interface Descriptor {
   readonly mediaType: string;
   /** `sha256:…` */
@@ -23,7 +23,7 @@ export interface Index {
   readonly manifests: readonly Descriptor[];
 }
 
-/** Of an image's config what a runtime needs. */
+/** The fields of an image config that the runtime uses. */
 export interface ImageConfig {
   readonly config?: {
     readonly Env?: readonly string[] | null;
@@ -35,7 +35,7 @@ export interface ImageConfig {
   };
 }
 
-/** PATH in images that set none. */
+/** The default PATH for images that do not set one. */
 export const usualPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /** The config is read into memory for every container. */
@@ -48,7 +48,9 @@ export const manifestTypes = [
   'application/vnd.docker.distribution.manifest.v2+json',
 ];
 
-/** What a registry says is anything until it is looked at. @throws RuntimeError ImagePull */
+/**
+ * Parses untrusted JSON from a registry. Throws a RuntimeError with the code 'ImagePull' if it is invalid.
+ */
 export function parseDocument(bytes: Uint8Array, what: string): JsonMap {
   try {
     return mapOf(JSON.parse(decodeUtf8(bytes)));
@@ -58,7 +60,7 @@ export function parseDocument(bytes: Uint8Array, what: string): JsonMap {
   }
 }
 
-/** @throws RuntimeError ImagePull */
+/** Parses a manifest or index. Throws a RuntimeError with the code 'ImagePull' if it is invalid. */
 export function parseManifest(bytes: Uint8Array): Manifest | Index {
   const { config, layers, manifests } = parseDocument(bytes, 'the manifest');
   if (Array.isArray(manifests) && manifests.every(isDescriptor)) return { manifests };
@@ -71,7 +73,7 @@ export function parseManifest(bytes: Uint8Array): Manifest | Index {
   return { config, layers };
 }
 
-/** Digests become names of files. */
+/** Validates a descriptor. The digest is checked strictly because it becomes a file name. */
 function isDescriptor(value: unknown): value is Descriptor {
   const { digest, size, platform = {}, annotations = {} } = mapOf(value);
   return (
@@ -84,7 +86,7 @@ function isDescriptor(value: unknown): value is Descriptor {
   );
 }
 
-/** @throws RuntimeError ImagePull */
+/** Parses an image config. Throws a RuntimeError with the code 'ImagePull' if it is not JSON. */
 export function parseConfig(bytes: Uint8Array): NonNullable<ImageConfig['config']> {
   const { Env, Entrypoint, Cmd, User, WorkingDir, StopSignal } = mapOf(
     parseDocument(bytes, 'the config of the image')['config'],
@@ -101,7 +103,7 @@ export function parseConfig(bytes: Uint8Array): NonNullable<ImageConfig['config'
   };
 }
 
-/** The image of an index that runs on this machine. */
+/** Returns the entry of an index that matches this machine's platform. */
 export function chooseManifest({ manifests }: Index, architecture: string): Descriptor {
   const fitting = manifests.find(
     ({ platform }) =>

@@ -1,18 +1,21 @@
-/** Where an image is and what it is called: `registry.k8s.io/pause:3.9`, or `nginx` for `docker.io/library/nginx:latest`. */
+/**
+ * A parsed image name such as `registry.k8s.io/pause:3.9`. `nginx` expands to
+ * `docker.io/library/nginx:latest`.
+ */
 export interface ImageReference {
-  /** Host, with a port if there is one. */
+  /** The registry's host, with an optional port. */
   readonly registry: string;
   readonly repository: string;
   /** A tag, or a digest `sha256:…`. */
   readonly version: string;
-  /** In full. */
+  /** The fully qualified name. */
   readonly name: string;
 }
 
 const part = '[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*';
 const shape = new RegExp(`^((?:${part}/)*${part})(?::([\\w][\\w.-]{0,127}))?(?:@(sha256:[0-9a-f]{64}))?$`);
 
-/** Undefined when it is not a reference (the kubelet's InvalidImageName). */
+/** Parses an image name. Returns undefined if it is invalid (upstream's InvalidImageName). */
 export function parseReference(text: string): ImageReference | undefined {
   const slash = text.indexOf('/');
   const first = slash < 0 ? '' : text.slice(0, slash);

@@ -12,13 +12,13 @@ import type { ImageReference } from './reference.ts';
 
 const jsonBytesMax = 4 * 1024 * 1024;
 const redirectsMax = 5;
-/** In the middle of an answer. All other pulls of the node wait meanwhile. */
+/** The idle timeout while reading a response body. A stalled pull blocks all other pulls on the node. */
 const silenceMillisMax = 60_000;
 
 /** Fetches from one repository of a registry (OCI distribution spec, `/v2/`). */
 export class RegistryClient {
   readonly #platform: Platform;
-  /** Of the one request that is under way. */
+  /** Aborts the request in progress. */
   #current: AbortController | undefined;
   readonly #reference: ImageReference;
   readonly #credentials: RegistryCredentials;
@@ -39,7 +39,7 @@ export class RegistryClient {
     return this.#bodyOf(await this.#get(`blobs/${digest}`, '*/*'));
   }
 
-  /** Lets go of an answer that was not read to its end. */
+  /** Aborts a response that has not been read completely. */
   close(): void {
     this.#current?.abort();
   }
@@ -73,7 +73,7 @@ export class RegistryClient {
   async #get(path: string, accept: string): Promise<HttpResponse> {
     const { registry, repository, name } = this.#reference;
     const host = registry === 'docker.io' ? 'registry-1.docker.io' : registry;
-    // As everywhere: a registry of this very machine needs no certificate.
+    // As in other runtimes, a registry on the loopback interface is reached over plain HTTP.
     const scheme = /^(localhost|127\.[\d.]+)(:|$)/.test(host) ? 'http' : 'https';
     const url = urlOf(`${scheme}://${host}/v2/${repository}/${path}`);
     let response = await this.#request(url, { accept });
@@ -92,7 +92,7 @@ export class RegistryClient {
       const isOwn = target.host === url.host && this.#authorization !== undefined;
       const response = await this.#send(target, {
         ...headers,
-        // Not for whoever stores the blobs.
+        // Do not send the credentials to another host, such as a blob store.
         ...(isOwn && { authorization: this.#authorization! }),
       });
       const { location } = response.headers;
@@ -122,7 +122,7 @@ export class RegistryClient {
     }
   }
 
-  /** Does what `challenge` asks for, and returns the header that shows it. */
+  /** Responds to a WWW-Authenticate challenge and returns the Authorization header to use. */
   async #logIn(challenge: string): Promise<string> {
     const { username, password } = this.#credentials;
     const basic =
