@@ -125,8 +125,7 @@ export class ImageStore {
   /** Pulls an image according to the options and returns its ID. */
   async pull(image: string, { always, never, credentials }: PullOptions = {}): Promise<string> {
     const reference = parseReference(image);
-    if (reference === undefined)
-      throw new RuntimeError('ImagePull', `"${image}" is not the name of an image`);
+    if (reference === undefined) throw new RuntimeError('ImagePull', `invalid image reference "${image}"`);
     // Reload, because `drydock image import` may have added the image.
     await this.#read();
     const known = this.#find(image);
@@ -148,7 +147,7 @@ export class ImageStore {
     const read = async (path: string): Promise<Uint8Array> => {
       const bytes = await readWhole(disk, `${directory}/${path}`);
       if (bytes === undefined)
-        throw new RuntimeError('ImagePull', `${directory} is no OCI image layout: it has no ${path}`);
+        throw new RuntimeError('ImagePull', `${directory} is not an OCI image layout: ${path} is missing`);
       return bytes;
     };
     const blobOf = (digest: string): string => `blobs/${digest.replace(':', '/')}`;
@@ -164,7 +163,7 @@ export class ImageStore {
       const own = annotations['io.containerd.image.name'] ?? annotations['org.opencontainers.image.ref.name'];
       const reference = parseReference(name ?? own ?? '');
       if (reference === undefined)
-        throw new RuntimeError('ImagePull', `the image in ${directory} has no name: give it one with --name`);
+        throw new RuntimeError('ImagePull', `the image in ${directory} has no name: specify one with --name`);
       await this.#inTurn(() => this.#take(source, digest, reference.name));
       names.push(reference.name);
     }
@@ -268,7 +267,8 @@ export class ImageStore {
       requireDigest(chosen.digest, digestOf(bytes), name);
       parsed = parseManifest(bytes);
     }
-    if ('manifests' in parsed) throw new RuntimeError('ImagePull', `${name} is an index of indexes`);
+    if ('manifests' in parsed)
+      throw new RuntimeError('ImagePull', `${name} has nested image indexes, which are not supported`);
     const { config, layers } = parsed;
     await this.#fetch(source, config, name);
     const folders: string[] = [];
@@ -382,7 +382,7 @@ function digestOf(bytes: Uint8Array): string {
 
 function requireDigest(wanted: string, found: string, name: string): void {
   if (wanted === found) return;
-  throw new RuntimeError('ImagePull', `${name} is damaged: ${wanted} was to come, and ${found} came`);
+  throw new RuntimeError('ImagePull', `image "${name}" is damaged: expected digest ${wanted}, got ${found}`);
 }
 
 async function* chunksOf(disk: Platform['disk'], path: string): AsyncGenerator<Uint8Array> {

@@ -65,7 +65,7 @@ export function parseManifest(bytes: Uint8Array): Manifest | Index {
   const { config, layers, manifests } = parseDocument(bytes, 'the manifest');
   if (Array.isArray(manifests) && manifests.every(isDescriptor)) return { manifests };
   if (!isDescriptor(config) || !Array.isArray(layers) || !layers.every(isDescriptor)) {
-    throw new RuntimeError('ImagePull', 'neither an image manifest nor an index of them');
+    throw new RuntimeError('ImagePull', 'invalid manifest: expected an image manifest or an image index');
   }
   if (config.size > configBytesMax) {
     throw new RuntimeError('ImagePull', `the config of the image exceeds ${configBytesMax} bytes`);
@@ -111,5 +111,5 @@ export function chooseManifest({ manifests }: Index, architecture: string): Desc
   );
   if (fitting !== undefined) return fitting;
   const there = manifests.map(({ platform }) => `${platform?.os}/${platform?.architecture}`).join(', ');
-  throw new RuntimeError('ImagePull', `there is no image for linux/${architecture}, only for ${there}`);
+  throw new RuntimeError('ImagePull', `no image for linux/${architecture}: available platforms are ${there}`);
 }

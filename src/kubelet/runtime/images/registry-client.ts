@@ -63,7 +63,7 @@ export class RegistryClient {
       if (!(error instanceof NetworkError)) throw error;
       throw new RuntimeError(
         'ImagePull',
-        `cannot pull ${this.#reference.name}: the answer broke off or stood still: ${error.message}`,
+        `cannot pull ${this.#reference.name}: the response was interrupted or timed out: ${error.message}`,
       );
     } finally {
       silence.cancel();
@@ -82,7 +82,7 @@ export class RegistryClient {
       response = await this.#request(url, { accept });
     }
     if (response.status === 200) return response;
-    const what = response.status === 404 ? 'not found' : `the registry answers ${response.status}`;
+    const what = response.status === 404 ? 'not found' : `the registry returned status ${response.status}`;
     throw new RuntimeError('ImagePull', `cannot pull ${name}: ${what} (${url.href})`);
   }
 
@@ -99,7 +99,7 @@ export class RegistryClient {
       if (response.status < 300 || response.status > 399 || location === undefined) return response;
       target = urlOf(location, target);
     }
-    throw new RuntimeError('ImagePull', `${url.href} leads from one place to the next`);
+    throw new RuntimeError('ImagePull', `too many redirects from ${url.href}`);
   }
 
   async #send(url: URL, headers: Readonly<Record<string, string>>): Promise<HttpResponse> {
@@ -134,7 +134,7 @@ export class RegistryClient {
       if (basic !== undefined) return basic;
       throw new RuntimeError(
         'ImagePull',
-        `cannot pull ${this.#reference.name}: the registry wants credentials; name a Secret in imagePullSecrets`,
+        `cannot pull ${this.#reference.name}: the registry requires credentials; add a Secret to imagePullSecrets`,
       );
     }
     const url = urlOf(realm);
@@ -144,7 +144,7 @@ export class RegistryClient {
     }
     const response = await this.#send(url, basic === undefined ? {} : { authorization: basic });
     if (response.status !== 200) {
-      const message = `cannot pull ${this.#reference.name}: ${url.host} gives no token (${response.status})`;
+      const message = `cannot pull ${this.#reference.name}: token request to ${url.host} failed with status ${response.status}`;
       throw new RuntimeError('ImagePull', message);
     }
     const answer = parseDocument(await collect(this.#bodyOf(response)), `the token of ${url.host}`);
@@ -155,7 +155,7 @@ export class RegistryClient {
 async function collect(body: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   const whole = await gatherBytes(body, jsonBytesMax);
   if (whole.length > jsonBytesMax)
-    throw new RuntimeError('ImagePull', 'the registry sends more than a manifest');
+    throw new RuntimeError('ImagePull', "the registry's response exceeds the size limit for a manifest");
   return whole;
 }
 
@@ -163,6 +163,6 @@ function urlOf(text: string, base?: URL): URL {
   try {
     return new URL(text, base);
   } catch (cause) {
-    throw new RuntimeError('ImagePull', `${JSON.stringify(text)} is no address of a registry`, { cause });
+    throw new RuntimeError('ImagePull', `invalid registry URL ${JSON.stringify(text)}`, { cause });
   }
 }

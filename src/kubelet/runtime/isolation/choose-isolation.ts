@@ -58,7 +58,7 @@ export async function chooseIsolation(
     }
   }
   if (request.level !== undefined && request.level !== 'process') {
-    const message = `this host does not allow the isolation that was asked for: ${refusals.join('; ')}`;
+    const message = `this host does not support the requested isolation: ${refusals.join('; ')}`;
     throw new ProcessError('EOTHER', message);
   }
   return { isolation: new ProcessIsolation(platform), refusals, problems: {} };
