@@ -3,7 +3,7 @@ import type { Container, Pod, PodStatus } from '../../api/types/pod.ts';
 import { concatBytes, decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { normalizeContainerPath } from '../pod/paths.ts';
-import { openEmpty, readEnd } from '../runtime/files.ts';
+import { openEmpty, readTail } from '../runtime/files.ts';
 import { RuntimeError } from '../runtime/runtime.ts';
 import type { Mount, Runtime, RuntimeContainer } from '../runtime/runtime.ts';
 
@@ -87,7 +87,7 @@ export class TerminationMessages {
   }
 
   async #read({ id, name, attempt, exitCode }: RuntimeContainer, pod: Pod): Promise<string | undefined> {
-    const bytes = await readEnd(this.#platform.disk, this.#pathOf(name, attempt), messageBytesMax);
+    const bytes = await readTail(this.#platform.disk, this.#pathOf(name, attempt), messageBytesMax);
     if (bytes === undefined) return undefined;
     if (bytes.length > 0) return decodeUtf8(bytes);
     const policy = allContainers(pod.spec).find((each) => each.name === name)?.terminationMessagePolicy;

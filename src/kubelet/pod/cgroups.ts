@@ -2,7 +2,7 @@ import type { Pod } from '../../api/types/pod.ts';
 import { DiskError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { cgroupParentOf } from '../container/resources.ts';
-import { listIfThere } from '../runtime/files.ts';
+import { listIfExists } from '../runtime/files.ts';
 
 const root = '/sys/fs/cgroup';
 /** A cgroup stays busy briefly after its last process exits, so removal is retried. */
@@ -16,7 +16,7 @@ const retryMillis = 50;
 export async function removePodCgroups({ disk, files, clock, logger }: Platform, pod: Pod): Promise<void> {
   const parent = cgroupParentOf(pod);
   // cgroup v1 has one hierarchy per controller. cgroup v2 has a single hierarchy at the root.
-  for (const hierarchy of ['', ...(await listIfThere(disk, root)).map((name) => `/${name}`)]) {
+  for (const hierarchy of ['', ...(await listIfExists(disk, root)).map((name) => `/${name}`)]) {
     const path = `${root}${hierarchy}${parent}`;
     for (let attempt = 1; ; attempt++) {
       try {

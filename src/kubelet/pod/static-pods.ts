@@ -14,7 +14,7 @@ import type { Lister } from '../../client/informer.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { containFailure } from '../failures.ts';
-import { listIfThere, readWhole } from '../runtime/files.ts';
+import { listIfExists, readWhole } from '../runtime/files.ts';
 
 const hashAnnotation = 'kubernetes.io/config.hash';
 
@@ -112,7 +112,7 @@ export class StaticPods implements Lister<Pod> {
   async read(): Promise<void> {
     const { directory } = this.#options;
     const byFile = new Map<string, readonly Pod[]>();
-    for (const name of await listIfThere(this.#platform.disk, directory)) {
+    for (const name of await listIfExists(this.#platform.disk, directory)) {
       if (name.startsWith('.')) continue;
       const path = `${directory}/${name}`;
       try {

@@ -5,7 +5,7 @@ import type { Informer } from '../../client/informer.ts';
 import { containFailure } from '../failures.ts';
 import { PodWorker } from './worker.ts';
 import type { PodWorkerContext } from './worker.ts';
-import { listIfThere } from '../runtime/files.ts';
+import { listIfExists } from '../runtime/files.ts';
 import type { StaticPods } from './static-pods.ts';
 import type { TaskScope } from '../task-scope.ts';
 import { removePodDirectory } from '../volumes/removal.ts';
@@ -121,7 +121,7 @@ export class PodWorkers {
     });
     for (const directory of Object.values(directories)) {
       await attempt(directory, async () => {
-        for (const uid of await listIfThere(platform.disk, directory))
+        for (const uid of await listIfExists(platform.disk, directory))
           if (!isKnown(uid)) await attempt(uid, () => removePodDirectory(platform, `${directory}/${uid}`));
       });
     }

@@ -6,7 +6,7 @@ import { DiskError } from '../../platform/errors.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { KeptProcess, OutputPosition, OutputStream } from '../../platform/processes.ts';
 import { containFailure } from '../failures.ts';
-import { listIfThere, openEmpty, openIfThere, readWhole, removeIfThere, replaceWhole } from './files.ts';
+import { listIfExists, openEmpty, openIfExists, readWhole, removeIfExists, replaceWhole } from './files.ts';
 import { rotatedPath, rotationsOf } from './log-files.ts';
 import { formatLogEntry, LineSplitter } from './log-format.ts';
 import type { LogPiece } from './log-format.ts';
@@ -107,14 +107,14 @@ export class ContainerLog {
   /** Resumes the log where the previous agent process stopped. */
   static async resume(options: ContainerLogOptions): Promise<ContainerLog> {
     const { disk, directory, name, positionDirectory } = options;
-    const rotations = rotationsOf(name, await listIfThere(disk, directory)).at(-1) ?? 0;
+    const rotations = rotationsOf(name, await listIfExists(disk, directory)).at(-1) ?? 0;
     const bytes = await readWhole(disk, `${positionDirectory}/position.json`);
     const stored: StoredPosition =
       bytes === undefined
         ? { logBytes: 0, stdout: startPosition, stderr: startPosition }
         : (JSON.parse(decodeUtf8(bytes)) as StoredPosition);
     const isRotated = stored.rotation !== undefined && stored.rotation <= rotations;
-    const file = await openIfThere(disk, `${directory}/${name}`, 'update');
+    const file = await openIfExists(disk, `${directory}/${name}`, 'update');
     if (file === undefined) return new ContainerLog(options, { ...stored, logBytes: 0, rotations });
     let counted: Awaited<ReturnType<typeof recountLog>>;
     try {
@@ -298,7 +298,7 @@ export class ContainerLog {
       this.#isRotating = false;
     }
     const oldest = this.#rotations - bounds.filesMax + 1;
-    if (oldest > 0) await removeIfThere(disk, rotatedPath(path, oldest));
+    if (oldest > 0) await removeIfExists(disk, rotatedPath(path, oldest));
   }
 
   async #storePosition(rotation?: number): Promise<void> {

@@ -13,7 +13,7 @@ import type { ImageStore, UnpackedImage } from './images/image-store.ts';
 import { LayerTools } from './images/layer-tools.ts';
 import { resolveImageSubPath } from './images/sub-path.ts';
 import type { ContainerPlan, ImageMount, Isolation } from './isolation/isolation.ts';
-import { listIfThere, readWhole, replaceWhole } from './files.ts';
+import { listIfExists, readWhole, replaceWhole } from './files.ts';
 import { removeLog } from './log-files.ts';
 import type { LogFile } from './log-files.ts';
 import { readContainerLog } from './log-reader.ts';
@@ -49,7 +49,7 @@ import { WritableLayers } from './writable-layers.ts';
  * Limits concurrent container starts. They are CPU-bound, so without a limit the first would finish as late
  * as the last.
  */
-const startsAtOnceMax = 8;
+const concurrentStartsMax = 8;
 
 /**
  * The built-in container runtime, which needs nothing installed. Each container is a process under its own
@@ -74,8 +74,8 @@ export class EmbeddedRuntime implements Runtime {
   readonly #containers = new Map<string, ContainerRecord>();
   readonly #running = new Map<string, RunningContainer>();
   readonly #listeners = new Set<(podUid: string) => void>();
-  readonly #endings = new Set<Promise<void>>();
-  readonly #starts = new Slots(startsAtOnceMax);
+  readonly #exitHandlers = new Set<Promise<void>>();
+  readonly #starts = new Slots(concurrentStartsMax);
   /** Undefined if containers have no root file system of their own. */
   readonly #writableLayers: WritableLayers | undefined;
   #isShutDown = false;
@@ -120,7 +120,7 @@ export class EmbeddedRuntime implements Runtime {
     };
     this.#sandboxes.set(id, sandbox);
     try {
-      await this.#platform.disk.makeDirectory(`${this.#folderOf(id)}/work`);
+      await this.#platform.disk.makeDirectory(`${this.#sandboxDirectory(id)}/work`);
       await this.#save(sandbox);
     } catch (error) {
       this.#sandboxes.delete(id);
@@ -149,8 +149,8 @@ export class EmbeddedRuntime implements Runtime {
     await sandbox.saving.catch(ignoreDiskError);
     await this.#options.isolation.removePod(sandbox.config);
     for (const container of sandbox.containers)
-      await this.#writableLayers?.remove(this.#runFolder(container));
-    await this.#platform.disk.removeTree(this.#folderOf(sandboxId));
+      await this.#writableLayers?.remove(this.#runDirectory(container));
+    await this.#platform.disk.removeTree(this.#sandboxDirectory(sandboxId));
     this.#sandboxes.delete(sandboxId);
     for (const container of sandbox.containers) this.#containers.delete(container.id);
   }
@@ -188,9 +188,9 @@ export class EmbeddedRuntime implements Runtime {
     const sandbox = this.#sandbox(sandboxId);
     if (sandbox.state !== 'Ready') throw new RuntimeError('NotFound', `sandbox ${sandboxId} is stopped`);
     const { isolation } = this.#options;
-    const refused = await isolation.refusals(config);
-    if (refused.length > 0) {
-      const message = `this node does not support ${refused.join(', ')}: ${isolation.description}`;
+    const unsupported = await isolation.refusals(config);
+    if (unsupported.length > 0) {
+      const message = `this node does not support ${unsupported.join(', ')}: ${isolation.description}`;
       throw new RuntimeError('Unsupported', message);
     }
     const [program] = commandOf(config, (await this.#imageOf(config.image))?.config);
@@ -235,7 +235,7 @@ export class EmbeddedRuntime implements Runtime {
     delete container.config;
     delete container.imageMounts;
     const sandbox = this.#sandbox(container.sandboxId);
-    const folder = this.#runFolder(container);
+    const folder = this.#runDirectory(container);
     await disk.makeDirectory(folder);
     let program: KeptProcess;
     try {
@@ -257,7 +257,7 @@ export class EmbeddedRuntime implements Runtime {
         throw error;
       // The exit code and reason that containerd gives to a program which could not be started.
       const end = { exitCode: 128, reason: 'StartError', message: error.message };
-      await this.#writeEnd(container, { ...end, atMillis: clock.wallMillis() });
+      await this.#recordExit(container, { ...end, atMillis: clock.wallMillis() });
       throw new RuntimeError('StartFailed', error.message, { cause: error });
     }
     this.#follow(container, program, ContainerLog.begin({ ...this.#logOptions(container), program }));
@@ -279,7 +279,7 @@ export class EmbeddedRuntime implements Runtime {
     this.#containers.delete(containerId);
     sandbox.containers.splice(sandbox.containers.indexOf(container), 1);
     // Space is freed first, because saving fails on a full disk.
-    await this.#writableLayers?.remove(this.#runFolder(container));
+    await this.#writableLayers?.remove(this.#runDirectory(container));
     await removeLog(disk, this.#logFile(container));
     await this.#save(sandbox);
   }
@@ -314,8 +314,8 @@ export class EmbeddedRuntime implements Runtime {
     );
     const stats = await this.#options.isolation.stats(containers);
     const atMillis = this.#platform.clock.wallMillis();
-    const runFolders = [...containers.values()].flatMap(({ place }) => place.runFolder ?? []);
-    const layers = await this.#writableLayers?.usage(runFolders);
+    const runDirectories = [...containers.values()].flatMap(({ place }) => place.runFolder ?? []);
+    const layers = await this.#writableLayers?.usage(runDirectories);
     const complete: ContainerStats[] = [];
     for (const each of stats) {
       const container = this.#containers.get(each.containerId);
@@ -371,7 +371,7 @@ export class EmbeddedRuntime implements Runtime {
   async shutdown(): Promise<void> {
     this.#isShutDown = true;
     await Promise.all([...this.#running.values()].map((container) => container.release()));
-    await Promise.all(this.#endings);
+    await Promise.all(this.#exitHandlers);
     await this.#writableLayers?.shutdown();
   }
 
@@ -426,8 +426,8 @@ export class EmbeddedRuntime implements Runtime {
       // By id, because the tag may have moved since the container was created.
       image: await this.#imageOf(container.imageRef),
       networkPath: await this.networkPath(sandbox.id),
-      runFolder: this.#runFolder(container),
-      workFolder: `${this.#folderOf(sandbox.id)}/work`,
+      runFolder: this.#runDirectory(container),
+      workFolder: `${this.#sandboxDirectory(sandbox.id)}/work`,
       programPath: this.#options.programPath,
       ...request,
     });
@@ -436,8 +436,8 @@ export class EmbeddedRuntime implements Runtime {
   #follow(container: ContainerRecord, program: KeptProcess, log: ContainerLog): void {
     const place = must(container.place);
     const { isolation } = this.#options;
-    const running = new RunningContainer(this.#platform.clock, program, log, (how) =>
-      isolation.signal(place, program, how),
+    const running = new RunningContainer(this.#platform.clock, program, log, (signal) =>
+      isolation.signal(place, program, signal),
     );
     this.#running.set(container.id, running);
     void this.#watch(container, running);
@@ -450,20 +450,20 @@ export class EmbeddedRuntime implements Runtime {
   async #watch(container: ContainerRecord, running: RunningContainer): Promise<void> {
     const exit = await this.#attempt('wait', container, () => running.program.exited);
     if (this.#isShutDown) return;
-    const ending = this.#end(container, running, exit);
-    this.#endings.add(ending);
+    const ending = this.#handleExit(container, running, exit);
+    this.#exitHandlers.add(ending);
     await ending;
-    this.#endings.delete(ending);
+    this.#exitHandlers.delete(ending);
   }
 
-  async #end(
+  async #handleExit(
     container: ContainerRecord,
     running: RunningContainer,
     exit: KeptExit | undefined,
   ): Promise<void> {
     // This comes first because the other steps write, and this layer may be what has filled the disk.
     await this.#attempt('free the writable layer', container, () =>
-      this.#writableLayers?.remove(this.#runFolder(container)),
+      this.#writableLayers?.remove(this.#runDirectory(container)),
     );
     await this.#attempt('close the log', container, () => running.log.close());
     // The agent shut down before it had read all output. The next agent process continues there.
@@ -477,7 +477,7 @@ export class EmbeddedRuntime implements Runtime {
     };
     const end = exit && { ...exit, reason: exit.exitCode === 0 ? 'Completed' : 'Error' };
     // If this fails, the next agent process finds the exit status in the shim's directory.
-    await this.#attempt('record the exit', container, () => this.#writeEnd(container, end ?? unknown));
+    await this.#attempt('record the exit', container, () => this.#recordExit(container, end ?? unknown));
     this.#running.delete(container.id);
     running.markEnded();
     const sandbox = this.#sandboxes.get(container.sandboxId);
@@ -506,7 +506,7 @@ export class EmbeddedRuntime implements Runtime {
     }
   }
 
-  async #writeEnd(container: ContainerRecord, end: ContainerEnd): Promise<void> {
+  async #recordExit(container: ContainerRecord, end: ContainerExit): Promise<void> {
     container.finishedAtMillis = end.atMillis;
     container.exitCode = end.exitCode;
     container.reason = end.reason;
@@ -520,7 +520,7 @@ export class EmbeddedRuntime implements Runtime {
     const sandbox = this.#sandboxes.get(container.sandboxId);
     if (sandbox === undefined) return;
     await this.#save(sandbox);
-    await this.#platform.disk.removeTree(this.#runFolder(container));
+    await this.#platform.disk.removeTree(this.#runDirectory(container));
   }
 
   #notify(sandbox: SandboxRecord): void {
@@ -531,11 +531,11 @@ export class EmbeddedRuntime implements Runtime {
     const { disk, logger } = this.#platform;
     const { directory, network } = this.#options;
     const attached = new Map(await network.list());
-    for (const name of await listIfThere(disk, `${directory}/pods`)) {
-      const bytes = await readWhole(disk, `${this.#folderOf(name)}/state.json`);
+    for (const name of await listIfExists(disk, `${directory}/pods`)) {
+      const bytes = await readWhole(disk, `${this.#sandboxDirectory(name)}/state.json`);
       if (bytes === undefined) {
         // The agent exited before it persisted the sandbox, so no container was started in it.
-        await disk.removeTree(this.#folderOf(name));
+        await disk.removeTree(this.#sandboxDirectory(name));
         continue;
       }
       const stored = JSON.parse(decodeUtf8(bytes)) as StoredSandbox;
@@ -543,7 +543,7 @@ export class EmbeddedRuntime implements Runtime {
       this.#sandboxes.set(sandbox.id, sandbox);
       for (const container of sandbox.containers) {
         this.#containers.set(container.id, container);
-        if (container.state === 'Running') await this.#takeOver(container);
+        if (container.state === 'Running') await this.#adopt(container);
       }
       if (sandbox.state !== 'Ready') continue;
       const { uid } = sandbox.config;
@@ -570,13 +570,13 @@ export class EmbeddedRuntime implements Runtime {
     }
   }
 
-  async #takeOver(container: ContainerRecord): Promise<void> {
+  async #adopt(container: ContainerRecord): Promise<void> {
     const { clock, processes } = this.#platform;
-    const program = await processes.find(this.#runFolder(container));
+    const program = await processes.find(this.#runDirectory(container));
     if (program === undefined) {
       const message = 'the agent exited before the process was launched';
       const end = { exitCode: 128, reason: 'StartError', message, atMillis: clock.wallMillis() };
-      await this.#writeEnd(container, end);
+      await this.#recordExit(container, end);
       return;
     }
     const log = await ContainerLog.resume({ ...this.#logOptions(container), program });
@@ -585,16 +585,16 @@ export class EmbeddedRuntime implements Runtime {
 
   /** Persists the sandbox. Writes for one sandbox are serialized. */
   #save(sandbox: SandboxRecord): Promise<void> {
-    const turn = sandbox.saving.catch(ignoreDiskError).then(async () => {
+    const write = sandbox.saving.catch(ignoreDiskError).then(async () => {
       const { containers } = sandbox;
       // A container that has not been started has nothing to recover.
       const started = containers.filter((container) => container.state !== 'Created');
       const stored: StoredSandbox = { ...publicSandbox(sandbox), containers: started };
       const text = encodeUtf8(JSON.stringify(stored, undefined, 2));
-      await replaceWhole(this.#platform.disk, this.#folderOf(sandbox.id), 'state.json', text);
+      await replaceWhole(this.#platform.disk, this.#sandboxDirectory(sandbox.id), 'state.json', text);
     });
-    sandbox.saving = turn;
-    return turn;
+    sandbox.saving = write;
+    return write;
   }
 
   #sandbox(id: string): SandboxRecord {
@@ -609,22 +609,22 @@ export class EmbeddedRuntime implements Runtime {
     return container;
   }
 
-  #folderOf(sandboxId: string): string {
+  #sandboxDirectory(sandboxId: string): string {
     return `${this.#options.directory}/pods/${sandboxId}`;
   }
 
-  #runFolder({ sandboxId, name, attempt }: ContainerRecord): string {
-    return `${this.#folderOf(sandboxId)}/${name}/${attempt}.run`;
+  #runDirectory({ sandboxId, name, attempt }: ContainerRecord): string {
+    return `${this.#sandboxDirectory(sandboxId)}/${name}/${attempt}.run`;
   }
 
   #logFile({ sandboxId, name, attempt }: ContainerRecord): LogFile {
-    return { directory: `${this.#folderOf(sandboxId)}/${name}`, name: `${attempt}.log` };
+    return { directory: `${this.#sandboxDirectory(sandboxId)}/${name}`, name: `${attempt}.log` };
   }
 
   #logOptions(container: ContainerRecord) {
     const { disk, clock, logger, containment } = this.#platform;
     const bounds = this.#options.logBounds ?? defaultLogBounds;
-    const positionDirectory = this.#runFolder(container);
+    const positionDirectory = this.#runDirectory(container);
     return { disk, clock, logger, containment, bounds, positionDirectory, ...this.#logFile(container) };
   }
 }
@@ -641,7 +641,7 @@ export interface EmbeddedRuntimeOptions {
   readonly logBounds?: LogBounds;
 }
 
-interface ContainerEnd {
+interface ContainerExit {
   readonly exitCode: number;
   readonly reason: string;
   readonly message?: string;

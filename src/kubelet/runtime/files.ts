@@ -3,12 +3,12 @@ import { DiskError } from '../../platform/errors.ts';
 
 /** Reads a whole file. Returns undefined if it does not exist. */
 export function readWhole(disk: Disk, path: string): Promise<Uint8Array | undefined> {
-  return readEnd(disk, path, Infinity);
+  return readTail(disk, path, Infinity);
 }
 
 /** Reads the last `bytesMax` bytes of a file. Returns undefined if it does not exist. */
-export async function readEnd(disk: Disk, path: string, bytesMax: number): Promise<Uint8Array | undefined> {
-  const file = await openIfThere(disk, path);
+export async function readTail(disk: Disk, path: string, bytesMax: number): Promise<Uint8Array | undefined> {
+  const file = await openIfExists(disk, path);
   if (file === undefined) return undefined;
   try {
     const size = await file.size();
@@ -54,7 +54,7 @@ export async function openEmpty(disk: Disk, path: string): Promise<DiskFile> {
   return file;
 }
 
-export async function openIfThere(
+export async function openIfExists(
   disk: Disk,
   path: string,
   access: 'read' | 'update' = 'read',
@@ -67,7 +67,7 @@ export async function openIfThere(
   }
 }
 
-export async function removeIfThere(disk: Disk, path: string): Promise<void> {
+export async function removeIfExists(disk: Disk, path: string): Promise<void> {
   try {
     await disk.remove(path);
   } catch (error) {
@@ -76,7 +76,7 @@ export async function removeIfThere(disk: Disk, path: string): Promise<void> {
 }
 
 /** Lists a directory. Returns an empty list if it does not exist. */
-export async function listIfThere(disk: Disk, directory: string): Promise<readonly string[]> {
+export async function listIfExists(disk: Disk, directory: string): Promise<readonly string[]> {
   try {
     return await disk.list(directory);
   } catch (error) {

@@ -1,5 +1,5 @@
 import type { Disk } from '../../platform/disk.ts';
-import { listIfThere, removeIfThere } from './files.ts';
+import { listIfExists, removeIfExists } from './files.ts';
 
 /** The files of one log: `0.log` is written; `0.log.1`, `0.log.2` … came before it, the highest number last. */
 export interface LogFile {
@@ -23,9 +23,9 @@ export function rotationsOf(name: string, names: readonly string[]): readonly nu
 
 export async function removeLog(disk: Disk, { directory, name }: LogFile): Promise<void> {
   const path = `${directory}/${name}`;
-  const rotations = rotationsOf(name, await listIfThere(disk, directory));
+  const rotations = rotationsOf(name, await listIfExists(disk, directory));
   for (const file of [path, ...rotations.map((rotation) => rotatedPath(path, rotation))]) {
-    await removeIfThere(disk, file);
+    await removeIfExists(disk, file);
   }
 }
 

@@ -1,7 +1,7 @@
 import { concatBytes, emptyBytes } from '../../base/bytes.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Disk, DiskFile } from '../../platform/disk.ts';
-import { listIfThere, openIfThere } from './files.ts';
+import { listIfExists, openIfExists } from './files.ts';
 import { rotatedPath, rotationsOf } from './log-files.ts';
 import type { LogFile } from './log-files.ts';
 import { parseLogEntry } from './log-format.ts';
@@ -36,7 +36,7 @@ export class LogTrail {
   #rest: Uint8Array = emptyBytes;
 
   static async open(source: LogSource): Promise<LogTrail> {
-    const rotations = rotationsOf(source.name, await listIfThere(source.disk, source.directory));
+    const rotations = rotationsOf(source.name, await listIfExists(source.disk, source.directory));
     return new LogTrail(source, rotations);
   }
 
@@ -83,7 +83,7 @@ export class LogTrail {
       if (!this.#isRotating()) {
         const path = `${directory}/${name}`;
         const isRotated = this.#number <= rotations;
-        const file = await openIfThere(disk, isRotated ? rotatedPath(path, this.#number) : path);
+        const file = await openIfExists(disk, isRotated ? rotatedPath(path, this.#number) : path);
         if (rotations === this.#rotations && !this.#isRotating()) return file;
         await file?.close();
       }

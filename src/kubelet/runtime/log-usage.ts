@@ -1,13 +1,13 @@
 import type { Disk } from '../../platform/disk.ts';
 import { DiskError } from '../../platform/errors.ts';
-import { listIfThere, openIfThere } from './files.ts';
+import { listIfExists, openIfExists } from './files.ts';
 import { rotatedPath, rotationsOf } from './log-files.ts';
 import type { LogFile } from './log-files.ts';
 import type { FilesystemUsage } from './runtime.ts';
 
 /** The size of a file in bytes, or undefined if it does not exist. */
 export async function readFileSize(disk: Disk, path: string): Promise<number | undefined> {
-  const file = await openIfThere(disk, path);
+  const file = await openIfExists(disk, path);
   return await file?.size().finally(() => file.close());
 }
 
@@ -19,7 +19,7 @@ export async function measureLog(
   const path = `${directory}/${name}`;
   const usage = { usedBytes: 0, inodesUsed: 0 };
   try {
-    const rotations = rotationsOf(name, await listIfThere(disk, directory));
+    const rotations = rotationsOf(name, await listIfExists(disk, directory));
     for (const file of [path, ...rotations.map((rotation) => rotatedPath(path, rotation))]) {
       const sizeBytes = await readFileSize(disk, file);
       if (sizeBytes === undefined) continue;

@@ -1,6 +1,6 @@
 import type { Disk } from '../../platform/disk.ts';
 import { AddressPool } from './address-pool.ts';
-import { listIfThere, removeIfThere } from './files.ts';
+import { listIfExists, removeIfExists } from './files.ts';
 import type { PodAddress, PodNetwork } from './pod-network.ts';
 import { RuntimeError } from './runtime.ts';
 import type { HostPort } from './runtime.ts';
@@ -22,11 +22,11 @@ export class LoopbackNetwork implements PodNetwork {
   static async open(disk: Disk, directory: string, podCidr: string): Promise<LoopbackNetwork> {
     const network = new LoopbackNetwork(disk, directory, podCidr);
     await disk.makeDirectory(directory);
-    for (const name of await listIfThere(disk, directory)) {
+    for (const name of await listIfExists(disk, directory)) {
       const [ip = '', uid = ''] = name.split('_', 2);
       // The block may be another one now.
       if (network.#pool.claim(ip)) network.#addresses.set(uid, ip);
-      else await removeIfThere(disk, `${directory}/${name}`);
+      else await removeIfExists(disk, `${directory}/${name}`);
     }
     return network;
   }
@@ -65,7 +65,7 @@ export class LoopbackNetwork implements PodNetwork {
   async detach(uid: string): Promise<void> {
     const ip = this.#addresses.get(uid);
     if (ip === undefined) return;
-    await removeIfThere(this.#disk, this.#pathOf(ip, uid));
+    await removeIfExists(this.#disk, this.#pathOf(ip, uid));
     this.#addresses.delete(uid);
     this.#pool.release(ip);
   }

@@ -1,6 +1,6 @@
 import { formatTime } from '../../api/formats/time.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { removeIfThere } from '../runtime/files.ts';
+import { removeIfExists } from '../runtime/files.ts';
 import type { Payload } from './volume.ts';
 
 const directoryMode = 0o755;
@@ -38,7 +38,7 @@ export async function writePayload(
     await files.setAccess(file.path, { mode });
   }
   await own(`${directory}/${generation}`);
-  await removeIfThere(disk, `${directory}/${next}`);
+  await removeIfExists(disk, `${directory}/${next}`);
   await files.makeLink(`${directory}/${next}`, generation);
   await disk.rename(`${directory}/${next}`, `${directory}/${current}`);
   const visible = new Set([...payload.keys()].map((path) => path.split('/', 1)[0]!));

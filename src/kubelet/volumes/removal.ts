@@ -3,7 +3,7 @@ import { searchPath } from '../../linux/network-commands.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { ProcessError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { openIfThere } from '../runtime/files.ts';
+import { openIfExists } from '../runtime/files.ts';
 
 const chunkBytes = 256 * 1024;
 
@@ -26,7 +26,7 @@ export async function removePodDirectory(platform: Platform, directory: string):
 
 /** The mount points below `directory`, in the order in which they were mounted. */
 async function listMountPoints(disk: Disk, directory: string): Promise<readonly string[]> {
-  const file = await openIfThere(disk, '/proc/self/mountinfo');
+  const file = await openIfExists(disk, '/proc/self/mountinfo');
   if (file === undefined) return [];
   const chunks: Uint8Array[] = [];
   try {

@@ -1,6 +1,6 @@
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import type { Disk } from '../../platform/disk.ts';
-import { listIfThere, readWhole, replaceWhole } from '../runtime/files.ts';
+import { listIfExists, readWhole, replaceWhole } from '../runtime/files.ts';
 
 /** Volumes share the pod's directory, and their names have no dots. */
 const directoryName = 'volume.images';
@@ -28,9 +28,9 @@ export class VolumeImages {
 /** Returns the recorded image references of all pods in `podsDirectory`. */
 export async function listVolumeImages(disk: Disk, podsDirectory: string): Promise<readonly string[]> {
   const imageRefs: string[] = [];
-  for (const uid of await listIfThere(disk, podsDirectory)) {
+  for (const uid of await listIfExists(disk, podsDirectory)) {
     const directory = `${podsDirectory}/${uid}/${directoryName}`;
-    for (const name of await listIfThere(disk, directory)) {
+    for (const name of await listIfExists(disk, directory)) {
       const bytes = await readWhole(disk, `${directory}/${name}`);
       if (bytes !== undefined) imageRefs.push(decodeUtf8(bytes));
     }

@@ -184,10 +184,10 @@ function userOf(security: ContainerSecurity, image: ImageUser) {
     const message = `cannot verify that the image's non-numeric user ${effective} is not root: set runAsUser to a number`;
     throw new RuntimeError('InvalidArgument', message);
   }
-  const asked = group === undefined ? user : effective;
+  const runAs = group === undefined ? user : effective;
   return {
-    runAsUser: typeof asked === 'number' ? { value: asked } : undefined,
-    runAsUsername: typeof asked === 'string' ? asked : undefined,
+    runAsUser: typeof runAs === 'number' ? { value: runAs } : undefined,
+    runAsUsername: typeof runAs === 'string' ? runAs : undefined,
     runAsGroup: group === undefined ? undefined : { value: group },
   };
 }

@@ -89,12 +89,12 @@ export class ContainerTable {
     const { id } = container;
     // The runtime has lost track of the container. It may still be running, so stop it before it is replaced.
     if (container.state === containerState.values.UNKNOWN) {
-      await unlessGone(this.#client.call('StopContainer', { containerId: id, timeout: 0 }));
+      await ignoreNotFound(this.#client.call('StopContainer', { containerId: id, timeout: 0 }));
     }
-    const status = (await unlessGone(this.#client.call('ContainerStatus', { containerId: id })))?.status;
+    const status = (await ignoreNotFound(this.#client.call('ContainerStatus', { containerId: id })))?.status;
     if (status === undefined) return undefined;
     const { state } = status;
-    const isOver = state === containerState.values.EXITED || state === containerState.values.UNKNOWN;
+    const hasExited = state === containerState.values.EXITED || state === containerState.values.UNKNOWN;
     return {
       state,
       podUid: valueOf(container.labels, labels.podUid) ?? '',
@@ -106,10 +106,10 @@ export class ContainerTable {
         attempt: container.metadata?.attempt ?? 0,
         image: valueOf(container.annotations, annotations.image) ?? '',
         imageRef: container.imageRef,
-        state: isOver ? 'Exited' : state === containerState.values.RUNNING ? 'Running' : 'Created',
+        state: hasExited ? 'Exited' : state === containerState.values.RUNNING ? 'Running' : 'Created',
         createdAtMillis: millisOf(status.createdAt),
         ...(status.startedAt > 0 && { startedAtMillis: millisOf(status.startedAt) }),
-        ...(isOver && {
+        ...(hasExited && {
           // containerd records the start time after its call returns, which can be later than the exit.
           finishedAtMillis: millisOf(Math.max(status.startedAt, status.finishedAt)),
           exitCode: status.exitCode,
@@ -128,9 +128,9 @@ export function millisOf(nanos: number): number {
 }
 
 /** Resolves to undefined instead of rejecting with NotFound. */
-export async function unlessGone<T>(answer: Promise<T>): Promise<T | undefined> {
+export async function ignoreNotFound<T>(response: Promise<T>): Promise<T | undefined> {
   try {
-    return await answer;
+    return await response;
   } catch (error) {
     if (error instanceof RuntimeError && error.code === 'NotFound') return undefined;
     throw error;

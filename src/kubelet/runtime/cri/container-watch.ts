@@ -37,18 +37,18 @@ export class ContainerWatch {
   async run(signal: AbortSignal): Promise<void> {
     void this.#followEvents(signal);
     const { logger, containment } = this.#platform;
-    let isSilent = false;
+    let isUnavailable = false;
     while (!signal.aborted) {
       try {
         await this.#table.refresh();
         await this.#logs.run();
-        if (isSilent) logger.info('container runtime is available again');
-        isSilent = false;
+        if (isUnavailable) logger.info('container runtime is available again');
+        isUnavailable = false;
       } catch (error) {
         if (error instanceof RuntimeError) {
           if (signal.aborted) return;
-          if (!isSilent) logger.warn('failed to list containers', { problem: error.message });
-          isSilent = true;
+          if (!isUnavailable) logger.warn('failed to list containers', { problem: error.message });
+          isUnavailable = true;
         } else containment.contain('background-task', error, { task: 'list containers' });
       }
       await this.#wakeup.wait(this.#streaming ? listWithEventsMillis : listMillis, signal);

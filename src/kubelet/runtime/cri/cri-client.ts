@@ -9,7 +9,7 @@ import { containerEvents, imageService, runtimeService, snapshotService } from '
 const methods = { ...runtimeService, ...imageService, ...snapshotService };
 type Methods = typeof methods;
 type Request<M extends keyof Methods> = Methods[M][0] extends MessageType<infer T> ? Sparse<T> : never;
-type Answer<M extends keyof Methods> = Methods[M][1] extends MessageType<infer T> ? T : never;
+type Response<M extends keyof Methods> = Methods[M][1] extends MessageType<infer T> ? T : never;
 
 /** The timeout of all calls except image pulls. */
 const callMillisMax = 120_000;
@@ -45,15 +45,18 @@ export class CriClient {
     method: M,
     request: Request<M>,
     timeoutMillis: number = callMillisMax,
-  ): Promise<Answer<M>> {
-    const [requestType, answerType] = methods[method] as readonly [MessageType<object>, MessageType<object>];
+  ): Promise<Response<M>> {
+    const [requestType, responseType] = methods[method] as readonly [
+      MessageType<object>,
+      MessageType<object>,
+    ];
     const isSnapshotCall = method in snapshotService;
     const criService = method in runtimeService ? 'runtime.v1.RuntimeService' : 'runtime.v1.ImageService';
     const path = `/${isSnapshotCall ? 'containerd.services.snapshots.v1.Snapshots' : criService}/${method}`;
     const options = { timeoutMillis, ...(isSnapshotCall && { metadata: criNamespace }) };
     try {
       const bytes = await this.#channel.unary(path, requestType.encode(request), options);
-      return answerType.decode(bytes) as Answer<M>;
+      return responseType.decode(bytes) as Response<M>;
     } catch (error) {
       throw this.#runtimeError(error, method);
     }
@@ -85,8 +88,8 @@ export class CriClient {
 
   #runtimeError(error: unknown, method: string): unknown {
     if (!(error instanceof GrpcError)) return error;
-    const isSilent = error.code === grpcCode.unavailable || error.code === grpcCode.deadlineExceeded;
-    const message = isSilent
+    const isUnavailable = error.code === grpcCode.unavailable || error.code === grpcCode.deadlineExceeded;
+    const message = isUnavailable
       ? `no response to ${method} from the container runtime at ${this.#socket}: ${error.message}`
       : `${method}: ${error.message}`;
     return new RuntimeError(errorCodes[error.code] ?? 'Unavailable', message, { cause: error });

@@ -43,7 +43,7 @@ import {
   sandboxMessage,
   valueOf,
 } from './configs.ts';
-import { ContainerTable, millisOf, unlessGone } from './container-table.ts';
+import { ContainerTable, millisOf, ignoreNotFound } from './container-table.ts';
 import { ContainerWatch } from './container-watch.ts';
 import { CriClient } from './cri-client.ts';
 import { openExecSession } from './exec-session.ts';
@@ -123,8 +123,8 @@ export class CriRuntime implements Runtime {
 
   runPodSandbox(config: PodSandboxConfig): Promise<string> {
     const { uid } = config;
-    const under = this.#starting.get(uid);
-    if (under !== undefined) return under;
+    const pending = this.#starting.get(uid);
+    if (pending !== undefined) return pending;
     const starting = this.#runPodSandbox(config).finally(() => this.#starting.delete(uid));
     this.#starting.set(uid, starting);
     return starting;
@@ -140,7 +140,7 @@ export class CriRuntime implements Runtime {
   }
 
   async stopPodSandbox(sandboxId: string): Promise<void> {
-    await unlessGone(this.#client.call('StopPodSandbox', { podSandboxId: sandboxId }));
+    await ignoreNotFound(this.#client.call('StopPodSandbox', { podSandboxId: sandboxId }));
     this.#watch.notify();
   }
 
@@ -150,17 +150,19 @@ export class CriRuntime implements Runtime {
     await this.stopPodSandbox(sandboxId);
     // Before the sandbox is removed, so that a failure is retried.
     await this.#imageVolumes.release(sandboxId);
-    await unlessGone(this.#client.call('RemovePodSandbox', { podSandboxId: sandboxId }));
+    await ignoreNotFound(this.#client.call('RemovePodSandbox', { podSandboxId: sandboxId }));
     this.#addresses.delete(sandboxId);
     await this.#platform.disk.removeTree(this.#logDirectoryOf(sandbox.config));
     this.#watch.notify();
   }
 
   async networkPath(podSandboxId: string): Promise<string | undefined> {
-    const answer = await unlessGone(this.#client.call('PodSandboxStatus', { podSandboxId, verbose: true }));
+    const response = await ignoreNotFound(
+      this.#client.call('PodSandboxStatus', { podSandboxId, verbose: true }),
+    );
     // CRI has no field for the namespace. The path belongs to the pod permanently, whereas a PID could be
     // reused.
-    return /"type":"network","path":"([^"]+)"/.exec(valueOf(answer?.info ?? [], 'info') ?? '')?.[1];
+    return /"type":"network","path":"([^"]+)"/.exec(valueOf(response?.info ?? [], 'info') ?? '')?.[1];
   }
 
   async listPodSandbox(): Promise<readonly PodSandbox[]> {
@@ -208,7 +210,7 @@ export class CriRuntime implements Runtime {
   }
 
   async removeImage(image: string): Promise<void> {
-    await unlessGone(this.#client.call('RemoveImage', { image: { image } }));
+    await ignoreNotFound(this.#client.call('RemoveImage', { image: { image } }));
   }
 
   async imageFsInfo(): Promise<ImageFilesystem | undefined> {
@@ -280,8 +282,8 @@ export class CriRuntime implements Runtime {
   async stopContainer(containerId: string, timeoutMillis: number): Promise<void> {
     // CRI timeouts are whole seconds, and 0 kills immediately.
     const timeout = Math.ceil(timeoutMillis / 1000);
-    const answerMillis = timeoutMillis + 120_000;
-    await unlessGone(this.#client.call('StopContainer', { containerId, timeout }, answerMillis));
+    const callTimeoutMillis = timeoutMillis + 120_000;
+    await ignoreNotFound(this.#client.call('StopContainer', { containerId, timeout }, callTimeoutMillis));
     this.#watch.notify();
   }
 
@@ -292,7 +294,7 @@ export class CriRuntime implements Runtime {
     if (row.view.state === 'Running') {
       throw new RuntimeError('InvalidArgument', `container ${containerId} is running`);
     }
-    await unlessGone(this.#client.call('RemoveContainer', { containerId }));
+    await ignoreNotFound(this.#client.call('RemoveContainer', { containerId }));
     await removeLog(this.#platform.disk, logFileAt(row.logPath));
     this.#watch.notify();
   }
@@ -313,7 +315,7 @@ export class CriRuntime implements Runtime {
     const { logPath, view } = await this.#row(containerId);
     const { disk, clock } = this.#platform;
     const isClosed = (): boolean => this.#table.get(containerId)?.view.state !== 'Running';
-    await this.#logs.learn(containerId, logPath);
+    await this.#logs.loadCount(containerId, logPath);
     const rotations = (): number => this.#logs.countOf(containerId);
     const isRotating = (): boolean => this.#logs.isRotating(containerId);
     const writer = {
@@ -432,9 +434,9 @@ export class CriRuntime implements Runtime {
   async #addressOf(sandboxId: string, isReady: boolean): Promise<string> {
     const known = this.#addresses.get(sandboxId);
     if (known !== undefined || !isReady) return known ?? '';
-    const answer = await unlessGone(this.#client.call('PodSandboxStatus', { podSandboxId: sandboxId }));
+    const response = await ignoreNotFound(this.#client.call('PodSandboxStatus', { podSandboxId: sandboxId }));
     // A host-network sandbox has no IP of its own.
-    const ip = answer?.status?.network?.ip || this.#options.hostIP;
+    const ip = response?.status?.network?.ip || this.#options.hostIP;
     this.#addresses.set(sandboxId, ip);
     return ip;
   }

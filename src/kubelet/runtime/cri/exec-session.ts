@@ -43,7 +43,7 @@ export async function openExecSession(
   let connection: SpdyConnection | undefined;
   const headers = { connection: 'Upgrade', upgrade: 'SPDY/3.1', 'x-stream-protocol-version': streamProtocol };
   try {
-    const answer = await network.http.request(
+    const response = await network.http.request(
       { host: host.replace(/^\[(.*)\]$/, '$1'), port: Number(port) },
       { method: 'POST', path, headers, body: emptyBytes },
       { tls: 'none' },
@@ -66,7 +66,7 @@ export async function openExecSession(
     if (connection === undefined) {
       throw new RuntimeError(
         'Unavailable',
-        `the container runtime rejected the streaming request with status ${answer.status}`,
+        `the container runtime rejected the streaming request with status ${response.status}`,
       );
     }
   } catch (error) {
@@ -74,8 +74,8 @@ export async function openExecSession(
     throw new RuntimeError('Unavailable', error.message, { cause: error });
   }
   const session = connection;
-  const open = (streamtype: string, take: (bytes: Uint8Array) => void): SpdyStream =>
-    session.open({ streamtype }, { data: take, ended: () => {}, broken: () => {} });
+  const open = (streamtype: string, onData: (bytes: Uint8Array) => void): SpdyStream =>
+    session.open({ streamtype }, { data: onData, ended: () => {}, broken: () => {} });
 
   // The status arrives after all output. Some runtimes then close the stream, and others the whole
   // connection.

@@ -10,12 +10,12 @@ import { decodeUtf8 } from '../../../base/bytes.ts';
 import { Slots } from '../../../base/slots.ts';
 import { DiskError, ProcessError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import { listIfThere } from '../files.ts';
+import { listIfExists } from '../files.ts';
 import { usualPath } from '../images/manifest.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { Mount, MountImage } from '../runtime.ts';
 import { entriesOf, valueOf } from './configs.ts';
-import { unlessGone } from './container-table.ts';
+import { ignoreNotFound } from './container-table.ts';
 import type { CriClient } from './cri-client.ts';
 
 /** Mounts and unmounts the image volumes that containerd cannot, at `directory/SANDBOX/IMAGE`. */
@@ -24,7 +24,7 @@ export class ImageVolumes {
   readonly #client: CriClient;
   readonly #directory: string;
   /** Containers of one pod share a mount, so they must not create it concurrently. */
-  readonly #oneAtATime = new Slots(1);
+  readonly #mutex = new Slots(1);
 
   constructor(platform: Platform, client: CriClient, directory: string) {
     this.#platform = platform;
@@ -41,7 +41,7 @@ export class ImageVolumes {
         prepared.push(mount);
         continue;
       }
-      const root = await this.#oneAtATime.run(() => this.#mount(sandboxId, image.imageRef));
+      const root = await this.#mutex.run(() => this.#mount(sandboxId, image.imageRef));
       prepared.push({ ...rest, hostPath: await this.#resolveSubPath(root, image), readOnly: true });
     }
     return prepared;
@@ -52,11 +52,11 @@ export class ImageVolumes {
     const { disk, files } = this.#platform;
     const directory = `${this.#directory}/${sandboxId}`;
     if (!(await disk.exists(directory))) return;
-    await this.#oneAtATime.run(async () => {
-      for (const name of await listIfThere(disk, directory)) {
+    await this.#mutex.run(async () => {
+      for (const name of await listIfExists(disk, directory)) {
         await this.#runScript('! mountpoint -q "$1" || umount --lazy "$1"', [`${directory}/${name}`]);
         const view = { snapshotter: await this.#findSnapshotter(), key: viewKeyOf(sandboxId, name) };
-        await unlessGone(this.#client.call('Remove', view));
+        await ignoreNotFound(this.#client.call('Remove', view));
         await files.removeDirectory(`${directory}/${name}`);
       }
       await disk.removeTree(directory);
@@ -92,7 +92,7 @@ export class ImageVolumes {
     await this.#platform.disk.makeDirectory(target);
     const view = { snapshotter: await this.#findSnapshotter(), key: viewKeyOf(sandboxId, name) };
     const { mounts } =
-      (await unlessGone(this.#client.call('Mounts', view))) ??
+      (await ignoreNotFound(this.#client.call('Mounts', view))) ??
       (await this.#client.call('View', {
         ...view,
         parent: chainID,

@@ -1,10 +1,10 @@
 import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { defaultLogBounds } from '../container-log.ts';
-import { listIfThere, removeIfThere } from '../files.ts';
+import { listIfExists, removeIfExists } from '../files.ts';
 import { logFileAt, rotatedPath, rotationsOf } from '../log-files.ts';
 import { readFileSize } from '../log-usage.ts';
-import { unlessGone } from './container-table.ts';
+import { ignoreNotFound } from './container-table.ts';
 import type { ContainerTable } from './container-table.ts';
 import type { CriClient } from './cri-client.ts';
 
@@ -32,10 +32,10 @@ export class LogRotation {
   }
 
   /** Loads a log's rotation count from its file names, which includes rotations before an agent restart. */
-  async learn(containerId: string, path: string): Promise<void> {
+  async loadCount(containerId: string, path: string): Promise<void> {
     if (this.#counts.has(containerId)) return;
     const { directory, name } = logFileAt(path);
-    const names = await listIfThere(this.#platform.disk, directory);
+    const names = await listIfExists(this.#platform.disk, directory);
     this.#counts.set(containerId, rotationsOf(name, names).at(-1) ?? 0);
   }
 
@@ -67,17 +67,17 @@ export class LogRotation {
   }
 
   async #rotate(containerId: string, path: string): Promise<void> {
-    await this.learn(containerId, path);
+    await this.loadCount(containerId, path);
     const rotation = this.countOf(containerId) + 1;
     this.#rotating.add(containerId);
     try {
       await this.#platform.disk.rename(path, rotatedPath(path, rotation));
       this.#counts.set(containerId, rotation);
-      await unlessGone(this.#client.call('ReopenContainerLog', { containerId }));
+      await ignoreNotFound(this.#client.call('ReopenContainerLog', { containerId }));
     } finally {
       this.#rotating.delete(containerId);
     }
     const oldest = rotation - defaultLogBounds.filesMax + 1;
-    if (oldest > 0) await removeIfThere(this.#platform.disk, rotatedPath(path, oldest));
+    if (oldest > 0) await removeIfExists(this.#platform.disk, rotatedPath(path, oldest));
   }
 }

@@ -236,13 +236,13 @@ const Image = message('Image', {
 
 // ── Methods ───────────────────────────────────────────────────────────────────────────────────────
 
-const nothing = message('Empty', {});
-const ofSandbox = message('SandboxRequest', { pod_sandbox_id: string(1) });
-const ofContainer = message('ContainerRequest', { container_id: string(1) });
-const ofImage = message('ImageRequest', { image: part(1, ImageSpec) });
+const Empty = message('Empty', {});
+const SandboxRequest = message('SandboxRequest', { pod_sandbox_id: string(1) });
+const ContainerRequest = message('ContainerRequest', { container_id: string(1) });
+const ImageRequest = message('ImageRequest', { image: part(1, ImageSpec) });
 
 /** A list request with a label selector. `number` is the selector's field number in the filter. */
-const filtered = (number: number) =>
+const listRequest = (number: number) =>
   message('ListRequest', {
     filter: part(1, message('Filter', { label_selector: map(number) })),
   });
@@ -277,7 +277,7 @@ export const runtimeService = {
   ],
   /** Added in Kubernetes 1.28. */
   RuntimeConfig: [
-    nothing,
+    Empty,
     message('RuntimeConfigResponse', {
       linux: part(1, message('LinuxRuntimeConfiguration', { cgroup_driver: enumeration(1, cgroupDriver) })),
     }),
@@ -286,13 +286,13 @@ export const runtimeService = {
     message('RunPodSandboxRequest', { config: part(1, SandboxConfig) }),
     message('RunPodSandboxResponse', { pod_sandbox_id: string(1) }),
   ],
-  StopPodSandbox: [ofSandbox, nothing],
-  RemovePodSandbox: [ofSandbox, nothing],
+  StopPodSandbox: [SandboxRequest, Empty],
+  RemovePodSandbox: [SandboxRequest, Empty],
   PodSandboxStatus: [
     message('PodSandboxStatusRequest', { pod_sandbox_id: string(1), verbose: bool(2) }),
     message('PodSandboxStatusResponse', { status: part(1, SandboxStatus), info: map(2) }),
   ],
-  ListPodSandbox: [filtered(3), message('ListPodSandboxResponse', { items: repeated(part(1, Sandbox)) })],
+  ListPodSandbox: [listRequest(3), message('ListPodSandboxResponse', { items: repeated(part(1, Sandbox)) })],
   CreateContainer: [
     message('CreateContainerRequest', {
       pod_sandbox_id: string(1),
@@ -301,19 +301,22 @@ export const runtimeService = {
     }),
     message('CreateContainerResponse', { container_id: string(1) }),
   ],
-  StartContainer: [ofContainer, nothing],
-  StopContainer: [message('StopContainerRequest', { container_id: string(1), timeout: int64(2) }), nothing],
-  RemoveContainer: [ofContainer, nothing],
+  StartContainer: [ContainerRequest, Empty],
+  StopContainer: [message('StopContainerRequest', { container_id: string(1), timeout: int64(2) }), Empty],
+  RemoveContainer: [ContainerRequest, Empty],
   ListContainers: [
-    filtered(4),
+    listRequest(4),
     message('ListContainersResponse', { containers: repeated(part(1, Container)) }),
   ],
-  ContainerStatus: [ofContainer, message('ContainerStatusResponse', { status: part(1, ContainerStatus) })],
+  ContainerStatus: [
+    ContainerRequest,
+    message('ContainerStatusResponse', { status: part(1, ContainerStatus) }),
+  ],
   UpdateContainerResources: [
     message('UpdateContainerResourcesRequest', { container_id: string(1), linux: part(2, Resources) }),
-    nothing,
+    Empty,
   ],
-  ReopenContainerLog: [ofContainer, nothing],
+  ReopenContainerLog: [ContainerRequest, Empty],
   Exec: [
     message('ExecRequest', {
       container_id: string(1),
@@ -336,14 +339,14 @@ export const runtimeService = {
     message('AttachResponse', { url: string(1) }),
   ],
   ListContainerStats: [
-    filtered(3),
+    listRequest(3),
     message('ListContainerStatsResponse', { stats: repeated(part(1, ContainerStats)) }),
   ],
 } as const;
 
 /** The request and response types of each ImageService method. */
 export const imageService = {
-  ListImages: [nothing, message('ListImagesResponse', { images: repeated(part(1, Image)) })],
+  ListImages: [Empty, message('ListImagesResponse', { images: repeated(part(1, Image)) })],
   ImageStatus: [
     message('ImageStatusRequest', { image: part(1, ImageSpec), verbose: bool(2) }),
     message('ImageStatusResponse', { image: part(1, Image), info: map(2) }),
@@ -358,14 +361,14 @@ export const imageService = {
     }),
     message('PullImageResponse', { image_ref: string(1) }),
   ],
-  RemoveImage: [ofImage, nothing],
+  RemoveImage: [ImageRequest, Empty],
   ImageFsInfo: [
-    nothing,
+    Empty,
     message('ImageFsInfoResponse', { image_filesystems: repeated(part(1, FilesystemUsage)) }),
   ],
 } as const;
 
-const ofSnapshot = message('SnapshotRequest', { snapshotter: string(1), key: string(2) });
+const SnapshotRequest = message('SnapshotRequest', { snapshotter: string(1), key: string(2) });
 const snapshotMounts = message('MountsResponse', {
   mounts: repeated(
     part(1, message('SnapshotMount', { type: string(1), source: string(2), options: repeated(string(4)) })),
@@ -383,12 +386,12 @@ export const snapshotService = {
     }),
     snapshotMounts,
   ],
-  Mounts: [ofSnapshot, snapshotMounts],
-  Remove: [ofSnapshot, nothing],
+  Mounts: [SnapshotRequest, snapshotMounts],
+  Remove: [SnapshotRequest, Empty],
 } as const;
 
 /**
  * The GetContainerEvents stream, added in Kubernetes 1.26. Events only trigger a refresh, so they are not
  * decoded.
  */
-export const containerEvents = { request: nothing, path: '/runtime.v1.RuntimeService/GetContainerEvents' };
+export const containerEvents = { request: Empty, path: '/runtime.v1.RuntimeService/GetContainerEvents' };

@@ -4,7 +4,7 @@ import { decodeUtf8, encodeUtf8, toHex } from '../../../base/bytes.ts';
 import { compareStrings } from '../../../base/order.ts';
 import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import { openEmpty, readWhole, removeIfThere, replaceWhole } from '../files.ts';
+import { openEmpty, readWhole, removeIfExists, replaceWhole } from '../files.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { ImageFilesystem, PullOptions, RegistryCredentials, RuntimeImage } from '../runtime.ts';
 import { LayerTools } from './layer-tools.ts';
@@ -178,7 +178,7 @@ export class ImageStore {
       this.#images = this.#images.filter((each) => each !== gone);
       await this.#write();
       await this.#removeUnusedLayers(allLayersOf(gone), this.#images);
-      await removeIfThere(this.#platform.disk, this.#blobPath(gone.id));
+      await removeIfExists(this.#platform.disk, this.#blobPath(gone.id));
       this.#upgrades.delete(gone.id);
     });
   }
@@ -280,7 +280,7 @@ export class ImageStore {
         await this.#fetch(source, layer, name);
         const lower = folders.map((each) => this.#layerPath(each));
         await unpackLayer(this.#unpacker, this.#blobPath(layer.digest), this.#layerPath(folder), lower);
-        await removeIfThere(this.#platform.disk, this.#blobPath(layer.digest));
+        await removeIfExists(this.#platform.disk, this.#blobPath(layer.digest));
       }
       folders.unshift(folder);
     }

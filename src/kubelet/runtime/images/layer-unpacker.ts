@@ -7,7 +7,7 @@
  */
 
 import type { Platform } from '../../../platform/platform.ts';
-import { removeIfThere } from '../files.ts';
+import { removeIfExists } from '../files.ts';
 import { RuntimeError } from '../runtime.ts';
 import { ArchiveFile } from './archive-file.ts';
 import { indexPathOf, readMergedTree, writeLayerIndex } from './layer-index.ts';
@@ -57,7 +57,7 @@ export async function unpackLayer(
     const archive = await decompress(unpacker, blob, `${draft}/layer.tar`);
     await extract(unpacker, archive, layer, lower);
     // Removed before the sync, so that most of it is never written to the disk.
-    await removeIfThere(disk, `${draft}/layer.tar`);
+    await removeIfExists(disk, `${draft}/layer.tar`);
     const publish = 'chmod 755 "$1" && sync -f "$1" && mv -T "$1" "$2" && sync "${2%/*}"';
     requireSuccess(await tools.run(['sh', '-c', publish, 'drydock-unpack', `${draft}/root`, layer]));
   } catch (error) {
@@ -78,7 +78,7 @@ export async function removeLayer({ disk, tools }: LayerUnpacker, layer: string)
     await disk.syncDirectory(layer.slice(0, layer.lastIndexOf('/')));
     await tools.removeTree(draft);
   }
-  await removeIfThere(disk, indexPathOf(layer));
+  await removeIfExists(disk, indexPathOf(layer));
 }
 
 function draftOf(layer: string): string {
