@@ -6,8 +6,8 @@ import { createApiClient } from '../client/http-api-client.ts';
 import type { Logger } from '../platform/logger.ts';
 import { createOsPlatform } from '../platform/os/os-platform.ts';
 import type { Platform } from '../platform/platform.ts';
-import { usage } from '../cli/flags/flag-set.ts';
 import { readKubeconfig, type KubeconfigContext } from './files/kubeconfig-file.ts';
+import { usage } from './options.ts';
 
 /** What Kubernetes puts into every pod, for programs that run in the cluster they serve. */
 const serviceAccountFolder = '/var/run/secrets/kubernetes.io/serviceaccount';

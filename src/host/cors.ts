@@ -2,7 +2,7 @@ import { RE2JS, RE2JSSyntaxException } from 're2js';
 
 import type { Http, HttpHandler, HttpResponse } from '../platform/http.ts';
 import type { Platform } from '../platform/platform.ts';
-import { usage } from '../cli/flags/flag-set.ts';
+import { usage } from './options.ts';
 
 /** What pages of other origins may do: kube-apiserver's own. */
 const permissions = {

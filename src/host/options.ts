@@ -10,3 +10,7 @@ export function integerOption(flag: string, text: string, least: number, most: n
   }
   return value;
 }
+
+export function usage(message: string): UserError {
+  return new UserError(message, { exitCode: 2 });
+}

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 
 import { readAdmission } from '../../src/cli/flags/apiserver/admission.ts';
-import type { ApiServerFlags } from '../../src/cli/commands/apiserver.ts';
+import type { ApiServerFlags } from '../../src/cli/flags/apiserver/flag-table.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-test-'));
 afterAll(() => rmSync(directory, { recursive: true }));

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
-import type { ApiServerFlags } from '../../src/cli/commands/apiserver.ts';
 import { readServedApis } from '../../src/cli/flags/apiserver/served-apis.ts';
+import type { ApiServerFlags } from '../../src/cli/flags/apiserver/flag-table.ts';
 
 const switchedOff = (config: string): readonly string[] => [
   ...readServedApis({ 'runtime-config': config } as ApiServerFlags).switchedOff!,

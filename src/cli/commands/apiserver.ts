@@ -1,9 +1,8 @@
-import { hostname, networkInterfaces } from 'node:os';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 
 import { Option, type Command } from 'commander';
 
-import { AddressRange } from '../../apiserver/services/address-range.ts';
 import { ApiServer, defaultVersion } from '../../apiserver/api-server.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { checkCertificateRequest } from '../../platform/os/os-certificate-request.ts';
@@ -15,7 +14,6 @@ import {
 } from '../../platform/os/engine-limits.ts';
 import { gzipIfLong } from '../../platform/os/gzip.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
-import type { PortRange } from '../../apiserver/services/port-range.ts';
 import type { StorageMediaType } from '../../apiserver/storage/stored-value.ts';
 import { processFacts } from '../../platform/os/process-facts.ts';
 import { flagGroups, type FlagName } from '../flags/apiserver/flag-table.ts';
@@ -38,12 +36,17 @@ import { UserError } from '../../base/user-error.ts';
 import { aborted, runUntilSignal } from '../../host/component.ts';
 import { consoleFiles } from '../../host/console-files.ts';
 import { withCors } from '../../host/cors.ts';
-import { http2StreamsMax, withHttp2 } from '../../host/http2.ts';
-import { durationMillis, FlagSet, listValue, usage, type FlagValues } from '../flags/flag-set.ts';
+import { withHttp2 } from '../../host/http2.ts';
+import { durationMillis, FlagSet, listValue } from '../flags/flag-set.ts';
 import { addComponentFlags, componentLogger } from '../flags/kube-command.ts';
 import { integerOption } from '../../host/options.ts';
-
-export type ApiServerFlags = FlagValues<FlagName>;
+import {
+  inflightOf,
+  nodePortsOf,
+  reachable,
+  readServiceRanges,
+  streamsMaxOf,
+} from '../flags/apiserver/serving.ts';
 
 const flagSet = new FlagSet<FlagName>(flagGroups);
 
@@ -76,18 +79,6 @@ Examples:
       process.exit(0);
     });
   addComponentFlags(command, flagSet);
-}
-
-/** One block of addresses, or one of each family. */
-function readServiceRanges(flags: ApiServerFlags): readonly string[] {
-  const cidrs = listValue(flags['service-cluster-ip-range']);
-  const families = cidrs.map((cidr) => AddressRange.of(cidr)?.family);
-  for (const [i, family] of families.entries()) {
-    if (family === undefined)
-      throw usage(`--service-cluster-ip-range: ${cidrs[i]} is no range with room for services`);
-  }
-  if (cidrs.length === 1 || (cidrs.length === 2 && families[0] !== families[1])) return cidrs;
-  throw usage('--service-cluster-ip-range: give one range, or two of different families: IPv4,IPv6');
 }
 
 /** As Go does. With half of it a small heap was collected every 1,400 writes, at a tenth of their cost. */
@@ -177,32 +168,4 @@ async function runApiServer(
     await store.stop();
   }
   if (failure !== undefined) throw new UserError(`the API server stopped: ${failure}`);
-}
-
-/** `30000-32767`, or `30000+2767`. */
-function nodePortsOf(text: string): PortRange {
-  const [, from = '', sign = '', to = ''] = /^(\d+)([-+])(\d+)$/.exec(text) ?? [];
-  const last = sign === '+' ? Number(from) + Number(to) : Number(to);
-  if (from === '' || Number(from) < 1 || last > 65_535 || last < Number(from))
-    throw usage(`--service-node-port-range: ${text} is no range of ports like 30000-32767`);
-  return { from: Number(from), to: last };
-}
-
-function inflightOf(flags: ApiServerFlags): number {
-  const parts = (['max-requests-inflight', 'max-mutating-requests-inflight'] as const).map((flag) =>
-    integerOption(`--${flag}`, String(flags[flag]), 0, 1_000_000),
-  );
-  return parts.reduce((sum, part) => sum + part, 0);
-}
-
-function streamsMaxOf({ 'http2-max-streams-per-connection': streams }: ApiServerFlags): number {
-  if (streams === undefined) return http2StreamsMax;
-  return integerOption('--http2-max-streams-per-connection', String(streams), 1, 2 ** 31);
-}
-
-/** Where others reach who listens on all addresses: at the first that is not this machine's alone. */
-function reachable(bindAddress: string): string {
-  if (bindAddress !== '0.0.0.0' && bindAddress !== '::' && bindAddress !== '') return bindAddress;
-  const addresses = Object.values(networkInterfaces()).flatMap((found) => found ?? []);
-  return addresses.find(({ internal, family }) => !internal && family === 'IPv4')?.address ?? '127.0.0.1';
 }

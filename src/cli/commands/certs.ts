@@ -1,21 +1,16 @@
-import { X509Certificate } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { createApiClient } from '../../client/http-api-client.ts';
 import { loadAuthority } from '../../platform/os/pki.ts';
 import { UserError } from '../../base/user-error.ts';
-import { createComponentPlatform } from '../../host/component.ts';
 import { textTable } from '../output/tables.ts';
 import { defaultDataDirectory } from '../../host/machine-address.ts';
-import { nodeCertificates, obtainCertificate } from '../../cluster/node-certificates.ts';
 import { readAgentConfig } from '../../host/agent/open-agent.ts';
 import { readServerConfig } from '../../host/server/open-server.ts';
 import { issueServerCertificates } from '../../host/server/server-files.ts';
+import { certificatesBelow, renewAgentCertificates } from '../../host/admin/host-certificates.ts';
 
-const dayMillis = 24 * 60 * 60 * 1000;
 /** They are renewed long before: one that is so near its end will not be. */
 const worryingDays = 14;
 
@@ -71,20 +66,7 @@ export function addCertsCommand(program: Command): void {
       process.stdout.write(`${serverFolder}: renewed, and the administrator's in its kubeconfig too\n`);
     }
     if (agent !== undefined) {
-      const { nodeName, pkiDirectory, kubeletListen, apiServers } = agent;
-      const platform = await createComponentPlatform(nodeName, pkiDirectory);
-      const client = createApiClient(platform, {
-        servers: apiServers,
-        tls: 'mutual',
-        userAgent: 'drydock-certs',
-      });
-      for (const kind of nodeCertificates) {
-        await obtainCertificate(client, kind, {
-          nodeName,
-          hosts: [nodeName, kubeletListen.host],
-          pkiDirectory,
-        });
-      }
+      await renewAgentCertificates(agent);
       process.stdout.write(`${agentFolder}: renewed\n`);
     }
   });
@@ -92,29 +74,4 @@ export function addCertsCommand(program: Command): void {
 
 function foldersOf({ serverDir, agentDir }: CertsOptions): readonly string[] {
   return [serverDir ?? defaultDataDirectory('server'), agentDir ?? defaultDataDirectory('agent')];
-}
-
-interface FoundCertificate {
-  readonly file: string;
-  readonly of: string;
-  /** RFC 3339. */
-  readonly ends: string;
-  readonly days: number;
-}
-
-function certificatesBelow(folder: string): readonly FoundCertificate[] {
-  if (!existsSync(folder)) return [];
-  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.crt'))
-    .map((name) => {
-      const file = join(folder, name);
-      const { subject, validTo } = new X509Certificate(readFileSync(file));
-      const endsMillis = Date.parse(validTo);
-      return {
-        file,
-        of: /CN=(.*)/.exec(subject)?.[1] ?? subject,
-        ends: new Date(endsMillis).toISOString(),
-        days: Math.floor((endsMillis - Date.now()) / dayMillis),
-      };
-    });
 }

@@ -1,19 +1,6 @@
-import { chmodSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-
 import type { Command } from 'commander';
 
-import { podCidrProblem } from '../../kubelet/network/address-block.ts';
-import { quoteAll } from '../../kubelet/runtime/shell.ts';
-import { writeFileAtomically } from '../../host/files/atomic-file.ts';
-import { UserError } from '../../base/user-error.ts';
-import { packageFolder } from '../../host/program.ts';
-
-interface CniOptions {
-  readonly podCidr: readonly string[];
-  readonly binDir: string;
-  readonly confDir: string;
-}
+import { installCni, type CniOptions } from '../../host/cni-install.ts';
 
 /** `drydock cni`: makes drydock's pod network the one of a container runtime. */
 export function addCniCommand(program: Command): void {
@@ -36,36 +23,3 @@ Examples:
       for (const path of installCni(options)) process.stdout.write(`${path}\n`);
     });
 }
-
-/** Writes two plugins and a configuration, and returns their paths. @throws UserError when a block is none */
-function installCni({ podCidr, binDir, confDir }: CniOptions): readonly string[] {
-  for (const cidr of podCidr) {
-    const problem = podCidrProblem(cidr);
-    if (problem !== undefined) throw new UserError(`invalid --pod-cidr ${JSON.stringify(cidr)}: ${problem}`);
-  }
-  const plugin = join(resolve(binDir), 'drydock');
-  const loopback = join(resolve(binDir), 'loopback');
-  const configuration = join(resolve(confDir), '10-drydock.conflist');
-  const script = join(packageFolder, 'dist/cni/plugin.js');
-  writeFileAtomically(plugin, `#!/bin/sh\nexec ${quoteAll([process.execPath, script])}\n`);
-  writeFileAtomically(loopback, loopbackPlugin);
-  for (const path of [plugin, loopback]) chmodSync(path, 0o755);
-  const network = {
-    cniVersion: '1.0.0',
-    name: 'drydock',
-    plugins: [{ type: 'drydock', podCidrs: podCidr, capabilities: { portMappings: true } }],
-  };
-  writeFileAtomically(configuration, `${JSON.stringify(network, null, 2)}\n`);
-  return [plugin, loopback, configuration];
-}
-
-/** containerd before 2.0 insists on it. A start of Node for one command would be a waste. */
-const loopbackPlugin = `#!/bin/sh
-case "$CNI_COMMAND" in
-  VERSION) echo '{"cniVersion":"1.0.0","supportedVersions":["0.3.0","0.3.1","0.4.0","1.0.0"]}' ;;
-  ADD)
-    nsenter --net="$CNI_NETNS" ip link set lo up >&2 || exit 1
-    version=$(sed -n 's/.*"cniVersion" *: *"\\([^"]*\\)".*/\\1/p' | head -n 1)
-    echo "{\\"cniVersion\\":\\"\${version:-1.0.0}\\",\\"interfaces\\":[{\\"name\\":\\"lo\\",\\"sandbox\\":\\"$CNI_NETNS\\"}],\\"ips\\":[],\\"dns\\":{}}" ;;
-esac
-`;

@@ -1,9 +1,6 @@
 import type { Command } from 'commander';
 
-import type { ApiObject, NewObject } from '../../api/types/meta.ts';
-import { ApiError, isApiError } from '../../api/meta/status.ts';
-import type { ApiClient, ResourceRef } from '../../client/api-client.ts';
-import { serviceAccounts } from '../../client/resources.ts';
+import { ApiError } from '../../api/meta/status.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { connect } from '../../host/api-connection.ts';
@@ -11,42 +8,11 @@ import { UserError } from '../../base/user-error.ts';
 import { consolePath } from '../../host/console-files.ts';
 import { readKubeconfig, usualKubeconfig } from '../../host/files/kubeconfig-file.ts';
 import { integerOption } from '../../host/options.ts';
-
-const name = 'drydock-console';
-const namespace = 'kube-system';
-const group = 'rbac.authorization.k8s.io';
-const apiVersion = `${group}/v1`;
-
-const roles: ResourceRef<ApiObject> = {
-  group,
-  version: 'v1',
-  resource: 'clusterroles',
-  kind: 'ClusterRole',
-  namespaced: false,
-};
-const bindings: ResourceRef<ApiObject> = {
-  ...roles,
-  resource: 'clusterrolebindings',
-  kind: 'ClusterRoleBinding',
-};
-
-/** What the console shows, to be read and no more. Secrets and configuration are not among it. */
-const rules = [
-  [
-    '',
-    'nodes,pods,events,namespaces,services,replicationcontrollers,persistentvolumes,persistentvolumeclaims',
-  ],
-  ['apps', 'deployments,replicasets,statefulsets,daemonsets'],
-  ['policy', 'poddisruptionbudgets'],
-  ['storage.k8s.io', 'storageclasses,csinodes'],
-].map(([apiGroup, resources]) => ({
-  apiGroups: [apiGroup!],
-  resources: resources!.split(','),
-  verbs: ['get', 'list', 'watch'],
-}));
+import { consoleAccount, readerToken } from '../../host/admin/console-token.ts';
 
 /** `drydock console`: the address of the web console, and a token for it. */
 export function addConsoleCommand(program: Command): void {
+  const { name, namespace } = consoleAccount;
   program
     .command('console')
     .description(
@@ -78,46 +44,4 @@ Examples:
         throw new UserError(error.message, { cause: error });
       }
     });
-}
-
-async function readerToken(client: ApiClient, expirationSeconds: number): Promise<string> {
-  const role = {
-    apiVersion,
-    kind: 'ClusterRole',
-    metadata: { name },
-    rules: [...rules, { nonResourceURLs: ['/debug/store/members'], verbs: ['get'] }],
-  };
-  const binding = {
-    apiVersion,
-    kind: 'ClusterRoleBinding',
-    metadata: { name },
-    roleRef: { apiGroup: group, kind: 'ClusterRole', name },
-    subjects: [{ kind: 'ServiceAccount', name, namespace }],
-  };
-  const account = { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name, namespace } };
-  await createIfAbsent(client, serviceAccounts, account);
-  await createIfAbsent(client, roles, role);
-  await createIfAbsent(client, bindings, binding);
-  const body = {
-    apiVersion: 'authentication.k8s.io/v1',
-    kind: 'TokenRequest',
-    spec: { expirationSeconds },
-  };
-  const { status } = await client
-    .resource(serviceAccounts)
-    .subresource<{ readonly status: { readonly token: string } }>('POST', name, 'token', { namespace, body });
-  return status.token;
-}
-
-async function createIfAbsent<T extends ApiObject>(
-  client: ApiClient,
-  ref: ResourceRef<T>,
-  object: NewObject<ApiObject>,
-): Promise<void> {
-  try {
-    // What of T is not in it has a default.
-    await client.resource(ref).create(object as NewObject<T>);
-  } catch (error) {
-    if (!isApiError(error, 'AlreadyExists')) throw error;
-  }
 }

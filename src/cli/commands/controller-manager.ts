@@ -18,16 +18,17 @@ import { connect } from '../../host/api-connection.ts';
 import { serveComponentPages } from '../flags/component-serving.ts';
 import { flagGroups, type FlagName } from '../flags/controller-manager-flag-table.ts';
 import {
+  fileOf,
   durationMillis,
   FlagSet,
   listValue,
-  usage,
   type FlagValues,
   type GivenFlags,
 } from '../flags/flag-set.ts';
 import { actAsComponent, componentLogger, electionTiming } from '../flags/kube-command.ts';
-import { checkTlsParts, fileOf } from '../../host/pki/tls-files.ts';
+import { checkTlsParts } from '../../host/pki/tls-files.ts';
 import { keyRingOf } from '../../host/pki/token-key.ts';
+import { usage } from '../../host/options.ts';
 
 type Flags = FlagValues<FlagName>;
 

@@ -1,17 +1,17 @@
-import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { etcdMigrationRemedy, isEtcdDatabase, rejectEtcdDirectory } from '../../etcd/storage/foreign-data.ts';
+import { rejectEtcdDirectory } from '../../etcd/storage/foreign-data.ts';
 import { restoreDataDirectory } from '../../etcd/storage/restore.ts';
-import { hashBytes, SnapshotFileError } from '../../etcd/storage/snapshot-file.ts';
+import { SnapshotFileError } from '../../etcd/storage/snapshot-file.ts';
 import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { UserError } from '../../base/user-error.ts';
 import { readInitialCluster } from '../flags/etcd/flags.ts';
-import { usage } from '../flags/flag-set.ts';
+import { usage } from '../../host/options.ts';
+import { readSnapshotContent } from '../../host/admin/snapshots.ts';
 
 /** `drydock etcd snapshot`: what to do with a file that `etcdctl snapshot save` has written. */
 export function addEtcdSnapshotCommand(etcd: Command): void {
@@ -84,27 +84,4 @@ interface RestoreOptions {
   readonly initialClusterToken: string;
   readonly initialAdvertisePeerUrls: string;
   readonly skipHashCheck?: boolean;
-}
-
-/** The file without its hash, which is checked. @throws UserError */
-export function readSnapshotContent(path: string, skipHash: boolean): Uint8Array {
-  let file: Buffer;
-  try {
-    file = readFileSync(path);
-  } catch (error) {
-    throw new UserError(`cannot read ${path}: ${(error as Error).message}`, { cause: error });
-  }
-  // Before the hash, because a database copied from etcd's data directory has none and is not damaged.
-  if (isEtcdDatabase(file)) {
-    throw new UserError(
-      `cannot use ${path}: it is a snapshot or database file of etcd. ${etcdMigrationRemedy}`,
-    );
-  }
-  if (skipHash) return file;
-  const content = file.subarray(0, Math.max(0, file.length - hashBytes));
-  const hash = createHash('sha256').update(content).digest();
-  if (!hash.equals(file.subarray(content.length))) {
-    throw new UserError(`${path} is damaged or cut: its SHA-256 does not fit; save it again`);
-  }
-  return content;
 }

@@ -3,16 +3,11 @@ import { resolve } from 'node:path';
 import type { Command } from 'commander';
 
 import { TokenOptionsError } from '../../etcd/auth/token-options.ts';
-import type { ClusterConfig, ConfiguredMember } from '../../etcd/membership/cluster.ts';
 import { EtcdService, type EtcdServiceOptions } from '../../etcd/server/etcd-service.ts';
 import { etcdVersion } from '../../etcd/membership/cluster-version.ts';
 import { rejectEtcdDirectory } from '../../etcd/storage/foreign-data.ts';
 import { limitHeapGrowth } from '../../platform/os/engine-limits.ts';
-import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
-import { createBcrypt } from '../../platform/os/os-bcrypt.ts';
-import { openTokenSigner } from '../../platform/os/os-token-signer.ts';
 import { OsDisk, withoutSync } from '../../platform/os/os-disk.ts';
-import { processFacts } from '../../platform/os/process-facts.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { Wal } from '../../wal/wal.ts';
 import { UserError } from '../../base/user-error.ts';
@@ -20,20 +15,16 @@ import { aborted, runUntilSignal } from '../../host/component.ts';
 import { addEtcdCheckCommand } from './etcd-check.ts';
 import {
   addEtcdFlags,
-  readAutoCompaction,
   readEtcdFlags,
-  readInitialCluster,
   readUrls,
   withDoubleDashes,
-  type EtcdFlags,
   type EtcdUrl,
 } from '../flags/etcd/flags.ts';
 import { createLogger } from '../flags/etcd/log.ts';
 import { addEtcdSnapshotCommand } from './etcd-snapshot.ts';
 import { hostsOf, readClientTls, readPeerTls } from '../flags/etcd/tls.ts';
-import { durationMillis, usage } from '../flags/flag-set.ts';
-import { integerOption } from '../../host/options.ts';
-import { readTextFile } from '../../host/pki/tls-files.ts';
+import { usage } from '../../host/options.ts';
+import { readServiceOptions } from '../flags/etcd/service-options.ts';
 
 /** `drydock etcd`: one store member that speaks etcd's protocols, with etcd's own flags. */
 export function addEtcdCommand(program: Command): void {
@@ -142,70 +133,17 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
   });
   if (flags['unsafe-no-fsync'] === true)
     logger.warn('--unsafe-no-fsync: a power loss loses acknowledged writes');
-  const heartbeat = integerOption('--heartbeat-interval', String(flags['heartbeat-interval']), 1, 60_000);
-  const election = integerOption('--election-timeout', String(flags['election-timeout']), 2, 600_000);
-  if (election < 5 * heartbeat) {
-    throw usage(
-      `--election-timeout ${election} must be at least five times --heartbeat-interval ${heartbeat}`,
-    );
-  }
-  const count = (flag: keyof EtcdFlags, least: number, most: number): number =>
-    integerOption(`--${flag}`, String(flags[flag]), least, most);
-  const millis = (flag: keyof EtcdFlags): number => durationMillis(flag, String(flags[flag]));
-  const compaction = readAutoCompaction(
-    String(flags['auto-compaction-mode']),
-    String(flags['auto-compaction-retention']),
-  );
-  const batchInterval = flags['backend-batch-interval'];
   const options: EtcdServiceOptions = {
-    member: {
+    ...readServiceOptions(flags, {
       name,
-      cluster: readCluster(name, flags, hasData),
       dataDirectory,
-      backends: new LmdbBackends(
-        batchInterval === undefined ? {} : { commitMillis: millis('backend-batch-interval') },
-      ),
-      listenPeer: peerUrls.map(({ address }) => address),
-      advertiseClientUrls: readUrls('advertise-client-urls', String(flags['advertise-client-urls'])).map(
-        ({ text }) => text,
-      ),
-      tickMillis: heartbeat,
-      electionTicks: Math.ceil(election / heartbeat),
-      snapshotEntries: count('snapshot-count', 1, 10_000_000),
-      catchUpEntries: count('snapshot-catchup-entries', 0, 10_000_000),
-      quotaBytes: quota(count('quota-backend-bytes', -1, Number.MAX_SAFE_INTEGER)),
-      requestBytesMax: count('max-request-bytes', 1, 512 * 1024 * 1024),
-      learnersMax: count('max-learners', 1, 100),
-      strictReconfigCheck: flags['strict-reconfig-check'] === true,
-      initialCorruptCheck: flags['initial-corrupt-check'] === true,
-      forceNewCluster: flags['force-new-cluster'] === true,
-      corruptCheckMillis: millis('corrupt-check-time'),
-      slowApplyMillis: millis('warning-apply-duration'),
-      ...(compaction !== undefined && { autoCompaction: compaction }),
-    },
-    listenClient: clientUrls.map(({ address }) => address),
-    listenClientHttp: clientHttpUrls.map(({ address }) => address),
-    listenMetrics: metricsUrls.map(({ address, secure: encrypted }) => ({ ...address, secure: encrypted })),
+      hasData,
+      clientUrls,
+      clientHttpUrls,
+      peerUrls,
+      metricsUrls,
+    }),
     ...(clientTls !== undefined && { clientTls }),
-    gateway: flags['enable-grpc-gateway'] === true,
-    access: { origins: namesIn(flags.cors), hosts: namesIn(flags['host-whitelist']) },
-    extensiveMetrics: flags.metrics === 'extensive',
-    streamsMax: count('max-concurrent-streams', 1, 2 ** 32 - 1),
-    authToken: String(flags['auth-token']),
-    authTokenTtlSeconds: count('auth-token-ttl', 1, 1_000_000_000),
-    bcrypt: createBcrypt(),
-    bcryptCost: count('bcrypt-cost', 4, 31),
-    openSigner: openTokenSigner,
-    requestBytesMax: count('max-request-bytes', 1, 512 * 1024 * 1024),
-    txnOpsMax: count('max-txn-ops', 1, 1_000_000),
-    progressNotifyMillis: millis('watch-progress-notify-interval'),
-    keepalive: {
-      minTimeMillis: millis('grpc-keepalive-min-time'),
-      intervalMillis: millis('grpc-keepalive-interval'),
-      timeoutMillis: millis('grpc-keepalive-timeout'),
-    },
-    readFile: (path) => readTextFile('auth-token', path),
-    processFacts,
   };
   const disk = flags['unsafe-no-fsync'] === true ? withoutSync(platform.disk) : platform.disk;
   const starting = EtcdService.start({ ...platform, disk }, options);
@@ -219,43 +157,6 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
   const failure = await Promise.race([aborted(signal).then(() => undefined), service.failed]);
   await service.stop();
   if (failure !== undefined) throw new UserError(`${name} stopped: ${failure.message}`);
-}
-
-/** The `--initial-*` flags. They need not fit the member once it has data. */
-function readCluster(name: string, flags: EtcdFlags, hasData: boolean): ClusterConfig {
-  const token = String(flags['initial-cluster-token']);
-  const state = flags['initial-cluster-state'] === 'existing' ? 'existing' : 'new';
-  const advertised = String(flags['initial-advertise-peer-urls']);
-  const text = String(
-    flags['initial-cluster'] ??
-      readUrls('initial-advertise-peer-urls', advertised)
-        .map((url) => `${name}=${url.text}`)
-        .join(','),
-  );
-  const members: ConfiguredMember[] = [...readInitialCluster(text)].map(([member, urls]) => ({
-    name: member,
-    peerAddress: urls[0]!.address,
-    peerUrls: urls.map((url) => url.text),
-  }));
-  if (!hasData && !members.some((member) => member.name === name)) {
-    throw usage(`--initial-cluster ${text} does not name this member (--name ${name})`);
-  }
-  return { token, state, members, bootstrapOnly: true };
-}
-
-/** etcd's default of 2 GiB; no limit for a negative one. */
-function quota(bytes: number): number {
-  if (bytes < 0) return 0;
-  return bytes === 0 ? 2 * 1024 * 1024 * 1024 : bytes;
-}
-
-/** Empty: all, as `*`. */
-function namesIn(list: string | boolean | undefined): ReadonlySet<string> {
-  const names = String(list ?? '')
-    .split(',')
-    .map((name) => name.trim())
-    .filter((name) => name !== '');
-  return new Set(names.length === 0 ? ['*'] : names);
 }
 
 function isLoopback(host: string): boolean {

@@ -1,17 +1,12 @@
-import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import { execFileSync } from 'node:child_process';
+import { resolve } from 'node:path';
 
 import type { Command } from 'commander';
 
-import type { ImageStore } from '../../kubelet/runtime/images/image-store.ts';
 import { usualPath } from '../../kubelet/runtime/images/manifest.ts';
-import { RuntimeError } from '../../kubelet/runtime/runtime.ts';
-import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { UserError } from '../../base/user-error.ts';
 import { parseWords, withBuiltLayout } from '../../host/runtime/image-build.ts';
 import { architecture } from '../../host/machine.ts';
-import { openImages } from '../../host/runtime/node-runtime.ts';
+import { imagesBelow, told, withLayout, writeOutput } from '../../host/admin/agent-images.ts';
 
 /** `drydock image`: the images of this machine's agents, without a registry. */
 export function addImageCommand(program: Command): void {
@@ -60,11 +55,11 @@ Examples:
         ...(workdir !== undefined && { WorkingDir: workdir }),
         ...(stopSignal !== undefined && { StopSignal: stopSignal }),
       };
-      await withBuiltLayout({ directory: folder, name: tag, architecture, config }, (layout) =>
-        output === undefined
-          ? importInto(options.dataDir, layout, undefined)
-          : Promise.resolve(writeOutput(layout, resolve(output))),
-      );
+      await withBuiltLayout({ directory: folder, name: tag, architecture, config }, async (layout) => {
+        if (output === undefined) return await importInto(options.dataDir, layout, undefined);
+        writeOutput(layout, resolve(output));
+        process.stdout.write(`${resolve(output)}\n`);
+      });
     });
   withAgents(image.command('import <path>'))
     .description('take an image from an OCI layout: a folder, or a tar of one (docker save, skopeo, buildah)')
@@ -109,55 +104,5 @@ async function importInto(dataDir: string, layout: string, name: string | undefi
   for (const [agent, images] of await imagesBelow(dataDir)) {
     const names = await told(images.importLayout(layout, name));
     for (const each of names) process.stdout.write(`${agent}: ${each}\n`);
-  }
-}
-
-function writeOutput(layout: string, output: string): void {
-  const isArchive = output.endsWith('.tar');
-  if (!isArchive && existsSync(output)) throw new UserError(`${output} is there already: remove it first`);
-  if (isArchive) execFileSync('tar', ['-cf', output, '-C', layout, 'oci-layout', 'index.json', 'blobs']);
-  else cpSync(layout, output, { recursive: true });
-  process.stdout.write(`${output}\n`);
-}
-
-/** By the agents' names. */
-async function imagesBelow(dataDir: string): Promise<readonly (readonly [string, ImageStore])[]> {
-  const directory = resolve(dataDir);
-  const isAgent = (folder: string): boolean => existsSync(join(folder, 'agent.json'));
-  const below = existsSync(directory) ? readdirSync(directory).map((name) => join(directory, name)) : [];
-  const agents = isAgent(directory) ? [directory] : below.filter(isAgent);
-  if (agents.length === 0) {
-    throw new UserError(`there is no agent in ${directory}: name its folder with --data-dir`);
-  }
-  const platform = createOsPlatform({ hostname: 'drydock-image' });
-  return await Promise.all(
-    agents.map(
-      async (agent) => [agent.slice(agent.lastIndexOf('/') + 1), await openImages(platform, agent)] as const,
-    ),
-  );
-}
-
-async function withLayout(path: string, work: (layout: string) => Promise<void>): Promise<void> {
-  if (!existsSync(path)) throw new UserError(`${path} does not exist`);
-  if (statSync(path).isDirectory()) return await work(path);
-  const layout = mkdtempSync(`${path}-`);
-  try {
-    execFileSync('tar', ['-xf', path, '-C', layout], { stdio: ['ignore', 'ignore', 'pipe'] });
-    await work(layout);
-  } catch (error) {
-    if (error instanceof UserError) throw error;
-    throw new UserError(`cannot read ${path}: ${error instanceof Error ? error.message : String(error)}`, {
-      cause: error,
-    });
-  } finally {
-    rmSync(layout, { recursive: true, force: true });
-  }
-}
-
-async function told<T>(work: Promise<T>): Promise<T> {
-  try {
-    return await work;
-  } catch (error) {
-    throw error instanceof RuntimeError ? new UserError(error.message, { cause: error }) : error;
   }
 }

@@ -1,12 +1,8 @@
 import type { Command } from 'commander';
 
-import {
-  addAdministratorOption,
-  administrator,
-  askServer,
-  type AdministratorOptions,
-} from './administrator.ts';
+import { administrator, askServer, type AdministratorOptions } from '../../host/admin/administrator.ts';
 import { membersPath } from '../../cluster/join/join-service.ts';
+import { addAdministratorOption } from '../flags/administrator-option.ts';
 
 /** `drydock server remove`: one server less, for good. */
 export function addServerRemoveCommand(server: Command): void {

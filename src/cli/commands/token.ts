@@ -4,7 +4,7 @@ import { UserError } from '../../base/user-error.ts';
 import { apiUrl } from '../../host/files/kubeconfig.ts';
 import { integerOption } from '../../host/options.ts';
 import { textTable } from '../output/tables.ts';
-import { addAdministratorOption, administrator, type AdministratorOptions } from './administrator.ts';
+import { administrator, type AdministratorOptions } from '../../host/admin/administrator.ts';
 import { formatJoinToken } from '../../cluster/join/join-token.ts';
 import {
   createJoinToken,
@@ -12,6 +12,7 @@ import {
   listJoinTokens,
   tokenHoursDefault,
 } from '../../cluster/join/join-tokens.ts';
+import { addAdministratorOption } from '../flags/administrator-option.ts';
 
 /** `drydock token`: by which machines join. */
 export function addTokenCommand(program: Command): void {

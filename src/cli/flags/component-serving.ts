@@ -10,9 +10,9 @@ import type { Identity, Listener } from '../../platform/network.ts';
 import type { ApiConnection } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { ServingFlag } from './component-flag-table.ts';
-import { listValue, usage, type FlagValues } from './flag-set.ts';
-import { integerOption } from '../../host/options.ts';
-import { certificateHosts, checkTlsParts, keepSelfSigned, fileOf } from '../../host/pki/tls-files.ts';
+import { fileOf, listValue, type FlagValues } from './flag-set.ts';
+import { usage, integerOption } from '../../host/options.ts';
+import { certificateHosts, checkTlsParts, keepSelfSigned } from '../../host/pki/tls-files.ts';
 
 const selfSignedDays = 365;
 

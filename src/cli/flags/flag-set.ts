@@ -1,7 +1,8 @@
 import { Option, type Command } from 'commander';
 
-import { UserError } from '../../base/user-error.ts';
 import type { Flag } from './flag.ts';
+import { usage } from '../../host/options.ts';
+import { readTextFile } from '../../host/pki/tls-files.ts';
 
 export interface FlagGroup<Name extends string> {
   /** Its title in the help. */
@@ -117,10 +118,6 @@ export function switchValue(name: string, value: unknown): boolean {
   throw usage(`--${name} ${String(value)} is neither true nor false`);
 }
 
-export function usage(message: string): UserError {
-  return new UserError(message, { exitCode: 2 });
-}
-
 /** The parts of a value that is a list by commas. */
 export function listValue(value: string | boolean | undefined): readonly string[] {
   return String(value ?? '')
@@ -152,4 +149,9 @@ export function durationMillis(flag: string, text: string): number {
     rest = rest.slice(part[0].length);
   }
   return millis;
+}
+
+/** What is in the file that a flag names; undefined when the flag is not given. @throws UserError */
+export function fileOf<Name extends string>(flags: FlagValues<Name>, flag: Name): string | undefined {
+  return flags[flag] === undefined ? undefined : readTextFile(flag, String(flags[flag]));
 }

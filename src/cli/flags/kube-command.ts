@@ -6,8 +6,8 @@ import type { Logger } from '../../platform/logger.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import type { ElectionFlag } from './component-flag-table.ts';
 import { runUntilSignal } from '../../host/component.ts';
-import { usage, type FlagSet, type FlagValues, type GivenFlags } from './flag-set.ts';
-import { integerOption } from '../../host/options.ts';
+import type { FlagSet, FlagValues, GivenFlags } from './flag-set.ts';
+import { usage, integerOption } from '../../host/options.ts';
 
 /** Gives a command the habits of the component of Kubernetes that it stands for: its flags, their spellings, and `--version`. */
 export function actAsComponent<Name extends string>(

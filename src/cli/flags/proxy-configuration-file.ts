@@ -1,9 +1,10 @@
 import { parse, YAMLParseError } from 'yaml';
 
 import { isMap, type JsonMap } from '../../api/formats/json.ts';
-import { usage, type GivenFlags } from './flag-set.ts';
+import type { GivenFlags } from './flag-set.ts';
 import type { FlagName } from './proxy-flag-table.ts';
 import { readTextFile } from '../../host/pki/tls-files.ts';
+import { usage } from '../../host/options.ts';
 
 const apiVersion = 'kubeproxy.config.k8s.io/v1alpha1';
 const kind = 'KubeProxyConfiguration';

@@ -9,10 +9,11 @@ import {
 } from '../../scheduler/configuration.ts';
 import { ConfigurationError } from '../../scheduler/framework.ts';
 import { UserError } from '../../base/user-error.ts';
-import { durationMillis, usage, type FlagValues, type GivenFlags } from './flag-set.ts';
+import { durationMillis, type FlagValues, type GivenFlags } from './flag-set.ts';
 import { electionTiming } from './kube-command.ts';
 import type { FlagName } from './scheduler-flag-table.ts';
 import { readTextFile } from '../../host/pki/tls-files.ts';
+import { usage } from '../../host/options.ts';
 
 /** What a command's flags ask for, the file that they name included. @throws UserError */
 export function readSchedulerConfiguration(

@@ -1,6 +1,6 @@
 import type { Webhook } from '../../apiserver/webhook.ts';
-import { usage } from './flag-set.ts';
 import { readKubeconfig } from '../../host/files/kubeconfig-file.ts';
+import { usage } from '../../host/options.ts';
 
 /** Reads a kubeconfig whose cluster is a webhook, and whose user is this server. @throws UserError */
 export function readWebhook(flag: string, path: string): Webhook {

@@ -1,31 +1,6 @@
-import type { StoreMember } from '../../api/meta/store-members.ts';
-import { looksInWords, podLooks, type PodLook } from '../../console/looks.ts';
-import type { Rollout } from '../../console/rollout.ts';
+import { looksInWords, podLooks } from '../../console/looks.ts';
 import { textTable } from './tables.ts';
-
-export interface ServerStatus extends StoreMember {
-  /** Absent when its process has ended. */
-  readonly pid: number | undefined;
-}
-
-export interface ClusterStatus {
-  readonly servers: readonly ServerStatus[];
-  /** Absent when no API server answers. */
-  readonly work?: Work;
-}
-
-/** What runs on the cluster. */
-export interface Work {
-  readonly nodesReady: number;
-  readonly nodeCount: number;
-  /** Nodes whose kubelet some server reaches only by the tunnel that its agent holds open. */
-  readonly tunnelled: readonly string[];
-  readonly pods: Readonly<Record<PodLook, number>>;
-  /** Those that are not done. */
-  readonly rollouts: readonly Rollout[];
-  /** Pods that somebody should look at. */
-  readonly needing: readonly { readonly pod: string; readonly why: string }[];
-}
+import type { ClusterStatus } from '../../host/admin/cluster-status.ts';
 
 /** Pods and workloads that are named; of more there is the number. */
 const rowsMax = 10;

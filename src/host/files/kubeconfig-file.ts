@@ -5,8 +5,8 @@ import { dirname, join, resolve } from 'node:path';
 import { parse } from 'yaml';
 
 import { listOf, mapOf, textOf, type JsonMap } from '../../api/formats/json.ts';
-import { usage } from '../../cli/flags/flag-set.ts';
 import { readTextFile } from '../pki/tls-files.ts';
+import { usage } from '../options.ts';
 
 /** Where a kubeconfig leads, and who goes there: its current context. */
 export interface KubeconfigContext {

@@ -5,8 +5,7 @@ import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import type { SelfSignedRequest } from '../../platform/os/pki.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { UserError } from '../../base/user-error.ts';
-import { usage } from '../../cli/flags/flag-set.ts';
-import type { FlagValues } from '../../cli/flags/flag-set.ts';
+import { usage } from '../options.ts';
 
 /** Go's names of the suites of TLS 1.2, and OpenSSL's. Those of TLS 1.3 cannot be chosen, as in Go. */
 const cipherSuites: Readonly<Record<string, string>> = {
@@ -86,9 +85,4 @@ export async function keepSelfSigned(
 export function certificateHosts(listened: readonly string[]): readonly string[] {
   const hosts = listened.filter((host) => host !== '0.0.0.0' && host !== '::');
   return [...new Set([...hosts, 'localhost', '127.0.0.1', '::1', hostname()])];
-}
-
-/** What is in the file that a flag names; undefined when the flag is not given. @throws UserError */
-export function fileOf<Name extends string>(flags: FlagValues<Name>, flag: Name): string | undefined {
-  return flags[flag] === undefined ? undefined : readTextFile(flag, String(flags[flag]));
 }

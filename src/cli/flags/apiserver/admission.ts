@@ -8,10 +8,10 @@ import { defaultPolicyOf } from '../../../api/pod-security/policy.ts';
 import type { AdmissionOptions } from '../../../apiserver/admission/admission.ts';
 import { admissionPlugins } from '../../../apiserver/admission/plugins.ts';
 import type { PodSecurityOptions } from '../../../apiserver/admission/pod-security.ts';
-import type { ApiServerFlags } from '../../commands/apiserver.ts';
-import { listValue, usage } from '../flag-set.ts';
-import { integerOption } from '../../../host/options.ts';
+import { listValue } from '../flag-set.ts';
+import { usage, integerOption } from '../../../host/options.ts';
 import { readTextFile } from '../../../host/pki/tls-files.ts';
+import type { ApiServerFlags } from './flag-table.ts';
 
 const fileFlag = 'admission-control-config-file';
 const secondsMax = 2 ** 31 - 1;

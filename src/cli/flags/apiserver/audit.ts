@@ -4,14 +4,14 @@ import { AuditPolicy } from '../../../apiserver/audit/audit-policy.ts';
 import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import type { AuditWebhookOptions } from '../../../apiserver/audit/audit-webhook.ts';
 import type { FlagName } from './flag-table.ts';
-import type { ApiServerFlags } from '../../commands/apiserver.ts';
 import { UserError } from '../../../base/user-error.ts';
-import { durationMillis, usage } from '../flag-set.ts';
-import { integerOption } from '../../../host/options.ts';
+import { durationMillis } from '../flag-set.ts';
+import { usage, integerOption } from '../../../host/options.ts';
 import { RotatingFile } from '../../../host/files/rotating-file.ts';
 import type { Rotation } from '../../../host/files/rotating-file.ts';
 import { readTextFile } from '../../../host/pki/tls-files.ts';
 import { readWebhook } from '../webhook-config.ts';
+import type { ApiServerFlags } from './flag-table.ts';
 
 type WebhookFlag =
   Extract<FlagName, `audit-webhook-${string}`> extends `audit-webhook-${infer Name}` ? Name : never;

@@ -5,11 +5,12 @@ import { readAuthenticationConfiguration } from '../../../apiserver/authenticati
 import type { AuthenticationConfiguration } from '../../../apiserver/authentication/openid/configuration.ts';
 import type { OpenIdIssuer } from '../../../apiserver/authentication/openid/openid-tokens.ts';
 import { verifyToken } from '../../../platform/os/os-token-verifier.ts';
-import type { ApiServerFlags } from '../../commands/apiserver.ts';
 import { UserError } from '../../../base/user-error.ts';
-import { durationMillis, listValue, usage } from '../flag-set.ts';
+import { durationMillis, listValue } from '../flag-set.ts';
 import { readTextFile } from '../../../host/pki/tls-files.ts';
 import { readWebhook } from '../webhook-config.ts';
+import { usage } from '../../../host/options.ts';
+import type { ApiServerFlags } from './flag-table.ts';
 
 const algorithms = /^(RS|ES|PS)(256|384|512)$/;
 const oidcFlags = [

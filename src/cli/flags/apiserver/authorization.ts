@@ -2,9 +2,10 @@ import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import { isAuthorizationMode } from '../../../apiserver/authorization/modes.ts';
 import type { AuthorizationMode } from '../../../apiserver/authorization/modes.ts';
 import type { AuthorizationWebhook } from '../../../apiserver/authorization/webhook-authorizer.ts';
-import type { ApiServerFlags } from '../../commands/apiserver.ts';
-import { durationMillis, listValue, usage } from '../flag-set.ts';
+import { durationMillis, listValue } from '../flag-set.ts';
 import { readWebhook } from '../webhook-config.ts';
+import { usage } from '../../../host/options.ts';
+import type { ApiServerFlags } from './flag-table.ts';
 
 const configFlag = 'authorization-webhook-config-file';
 

@@ -2,6 +2,7 @@ import { addressTypesDefault } from '../../../apiserver/kubelets/kubelet-address
 import { auditModes } from '../../../apiserver/audit/audit-webhook.ts';
 import { monitoring } from '../component-flag-table.ts';
 import { count, duration, list, text, toggle } from '../flag.ts';
+import type { FlagValues } from '../flag-set.ts';
 
 /** What is meant to work and does not yet. Each use is a promise. */
 const notYet = 'not built yet';
@@ -315,3 +316,5 @@ export const flagGroups = [
 ] as const;
 
 export type FlagName = (typeof flagGroups)[number]['flags'][number]['name'];
+
+export type ApiServerFlags = FlagValues<FlagName>;

@@ -2,8 +2,9 @@ import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import { optionalGroups } from '../../../apiserver/registry/served-resources.ts';
 import { apiVersionOf } from '../../../api/meta/resource.ts';
 import { builtinResources } from '../../../api/meta/resources.ts';
-import type { ApiServerFlags } from '../../commands/apiserver.ts';
-import { listValue, switchValue, usage } from '../flag-set.ts';
+import { listValue, switchValue } from '../flag-set.ts';
+import { usage } from '../../../host/options.ts';
+import type { ApiServerFlags } from './flag-table.ts';
 
 /** All that is served is stable. */
 const everything: ReadonlySet<string> = new Set(['api/all', 'api/ga']);

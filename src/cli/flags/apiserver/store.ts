@@ -7,10 +7,10 @@ import { GrpcEtcdClient } from '../../../etcd/client/grpc-client.ts';
 import { withMovedKeys } from '../../../etcd/client/moved-keys.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { readStoreTls } from './tls.ts';
-import type { ApiServerFlags } from '../../commands/apiserver.ts';
 import { readUrls } from '../etcd/flags.ts';
-import { usage } from '../flag-set.ts';
 import { startStoreWorker } from '../../../host/store/store-worker.ts';
+import { usage } from '../../../host/options.ts';
+import type { ApiServerFlags } from './flag-table.ts';
 
 const keysPrefix = '/registry';
 

@@ -4,8 +4,7 @@ import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import type { ServerTls } from '../../../platform/http.ts';
 import type { Address, TlsMaterial, TlsPolicy } from '../../../platform/network.ts';
 import { keepAdministrator } from '../../../host/pki/apiserver-administrator.ts';
-import type { ApiServerFlags } from '../../commands/apiserver.ts';
-import { listValue, usage } from '../flag-set.ts';
+import { listValue } from '../flag-set.ts';
 import {
   certificateHosts,
   checkTlsParts,
@@ -13,6 +12,8 @@ import {
   keepSelfSigned,
   readTextFile,
 } from '../../../host/pki/tls-files.ts';
+import { usage } from '../../../host/options.ts';
+import type { ApiServerFlags } from './flag-table.ts';
 
 /** A year, as kube-apiserver's own certificates. */
 const selfSignedDays = 365;

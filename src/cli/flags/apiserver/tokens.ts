@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import { parseTokenTable } from '../../../apiserver/authentication/tokens/token-table.ts';
 import type { ServiceAccountOptions } from '../../../apiserver/authentication/tokens/service-account-tokens.ts';
-import type { ApiServerFlags } from '../../commands/apiserver.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { durationMillis, listValue } from '../flag-set.ts';
 import { readTextFile } from '../../../host/pki/tls-files.ts';
 import { keepTokenKey, keyRingOf } from '../../../host/pki/token-key.ts';
+import type { ApiServerFlags } from './flag-table.ts';
 
 const defaultIssuer = 'https://kubernetes.default.svc.cluster.local';
 

@@ -1,8 +1,8 @@
 import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import type { FlagName } from './flag-table.ts';
-import type { ApiServerFlags } from '../../commands/apiserver.ts';
 import { durationMillis, listValue } from '../flag-set.ts';
 import { integerOption } from '../../../host/options.ts';
+import type { ApiServerFlags } from './flag-table.ts';
 
 const secondsMax = 2 ** 31 - 1;
 

@@ -7,15 +7,8 @@ import type { AutoCompaction } from '../../../etcd/member/auto-compaction.ts';
 import type { Address } from '../../../platform/network.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { featureGates, flagGroups, type FlagName } from './flag-table.ts';
-import {
-  durationMillis,
-  FlagSet,
-  switchValue,
-  usage,
-  type FlagValues,
-  type GivenFlags,
-} from '../flag-set.ts';
-import { integerOption } from '../../../host/options.ts';
+import { durationMillis, FlagSet, switchValue, type FlagValues, type GivenFlags } from '../flag-set.ts';
+import { usage, integerOption } from '../../../host/options.ts';
 
 /** The values of flags as given, by name. */
 export type EtcdFlags = FlagValues<FlagName>;

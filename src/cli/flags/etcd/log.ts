@@ -4,7 +4,7 @@ import { ConsoleLogger, type LogLevel } from '../../../platform/os/console-logge
 import type { Logger } from '../../../platform/logger.ts';
 import { UserError } from '../../../base/user-error.ts';
 import type { EtcdFlags } from './flags.ts';
-import { usage } from '../flag-set.ts';
+import { usage } from '../../../host/options.ts';
 
 /** The logger that `--log-outputs`, `--log-level` and `--log-format` ask for. */
 export function createLogger(flags: EtcdFlags): Logger {

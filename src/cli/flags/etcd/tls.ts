@@ -4,8 +4,8 @@ import type { ServerTls } from '../../../platform/http.ts';
 import type { TlsPolicy } from '../../../platform/network.ts';
 import type { TlsMaterial } from '../../../platform/os/tls.ts';
 import type { EtcdFlags, EtcdUrl } from './flags.ts';
-import { listValue, usage } from '../flag-set.ts';
-import { integerOption } from '../../../host/options.ts';
+import { listValue } from '../flag-set.ts';
+import { usage, integerOption } from '../../../host/options.ts';
 import {
   certificateHosts,
   checkTlsParts,

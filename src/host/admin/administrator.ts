@@ -1,7 +1,9 @@
+/**
+ * src/host/admin holds the operations behind the administrative commands: check, status, certs, snapshot, image,
+ * console and uninstall. This file connects to a cluster with the administrator's kubeconfig.
+ */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-
-import type { Command } from 'commander';
 
 import { mapOf, textOf } from '../../api/formats/json.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
@@ -12,13 +14,13 @@ import type { HttpResponse } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { rejectNodeServers } from '../../host/pki/certificates.ts';
+import { rejectNodeServers } from '../pki/certificates.ts';
 import { UserError } from '../../base/user-error.ts';
-import { readKubeconfig } from '../../host/files/kubeconfig-file.ts';
-import { apiUrl } from '../../host/files/kubeconfig.ts';
+import { readKubeconfig } from '../files/kubeconfig-file.ts';
+import { apiUrl } from '../files/kubeconfig.ts';
 import { parseServerUrl } from '../../cluster/join/cluster-introduction.ts';
-import { defaultDataDirectory, machineName } from '../../host/machine-address.ts';
-import { kubeconfigFile } from '../../host/server/server-files.ts';
+import { defaultDataDirectory, machineName } from '../machine-address.ts';
+import { kubeconfigFile } from '../server/server-files.ts';
 
 /** Somebody who may do everything, and the server that he asks. */
 export interface Administrator {
@@ -31,14 +33,6 @@ export interface Administrator {
 
 export interface AdministratorOptions {
   readonly kubeconfig?: string;
-}
-
-/** The flag by which commands for a cluster's administrator find it. */
-export function addAdministratorOption(command: Command): Command {
-  return command.option(
-    '--kubeconfig <file>',
-    "which cluster, and as whom (default: $KUBECONFIG, else that of this host's server)",
-  );
 }
 
 /** @throws UserError when there is no kubeconfig, or none that can be read */

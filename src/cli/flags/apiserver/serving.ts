@@ -1,0 +1,48 @@
+import { networkInterfaces } from 'node:os';
+
+import { AddressRange } from '../../../apiserver/services/address-range.ts';
+import type { PortRange } from '../../../apiserver/services/port-range.ts';
+import type { ApiServerFlags } from './flag-table.ts';
+import { http2StreamsMax } from '../../../host/http2.ts';
+import { listValue } from '../flag-set.ts';
+import { usage, integerOption } from '../../../host/options.ts';
+
+/** One block of addresses, or one of each family. */
+export function readServiceRanges(flags: ApiServerFlags): readonly string[] {
+  const cidrs = listValue(flags['service-cluster-ip-range']);
+  const families = cidrs.map((cidr) => AddressRange.of(cidr)?.family);
+  for (const [i, family] of families.entries()) {
+    if (family === undefined)
+      throw usage(`--service-cluster-ip-range: ${cidrs[i]} is no range with room for services`);
+  }
+  if (cidrs.length === 1 || (cidrs.length === 2 && families[0] !== families[1])) return cidrs;
+  throw usage('--service-cluster-ip-range: give one range, or two of different families: IPv4,IPv6');
+}
+
+/** `30000-32767`, or `30000+2767`. */
+export function nodePortsOf(text: string): PortRange {
+  const [, from = '', sign = '', to = ''] = /^(\d+)([-+])(\d+)$/.exec(text) ?? [];
+  const last = sign === '+' ? Number(from) + Number(to) : Number(to);
+  if (from === '' || Number(from) < 1 || last > 65_535 || last < Number(from))
+    throw usage(`--service-node-port-range: ${text} is no range of ports like 30000-32767`);
+  return { from: Number(from), to: last };
+}
+
+export function inflightOf(flags: ApiServerFlags): number {
+  const parts = (['max-requests-inflight', 'max-mutating-requests-inflight'] as const).map((flag) =>
+    integerOption(`--${flag}`, String(flags[flag]), 0, 1_000_000),
+  );
+  return parts.reduce((sum, part) => sum + part, 0);
+}
+
+export function streamsMaxOf({ 'http2-max-streams-per-connection': streams }: ApiServerFlags): number {
+  if (streams === undefined) return http2StreamsMax;
+  return integerOption('--http2-max-streams-per-connection', String(streams), 1, 2 ** 31);
+}
+
+/** Where others reach who listens on all addresses: at the first that is not this machine's alone. */
+export function reachable(bindAddress: string): string {
+  if (bindAddress !== '0.0.0.0' && bindAddress !== '::' && bindAddress !== '') return bindAddress;
+  const addresses = Object.values(networkInterfaces()).flatMap((found) => found ?? []);
+  return addresses.find(({ internal, family }) => !internal && family === 'IPv4')?.address ?? '127.0.0.1';
+}

@@ -1,0 +1,128 @@
+import type { ClusterConfig, ConfiguredMember } from '../../../etcd/membership/cluster.ts';
+import type { EtcdServiceOptions } from '../../../etcd/server/etcd-service.ts';
+import { LmdbBackends } from '../../../platform/os/lmdb-backend.ts';
+import { createBcrypt } from '../../../platform/os/os-bcrypt.ts';
+import { openTokenSigner } from '../../../platform/os/os-token-signer.ts';
+import { processFacts } from '../../../platform/os/process-facts.ts';
+import { readAutoCompaction, readInitialCluster, readUrls, type EtcdFlags, type EtcdUrl } from './flags.ts';
+import { durationMillis } from '../flag-set.ts';
+import { usage, integerOption } from '../../../host/options.ts';
+import { readTextFile } from '../../../host/pki/tls-files.ts';
+
+/** Values that the command has already derived from the flags. */
+interface MemberSetup {
+  readonly name: string;
+  readonly dataDirectory: string;
+  /** Whether the data directory already contains a WAL. */
+  readonly hasData: boolean;
+  readonly clientUrls: readonly EtcdUrl[];
+  readonly clientHttpUrls: readonly EtcdUrl[];
+  readonly peerUrls: readonly EtcdUrl[];
+  readonly metricsUrls: readonly EtcdUrl[];
+}
+
+/** Converts etcd's flags to the options of an EtcdService, except for TLS. @throws UserError */
+export function readServiceOptions(flags: EtcdFlags, setup: MemberSetup): EtcdServiceOptions {
+  const { name, dataDirectory, hasData, clientUrls, clientHttpUrls, peerUrls, metricsUrls } = setup;
+  const heartbeat = integerOption('--heartbeat-interval', String(flags['heartbeat-interval']), 1, 60_000);
+  const election = integerOption('--election-timeout', String(flags['election-timeout']), 2, 600_000);
+  if (election < 5 * heartbeat) {
+    throw usage(
+      `--election-timeout ${election} must be at least five times --heartbeat-interval ${heartbeat}`,
+    );
+  }
+  const count = (flag: keyof EtcdFlags, least: number, most: number): number =>
+    integerOption(`--${flag}`, String(flags[flag]), least, most);
+  const millis = (flag: keyof EtcdFlags): number => durationMillis(flag, String(flags[flag]));
+  const compaction = readAutoCompaction(
+    String(flags['auto-compaction-mode']),
+    String(flags['auto-compaction-retention']),
+  );
+  const batchInterval = flags['backend-batch-interval'];
+  return {
+    member: {
+      name,
+      cluster: readCluster(name, flags, hasData),
+      dataDirectory,
+      backends: new LmdbBackends(
+        batchInterval === undefined ? {} : { commitMillis: millis('backend-batch-interval') },
+      ),
+      listenPeer: peerUrls.map(({ address }) => address),
+      advertiseClientUrls: readUrls('advertise-client-urls', String(flags['advertise-client-urls'])).map(
+        ({ text }) => text,
+      ),
+      tickMillis: heartbeat,
+      electionTicks: Math.ceil(election / heartbeat),
+      snapshotEntries: count('snapshot-count', 1, 10_000_000),
+      catchUpEntries: count('snapshot-catchup-entries', 0, 10_000_000),
+      quotaBytes: quota(count('quota-backend-bytes', -1, Number.MAX_SAFE_INTEGER)),
+      requestBytesMax: count('max-request-bytes', 1, 512 * 1024 * 1024),
+      learnersMax: count('max-learners', 1, 100),
+      strictReconfigCheck: flags['strict-reconfig-check'] === true,
+      initialCorruptCheck: flags['initial-corrupt-check'] === true,
+      forceNewCluster: flags['force-new-cluster'] === true,
+      corruptCheckMillis: millis('corrupt-check-time'),
+      slowApplyMillis: millis('warning-apply-duration'),
+      ...(compaction !== undefined && { autoCompaction: compaction }),
+    },
+    listenClient: clientUrls.map(({ address }) => address),
+    listenClientHttp: clientHttpUrls.map(({ address }) => address),
+    listenMetrics: metricsUrls.map(({ address, secure: encrypted }) => ({ ...address, secure: encrypted })),
+    gateway: flags['enable-grpc-gateway'] === true,
+    access: { origins: namesIn(flags.cors), hosts: namesIn(flags['host-whitelist']) },
+    extensiveMetrics: flags.metrics === 'extensive',
+    streamsMax: count('max-concurrent-streams', 1, 2 ** 32 - 1),
+    authToken: String(flags['auth-token']),
+    authTokenTtlSeconds: count('auth-token-ttl', 1, 1_000_000_000),
+    bcrypt: createBcrypt(),
+    bcryptCost: count('bcrypt-cost', 4, 31),
+    openSigner: openTokenSigner,
+    requestBytesMax: count('max-request-bytes', 1, 512 * 1024 * 1024),
+    txnOpsMax: count('max-txn-ops', 1, 1_000_000),
+    progressNotifyMillis: millis('watch-progress-notify-interval'),
+    keepalive: {
+      minTimeMillis: millis('grpc-keepalive-min-time'),
+      intervalMillis: millis('grpc-keepalive-interval'),
+      timeoutMillis: millis('grpc-keepalive-timeout'),
+    },
+    readFile: (path) => readTextFile('auth-token', path),
+    processFacts,
+  };
+}
+
+/** The `--initial-*` flags. They need not fit the member once it has data. */
+function readCluster(name: string, flags: EtcdFlags, hasData: boolean): ClusterConfig {
+  const token = String(flags['initial-cluster-token']);
+  const state = flags['initial-cluster-state'] === 'existing' ? 'existing' : 'new';
+  const advertised = String(flags['initial-advertise-peer-urls']);
+  const text = String(
+    flags['initial-cluster'] ??
+      readUrls('initial-advertise-peer-urls', advertised)
+        .map((url) => `${name}=${url.text}`)
+        .join(','),
+  );
+  const members: ConfiguredMember[] = [...readInitialCluster(text)].map(([member, urls]) => ({
+    name: member,
+    peerAddress: urls[0]!.address,
+    peerUrls: urls.map((url) => url.text),
+  }));
+  if (!hasData && !members.some((member) => member.name === name)) {
+    throw usage(`--initial-cluster ${text} does not name this member (--name ${name})`);
+  }
+  return { token, state, members, bootstrapOnly: true };
+}
+
+/** etcd's default of 2 GiB; no limit for a negative one. */
+function quota(bytes: number): number {
+  if (bytes < 0) return 0;
+  return bytes === 0 ? 2 * 1024 * 1024 * 1024 : bytes;
+}
+
+/** Empty: all, as `*`. */
+function namesIn(list: string | boolean | undefined): ReadonlySet<string> {
+  const names = String(list ?? '')
+    .split(',')
+    .map((name) => name.trim())
+    .filter((name) => name !== '');
+  return new Set(names.length === 0 ? ['*'] : names);
+}

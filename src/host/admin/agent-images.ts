@@ -1,0 +1,58 @@
+import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { execFileSync } from 'node:child_process';
+
+import type { ImageStore } from '../../kubelet/runtime/images/image-store.ts';
+import { RuntimeError } from '../../kubelet/runtime/runtime.ts';
+import { createOsPlatform } from '../../platform/os/os-platform.ts';
+import { UserError } from '../../base/user-error.ts';
+import { openImages } from '../runtime/node-runtime.ts';
+
+export function writeOutput(layout: string, output: string): void {
+  const isArchive = output.endsWith('.tar');
+  if (!isArchive && existsSync(output)) throw new UserError(`${output} is there already: remove it first`);
+  if (isArchive) execFileSync('tar', ['-cf', output, '-C', layout, 'oci-layout', 'index.json', 'blobs']);
+  else cpSync(layout, output, { recursive: true });
+}
+
+/** By the agents' names. */
+export async function imagesBelow(dataDir: string): Promise<readonly (readonly [string, ImageStore])[]> {
+  const directory = resolve(dataDir);
+  const isAgent = (folder: string): boolean => existsSync(join(folder, 'agent.json'));
+  const below = existsSync(directory) ? readdirSync(directory).map((name) => join(directory, name)) : [];
+  const agents = isAgent(directory) ? [directory] : below.filter(isAgent);
+  if (agents.length === 0) {
+    throw new UserError(`there is no agent in ${directory}: name its folder with --data-dir`);
+  }
+  const platform = createOsPlatform({ hostname: 'drydock-image' });
+  return await Promise.all(
+    agents.map(
+      async (agent) => [agent.slice(agent.lastIndexOf('/') + 1), await openImages(platform, agent)] as const,
+    ),
+  );
+}
+
+export async function withLayout(path: string, work: (layout: string) => Promise<void>): Promise<void> {
+  if (!existsSync(path)) throw new UserError(`${path} does not exist`);
+  if (statSync(path).isDirectory()) return await work(path);
+  const layout = mkdtempSync(`${path}-`);
+  try {
+    execFileSync('tar', ['-xf', path, '-C', layout], { stdio: ['ignore', 'ignore', 'pipe'] });
+    await work(layout);
+  } catch (error) {
+    if (error instanceof UserError) throw error;
+    throw new UserError(`cannot read ${path}: ${error instanceof Error ? error.message : String(error)}`, {
+      cause: error,
+    });
+  } finally {
+    rmSync(layout, { recursive: true, force: true });
+  }
+}
+
+export async function told<T>(work: Promise<T>): Promise<T> {
+  try {
+    return await work;
+  } catch (error) {
+    throw error instanceof RuntimeError ? new UserError(error.message, { cause: error }) : error;
+  }
+}

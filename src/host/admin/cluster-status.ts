@@ -1,0 +1,197 @@
+import { existsSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path';
+
+import { isNodeReady } from '../../api/nodes/node-state.ts';
+import { ApiError } from '../../api/meta/status.ts';
+import { type StoreMember, storeMembers } from '../../api/meta/store-members.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
+import type { ResourceRef } from '../../client/api-client.ts';
+import { tunnelStatusPath } from '../../apiserver/kubelets/kubelet-client.ts';
+import type { TunnelStatus } from '../../apiserver/kubelets/kubelet-client.ts';
+import { compareStrings } from '../../base/order.ts';
+import { createApiClient } from '../../client/http-api-client.ts';
+import { keyOf } from '../../client/informer.ts';
+import * as resources from '../../client/resources.ts';
+import { type PodLook, countLooks, needsSomebody, whatKeeps } from '../../console/looks.ts';
+import {
+  type Rollout,
+  daemonSetRollout,
+  deploymentRollout,
+  statefulSetRollout,
+} from '../../console/rollout.ts';
+import { addressOf } from '../../etcd/membership/cluster.ts';
+import { NetworkError } from '../../platform/errors.ts';
+import type { Address } from '../../platform/network.ts';
+import { createOsPlatform } from '../../platform/os/os-platform.ts';
+import { isProcessAlive } from '../../platform/os/process-stat.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { formatAddress } from '../address.ts';
+import { loadCertificate } from '../pki/certificates.ts';
+import { UserError } from '../../base/user-error.ts';
+import { readKeptPlan } from '../supervisor/cluster-files.ts';
+import { readConfig, readTextIfThere } from '../files/config-file.ts';
+import { serverConfigSchema } from '../files/config-schemas.ts';
+import { tryHttpGet } from '../http-get.ts';
+import { administrator, askServer } from './administrator.ts';
+import { membersPath, type ListedMember } from '../../cluster/join/join-service.ts';
+import { defaultDataDirectory } from '../machine-address.ts';
+import { readServerConfig } from '../server/open-server.ts';
+import { askStore } from '../store/store-members.ts';
+
+/** The servers may have to knock at their nodes first. */
+const tunnelsMillisMax = 3_000;
+
+export interface ServerStatus extends StoreMember {
+  /** Absent when its process has ended. */
+  readonly pid: number | undefined;
+}
+
+export interface ClusterStatus {
+  readonly servers: readonly ServerStatus[];
+  /** Absent when no API server answers. */
+  readonly work?: Work;
+}
+
+/** What runs on the cluster. */
+interface Work {
+  readonly nodesReady: number;
+  readonly nodeCount: number;
+  /** Nodes whose kubelet some server reaches only by the tunnel that its agent holds open. */
+  readonly tunnelled: readonly string[];
+  readonly pods: Readonly<Record<PodLook, number>>;
+  /** Those that are not done. */
+  readonly rollouts: readonly Rollout[];
+  /** Pods that somebody should look at. */
+  readonly needing: readonly { readonly pod: string; readonly why: string }[];
+}
+
+/** Selects the cluster to query. */
+export interface ClusterLocation {
+  readonly dataDir?: string;
+  readonly kubeconfig?: string;
+}
+
+/** A server, and on its own machine the folder in which it says which process it is. */
+interface Place {
+  readonly name: string;
+  readonly apiListen: Address;
+  readonly folder: string | undefined;
+}
+
+/** The servers of a cluster, and somebody who may ask them. */
+interface Servers {
+  readonly platform: Platform;
+  readonly places: readonly Place[];
+}
+
+/** Of `drydock up` where there is one, else of the hosts' cluster that this host or the kubeconfig belongs to. */
+export async function findServers(options: ClusterLocation): Promise<Servers> {
+  const { dataDir, kubeconfig } = options;
+  const isNamed = dataDir !== undefined || existsSync(join('.drydock', 'cluster.json'));
+  if (kubeconfig === undefined && isNamed) return ofThisMachine(resolve(dataDir ?? '.drydock'));
+  const directory = defaultDataDirectory('server');
+  const own = readServerConfig(directory);
+  if (kubeconfig === undefined && own === undefined) return ofThisMachine(resolve('.drydock'));
+  const asker = administrator(kubeconfig === undefined ? {} : { kubeconfig });
+  const members = (await askServer(asker, 'GET', membersPath)) as readonly ListedMember[];
+  const places = members.map(({ name, peerUrl }) => {
+    const { host } = addressOf(peerUrl) ?? asker.server;
+    const folder = name === own?.name ? directory : undefined;
+    return { name, apiListen: { host, port: asker.server.port }, folder };
+  });
+  return { platform: asker.platform, places };
+}
+
+async function ofThisMachine(directory: string): Promise<Servers> {
+  const plan = readKeptPlan(directory);
+  if (plan === undefined) {
+    throw new UserError(
+      `${relative(process.cwd(), directory)} holds no cluster: start one with \`drydock up\`, or name its --data-dir`,
+    );
+  }
+  const platform = createOsPlatform({
+    hostname: 'drydock-status',
+    tls: await loadCertificate('kubernetes-admin', join(directory, 'pki', 'admin')),
+  });
+  const places = Array.from({ length: plan.servers }, (_, i) => {
+    const folder = join(directory, `server-${i + 1}`);
+    const remedy = 'run `drydock up` or `drydock init` again, which writes it anew';
+    const file = join(folder, 'server.json');
+    const config = readConfig(file, serverConfigSchema, remedy);
+    if (config === undefined) throw new UserError(`${file} does not exist: ${remedy}`);
+    return { name: config.name, apiListen: config.apiListen, folder };
+  });
+  return { platform, places };
+}
+
+export async function askServers(
+  platform: Platform,
+  places: readonly Place[],
+): Promise<readonly ServerStatus[]> {
+  const answers = await Promise.all(
+    places.map(async ({ name, apiListen }) => ({
+      name,
+      address: formatAddress(apiListen),
+      status: await askStore(platform, apiListen),
+    })),
+  );
+  return Promise.all(
+    storeMembers(answers).map(async (member, i) => {
+      const { folder } = places[i]!;
+      const pid = folder === undefined ? 0 : Number(readTextIfThere(join(folder, 'pid')));
+      // A server that was killed leaves its process id behind.
+      return { ...member, pid: pid > 0 && (await isProcessAlive(pid, '')) ? pid : undefined };
+    }),
+  );
+}
+
+/** undefined when no server answers: without a majority of them nobody does. */
+export async function askWork(platform: Platform, places: readonly Place[]): Promise<Work | undefined> {
+  const client = createApiClient(platform, {
+    servers: places.map(({ apiListen }) => apiListen),
+    tls: 'mutual',
+    userAgent: 'drydock-status',
+    requestTimeoutMillis: 3000,
+  });
+  const all = async <T extends ApiObject>(ref: ResourceRef<T>): Promise<readonly T[]> =>
+    (await client.resource(ref).list()).items;
+  try {
+    const [tunnelled, nodes, pods, deployments, statefulSets, daemonSets] = await Promise.all([
+      askTunnelled(platform, places),
+      all(resources.nodes),
+      all(resources.pods),
+      all(resources.deployments),
+      all(resources.statefulSets),
+      all(resources.daemonSets),
+    ]);
+    const rollouts = [
+      ...deployments.map(deploymentRollout),
+      ...statefulSets.map(statefulSetRollout),
+      ...daemonSets.map(daemonSetRollout),
+    ];
+    return {
+      nodesReady: nodes.filter(isNodeReady).length,
+      nodeCount: nodes.length,
+      tunnelled,
+      pods: countLooks(pods),
+      rollouts: rollouts.filter(({ state }) => state !== 'done'),
+      needing: pods.filter(needsSomebody).map((pod) => ({ pod: keyOf(pod), why: whatKeeps(pod) })),
+    };
+  } catch (error) {
+    if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
+    return undefined;
+  }
+}
+
+/** Who does not answer in time knows of none. */
+async function askTunnelled(platform: Platform, places: readonly Place[]): Promise<readonly string[]> {
+  const options = { tls: 'mutual', timeoutMillis: tunnelsMillisMax } as const;
+  const answers = await Promise.all(
+    places.map(({ apiListen }) => tryHttpGet(platform, apiListen, tunnelStatusPath, options)),
+  );
+  const tunnels = answers.flatMap((answer) =>
+    answer?.status === 200 ? (JSON.parse(answer.text) as readonly TunnelStatus[]) : [],
+  );
+  const needed = tunnels.filter(({ isNeeded }) => isNeeded).map(({ node }) => node);
+  return [...new Set(needed)].toSorted(compareStrings);
+}

@@ -1,0 +1,52 @@
+import { X509Certificate } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { createApiClient } from '../../client/http-api-client.ts';
+import { createComponentPlatform } from '../component.ts';
+import { nodeCertificates, obtainCertificate } from '../../cluster/node-certificates.ts';
+import type { AgentConfig } from '../supervisor/cluster-plan.ts';
+
+const dayMillis = 24 * 60 * 60 * 1000;
+interface FoundCertificate {
+  readonly file: string;
+  readonly of: string;
+  /** RFC 3339. */
+  readonly ends: string;
+  readonly days: number;
+}
+
+export function certificatesBelow(folder: string): readonly FoundCertificate[] {
+  if (!existsSync(folder)) return [];
+  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.crt'))
+    .map((name) => {
+      const file = join(folder, name);
+      const { subject, validTo } = new X509Certificate(readFileSync(file));
+      const endsMillis = Date.parse(validTo);
+      return {
+        file,
+        of: /CN=(.*)/.exec(subject)?.[1] ?? subject,
+        ends: new Date(endsMillis).toISOString(),
+        days: Math.floor((endsMillis - Date.now()) / dayMillis),
+      };
+    });
+}
+
+/** Requests new client and serving certificates for an agent, authenticating with its current ones. */
+export async function renewAgentCertificates(agent: AgentConfig): Promise<void> {
+  const { nodeName, pkiDirectory, kubeletListen, apiServers } = agent;
+  const platform = await createComponentPlatform(nodeName, pkiDirectory);
+  const client = createApiClient(platform, {
+    servers: apiServers,
+    tls: 'mutual',
+    userAgent: 'drydock-certs',
+  });
+  for (const kind of nodeCertificates) {
+    await obtainCertificate(client, kind, {
+      nodeName,
+      hosts: [nodeName, kubeletListen.host],
+      pkiDirectory,
+    });
+  }
+}

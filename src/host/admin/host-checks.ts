@@ -1,0 +1,269 @@
+import { execFileSync } from 'node:child_process';
+import {
+  accessSync,
+  closeSync,
+  constants,
+  existsSync,
+  fsyncSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  writeSync,
+} from 'node:fs';
+import { totalmem, tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { emptyBytes } from '../../base/bytes.ts';
+import { readAll } from '../../client/server-pool.ts';
+import { chooseIsolation } from '../../kubelet/runtime/isolation/choose-isolation.ts';
+import type { IsolationProblems } from '../../kubelet/runtime/isolation/choose-isolation.ts';
+import { probeLayerCount } from '../../kubelet/runtime/isolation/isolation-probe.ts';
+import { createOsPlatform } from '../../platform/os/os-platform.ts';
+import { apiUrl } from '../files/kubeconfig.ts';
+import { bindingFailure } from '../ports.ts';
+import { parseServerUrl } from '../../cluster/join/cluster-introduction.ts';
+import { machineName } from '../machine-address.ts';
+
+/** `lacking`: something else takes its place, or goes without. `failed`: drydock does not run here. */
+type Verdict = 'good' | 'lacking' | 'failed';
+
+export interface Finding {
+  readonly what: string;
+  readonly verdict: Verdict;
+  readonly found: string;
+  /** Absent where nothing is to be done. */
+  readonly remedy?: string;
+}
+
+const megabyte = 1024 * 1024;
+/** With a slower disk the store's leaders change for no reason. */
+const syncMillisMax = 20;
+/** Certificates are valid from five minutes before they were made. */
+const clockSecondsMax = 60;
+
+/** Runs the preflight checks on this host. With `serverUrl`, also checks that server's reachability and clock. */
+export async function checkHost(serverUrl: string | undefined): Promise<readonly Finding[]> {
+  return [
+    ...machine(),
+    ...kernel(),
+    ...(await isolation()),
+    ...imageTools(),
+    ...(await ports()),
+    ...(serverUrl === undefined ? [] : [await clockOf(serverUrl)]),
+  ];
+}
+
+function machine(): readonly Finding[] {
+  const memoryMegabytes = Math.round(totalmem() / megabyte);
+  const syncMillis = measureSync();
+  return [
+    finding(
+      'memory',
+      memoryMegabytes >= 512 ? 'good' : 'lacking',
+      `${memoryMegabytes} MB`,
+      'a server wants 512 MB',
+    ),
+    finding(
+      'disk',
+      syncMillis <= syncMillisMax ? 'good' : 'lacking',
+      `${syncMillis.toFixed(1)} ms to write safely`,
+      `the store wants less than ${syncMillisMax} ms: use a faster disk, or nothing else on this one`,
+    ),
+    finding(
+      'root',
+      process.getuid?.() === 0 ? 'good' : 'lacking',
+      `user ${process.getuid?.() ?? '?'}`,
+      'pods are plain processes then, without limits and a network of their own: run the agent as root',
+    ),
+  ];
+}
+
+function kernel(): readonly Finding[] {
+  const filesystems = readIfThere('/proc/filesystems');
+  const cgroups = existsSync('/sys/fs/cgroup/cgroup.controllers')
+    ? 'version 2'
+    : existsSync('/sys/fs/cgroup/memory')
+      ? 'version 1'
+      : '';
+  const namespaces = ['pid', 'mnt', 'net', 'ipc', 'uts'].filter(
+    (name) => !existsSync(`/proc/self/ns/${name}`),
+  );
+  const sockets = ['/run/containerd/containerd.sock', '/run/k3s/containerd/containerd.sock'];
+  const socket = sockets.find((path) => existsSync(path));
+  return [
+    finding(
+      'namespaces',
+      namespaces.length === 0 ? 'good' : 'lacking',
+      namespaces.length === 0 ? 'all' : `no ${namespaces.join(', ')}`,
+      'pods see each other then: boot a kernel with CONFIG_NAMESPACES',
+    ),
+    finding(
+      'overlay files',
+      filesystems.includes('overlay') ? 'good' : 'lacking',
+      filesystems.includes('overlay') ? 'there' : 'not there',
+      'images cannot share layers: `modprobe overlay`',
+    ),
+    finding(
+      'cgroups',
+      cgroups !== '' && canWrite('/sys/fs/cgroup') ? 'good' : 'lacking',
+      cgroups === '' ? 'none' : `${cgroups}${canWrite('/sys/fs/cgroup') ? '' : ', read-only'}`,
+      'limits of pods do not hold: mount /sys/fs/cgroup so that root can write there',
+    ),
+    tool('nft', ['list', 'tables'], 'nftables', 'Services go through a relay of the agent'),
+    tool('ip', ['-brief', 'link'], 'iproute2', 'pods have no network of their own'),
+    finding(
+      'containerd',
+      socket === undefined ? 'lacking' : 'good',
+      socket ?? 'not there',
+      "none is needed: pods run in drydock's own runtime",
+    ),
+  ];
+}
+
+/** What an agent would find at its start, tried in the same way. */
+async function isolation(): Promise<readonly Finding[]> {
+  const directory = mkdtempSync(trialPrefix());
+  const platform = createOsPlatform({ hostname: machineName() });
+  try {
+    const toolPath = process.env['PATH'] ?? '';
+    const { isolation: found, refusals, problems } = await chooseIsolation(platform, { directory, toolPath });
+    return [
+      finding(
+        'isolation',
+        found.level === 'namespaces' ? 'good' : 'lacking',
+        `${found.level}: ${found.description}`,
+        refusals.join('; '),
+      ),
+      finding(
+        'seccomp',
+        found.filtersCalls ? 'good' : 'lacking',
+        found.filtersCalls ? 'profiles of pods are kept' : 'not there',
+        'pods that ask for a profile are refused, or run without one where they are plain processes: install perl',
+      ),
+      ...(found.level === 'process' ? [] : probedFeatures(problems)),
+    ];
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+}
+
+/** Reports what a probe container has exercised. */
+function probedFeatures(problems: IsolationProblems): readonly Finding[] {
+  const features = [
+    ['limits', problems.limits, 'the CPU and memory limits of pods are not all enforced'],
+    [`images of ${probeLayerCount} layers`, problems.layers, 'images with many layers cannot start'],
+    ['exec', problems.exec, 'kubectl exec and exec probes fail'],
+  ] as const;
+  return features.map(([what, problem, consequence]) =>
+    problem === undefined
+      ? finding(what, 'good', 'works', '')
+      : finding(what, 'lacking', 'does not work', `${consequence}: ${problem}`),
+  );
+}
+
+/** Checks the programs that unpack and measure images. */
+function imageTools(): readonly Finding[] {
+  return [
+    tool('tar', ['--version'], 'tar', 'images cannot be unpacked'),
+    tool('gzip', ['--version'], 'gzip', 'images with gzip layers cannot be unpacked'),
+    tool('zstd', ['--version'], 'zstd', 'images with zstd layers cannot be unpacked'),
+    tool('du', ['--version'], 'coreutils', 'the disk usage of containers is not measured'),
+  ];
+}
+
+async function ports(): Promise<readonly Finding[]> {
+  const wanted = [
+    [6443, 'the API'],
+    [2380, 'the store'],
+    [10_250, 'the kubelet'],
+  ] as const;
+  return Promise.all(
+    wanted.map(async ([port, user]) => {
+      const failure = await bindingFailure({ host: '0.0.0.0', port });
+      return finding(
+        `port ${port}`,
+        failure === undefined ? 'good' : 'failed',
+        failure === undefined ? 'free' : failure === 'EADDRINUSE' ? 'in use' : failure,
+        `${user} listens there: stop what does (drydock itself?), or choose another with --port`,
+      );
+    }),
+  );
+}
+
+async function clockOf(url: string): Promise<Finding> {
+  const server = parseServerUrl('--server', url);
+  const platform = createOsPlatform({ hostname: machineName() });
+  const request = { method: 'GET', path: '/healthz', headers: {}, body: emptyBytes };
+  const tls = { ca: '', serverName: '', isUnchecked: true };
+  try {
+    const response = await platform.network.http.request(server, request, { tls, timeoutMillis: 3000 });
+    await readAll(response);
+    const seconds = Math.round(Math.abs(Date.now() - Date.parse(response.headers['date'] ?? '')) / 1000);
+    return finding(
+      `clock of ${apiUrl(server)}`,
+      seconds <= clockSecondsMax ? 'good' : 'failed',
+      `${seconds} s apart`,
+      'certificates would not be valid here yet: set this clock (timedatectl set-ntp true)',
+    );
+  } catch (error) {
+    return finding(
+      apiUrl(server),
+      'failed',
+      (error as Error).message,
+      'start `drydock server` there, or let the port through the firewall',
+    );
+  }
+}
+
+function tool(name: string, args: readonly string[], source: string, otherwise: string): Finding {
+  try {
+    execFileSync(name, args, { stdio: 'pipe' });
+    return finding(name, 'good', 'works', '');
+  } catch (error) {
+    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
+    const needsRoot = !isMissing && !args.includes('--version');
+    const remedy = needsRoot ? 'run as root' : `install the package ${source}`;
+    return finding(name, 'lacking', isMissing ? 'not there' : 'may not be used', `${otherwise}: ${remedy}`);
+  }
+}
+
+function finding(what: string, verdict: Verdict, found: string, remedy: string): Finding {
+  return { what, verdict, found, ...(verdict !== 'good' && { remedy }) };
+}
+
+/** Median of some small writes, each made safe. */
+function measureSync(): number {
+  const folder = mkdtempSync(trialPrefix());
+  const file = openSync(join(folder, 'file'), 'w');
+  try {
+    const millis = Array.from({ length: 9 }, () => {
+      const startedAt = performance.now();
+      writeSync(file, Buffer.alloc(4096));
+      fsyncSync(file);
+      return performance.now() - startedAt;
+    });
+    return millis.toSorted((a, b) => a - b)[4]!;
+  } finally {
+    closeSync(file);
+    rmSync(folder, { recursive: true });
+  }
+}
+
+/** On the disk where drydock's data will be. */
+function trialPrefix(): string {
+  return join(existsSync('/var/lib') && canWrite('/var/lib') ? '/var/lib' : tmpdir(), 'drydock-check-');
+}
+
+function canWrite(path: string): boolean {
+  try {
+    accessSync(path, constants.W_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function readIfThere(path: string): string {
+  return existsSync(path) ? readFileSync(path, 'utf8') : '';
+}

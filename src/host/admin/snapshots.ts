@@ -1,0 +1,99 @@
+import { createHash, randomBytes } from 'node:crypto';
+import { readFileSync, createWriteStream, existsSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+
+import { restoreDataDirectory } from '../../etcd/storage/restore.ts';
+import { hashBytes, SnapshotFileError } from '../../etcd/storage/snapshot-file.ts';
+import { diskError } from '../../platform/os/system-errors.ts';
+import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
+import { createOsPlatform } from '../../platform/os/os-platform.ts';
+import { UserError } from '../../base/user-error.ts';
+import type { ServerConfig } from '../supervisor/cluster-plan.ts';
+import { writeConfig } from '../files/config-file.ts';
+import { administrator, openAnswer, type AdministratorOptions } from './administrator.ts';
+import { snapshotPath } from '../../cluster/join/join-service.ts';
+import { serverConfigFile } from '../server/server-files.ts';
+import { etcdMigrationRemedy, isEtcdDatabase } from '../../etcd/storage/foreign-data.ts';
+
+/** Downloads a snapshot of the store to `file`, which must not exist, and returns its size in bytes. */
+export async function saveSnapshot(file: string, options: AdministratorOptions): Promise<number> {
+  if (existsSync(file)) throw new UserError(`${file} is there already: name another file`);
+  const { body } = await openAnswer(administrator(options), 'GET', snapshotPath);
+  const temporary = `${file}.part`;
+  const out = createWriteStream(temporary, { mode: 0o600 });
+  try {
+    await pipeline(body instanceof Uint8Array ? [body] : body, out);
+    // Checks its hash: what is kept can be restored.
+    const bytes = readSnapshotContent(temporary, false).length;
+    renameSync(temporary, file);
+    return bytes;
+  } catch (error) {
+    rmSync(temporary, { force: true });
+    if ((error as NodeJS.ErrnoException).syscall !== undefined) throw diskError(error, 'write', file);
+    throw error;
+  }
+}
+
+/** The file without its hash, which is checked. @throws UserError */
+export function readSnapshotContent(path: string, skipHash: boolean): Uint8Array {
+  let file: Buffer;
+  try {
+    file = readFileSync(path);
+  } catch (error) {
+    throw new UserError(`cannot read ${path}: ${(error as Error).message}`, { cause: error });
+  }
+  // Before the hash, because a database copied from etcd's data directory has none and is not damaged.
+  if (isEtcdDatabase(file)) {
+    throw new UserError(
+      `cannot use ${path}: it is a snapshot or database file of etcd. ${etcdMigrationRemedy}`,
+    );
+  }
+  if (skipHash) return file;
+  const content = file.subarray(0, Math.max(0, file.length - hashBytes));
+  const hash = createHash('sha256').update(content).digest();
+  if (!hash.equals(file.subarray(content.length))) {
+    throw new UserError(`${path} is damaged or cut: its SHA-256 does not fit; save it again`);
+  }
+  return content;
+}
+
+/**
+ * Agents and controllers have seen revisions that the snapshot has not, and would wait for the next. From beyond all of them they are told to
+ * list anew. A billion is etcd's advice; the time also lies beyond what an earlier restore of the same file began with.
+ */
+function bump(revision: number): number {
+  return Math.max(revision + 1e9, Date.now());
+}
+
+export async function restore(
+  directory: string,
+  config: ServerConfig,
+  content: Uint8Array,
+  file: string,
+): Promise<{ readonly records: number; readonly replaced: string }> {
+  const own = config.members.filter(({ name }) => name === config.name);
+  // Another cluster: a server that has not heard of it must not bring old data back.
+  const { hasJoined: _, ...rest } = config;
+  const next: ServerConfig = { ...rest, clusterToken: randomBytes(16).toString('hex'), members: own };
+  const data = join(directory, 'etcd');
+  const fresh = join(directory, 'etcd-restoring');
+  const replaced = join(directory, `etcd-replaced-${new Date().toISOString().replaceAll(':', '-')}`);
+  rmSync(fresh, { recursive: true, force: true });
+  try {
+    const { records } = await restoreDataDirectory(
+      createOsPlatform({ hostname: config.name }),
+      new LmdbBackends(),
+      content,
+      { directory: fresh, name: config.name, cluster: { token: next.clusterToken, members: own }, bump },
+    );
+    if (existsSync(data)) renameSync(data, replaced);
+    renameSync(fresh, data);
+    writeConfig(join(directory, serverConfigFile), next);
+    return { records, replaced };
+  } catch (error) {
+    rmSync(fresh, { recursive: true, force: true });
+    if (!(error instanceof SnapshotFileError)) throw error;
+    throw new UserError(`${file}: ${error.message}`, { cause: error });
+  }
+}

@@ -1,0 +1,47 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync, rmSync } from 'node:fs';
+
+import { UserError } from '../../base/user-error.ts';
+import { endNode } from '../runtime/end-node.ts';
+import { defaultDataDirectory } from '../machine-address.ts';
+import { readAgentConfig } from '../agent/open-agent.ts';
+import { refuseRunning } from '../server/server-files.ts';
+import { unitFolder, unitName } from '../systemd.ts';
+
+/** Returns the systemd unit and the default data directory of each role, in the order of removal. */
+function roles() {
+  return (['agent', 'server'] as const).map((command) => ({
+    command,
+    unit: `${unitFolder}/${unitName(command)}`,
+    directory: defaultDataDirectory(command),
+  }));
+}
+
+/** Returns the unit files and data directories that exist on this host. */
+export function installedPaths(): readonly string[] {
+  return roles()
+    .flatMap(({ unit, directory }) => [unit, directory])
+    .filter((path) => existsSync(path));
+}
+
+/** Stops the agent and the server, tears down the node's pods and network, and deletes the installed paths. */
+export async function uninstall(runtimeEndpoint: string | undefined): Promise<void> {
+  for (const { command, unit, directory } of roles()) {
+    if (existsSync(unit)) stopUnit(unitName(command));
+    await refuseRunning(directory, command);
+    const agent = command === 'agent' ? readAgentConfig(directory) : undefined;
+    if (agent !== undefined) await endNode(directory, agent, runtimeEndpoint);
+    rmSync(unit, { force: true });
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+function stopUnit(unit: string): void {
+  // A host may have units and another first process than systemd.
+  if (!existsSync('/run/systemd/system')) return;
+  try {
+    execFileSync('systemctl', ['disable', '--now', unit], { stdio: ['ignore', 'ignore', 'pipe'] });
+  } catch (error) {
+    throw new UserError(`systemd does not stop ${unit}: ${(error as Error).message}`, { cause: error });
+  }
+}

@@ -1,0 +1,163 @@
+import { ApiError } from '../api/meta/status.ts';
+import { encodeUtf8 } from '../base/bytes.ts';
+import type { ApiClient } from '../client/api-client.ts';
+import { serviceCidrs } from '../client/resources.ts';
+import { parseIpPrefix } from '../linux/command-values.ts';
+import type { IpPrefix } from '../linux/command-values.ts';
+import { NetworkCommands } from '../linux/network-commands.ts';
+import { deleteTableScript } from '../linux/nft-family.ts';
+import { SkippedValueLog, skipInto, type SkippedValue } from '../linux/skipped-values.ts';
+import { NetworkError } from '../platform/errors.ts';
+import type { Listener } from '../platform/network.ts';
+import { processFacts } from '../platform/os/process-facts.ts';
+import type { Platform } from '../platform/platform.ts';
+import { NftablesBackend } from '../proxy/nftables-backend.ts';
+import { tableName } from '../proxy/nftables-rules.ts';
+import type { ProxyBackend } from '../proxy/proxy-backend.ts';
+import { ProxyMetrics } from '../proxy/proxy-metrics.ts';
+import { ServiceProxy } from '../proxy/service-proxy.ts';
+import { UserspaceBackend } from '../proxy/userspace-backend.ts';
+import { nftablesProblem } from './runtime/agent-network.ts';
+import { UserError } from '../base/user-error.ts';
+import type { Address } from '../platform/network.ts';
+
+/** News that is not in force after so long: something is wrong (kube-proxy: twice its sync period). */
+const behindMillisMax = 60_000;
+const retryMillis = 1_000;
+
+export interface StandaloneProxyOptions {
+  readonly nodeName: string;
+  /** `nftables` or `userspace`. Empty selects nftables if it works on this host, and userspace otherwise. */
+  readonly mode: string;
+  readonly podCidrs: readonly IpPrefix[];
+  /** Address for health check node ports and, in userspace mode, for all node ports. */
+  readonly bindAddress: string;
+  /** Address of the health endpoints; undefined disables them. */
+  readonly healthAddress: Address | undefined;
+  /** Address of the metrics endpoint; undefined disables it. */
+  readonly metricsAddress: Address | undefined;
+}
+
+/** Runs the service proxy outside an agent, with kube-proxy's HTTP endpoints, until `signal` aborts. */
+export async function runStandaloneProxy(
+  platform: Platform,
+  client: ApiClient,
+  options: StandaloneProxyOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const { nodeName } = options;
+  const { mode, backend } = await openBackend(platform, client, options, signal);
+  const metrics = new ProxyMetrics(processFacts, platform.containment);
+  const proxy = new ServiceProxy(platform, {
+    client,
+    nodeName,
+    backend,
+    metrics,
+    usesTopology: true,
+    healthCheckHost: options.bindAddress,
+  });
+  const health = (): Page => {
+    const { behindMillis } = proxy;
+    // Until the first rules are there nobody should send anything here.
+    const isHealthy = behindMillis === 0 || (metrics.hasApplied && behindMillis < behindMillisMax);
+    return isHealthy ? [200, 'ok'] : [503, `Services are ${Math.round(behindMillis / 1000)} s behind`];
+  };
+  const healthPages = { '/healthz': health, '/livez': health };
+  const metricsPages = {
+    '/healthz': health,
+    '/metrics': (): Page => [200, metrics.text()],
+    '/proxyMode': (): Page => [200, mode],
+  };
+  const listeners: (Listener | undefined)[] = [];
+  try {
+    listeners.push(await serve(platform, 'healthz-bind-address', options.healthAddress, healthPages));
+    listeners.push(await serve(platform, 'metrics-bind-address', options.metricsAddress, metricsPages));
+    platform.logger.info('routing Services', { node: nodeName, mode });
+    await proxy.run(signal);
+  } finally {
+    for (const listener of listeners) await listener?.close();
+  }
+}
+
+async function openBackend(
+  platform: Platform,
+  client: ApiClient,
+  { mode: wanted, podCidrs, bindAddress }: StandaloneProxyOptions,
+  signal: AbortSignal,
+): Promise<{ readonly mode: string; readonly backend: ProxyBackend }> {
+  const commands = new NetworkCommands(platform);
+  const problem = wanted === 'userspace' ? undefined : await nftablesProblem(commands);
+  if (wanted === 'nftables' && problem !== undefined)
+    throw new UserError(`--proxy-mode nftables: ${problem.message}`, { cause: problem });
+  if (wanted === 'userspace' || problem !== undefined) {
+    if (problem !== undefined)
+      platform.logger.warn('no nftables: only ports of the node, and ClusterIPs that it has, are relayed', {
+        problem: problem.message,
+        remedy: 'run the proxy as root, with nftables installed',
+      });
+    const backend = new UserspaceBackend(platform, { serviceAddress: (ip) => ip, nodePortHost: bindAddress });
+    return { mode: 'userspace', backend };
+  }
+  const place = {
+    podCidrs,
+    serviceCidrs: await readServiceCidrs(platform, client, signal),
+  };
+  return { mode: 'nftables', backend: new NftablesBackend(platform, { commands, ...place }) };
+}
+
+/** Of which blocks ClusterIPs are. An API server that does not answer yet is waited for. */
+async function readServiceCidrs(
+  platform: Platform,
+  client: ApiClient,
+  signal: AbortSignal,
+): Promise<readonly IpPrefix[]> {
+  while (!signal.aborted) {
+    try {
+      const { items } = await client.resource(serviceCidrs).list();
+      const skipped: SkippedValue[] = [];
+      const cidrs = items.flatMap(({ metadata, spec }) => {
+        const skip = skipInto(skipped, `ServiceCIDR ${metadata.name}`);
+        return (spec?.cidrs ?? []).flatMap(
+          (text) => parseIpPrefix(text) ?? skip('cidrs', text, 'not a CIDR') ?? [],
+        );
+      });
+      new SkippedValueLog(platform.logger).update(skipped);
+      return cidrs;
+    } catch (error) {
+      if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
+      platform.logger.warn('the API server does not tell the ServiceCIDRs, will try again', {
+        problem: error.message,
+      });
+      await platform.clock.sleep(retryMillis, signal);
+    }
+  }
+  return [];
+}
+
+type Page = readonly [status: number, text: string];
+
+/** Plain HTTP, as kube-proxy has it. @throws UserError */
+async function serve(
+  platform: Platform,
+  flag: string,
+  address: Address | undefined,
+  pages: Readonly<Record<string, () => Page>>,
+): Promise<Listener | undefined> {
+  if (address === undefined) return undefined;
+  const answer = async ({ path }: { readonly path: string }) => {
+    const [name = ''] = path.split('?');
+    const [status, body] = Object.hasOwn(pages, name) ? pages[name]!() : ([404, 'not found'] as const);
+    const headers = { 'content-type': 'text/plain; charset=utf-8' };
+    return { status, headers, body: encodeUtf8(`${body}\n`) };
+  };
+  try {
+    return await platform.network.http.serve(address, answer, { tls: 'none' });
+  } catch (error) {
+    if (!(error instanceof NetworkError)) throw error;
+    throw new UserError(`--${flag}: ${error.message}`, { cause: error });
+  }
+}
+
+export async function cleanUp(platform: Platform): Promise<void> {
+  await new NetworkCommands(platform).nft(deleteTableScript(tableName));
+}
