@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { usualPath } from '../../kubelet/runtime/images/manifest.ts';
+import { defaultPath } from '../../kubelet/runtime/images/manifest.ts';
 import { UserError } from '../../base/user-error.ts';
 import { parseWords, withBuiltLayout } from '../../host/runtime/image-build.ts';
 import { architecture } from '../../host/machine.ts';
@@ -48,7 +48,10 @@ Examples:
       if (unnamed !== undefined) throw new UserError(`--env ${unnamed} has no value: write NAME=VALUE`);
       const config = {
         // Without one, programs are not found by name.
-        Env: [...(env.some((variable) => variable.startsWith('PATH=')) ? [] : [`PATH=${usualPath}`]), ...env],
+        Env: [
+          ...(env.some((variable) => variable.startsWith('PATH=')) ? [] : [`PATH=${defaultPath}`]),
+          ...env,
+        ],
         ...(entrypoint !== undefined && { Entrypoint: entrypoint }),
         ...(cmd !== undefined && { Cmd: cmd }),
         ...(user !== undefined && { User: user }),

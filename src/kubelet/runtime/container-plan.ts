@@ -2,7 +2,7 @@
 
 import { must } from '../../base/assert.ts';
 import type { UnpackedImage } from './images/image-store.ts';
-import { usualPath } from './images/manifest.ts';
+import { defaultPath } from './images/manifest.ts';
 import type { ContainerPlan } from './isolation/isolation.ts';
 import type { ContainerConfig } from './runtime.ts';
 
@@ -32,7 +32,7 @@ export function planContainer({ image, programPath, ...given }: PlanInputs): Con
     environment: {
       ...(image === undefined
         ? { PATH: programPath, HOME: workFolder }
-        : { PATH: usualPath, ...Object.fromEntries(variables) }),
+        : { PATH: defaultPath, ...Object.fromEntries(variables) }),
       ...(config.terminal === true && { TERM: 'xterm' }),
       HOSTNAME: pod.hostname ?? pod.name,
       POD_IP: ip,

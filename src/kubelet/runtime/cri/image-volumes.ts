@@ -11,7 +11,7 @@ import { Slots } from '../../../base/slots.ts';
 import { DiskError, ProcessError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { listIfExists } from '../files.ts';
-import { usualPath } from '../images/manifest.ts';
+import { defaultPath } from '../images/manifest.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { Mount, MountImage } from '../runtime.ts';
 import { entriesOf, valueOf } from './configs.ts';
@@ -140,7 +140,7 @@ export class ImageVolumes {
       const { exited } = await this.#platform.processes.spawn({
         command: ['sh', '-c', script, 'drydock-image-volume', ...parameters],
         // util-linux 2.39 and later otherwise use a system call that limits an option to 256 bytes.
-        environment: { PATH: usualPath, LIBMOUNT_FORCE_MOUNT2: 'always' },
+        environment: { PATH: defaultPath, LIBMOUNT_FORCE_MOUNT2: 'always' },
         workingDirectory: '/',
         output: (_stream, bytes) => void (problem += decodeUtf8(bytes)),
       });

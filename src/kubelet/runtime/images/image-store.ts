@@ -81,7 +81,7 @@ export class ImageStore {
   readonly #upgrades = new Map<string, Promise<void>>();
   #images: readonly StoredImage[] = [];
   /** Serializes pulls and removals. */
-  #turn: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
 
   static async open(platform: Platform, options: ImageStoreOptions): Promise<ImageStore> {
     const store = new ImageStore(platform, options);
@@ -164,28 +164,28 @@ export class ImageStore {
       const reference = parseReference(name ?? own ?? '');
       if (reference === undefined)
         throw new RuntimeError('ImagePull', `the image in ${directory} has no name: specify one with --name`);
-      await this.#inTurn(() => this.#take(source, digest, reference.name));
+      await this.#serialized(() => this.#addImage(source, digest, reference.name));
       names.push(reference.name);
     }
     return names;
   }
 
   async remove(image: string): Promise<void> {
-    await this.#inTurn(async () => {
+    await this.#serialized(async () => {
       await this.#read();
-      const gone = this.#find(image);
-      if (gone === undefined) return;
-      this.#images = this.#images.filter((each) => each !== gone);
+      const removed = this.#find(image);
+      if (removed === undefined) return;
+      this.#images = this.#images.filter((each) => each !== removed);
       await this.#write();
-      await this.#removeUnusedLayers(allLayersOf(gone), this.#images);
-      await removeIfExists(this.#platform.disk, this.#blobPath(gone.id));
-      this.#upgrades.delete(gone.id);
+      await this.#removeUnusedLayers(allLayersOf(removed), this.#images);
+      await removeIfExists(this.#platform.disk, this.#blobPath(removed.id));
+      this.#upgrades.delete(removed.id);
     });
   }
 
   /** Frees the retired layers of all images except `usedIds`, which must include every mounted image. */
   async removeRetiredLayers(usedIds: ReadonlySet<string>): Promise<void> {
-    await this.#inTurn(async () => {
+    await this.#serialized(async () => {
       await this.#read();
       const retired = this.#images.flatMap(({ id, retiredLayers = [] }) =>
         usedIds.has(id) ? [] : retiredLayers,
@@ -212,8 +212,8 @@ export class ImageStore {
     credentials: RegistryCredentials | undefined,
   ): Promise<string> {
     const registry = new RegistryClient(this.#platform, reference, credentials);
-    return await this.#inTurn(() =>
-      this.#take(registry, reference.version, reference.name).finally(() => registry.close()),
+    return await this.#serialized(() =>
+      this.#addImage(registry, reference.version, reference.name).finally(() => registry.close()),
     );
   }
 
@@ -255,7 +255,7 @@ export class ImageStore {
     await attempt;
   }
 
-  async #take(source: ImageSource, version: string, name: string): Promise<string> {
+  async #addImage(source: ImageSource, version: string, name: string): Promise<string> {
     let bytes = await source.manifest(version);
     let parsed = parseManifest(bytes);
     // For a multi-platform image this is the digest of the index, which is what users pin.
@@ -271,18 +271,18 @@ export class ImageStore {
       throw new RuntimeError('ImagePull', `${name} has nested image indexes, which are not supported`);
     const { config, layers } = parsed;
     await this.#fetch(source, config, name);
-    const folders: string[] = [];
+    const layerNames: string[] = [];
     let chain = `format ${layerFormat}`;
     for (const layer of layers) {
       chain = digestOf(encodeUtf8(`${chain} ${layer.digest}`));
-      const folder = chain.slice('sha256:'.length).slice(0, layerNameLength);
-      if (!(await this.#platform.disk.exists(this.#layerPath(folder)))) {
+      const layerName = chain.slice('sha256:'.length).slice(0, layerNameLength);
+      if (!(await this.#platform.disk.exists(this.#layerPath(layerName)))) {
         await this.#fetch(source, layer, name);
-        const lower = folders.map((each) => this.#layerPath(each));
-        await unpackLayer(this.#unpacker, this.#blobPath(layer.digest), this.#layerPath(folder), lower);
+        const lower = layerNames.map((each) => this.#layerPath(each));
+        await unpackLayer(this.#unpacker, this.#blobPath(layer.digest), this.#layerPath(layerName), lower);
         await removeIfExists(this.#platform.disk, this.#blobPath(layer.digest));
       }
-      folders.unshift(folder);
+      layerNames.unshift(layerName);
     }
     await this.#read();
     const repository = name.replace(/@.*|:[^:/]*$/, '');
@@ -293,10 +293,10 @@ export class ImageStore {
       tags: [...new Set([...(before?.tags ?? []), ...(isTag ? [name] : [])])],
       digests: [...new Set([...(before?.digests ?? []), `${repository}@${digest}`])],
       sizeBytes: layers.reduce((sum, { size }) => sum + size, config.size),
-      layers: folders,
+      layers: layerNames,
       layerFormat,
       retiredLayers: (before === undefined ? [] : allLayersOf(before)).filter(
-        (each) => !folders.includes(each),
+        (each) => !layerNames.includes(each),
       ),
     };
     // Remove the tag from any other image.
@@ -345,10 +345,10 @@ export class ImageStore {
     );
   }
 
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const turn = this.#turn.then(work, work);
-    this.#turn = turn;
-    return turn;
+  #serialized<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#queue.then(work, work);
+    this.#queue = result;
+    return result;
   }
 
   async #read(): Promise<void> {
@@ -380,9 +380,12 @@ function digestOf(bytes: Uint8Array): string {
   return `sha256:${toHex(sha256(bytes))}`;
 }
 
-function requireDigest(wanted: string, found: string, name: string): void {
-  if (wanted === found) return;
-  throw new RuntimeError('ImagePull', `image "${name}" is damaged: expected digest ${wanted}, got ${found}`);
+function requireDigest(expected: string, found: string, name: string): void {
+  if (expected === found) return;
+  throw new RuntimeError(
+    'ImagePull',
+    `image "${name}" is damaged: expected digest ${expected}, got ${found}`,
+  );
 }
 
 async function* chunksOf(disk: Platform['disk'], path: string): AsyncGenerator<Uint8Array> {

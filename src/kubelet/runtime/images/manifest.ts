@@ -36,7 +36,7 @@ export interface ImageConfig {
 }
 
 /** The default PATH for images that do not set one. */
-export const usualPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+export const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /** The config is read into memory for every container. */
 const configBytesMax = 16 * 1024 * 1024;
@@ -105,11 +105,14 @@ export function parseConfig(bytes: Uint8Array): NonNullable<ImageConfig['config'
 
 /** Returns the entry of an index that matches this machine's platform. */
 export function chooseManifest({ manifests }: Index, architecture: string): Descriptor {
-  const fitting = manifests.find(
+  const matching = manifests.find(
     ({ platform }) =>
       platform === undefined || (platform.os === 'linux' && platform.architecture === architecture),
   );
-  if (fitting !== undefined) return fitting;
-  const there = manifests.map(({ platform }) => `${platform?.os}/${platform?.architecture}`).join(', ');
-  throw new RuntimeError('ImagePull', `no image for linux/${architecture}: available platforms are ${there}`);
+  if (matching !== undefined) return matching;
+  const platforms = manifests.map(({ platform }) => `${platform?.os}/${platform?.architecture}`).join(', ');
+  throw new RuntimeError(
+    'ImagePull',
+    `no image for linux/${architecture}: available platforms are ${platforms}`,
+  );
 }

@@ -13,7 +13,9 @@ export interface ImageReference {
 }
 
 const part = '[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*';
-const shape = new RegExp(`^((?:${part}/)*${part})(?::([\\w][\\w.-]{0,127}))?(?:@(sha256:[0-9a-f]{64}))?$`);
+const referencePattern = new RegExp(
+  `^((?:${part}/)*${part})(?::([\\w][\\w.-]{0,127}))?(?:@(sha256:[0-9a-f]{64}))?$`,
+);
 
 /** Parses an image name. Returns undefined if it is invalid (upstream's InvalidImageName). */
 export function parseReference(text: string): ImageReference | undefined {
@@ -21,7 +23,7 @@ export function parseReference(text: string): ImageReference | undefined {
   const first = slash < 0 ? '' : text.slice(0, slash);
   const hasRegistry = /[.:]/.test(first) || first === 'localhost';
   const registry = hasRegistry ? first : 'docker.io';
-  const match = shape.exec(hasRegistry ? text.slice(slash + 1) : text);
+  const match = referencePattern.exec(hasRegistry ? text.slice(slash + 1) : text);
   if (match === null) return undefined;
   const [, path = '', tag = 'latest', digest] = match;
   const repository = registry === 'docker.io' && !path.includes('/') ? `library/${path}` : path;

@@ -13,7 +13,7 @@ import type { ImageReference } from './reference.ts';
 const jsonBytesMax = 4 * 1024 * 1024;
 const redirectsMax = 5;
 /** The idle timeout while reading a response body. A stalled pull blocks all other pulls on the node. */
-const silenceMillisMax = 60_000;
+const idleMillisMax = 60_000;
 
 /** Fetches from one repository of a registry (OCI distribution spec, `/v2/`). */
 export class RegistryClient {
@@ -51,13 +51,13 @@ export class RegistryClient {
   }
 
   async *#bodyOf({ body }: HttpResponse): AsyncGenerator<Uint8Array> {
-    const wait = (): Timer => this.#platform.clock.setTimer(silenceMillisMax, () => this.close());
-    let silence = wait();
+    const wait = (): Timer => this.#platform.clock.setTimer(idleMillisMax, () => this.close());
+    let idleTimer = wait();
     try {
       for await (const chunk of body instanceof Uint8Array ? [body] : body) {
-        silence.cancel();
+        idleTimer.cancel();
         yield chunk;
-        silence = wait();
+        idleTimer = wait();
       }
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
@@ -66,7 +66,7 @@ export class RegistryClient {
         `cannot pull ${this.#reference.name}: the response was interrupted or timed out: ${error.message}`,
       );
     } finally {
-      silence.cancel();
+      idleTimer.cancel();
     }
   }
 
@@ -78,7 +78,7 @@ export class RegistryClient {
     const url = urlOf(`${scheme}://${host}/v2/${repository}/${path}`);
     let response = await this.#request(url, { accept });
     if (response.status === 401) {
-      this.#authorization = await this.#logIn(response.headers['www-authenticate'] ?? '');
+      this.#authorization = await this.#authenticate(response.headers['www-authenticate'] ?? '');
       response = await this.#request(url, { accept });
     }
     if (response.status === 200) return response;
@@ -123,7 +123,7 @@ export class RegistryClient {
   }
 
   /** Responds to a WWW-Authenticate challenge and returns the Authorization header to use. */
-  async #logIn(challenge: string): Promise<string> {
+  async #authenticate(challenge: string): Promise<string> {
     const { username, password } = this.#credentials;
     const basic =
       username === undefined
@@ -147,8 +147,8 @@ export class RegistryClient {
       const message = `cannot pull ${this.#reference.name}: token request to ${url.host} failed with status ${response.status}`;
       throw new RuntimeError('ImagePull', message);
     }
-    const answer = parseDocument(await collect(this.#bodyOf(response)), `the token of ${url.host}`);
-    return `Bearer ${textOf(answer['token'] ?? answer['access_token'])}`;
+    const tokenResponse = parseDocument(await collect(this.#bodyOf(response)), `the token of ${url.host}`);
+    return `Bearer ${textOf(tokenResponse['token'] ?? tokenResponse['access_token'])}`;
   }
 }
 

@@ -23,7 +23,7 @@ const defaults =
  */
 export function boundingSet(security: ContainerSecurity, hostMask: bigint): string {
   const granted = known.flatMap((name, number) =>
-    mayHave(security, name) && ((hostMask >> BigInt(number)) & 1n) === 1n ? [`+cap_${number}`] : [],
+    hasCapability(security, name) && ((hostMask >> BigInt(number)) & 1n) === 1n ? [`+cap_${number}`] : [],
   );
   return ['-all', ...granted].join();
 }
@@ -32,7 +32,7 @@ export function boundingSet(security: ContainerSecurity, hostMask: bigint): stri
  * Returns whether the container is granted a capability, named without `CAP_`. The precedence is
  * containerd's.
  */
-export function mayHave(security: ContainerSecurity, name: string): boolean {
+export function hasCapability(security: ContainerSecurity, name: string): boolean {
   if (security.privileged === true) return true;
   const added = new Set((security.addCapabilities ?? []).map(normalize));
   const dropped = new Set((security.dropCapabilities ?? []).map(normalize));

@@ -1,4 +1,4 @@
-import { mayHave } from '../isolation/capabilities.ts';
+import { hasCapability } from '../isolation/capabilities.ts';
 import type { ContainerSecurity } from '../runtime.ts';
 import type { SeccompArgument, SeccompProfile, SeccompRule } from './profile.ts';
 import type { Architecture } from './system-calls.ts';
@@ -39,10 +39,10 @@ const personalities = [0, 0x8, 0x2_0000, 0x2_0008, 0xffff_ffff];
  * The others fail with EPERM.
  */
 export function defaultProfile(security: ContainerSecurity, { callNumbers }: Architecture): SeccompProfile {
-  const isAdministrator = mayHave(security, 'SYS_ADMIN');
+  const isAdministrator = hasCapability(security, 'SYS_ADMIN');
   const withheld = new Set([...words(forbidden), ...Object.values(guarded).flatMap(words)]);
   for (const [capability, calls] of Object.entries(guarded)) {
-    if (mayHave(security, capability)) for (const call of words(calls)) withheld.delete(call);
+    if (hasCapability(security, capability)) for (const call of words(calls)) withheld.delete(call);
   }
   const first = (op: string, value: number, valueTwo = 0): readonly SeccompArgument[] => [
     { index: 0, op, value, valueTwo },
