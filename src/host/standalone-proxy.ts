@@ -17,7 +17,7 @@ import type { ProxyBackend } from '../proxy/proxy-backend.ts';
 import { ProxyMetrics } from '../proxy/proxy-metrics.ts';
 import { ServiceProxy } from '../proxy/service-proxy.ts';
 import { UserspaceBackend } from '../proxy/userspace-backend.ts';
-import { nftablesProblem } from './runtime/agent-network.ts';
+import { nftablesProblem } from '../cluster/agent/network.ts';
 import { UserError } from '../base/user-error.ts';
 import type { Address } from '../platform/network.ts';
 

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 
-import { parseServerUrl } from '../../src/cluster/join/cluster-introduction.ts';
+import { parseServerUrl } from '../../src/cluster/join/discovery.ts';
 import { formatJoinToken, newJoinToken, parseJoinToken, pinOf } from '../../src/cluster/join/join-token.ts';
-import { KnownServers } from '../../src/cluster/keep-agent.ts';
+import { KnownServers } from '../../src/cluster/agent/maintenance.ts';
 import type { Address } from '../../src/platform/network.ts';
 import { createAuthority } from '../../src/platform/os/pki.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { formatMicroTime } from '../../src/api/formats/time.ts';
-import { isKubeletCaPublished, KubeletCaRollout } from '../../src/cluster/kubelet-ca-rollout.ts';
+import { isKubeletCaPublished, KubeletCaRollout } from '../../src/cluster/certificates/kubelet-ca-rollout.ts';
 import { fakeCluster } from './fake-cluster.ts';
 
 const leases = '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases';

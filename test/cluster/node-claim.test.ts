@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { claimNode, NodeNameTakenError } from '../../src/cluster/node-claim.ts';
+import { claimNode, NodeNameTakenError } from '../../src/cluster/agent/node-claim.ts';
 import { fakeCluster } from './fake-cluster.ts';
 
 const claim = { nodeName: 'n1', agentId: 'a', address: '10.0.0.1', podCidr: '10.244.0.0/24' };

@@ -12,7 +12,7 @@ import {
   isLegacyCertificate,
   nodeCertificates,
   saveNodeCertificate,
-} from '../../src/cluster/node-certificates.ts';
+} from '../../src/cluster/certificates/node-certificates.ts';
 import { createSigner } from '../../src/host/pki/server-signer.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import {

@@ -4,7 +4,7 @@ import Table from 'cli-table3';
 import { Command, Option } from 'commander';
 
 import { ApiError } from '../../../src/api/meta/status.ts';
-import type { FailoverProfile } from '../../../src/cluster/failover.ts';
+import type { FailoverProfile } from '../../../src/cluster/timing.ts';
 import { apiPort, HostedCluster } from '../../../sim/live/test-hosts/hosted-cluster.ts';
 import type { TestHost } from '../../../sim/live/test-hosts/test-host.ts';
 import { missingForHosts, TestHosts } from '../../../sim/live/test-hosts/test-hosts.ts';

@@ -6,7 +6,7 @@ import { createApiClient } from '../../../src/client/http-api-client.ts';
 import type { Address } from '../../../src/platform/network.ts';
 import { ConsoleLogger } from '../../../src/platform/os/console-logger.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
-import type { FailoverProfile } from '../../../src/cluster/failover.ts';
+import type { FailoverProfile } from '../../../src/cluster/timing.ts';
 import { readKubeconfig } from '../../../src/host/files/kubeconfig-file.ts';
 import type { HostProcess } from './host-process.ts';
 import type { Output, TestHost } from './test-host.ts';

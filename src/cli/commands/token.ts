@@ -11,7 +11,7 @@ import {
   deleteJoinToken,
   listJoinTokens,
   tokenHoursDefault,
-} from '../../cluster/join/join-tokens.ts';
+} from '../../host/server/join-tokens.ts';
 import { addAdministratorOption } from '../flags/administrator-option.ts';
 
 /** `drydock token`: by which machines join. */

@@ -28,7 +28,7 @@ import { addPlanOptions } from '../flags/plan-options.ts';
 import { checkPortsFree, holdLoopbackBlocks } from '../../host/ports.ts';
 import { packageFolder } from '../../host/program.ts';
 import { Steps } from '../output/steps.ts';
-import { stopPods } from '../../host/runtime/end-node.ts';
+import { stopPods } from '../../host/runtime/node-cleanup.ts';
 import { nodesTable, podsTable } from '../output/tables.ts';
 import {
   applyAll,

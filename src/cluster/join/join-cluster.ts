@@ -4,7 +4,7 @@ import { readAll } from '../../client/server-pool.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { UserError } from '../../base/user-error.ts';
 import { apiUrl } from '../../host/files/kubeconfig.ts';
-import { bearerHeader, tokenRefused, type Introduction } from './cluster-introduction.ts';
+import { bearerHeader, tokenRefused, type Introduction } from './discovery.ts';
 import { joinPath, type JoinAnswer, type JoinRequest } from './join-service.ts';
 import type { JoinToken } from './join-token.ts';
 

@@ -18,7 +18,7 @@ import { rejectNodeServers } from '../pki/certificates.ts';
 import { UserError } from '../../base/user-error.ts';
 import { readKubeconfig } from '../files/kubeconfig-file.ts';
 import { apiUrl } from '../files/kubeconfig.ts';
-import { parseServerUrl } from '../../cluster/join/cluster-introduction.ts';
+import { parseServerUrl } from '../../cluster/join/discovery.ts';
 import { defaultDataDirectory, machineName } from '../machine-address.ts';
 import { kubeconfigFile } from '../server/server-files.ts';
 

@@ -36,7 +36,7 @@ import { administrator, askServer } from './administrator.ts';
 import { membersPath, type ListedMember } from '../../cluster/join/join-service.ts';
 import { defaultDataDirectory } from '../machine-address.ts';
 import { readServerConfig } from '../server/open-server.ts';
-import { askStore } from '../store/store-members.ts';
+import { askStore } from '../../cluster/server/store-members.ts';
 
 /** The servers may have to knock at their nodes first. */
 const tunnelsMillisMax = 3_000;

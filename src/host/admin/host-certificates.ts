@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import { createApiClient } from '../../client/http-api-client.ts';
 import { createComponentPlatform } from '../component.ts';
-import { nodeCertificates, obtainCertificate } from '../../cluster/node-certificates.ts';
+import { nodeCertificates, obtainCertificate } from '../../cluster/certificates/node-certificates.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 
 const dayMillis = 24 * 60 * 60 * 1000;

@@ -22,7 +22,7 @@ import { probeLayerCount } from '../../kubelet/runtime/isolation/isolation-probe
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { apiUrl } from '../files/kubeconfig.ts';
 import { bindingFailure } from '../ports.ts';
-import { parseServerUrl } from '../../cluster/join/cluster-introduction.ts';
+import { parseServerUrl } from '../../cluster/join/discovery.ts';
 import { machineName } from '../machine-address.ts';
 
 /** `lacking`: something else takes its place, or goes without. `failed`: drydock does not run here. */

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, rmSync } from 'node:fs';
 
 import { UserError } from '../../base/user-error.ts';
-import { endNode } from '../runtime/end-node.ts';
+import { endNode } from '../runtime/node-cleanup.ts';
 import { defaultDataDirectory } from '../machine-address.ts';
 import { readAgentConfig } from '../agent/open-agent.ts';
 import { refuseRunning } from '../server/server-files.ts';

@@ -17,11 +17,16 @@ import { agentConfigSchema } from '../files/config-schemas.ts';
 import { readConfig, writeConfig } from '../files/config-file.ts';
 import { integerOption } from '../options.ts';
 import { findApiServers } from '../../cluster/api-servers.ts';
-import { meetCluster, parseServerUrl, tokenRefused } from '../../cluster/join/cluster-introduction.ts';
+import { meetCluster, parseServerUrl, tokenRefused } from '../../cluster/join/discovery.ts';
 import { bearerOf, parseJoinToken } from '../../cluster/join/join-token.ts';
 import { machineAddress, machineName } from '../machine-address.ts';
-import { isDue, obtainCertificate } from '../../cluster/node-certificates.ts';
-import { claimNode, ensureAgentId, NodeNameTakenError, type NodeClaim } from '../../cluster/node-claim.ts';
+import { isDue, obtainCertificate } from '../../cluster/certificates/node-certificates.ts';
+import {
+  claimNode,
+  ensureAgentId,
+  NodeNameTakenError,
+  type NodeClaim,
+} from '../../cluster/agent/node-claim.ts';
 
 /** In an agent's data directory. */
 export const agentConfigFile = 'agent.json';

@@ -14,7 +14,7 @@ import type { ServerConfig } from '../supervisor/cluster-plan.ts';
 import { readTextIfThere } from '../files/config-file.ts';
 import { derivedCas, ensureCaCertificate, type ClusterCa } from './derived-cas.ts';
 import { ensureFrontProxyCertificate, frontProxyDirectoryOf, requestHeaderOf } from './front-proxy.ts';
-import { KubeletCaRollout } from '../../cluster/kubelet-ca-rollout.ts';
+import { KubeletCaRollout } from '../../cluster/certificates/kubelet-ca-rollout.ts';
 import { createSigner } from './server-signer.ts';
 
 /** How a server authenticates kubelets, authenticates itself to aggregated API servers, and signs certificates. */

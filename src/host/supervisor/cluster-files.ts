@@ -28,7 +28,7 @@ import { readConfig, writeConfig } from '../files/config-file.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { deriveCa, derivedCas, ensureCaCertificate } from '../pki/derived-cas.ts';
 import { ensureFrontProxyCertificate } from '../pki/front-proxy.ts';
-import { saveNodeCertificate } from '../../cluster/node-certificates.ts';
+import { saveNodeCertificate } from '../../cluster/certificates/node-certificates.ts';
 import { keepTokenKey } from '../pki/token-key.ts';
 import { integerOption } from '../options.ts';
 

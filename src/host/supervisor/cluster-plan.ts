@@ -4,7 +4,7 @@ import type { Reserved } from '../../kubelet/node/allocatable.ts';
 import type { EvictionPolicy } from '../../kubelet/eviction/eviction.ts';
 import type { ConfiguredMember } from '../../etcd/membership/cluster.ts';
 import type { Address } from '../../platform/network.ts';
-import type { FailoverProfile } from '../../cluster/failover.ts';
+import type { FailoverProfile } from '../../cluster/timing.ts';
 import type { RuntimeName } from '../runtime/runtime-name.ts';
 
 /** A store member; with the user that its certificate must name: a link without it would let anybody vote. */

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
 import { must } from '../../../src/base/assert.ts';
-import { endPods } from '../../../src/host/runtime/end-node.ts';
+import { endPods } from '../../../src/host/runtime/node-cleanup.ts';
 import { decodeUtf8 } from '../../../src/base/bytes.ts';
 import { CriRuntime } from '../../../src/kubelet/runtime/cri/cri-runtime.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
-import { endPods } from '../../../src/host/runtime/end-node.ts';
+import { endPods } from '../../../src/host/runtime/node-cleanup.ts';
 import { openImages } from '../../../src/host/runtime/node-runtime.ts';
 import { CriRuntime } from '../../../src/kubelet/runtime/cri/cri-runtime.ts';
 import { EmbeddedRuntime } from '../../../src/kubelet/runtime/embedded-runtime.ts';

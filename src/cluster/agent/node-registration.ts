@@ -1,15 +1,15 @@
 /** Runs a node's kubelet and network for as long as the agent owns its Node, with the pod CIDR that the API assigns. */
 
-import { agentIdAnnotation } from '../controllers/nodes/node-ownership.ts';
-import { ApiError } from '../api/meta/status.ts';
-import type { ApiClient } from '../client/api-client.ts';
-import { nodes } from '../client/resources.ts';
-import { runTogether } from '../client/run-together.ts';
-import { createInformer } from '../client/shared-informer.ts';
-import { NetworkError } from '../platform/errors.ts';
-import type { Platform } from '../platform/platform.ts';
-import { Wakeup } from '../platform/wakeup.ts';
-import { UserError } from '../base/user-error.ts';
+import { agentIdAnnotation } from '../../controllers/nodes/node-ownership.ts';
+import { ApiError } from '../../api/meta/status.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import { nodes } from '../../client/resources.ts';
+import { runTogether } from '../../client/run-together.ts';
+import { createInformer } from '../../client/shared-informer.ts';
+import { NetworkError } from '../../platform/errors.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { Wakeup } from '../../platform/wakeup.ts';
+import { UserError } from '../../base/user-error.ts';
 import { claimNode, isLoopbackCidr, NodeNameTakenError, type NodeClaim } from './node-claim.ts';
 
 /** How long an unreachable API server may delay the start. Pods, including static pods, run without one. */

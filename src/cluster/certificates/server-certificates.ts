@@ -1,7 +1,7 @@
 import type { Platform } from '../../platform/platform.ts';
-import type { ServerConfig } from '../supervisor/cluster-plan.ts';
-import { isDue } from '../../cluster/node-certificates.ts';
-import { issueServerCertificates } from './server-files.ts';
+import type { ServerConfig } from '../../host/supervisor/cluster-plan.ts';
+import { isDue } from './node-certificates.ts';
+import { issueServerCertificates } from '../../host/server/server-files.ts';
 
 const lookAgainMillis = 60 * 60 * 1000;
 

@@ -1,12 +1,12 @@
 import { stringify } from 'yaml';
 
-import { localPathProvisioner } from '../api/storage/binding.ts';
-import type { FirstObject } from '../apiserver/bootstrap/first-objects.ts';
-import type { ServerConfig } from '../host/supervisor/cluster-plan.ts';
-import { joinPath } from './join/join-service.ts';
-import { serverJoinersGroup } from './join/join-tokens.ts';
-import { kubeletCaConfigMap } from './kubelet-ca-rollout.ts';
-import { apiUrl } from '../host/files/kubeconfig.ts';
+import { localPathProvisioner } from '../../api/storage/binding.ts';
+import type { FirstObject } from '../../apiserver/bootstrap/first-objects.ts';
+import type { ServerConfig } from '../../host/supervisor/cluster-plan.ts';
+import { joinPath } from '../join/join-service.ts';
+import { serverJoinersGroup } from '../../host/server/join-tokens.ts';
+import { kubeletCaConfigMap } from '../certificates/kubelet-ca-rollout.ts';
+import { apiUrl } from '../../host/files/kubeconfig.ts';
 
 const rbac = { group: 'rbac.authorization.k8s.io', version: 'v1', resource: 'clusterrolebindings' };
 

@@ -6,13 +6,13 @@
  * From then on, servers sign with the new CA and agents replace their certificates. Nodes can write neither object.
  */
 
-import { ApiError, isApiError } from '../api/meta/status.ts';
-import { parseTime } from '../api/formats/time.ts';
-import type { Lease } from '../api/types/coordination.ts';
-import type { ApiClient } from '../client/api-client.ts';
-import { configMaps, leases } from '../client/resources.ts';
-import { NetworkError } from '../platform/errors.ts';
-import type { Platform } from '../platform/platform.ts';
+import { ApiError, isApiError } from '../../api/meta/status.ts';
+import { parseTime } from '../../api/formats/time.ts';
+import type { Lease } from '../../api/types/coordination.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import { configMaps, leases } from '../../client/resources.ts';
+import { NetworkError } from '../../platform/errors.ts';
+import type { Platform } from '../../platform/platform.ts';
 
 /** Holds the certificate of the kubelet serving CA under the key `ca.crt`. */
 export const kubeletCaConfigMap = { name: 'kubelet-serving-ca.crt', namespace: 'kube-public' } as const;

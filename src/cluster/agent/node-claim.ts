@@ -8,14 +8,14 @@ import {
   agentIdAnnotation,
   nodeNameTakenMessage,
   previousPodCidrAnnotation,
-} from '../controllers/nodes/node-ownership.ts';
-import { isApiError } from '../api/meta/status.ts';
-import type { Node } from '../api/types/node.ts';
-import type { ApiClient } from '../client/api-client.ts';
-import { nodes } from '../client/resources.ts';
-import { writeFileAtomically } from '../host/files/atomic-file.ts';
-import { UserError } from '../base/user-error.ts';
-import { readTextIfThere } from '../host/files/config-file.ts';
+} from '../../controllers/nodes/node-ownership.ts';
+import { isApiError } from '../../api/meta/status.ts';
+import type { Node } from '../../api/types/node.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import { nodes } from '../../client/resources.ts';
+import { writeFileAtomically } from '../../host/files/atomic-file.ts';
+import { UserError } from '../../base/user-error.ts';
+import { readTextIfThere } from '../../host/files/config-file.ts';
 
 const agentIdFile = 'agent-id';
 const podCidrTimeoutMillis = 30_000;

@@ -2,12 +2,12 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 
-import type { ApiClient } from '../client/api-client.ts';
-import { certificateSigningRequests } from '../client/resources.ts';
-import { nextSuffix, tlsFiles } from '../platform/os/tls.ts';
-import { writeFileAtomically } from '../host/files/atomic-file.ts';
-import { UserError } from '../base/user-error.ts';
-import { proxyComponent } from '../host/supervisor/cluster-plan.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import { certificateSigningRequests } from '../../client/resources.ts';
+import { nextSuffix, tlsFiles } from '../../platform/os/tls.ts';
+import { writeFileAtomically } from '../../host/files/atomic-file.ts';
+import { UserError } from '../../base/user-error.ts';
+import { proxyComponent } from '../../host/supervisor/cluster-plan.ts';
 
 /**
  * The certificates of a node: by `client` API servers know it, by `serving` it is known to them, and by `proxy` they know what routes its
@@ -59,7 +59,7 @@ export async function obtainCertificate(
 ): Promise<void> {
   const { folder, signerName, usages } = kinds[kind];
   // What makes requests takes a fifth of a second to load, and an agent needs it once in months.
-  const { requestCertificate } = await import('../platform/os/pki.ts');
+  const { requestCertificate } = await import('../../platform/os/pki.ts');
   const { request, key } = await requestCertificate({
     ...(kind === 'proxy'
       ? { commonName: `system:${proxyComponent}`, organizations: [] }

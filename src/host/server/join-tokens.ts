@@ -8,7 +8,7 @@ import { isApiError } from '../../api/meta/status.ts';
 import { formatTime } from '../../api/formats/time.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { secrets } from '../../client/resources.ts';
-import { newJoinToken, type JoinToken } from './join-token.ts';
+import { newJoinToken, type JoinToken } from '../../cluster/join/join-token.ts';
 
 /** Whom a token lets in. */
 export type Joiner = 'agent' | 'server';

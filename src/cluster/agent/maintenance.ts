@@ -1,20 +1,20 @@
-import { ApiError } from '../api/meta/status.ts';
-import type { ApiClient } from '../client/api-client.ts';
-import { DiskError, NetworkError } from '../platform/errors.ts';
-import type { Address } from '../platform/network.ts';
-import type { Platform } from '../platform/platform.ts';
-import { UserError } from '../base/user-error.ts';
-import type { AgentConfig } from '../host/supervisor/cluster-plan.ts';
-import { findApiServers } from './api-servers.ts';
-import { isKubeletCaPublished } from './kubelet-ca-rollout.ts';
+import { ApiError } from '../../api/meta/status.ts';
+import type { ApiClient } from '../../client/api-client.ts';
+import { DiskError, NetworkError } from '../../platform/errors.ts';
+import type { Address } from '../../platform/network.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { UserError } from '../../base/user-error.ts';
+import type { AgentConfig } from '../../host/supervisor/cluster-plan.ts';
+import { findApiServers } from '../api-servers.ts';
+import { isKubeletCaPublished } from '../certificates/kubelet-ca-rollout.ts';
 import {
   isDue,
   isLegacyCertificate,
   nodeCertificates,
   obtainCertificate,
   type NodeCertificate,
-} from './node-certificates.ts';
-import { updateAgentConfig } from '../host/agent/open-agent.ts';
+} from '../certificates/node-certificates.ts';
+import { updateAgentConfig } from '../../host/agent/open-agent.ts';
 
 const pollMillis = 30_000;
 

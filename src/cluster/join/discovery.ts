@@ -12,7 +12,7 @@ import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { rejectNodeServers } from '../../host/pki/certificates.ts';
 import { UserError } from '../../base/user-error.ts';
-import type { FailoverProfile } from '../failover.ts';
+import type { FailoverProfile } from '../timing.ts';
 import { apiUrl } from '../../host/files/kubeconfig.ts';
 import { bearerOf, pinOf, type JoinToken } from './join-token.ts';
 

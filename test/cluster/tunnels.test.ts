@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { KubeletClient } from '../../src/apiserver/kubelets/kubelet-client.ts';
 import { userOf } from '../../src/apiserver/authentication/user.ts';
 import type { Node } from '../../src/api/types/node.ts';
-import { keepTunnels } from '../../src/cluster/keep-tunnels.ts';
+import { keepTunnels } from '../../src/cluster/agent/tunnels.ts';
 import type { HttpResponse, HttpServerRequest } from '../../src/platform/http.ts';
 import type { Address, Listener } from '../../src/platform/network.ts';
 import { ConsoleLogger } from '../../src/platform/os/console-logger.ts';

@@ -1,6 +1,6 @@
 import type { Runtime } from '../../kubelet/runtime/runtime.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
-import { openLeftNetwork } from './agent-network.ts';
+import { openLeftNetwork } from '../../cluster/agent/network.ts';
 import { openContainerd } from './agent-runtime.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 import { openNodeRuntime } from './node-runtime.ts';

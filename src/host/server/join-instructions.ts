@@ -10,7 +10,7 @@ import { writeFileAtomically } from '../files/atomic-file.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
 import { apiUrl } from '../files/kubeconfig.ts';
 import { formatJoinToken } from '../../cluster/join/join-token.ts';
-import { createJoinToken, tokenHoursDefault, type Joiner } from '../../cluster/join/join-tokens.ts';
+import { createJoinToken, tokenHoursDefault, type Joiner } from './join-tokens.ts';
 import { kubeconfigFile } from './server-files.ts';
 
 const retryMillis = 100;

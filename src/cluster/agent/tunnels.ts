@@ -1,14 +1,14 @@
-import { tunnelPath, tunnelProtocol } from '../apiserver/kubelets/tunnels.ts';
-import { deferred } from '../base/deferred.ts';
-import { emptyBytes } from '../base/bytes.ts';
-import { Backoff } from '../client/backoff.ts';
-import { runContained } from '../platform/containment.ts';
-import { NetworkError } from '../platform/errors.ts';
-import type { Address } from '../platform/network.ts';
-import type { Platform } from '../platform/platform.ts';
-import { Relay } from '../proxy/relay.ts';
-import { Yamux } from '../streaming/yamux.ts';
-import { formatAddress } from '../host/address.ts';
+import { tunnelPath, tunnelProtocol } from '../../apiserver/kubelets/tunnels.ts';
+import { deferred } from '../../base/deferred.ts';
+import { emptyBytes } from '../../base/bytes.ts';
+import { Backoff } from '../../client/backoff.ts';
+import { runContained } from '../../platform/containment.ts';
+import { NetworkError } from '../../platform/errors.ts';
+import type { Address } from '../../platform/network.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { Relay } from '../../proxy/relay.ts';
+import { Yamux } from '../../streaming/yamux.ts';
+import { formatAddress } from '../../host/address.ts';
 
 /** So often it is looked whether there are other API servers. */
 const lookAgainMillis = 5_000;
