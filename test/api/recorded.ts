@@ -1,9 +1,12 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { describe } from 'vitest';
+import { describe, it } from 'vitest';
 
-/** Answers of a real Kubernetes 1.36, kept beside the repository. Tests that need them say so when they are absent. */
-const root = resolve(import.meta.dirname, '../../../shared/data/kubernetes');
+import { areMet, requires } from '../requirements.ts';
+import { referenceData } from '../tools.ts';
+
+/** Recorded responses of a real Kubernetes 1.36. */
+const root = resolve(referenceData, 'kubernetes');
 
 export function recordedText(path: string): string {
   return readFileSync(resolve(root, path), 'utf8');
@@ -17,12 +20,8 @@ export function recordedJson(path: string): unknown {
   return JSON.parse(recordedText(path)) as unknown;
 }
 
-/** `describe`, or a loud skip when there is nothing to compare with. */
+/** Defines a suite that needs the recordings. Without them `body` is not called, so it may read them directly. */
 export function describeRecorded(name: string, body: () => void): void {
-  if (existsSync(root)) {
-    describe(name, body);
-  } else {
-    console.warn(`SKIPPED: ${name}: the recorded answers are not beside the repository`);
-    describe.skip(name, () => undefined);
-  }
+  if (areMet('reference-data')) describe(name, body);
+  else it(name, requires('reference-data'));
 }

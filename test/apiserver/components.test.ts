@@ -1,19 +1,15 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 
 import { decodeUtf8 } from '../../src/base/bytes.ts';
+import { areMet, requires } from '../requirements.ts';
+import { referenceData } from '../tools.ts';
 import { Harness } from './harness.ts';
 
 /** What kube-controller-manager, kube-scheduler and kubelet 1.36 asked a real server, a line for each shape of request. */
-const summary = resolve(
-  import.meta.dirname,
-  '../../../shared/data/kubernetes/recorded/components/SUMMARY-protobuf.md',
-);
-const present = existsSync(summary);
-if (!present) {
-  console.warn(`\n*** ${summary} is not here: the requests of real components are NOT played again. ***\n`);
-}
+const summary = resolve(referenceData, 'kubernetes/recorded/components/SUMMARY-protobuf.md');
+const present = areMet('reference-data');
 
 interface Recorded {
   readonly path: string;
@@ -44,7 +40,7 @@ function recordedReads(): readonly Recorded[] {
   return [...reads.values()];
 }
 
-describe.skipIf(!present)('the informers of real components', () => {
+describe('the informers of real components', requires('reference-data'), () => {
   let harness: Harness;
   beforeAll(async () => {
     harness = await Harness.start();

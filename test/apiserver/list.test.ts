@@ -1,10 +1,12 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import * as fc from 'fast-check';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 
 import { decodeContinueToken, encodeContinueToken } from '../../src/apiserver/storage/continue-token.ts';
+import { requires } from '../requirements.ts';
+import { referenceData } from '../tools.ts';
 import { Harness, configMap, configMaps, pod, pods } from './harness.ts';
 import { settle } from './test-platform.ts';
 
@@ -241,15 +243,9 @@ describe('continue tokens', () => {
   });
 });
 
-const golden = resolve(import.meta.dirname, '../../../shared/data/kubernetes/recorded/golden');
-const recorded = existsSync(golden) ? describe : describe.skip;
-if (!existsSync(golden)) {
-  describe('recorded refusals', () => {
-    it.skip(`SKIPPED: no recordings at ${golden}`, () => {});
-  });
-}
+const golden = resolve(referenceData, 'kubernetes/recorded/golden');
 
-recorded('refusals', () => {
+describe('refusals', requires('reference-data'), () => {
   const cases: readonly (readonly [string, string])[] = [
     ['err-404.json', '/api/v1/namespaces/default/nope'],
     ['err-notfound.json', `${pods}/nope`],

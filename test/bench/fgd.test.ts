@@ -1,5 +1,4 @@
-import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 
 import { beforeAll, describe, expect, it } from 'vitest';
 
@@ -18,16 +17,16 @@ import {
   readOpenbNodes,
   readOpenbPods,
 } from '../../bench/scheduling/traces/openb.ts';
+import { requires } from '../requirements.ts';
+import { referenceData } from '../tools.ts';
 
 /** The trace and the authors' own results, kept beside the repository. */
-const data = resolve(import.meta.dirname, '../../../shared/data');
-const isHere = existsSync(data);
-if (!isHere) console.warn('SKIPPED: the published FGD experiment: its trace is not beside the repository');
+const data = referenceData;
 
 /** They rounded to hundredths, allocation before they took means of it. */
 const pointsMax = { allocatedPercent: 0.01, fragmentedPercent: 0.00501, fragmentedOfFreePercent: 0.00501 };
 
-describe.skipIf(!isHere)('the experiment of "Beware of Fragmentation"', () => {
+describe('the experiment of "Beware of Fragmentation"', requires('reference-data'), () => {
   let nodes: readonly Node[];
   let published: readonly PublishedRun[];
   beforeAll(() => {

@@ -1,11 +1,11 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { Command } from 'commander';
 import { describe, expect, it, vi } from 'vitest';
 
 import { addBenchCommand } from '../../src/cli/commands/bench/bench.ts';
 import { addCompletionCommand } from '../../src/cli/commands/completion.ts';
 import { addUpCommand } from '../../src/cli/commands/up.ts';
+import { requires } from '../requirements.ts';
 
 /** The script, as the command prints it. */
 function scriptFor(shell: string): string {
@@ -30,7 +30,7 @@ function complete(...words: readonly string[]): readonly string[] {
   return answer.trim().split(' ');
 }
 
-describe.skipIf(!existsSync('/bin/bash'))('completion in bash', () => {
+describe('completion in bash', requires('bash'), () => {
   it('offers commands, flags, subcommands and the choices of arguments', () => {
     expect(complete('')).toEqual(['up', 'bench', 'completion', 'help']);
     expect(complete('u')).toEqual(['up']);

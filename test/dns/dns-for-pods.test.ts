@@ -1,15 +1,13 @@
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { expect, it } from 'vitest';
 
 import { BridgeNetwork } from '../../src/kubelet/network/bridge-network.ts';
-import { hostsCanBeMade, TestHosts } from '../linux/test-hosts.ts';
+import { TestHosts } from '../linux/test-hosts.ts';
 import { serviceOf } from '../proxy/objects.ts';
+import { requires } from '../requirements.ts';
 
 const built = join(import.meta.dirname, '../../dist/src');
-const isBuilt = existsSync(join(built, 'dns/dns-server.js'));
-if (!isBuilt) console.warn('\n*** SKIPPED: names for pods: run `npm run build` first. ***\n');
 
 /** A node's name service as a process in the node's namespace. */
 const program = `
@@ -28,7 +26,7 @@ const program = `
   });
   console.log('listens');`;
 
-it.skipIf(!isBuilt || !hostsCanBeMade('names for pods'))('a pod asks its node for names', async () => {
+it('a pod asks its node for names', requires('test-hosts'), async () => {
   using machines = new TestHosts(1);
   const [commands] = machines.hosts;
   const network = await BridgeNetwork.open({

@@ -10,8 +10,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { mapOf, type JsonMap } from '../../src/api/formats/json.ts';
 import { must } from '../../src/base/assert.ts';
 import { createAuthority, issueCertificate, type Authority } from '../../src/platform/os/pki.ts';
+import { findCachedTool } from '../tools.ts';
 import { EtcdProcess, freePorts } from './etcd-process.ts';
-import { drydock, findProgram } from './live-cluster.ts';
+import { drydock } from './live-cluster.ts';
 
 const readyMillisMax = 60_000;
 /** Of what it prints, the end is kept. */
@@ -21,7 +22,7 @@ export type Flavour = 'drydock' | 'kubernetes';
 
 /** What starts `drydock NAME`, or Kubernetes' own `kube-NAME`. */
 export function commandOf(flavour: Flavour, name: string): readonly [string, ...string[]] {
-  return flavour === 'drydock' ? [process.execPath, drydock, name] : [must(findProgram(`kube-${name}`))];
+  return flavour === 'drydock' ? [process.execPath, drydock, name] : [must(findCachedTool(`kube-${name}`))];
 }
 
 export interface Answer {

@@ -18,6 +18,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
+import { requires } from '../requirements.ts';
 import { shareOf } from '../thorough.ts';
 import { drydock, eventually, runCommand } from './live-cluster.ts';
 
@@ -467,7 +468,7 @@ describe('a data directory', () => {
     expect(sentence).toMatch(/server-1 could not go on: the log is damaged: .*replace this member/);
   });
 
-  it.skipIf(process.getuid?.() === 0)('that may not be written', async () => {
+  it('that may not be written', requires('non-root'), async () => {
     const parent = join(directory, 'sealed');
     mkdirSync(parent, { mode: 0o500 });
     expect(await refusal(1, upOn(join(parent, 'data')))).toMatch(/cannot make the folder .*--data-dir/);

@@ -10,16 +10,18 @@ import type { ApiClient } from '../../src/client/api-client.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import * as resources from '../../src/client/resources.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
+import { requires } from '../requirements.ts';
+import { findChromium } from '../tools.ts';
 import { ApiServerProcess } from './apiserver-process.ts';
-import { findChromium, picture } from './browser.ts';
+import { picture } from './browser.ts';
 import { drydock } from './live-cluster.ts';
 
-const executablePath = findChromium('test/e2e/console.test.ts, the web console in a browser');
+const executablePath = findChromium();
 
 const ready = (status: 'True' | 'False'): readonly Condition[] => [{ type: 'Ready', status }];
 
 /** A real API server without scheduler and kubelets: what there is, the test says. */
-describe.skipIf(executablePath === undefined)('the console', () => {
+describe('the console', requires('chromium'), () => {
   let server: ApiServerProcess;
   let browser: Browser;
   let client: ApiClient;

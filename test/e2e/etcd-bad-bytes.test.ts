@@ -12,7 +12,8 @@ import { concatBytes } from '../../src/base/bytes.ts';
 import { flag, frameType, preface } from '../../src/grpc/frame.ts';
 import { createAuthority, issueCertificate } from '../../src/platform/os/pki.ts';
 import { data, frame, headers, hello, message, settings, uint32 } from '../grpc/wire.ts';
-import { drydockServes, EtcdProcess, findTool, missingTool, startCluster } from './etcd-process.ts';
+import { requires } from '../requirements.ts';
+import { EtcdProcess, startCluster } from './etcd-process.ts';
 import { base64, call, gateway } from './etcd-tools.ts';
 import { RawConnection } from './raw-connection.ts';
 
@@ -20,9 +21,6 @@ import { RawConnection } from './raw-connection.ts';
  * Bytes that no client sends, floods of those that one may send, and connections that say nothing, at every port of a real
  * process. It has to give the answer of HTTP, lose nothing but that connection, keep its memory, and serve everybody else.
  */
-
-const real = findTool('etcd') !== undefined;
-if (!real) missingTool('etcd', 'what bad bytes are answered is not held against a real etcd.');
 
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 const range = '/etcdserverpb.KV/Range';
@@ -124,7 +122,7 @@ const own: Readonly<Record<string, readonly [string, Parts]>> = {
 const put = (member: EtcdProcess, key: string): Promise<unknown> =>
   gateway(member, '/v3/kv/put', { key: base64(key), value: base64('v') });
 
-describe.skipIf(!drydockServes())('the clients’ port', { timeout: 120_000 }, () => {
+describe('the clients’ port', { timeout: 120_000 }, () => {
   const cleanups: (() => unknown)[] = [];
   let member: EtcdProcess;
 
@@ -156,7 +154,7 @@ describe.skipIf(!drydockServes())('the clients’ port', { timeout: 120_000 }, (
     await put(member, 'after');
   });
 
-  it.skipIf(!real)('answers what a real etcd answers to the most of them', async () => {
+  it('answers what a real etcd answers to the most of them', requires('etcd'), async () => {
     const etcd = await EtcdProcess.start({ flavour: 'etcd' });
     cleanups.push(() => etcd.close());
     await Promise.all(
@@ -307,7 +305,7 @@ describe.skipIf(!drydockServes())('the clients’ port', { timeout: 120_000 }, (
   });
 });
 
-describe.skipIf(!drydockServes())('the members’ port', { timeout: 120_000 }, () => {
+describe('the members’ port', { timeout: 120_000 }, () => {
   let members: EtcdProcess[] = [];
 
   beforeAll(async () => {
@@ -459,7 +457,7 @@ describe.skipIf(!drydockServes())('the members’ port', { timeout: 120_000 }, (
   };
 });
 
-describe.skipIf(!drydockServes())('a port with TLS', { timeout: 120_000 }, () => {
+describe('a port with TLS', { timeout: 120_000 }, () => {
   const folder = mkdtempSync(join(tmpdir(), 'drydock-bytes-'));
   let member: EtcdProcess;
 

@@ -9,7 +9,8 @@ import { Side, type Answer } from '../etcd/differential/side.ts';
 import type { UnaryStep } from '../etcd/differential/step.ts';
 import { decode, encode, type Fields } from '../etcd/differential/wire.ts';
 import { data, headers, hello, message } from '../grpc/wire.ts';
-import { drydockServes, EtcdProcess, findTool, missingTool, type Flavour } from './etcd-process.ts';
+import { describeFlavours } from './etcd-flavours.ts';
+import { EtcdProcess } from './etcd-process.ts';
 import { base64, call, eventually, gateway } from './etcd-tools.ts';
 import { RawConnection } from './raw-connection.ts';
 
@@ -18,9 +19,6 @@ import { RawConnection } from './raw-connection.ts';
  * has a bound, and everybody else is served. The same is expected of a real etcd where there is one.
  */
 
-const real = findTool('etcd') !== undefined;
-if (!real) missingTool('etcd', 'what is answered to bad input is not held against a real etcd.');
-const flavours: readonly Flavour[] = real ? ['drydock', 'etcd'] : ['drydock'];
 const mebibyte = 1024 * 1024;
 
 const x = (length: number): string => 'x'.repeat(length);
@@ -113,7 +111,7 @@ const requests: Readonly<Record<string, readonly [UnaryStep, string | RegExp | F
 const said = (answer: Answer): string | Fields =>
   'ok' in answer ? answer.ok : 'code' in answer ? `${answer.code} ${answer.message}` : '';
 
-describe.skipIf(!drydockServes()).each(flavours)('bad requests to %s', { timeout: 120_000 }, (flavour) => {
+describeFlavours('bad requests to %s', { timeout: 120_000 }, (flavour) => {
   let side: Side;
 
   beforeAll(async () => {
@@ -169,7 +167,7 @@ describe.skipIf(!drydockServes()).each(flavours)('bad requests to %s', { timeout
   });
 });
 
-describe.skipIf(!drydockServes())('what a real etcd dies of', { timeout: 120_000 }, () => {
+describe('what a real etcd dies of', { timeout: 120_000 }, () => {
   it('drydock answers', async () => {
     const side = await Side.start({ flavour: 'drydock' });
     try {
@@ -202,135 +200,132 @@ const eventsOf = (bytes: Uint8Array): readonly { readonly kv: Fields }[] =>
   (decode('WatchResponse', bytes)['events'] ?? []) as unknown as readonly { readonly kv: Fields }[];
 const create = (request: Fields): Buffer => encode('WatchRequest', { create_request: request });
 
-describe.skipIf(!drydockServes()).each(flavours)(
-  'clients that ask for much of %s and do not read',
-  (flavour) => {
-    let member: EtcdProcess;
-    const clients: Client[] = [];
-    const deafConnection = (): Promise<RawConnection> =>
-      RawConnection.open(member.ports.client, { silent: true });
-    const connected = (): Client => {
-      const client = connect(member);
-      clients.push(client);
-      return client;
-    };
+describeFlavours('clients that ask for much of %s and do not read', {}, (flavour) => {
+  let member: EtcdProcess;
+  const clients: Client[] = [];
+  const deafConnection = (): Promise<RawConnection> =>
+    RawConnection.open(member.ports.client, { silent: true });
+  const connected = (): Client => {
+    const client = connect(member);
+    clients.push(client);
+    return client;
+  };
 
-    beforeAll(async () => {
-      member = await EtcdProcess.start({ flavour });
-    });
+  beforeAll(async () => {
+    member = await EtcdProcess.start({ flavour });
+  });
 
-    afterAll(async () => {
-      for (const client of clients) client.close();
-      await member?.close();
-    });
+  afterAll(async () => {
+    for (const client of clients) client.close();
+    await member?.close();
+  });
 
-    const put = (key: string, value: string): Promise<unknown> =>
-      gateway(member, '/v3/kv/put', { key: base64(key), value: base64(value) });
+  const put = (key: string, value: string): Promise<unknown> =>
+    gateway(member, '/v3/kv/put', { key: base64(key), value: base64(value) });
 
-    it('ten thousand watches on one stream: every event comes to each, in bounded memory', async () => {
-      const watches = 10_000;
-      await put('k', 'warm');
-      const before = member.residentBytes;
-      const stream = openWatch(connected());
-      let created = 0;
-      let events = 0;
-      const seen = new Uint8Array(watches);
-      stream.on('data', (bytes: Buffer) => {
-        const response = decode('WatchResponse', bytes);
-        if (response['created'] === true) created++;
-        for (const _ of (response['events'] ?? []) as readonly Fields[]) {
-          events++;
-          seen[Number(response['watch_id'] ?? 0)]!++;
-        }
-      });
-      for (let i = 0; i < watches; i++) stream.write(create({ key: 'k' }));
-      await eventually('all to be made', async () => expect(created).toBe(watches));
-      for (let i = 0; i < 3; i++) await put('k', `${i}`);
-      await eventually('all events', async () => expect(events).toBe(3 * watches));
-      expect(seen.every((count) => count === 3)).toBe(true);
-      const grown = (member.residentBytes - before) / mebibyte;
-      expect(grown).toBeLessThan(100);
-      stream.cancel();
-      await put('k', 'after');
-    });
-
-    it('thirty watchers that do not read: others go on, memory has a bound, and what was missed comes later', async () => {
-      const events = 200;
-      const value = x(100_000);
-      await put('s', 'warm');
-      const before = member.residentBytes;
-      const watch = message(create({ key: 's/', range_end: 's0' }));
-      const slow = await Promise.all(Array.from({ length: 30 }, () => deafConnection()));
-      for (const connection of slow)
-        connection.write(hello, headers(1, methodOf('Watch.Watch').path), data(1, watch, false));
-      const quick = openWatch(connected());
-      let quickEvents = 0;
-      quick.on('data', (bytes: Buffer) => (quickEvents += eventsOf(bytes).length));
-      quick.write(create({ key: 's/', range_end: 's0' }));
-      await eventually('all to watch', async () => {
-        const { text } = await call(`${member.clientUrl}/metrics`);
-        expect(/^etcd_debugging_mvcc_watcher_total (\d+)/m.exec(text)?.[1]).toBe('31');
-      });
-      let worstMillis = 0;
-      for (let i = 0; i < events; i++) {
-        const at = performance.now();
-        await put(`s/${i % 10}`, `${i}:${value}`);
-        worstMillis = Math.max(worstMillis, performance.now() - at);
+  it('ten thousand watches on one stream: every event comes to each, in bounded memory', async () => {
+    const watches = 10_000;
+    await put('k', 'warm');
+    const before = member.residentBytes;
+    const stream = openWatch(connected());
+    let created = 0;
+    let events = 0;
+    const seen = new Uint8Array(watches);
+    stream.on('data', (bytes: Buffer) => {
+      const response = decode('WatchResponse', bytes);
+      if (response['created'] === true) created++;
+      for (const _ of (response['events'] ?? []) as readonly Fields[]) {
+        events++;
+        seen[Number(response['watch_id'] ?? 0)]!++;
       }
-      await eventually('the quick one to have seen all', async () => expect(quickEvents).toBe(events), 5000);
-      const grown = (member.residentBytes - before) / mebibyte;
-      // All that was put is in there once or twice, whatever it is that keeps it, and not thirty times.
-      expect(grown).toBeLessThan(250);
-      expect(worstMillis).toBeLessThan(2000);
+    });
+    for (let i = 0; i < watches; i++) stream.write(create({ key: 'k' }));
+    await eventually('all to be made', async () => expect(created).toBe(watches));
+    for (let i = 0; i < 3; i++) await put('k', `${i}`);
+    await eventually('all events', async () => expect(events).toBe(3 * watches));
+    expect(seen.every((count) => count === 3)).toBe(true);
+    const grown = (member.residentBytes - before) / mebibyte;
+    expect(grown).toBeLessThan(100);
+    stream.cancel();
+    await put('k', 'after');
+  });
 
-      // Two of them read now: all comes, in order.
-      for (const connection of slow.slice(0, 2)) {
-        connection.read(1);
-        await eventually('all that was missed', async () => {
-          const seen = connection.messages(1).flatMap(eventsOf);
-          expect(seen.map(({ kv }) => Number.parseInt(String(kv['value']), 10))).toEqual(
-            Array.from({ length: events }, (_, i) => i),
-          );
+  it('thirty watchers that do not read: others go on, memory has a bound, and what was missed comes later', async () => {
+    const events = 200;
+    const value = x(100_000);
+    await put('s', 'warm');
+    const before = member.residentBytes;
+    const watch = message(create({ key: 's/', range_end: 's0' }));
+    const slow = await Promise.all(Array.from({ length: 30 }, () => deafConnection()));
+    for (const connection of slow)
+      connection.write(hello, headers(1, methodOf('Watch.Watch').path), data(1, watch, false));
+    const quick = openWatch(connected());
+    let quickEvents = 0;
+    quick.on('data', (bytes: Buffer) => (quickEvents += eventsOf(bytes).length));
+    quick.write(create({ key: 's/', range_end: 's0' }));
+    await eventually('all to watch', async () => {
+      const { text } = await call(`${member.clientUrl}/metrics`);
+      expect(/^etcd_debugging_mvcc_watcher_total (\d+)/m.exec(text)?.[1]).toBe('31');
+    });
+    let worstMillis = 0;
+    for (let i = 0; i < events; i++) {
+      const at = performance.now();
+      await put(`s/${i % 10}`, `${i}:${value}`);
+      worstMillis = Math.max(worstMillis, performance.now() - at);
+    }
+    await eventually('the quick one to have seen all', async () => expect(quickEvents).toBe(events), 5000);
+    const grown = (member.residentBytes - before) / mebibyte;
+    // All that was put is in there once or twice, whatever it is that keeps it, and not thirty times.
+    expect(grown).toBeLessThan(250);
+    expect(worstMillis).toBeLessThan(2000);
+
+    // Two of them read now: all comes, in order.
+    for (const connection of slow.slice(0, 2)) {
+      connection.read(1);
+      await eventually('all that was missed', async () => {
+        const seen = connection.messages(1).flatMap(eventsOf);
+        expect(seen.map(({ kv }) => Number.parseInt(String(kv['value']), 10))).toEqual(
+          Array.from({ length: events }, (_, i) => i),
+        );
+      });
+    }
+    // What the others missed is compacted: each of them is told, after what was on its way.
+    const { header } = await gateway<{ header: { revision: string } }>(member, '/v3/kv/range', {
+      key: base64('s'),
+    });
+    await gateway(member, '/v3/kv/compaction', header);
+    await put('s/0', 'after');
+    for (const connection of slow.slice(2, 4)) {
+      connection.read(1);
+      await eventually('the end of the watch', async () => {
+        const responses = connection.messages(1).map((bytes) => decode('WatchResponse', bytes));
+        expect(responses.at(-1)).toMatchObject({
+          canceled: true,
+          compact_revision: Number(header.revision),
         });
-      }
-      // What the others missed is compacted: each of them is told, after what was on its way.
-      const { header } = await gateway<{ header: { revision: string } }>(member, '/v3/kv/range', {
-        key: base64('s'),
       });
-      await gateway(member, '/v3/kv/compaction', header);
-      await put('s/0', 'after');
-      for (const connection of slow.slice(2, 4)) {
-        connection.read(1);
-        await eventually('the end of the watch', async () => {
-          const responses = connection.messages(1).map((bytes) => decode('WatchResponse', bytes));
-          expect(responses.at(-1)).toMatchObject({
-            canceled: true,
-            compact_revision: Number(header.revision),
-          });
-        });
-      }
-      for (const connection of slow) connection.socket.destroy();
-      quick.cancel();
-    });
+    }
+    for (const connection of slow) connection.socket.destroy();
+    quick.cancel();
+  });
 
-    it('twenty lists of 10 MB that nobody reads: others are answered, and memory has a bound', async () => {
-      for (let i = 0; i < 100; i++) await put(`list/${i}`, x(100_000));
-      const before = member.residentBytes;
-      const request = message(encode('RangeRequest', { key: 'list/', range_end: 'list0' }));
-      const deaf = await Promise.all(Array.from({ length: 20 }, () => deafConnection()));
-      for (const connection of deaf)
-        connection.write(hello, headers(1, methodOf('KV.Range').path), data(1, request));
-      let worstMillis = 0;
-      for (let i = 0; i < 20; i++) {
-        const at = performance.now();
-        await put('other', 'v');
-        worstMillis = Math.max(worstMillis, performance.now() - at);
-        await sleep(25);
-      }
-      const grown = (member.residentBytes - before) / mebibyte;
-      expect(worstMillis).toBeLessThan(2000);
-      expect(grown).toBeLessThan(500);
-      for (const connection of deaf) connection.socket.destroy();
-    });
-  },
-);
+  it('twenty lists of 10 MB that nobody reads: others are answered, and memory has a bound', async () => {
+    for (let i = 0; i < 100; i++) await put(`list/${i}`, x(100_000));
+    const before = member.residentBytes;
+    const request = message(encode('RangeRequest', { key: 'list/', range_end: 'list0' }));
+    const deaf = await Promise.all(Array.from({ length: 20 }, () => deafConnection()));
+    for (const connection of deaf)
+      connection.write(hello, headers(1, methodOf('KV.Range').path), data(1, request));
+    let worstMillis = 0;
+    for (let i = 0; i < 20; i++) {
+      const at = performance.now();
+      await put('other', 'v');
+      worstMillis = Math.max(worstMillis, performance.now() - at);
+      await sleep(25);
+    }
+    const grown = (member.residentBytes - before) / mebibyte;
+    expect(worstMillis).toBeLessThan(2000);
+    expect(grown).toBeLessThan(500);
+    for (const connection of deaf) connection.socket.destroy();
+  });
+});

@@ -3,24 +3,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
-import {
-  EtcdProcess,
-  findTool,
-  freePorts,
-  missingTool,
-  startCluster,
-  type EtcdOptions,
-  type Ports,
-} from './etcd-process.ts';
+import { requires } from '../requirements.ts';
+import { EtcdProcess, freePorts, startCluster, type EtcdOptions, type Ports } from './etcd-process.ts';
 import { etcdctl, etcdctlOk, eventually, gateway, hashesOf, runDrydock, Writers } from './etcd-tools.ts';
 
 /**
  * Clusters of real `drydock etcd` processes while clients write all the time: members come and go, are killed and replaced.
  * Nothing acknowledged is lost, revisions never fall, and in the end all members have the same history (HashKV).
  */
-
-const hasEtcdctl = findTool('etcdctl') !== undefined;
-if (!hasEtcdctl) missingTool('etcdctl', 'real clusters whose members come and go are not tested.');
 
 const cleanups: (() => Promise<void>)[] = [];
 
@@ -112,7 +102,7 @@ async function expectEqual(members: readonly EtcdProcess[]): Promise<void> {
   expect(new Set(hashes.values()).size, JSON.stringify([...hashes])).toBe(1);
 }
 
-describe.skipIf(!hasEtcdctl)('a cluster of drydock etcd processes that changes under load', () => {
+describe('a cluster of drydock etcd processes that changes under load', requires('etcdctl'), () => {
   it('grows from one to three by a learner and a voter, loses its first leader, and has a member replaced', async () => {
     const first = must((await clusterOf(1))[0]);
     const writers = ended(new Writers([first]));

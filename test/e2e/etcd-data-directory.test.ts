@@ -3,12 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 
-import { EtcdProcess, findTool, missingTool, type EtcdOptions } from './etcd-process.ts';
+import { requires } from '../requirements.ts';
+import { EtcdProcess, type EtcdOptions } from './etcd-process.ts';
 import { etcdctlOk, runDrydock } from './etcd-tools.ts';
-
-const missing = (['etcd', 'etcdctl'] as const).filter((tool) => findTool(tool) === undefined);
-for (const tool of missing)
-  missingTool(tool, 'restarts with other flags and the files of etcd are not tested.');
 
 const root = mkdtempSync(join(tmpdir(), 'drydock-data-directory-'));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
@@ -20,7 +17,7 @@ async function start(options: Partial<EtcdOptions>): Promise<EtcdProcess> {
   return member;
 }
 
-describe.skipIf(missing.length > 0)('the data directory of drydock etcd', () => {
+describe('the data directory of drydock etcd', requires('etcd', 'etcdctl'), () => {
   it('overrides the --initial-* flags, also after a restore', { timeout: 120_000 }, async () => {
     const first = await start({ flags: ['--initial-cluster-token', 'first'] });
     const { dataDirectory, ports, peerUrl } = first;

@@ -6,7 +6,8 @@ import { must } from '../../src/base/assert.ts';
 import { Pair } from '../etcd/differential/pair.ts';
 import type { Step } from '../etcd/differential/step.ts';
 import type { Fields } from '../etcd/differential/wire.ts';
-import { drydockServes, findTool, missingTool, type Flavour } from './etcd-process.ts';
+import { requires } from '../requirements.ts';
+import { type Flavour } from './etcd-process.ts';
 import { eventually } from './etcd-tools.ts';
 
 /**
@@ -14,10 +15,7 @@ import { eventually } from './etcd-tools.ts';
  * else it never asks: every answer of drydock is compared with a real etcd's, field by field, and then with what that layer relies on.
  */
 
-const real = findTool('etcd') !== undefined;
-if (!real) missingTool('etcd', 'what Kubernetes’ storage layer is answered is not held against a real etcd.');
-/** Without a real one drydock is compared with itself, so that what Kubernetes relies on is looked at all the same. */
-const flavours: [Flavour, Flavour] = real ? ['etcd', 'drydock'] : ['drydock', 'drydock'];
+const flavours: [Flavour, Flavour] = ['etcd', 'drydock'];
 
 const prefix = '/registry/pods/';
 const end = '/registry/pods0';
@@ -65,7 +63,7 @@ const remove = (name: string, expected: Ref | number): Step => ({
 /** What an answer calls its revision gets a name. */
 const named = (step: Step, bind: Readonly<Record<string, string>>): Step => ({ ...step, bind }) as Step;
 
-describe.skipIf(!drydockServes())('what Kubernetes’ storage layer asks', { timeout: 120_000 }, () => {
+describe('what Kubernetes’ storage layer asks', { ...requires('etcd'), timeout: 120_000 }, () => {
   let pair: Pair;
   const play = (...steps: readonly Step[]): Promise<void> => pair.play(steps);
   const ask = (step: Step): Promise<Fields> => pair.step(step) as Promise<Fields>;

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
-import { EtcdProcess, findTool, freePorts, missingTool, type EtcdOptions } from './etcd-process.ts';
+import { requires } from '../requirements.ts';
+import { EtcdProcess, freePorts, type EtcdOptions } from './etcd-process.ts';
 import {
   base64,
   call,
@@ -20,9 +21,6 @@ import {
 } from './etcd-tools.ts';
 
 /** Snapshots, the quota and the offline check of real `drydock etcd` processes, as `etcdctl` and people use them. */
-
-const hasEtcdctl = findTool('etcdctl') !== undefined;
-if (!hasEtcdctl) missingTool('etcdctl', 'snapshots, quota and alarms are not tested with it.');
 
 const cleanups: (() => Promise<void> | void)[] = [];
 
@@ -53,7 +51,7 @@ function expectRefusal({ code, output }: Ended, sentence: RegExp): void {
   expect(code, output).toBe(1);
 }
 
-describe.skipIf(!hasEtcdctl)('a snapshot that etcdctl saves', () => {
+describe('a snapshot that etcdctl saves', requires('etcdctl'), () => {
   it('is restored to one member and to three, with all keys, leases and users', async () => {
     const files = folder();
     const backup = join(files, 'backup.db');
@@ -189,7 +187,7 @@ describe('drydock etcd check', () => {
   }, 60_000);
 });
 
-describe.skipIf(!hasEtcdctl)('the quota', () => {
+describe('the quota', requires('etcdctl'), () => {
   const health = async (member: EtcdProcess, query = ''): Promise<[number, string]> => {
     const { status, text } = await call(`${member.clientUrl}/health${query}`);
     return [status, text.trim()];

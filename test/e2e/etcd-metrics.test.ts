@@ -3,7 +3,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { GrpcEtcdClient } from '../../src/etcd/client/grpc-client.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
-import { EtcdProcess, findTool, missingTool, startCluster, type Flavour } from './etcd-process.ts';
+import { requires } from '../requirements.ts';
+import { EtcdProcess, startCluster, type Flavour } from './etcd-process.ts';
 
 /** Series of the queries in etcd's mixin (dashboards and alerts) and of its Grafana dashboard, beside what Go's runtime tells. */
 const watchedByOperators = [
@@ -118,9 +119,7 @@ describe('metrics', () => {
     }
   }, 60_000);
 
-  const etcd = findTool('etcd');
-  if (etcd === undefined) missingTool('etcd', "the names and types of metrics are not held to etcd's");
-  describe.skipIf(etcd === undefined)('beside those of a real etcd', () => {
+  describe('beside those of a real etcd', requires('etcd'), () => {
     const texts = new Map<Flavour, string>();
 
     beforeAll(async () => {

@@ -11,14 +11,8 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
 import { type Authority, createAuthority, issueCertificate } from '../../src/platform/os/pki.ts';
-import {
-  EtcdProcess,
-  findTool,
-  freePorts,
-  missingTool,
-  type EtcdOptions,
-  type Flavour,
-} from './etcd-process.ts';
+import { requires } from '../requirements.ts';
+import { EtcdProcess, freePorts, type EtcdOptions, type Flavour } from './etcd-process.ts';
 import { base64, call, gateway } from './etcd-tools.ts';
 
 /** What flags do to real `drydock etcd` processes; what becomes of their texts is in test/cli/etcd-flags.test.ts. */
@@ -102,9 +96,7 @@ describe('what browsers may ask', () => {
     expect(options).toMatchObject({ status: 200, text: '' });
   });
 
-  const etcd = findTool('etcd');
-  if (etcd === undefined) missingTool('etcd', 'CORS and host names are not compared with it');
-  it.skipIf(etcd === undefined)('is what a real etcd answers', async () => {
+  it('is what a real etcd answers', requires('etcd'), async () => {
     expect(await answers('drydock')).toEqual(await answers('etcd'));
   });
 });

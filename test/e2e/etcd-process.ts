@@ -1,10 +1,11 @@
-import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { spawn, type ChildProcess } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
 import { assert, must } from '../../src/base/assert.ts';
 import { bindingFailure, portMax, portMin } from '../../src/host/ports.ts';
+import { findTool } from '../tools.ts';
 
 const root = resolve(import.meta.dirname, '../..');
 
@@ -17,23 +18,7 @@ const readyMillisMax = 30_000;
 /** Of what a process prints, the end is kept: enough to say why it stopped. */
 const outputCharsMax = 20_000;
 
-/** Where a tool is, if anywhere: $ETCD or $ETCDCTL, the PATH, or where .ci/fetch-etcd puts it. */
-export function findTool(name: 'etcd' | 'etcdctl'): string | undefined {
-  const named = process.env[name.toUpperCase()];
-  if (named !== undefined) return named;
-  const folders = [...(process.env['PATH'] ?? '').split(':'), join(root, 'node_modules/.cache/drydock')];
-  return folders.map((folder) => join(folder, name)).find((path) => existsSync(path));
-}
-
-/** Says on stderr, for everyone to see, that a suite of tests does not run and how it could. */
-export function missingTool(name: 'etcd' | 'etcdctl', lost: string): void {
-  const lines = [
-    `${name} is not here: ${lost}`,
-    `Run .ci/fetch-etcd, or put it on the PATH, or name it in $${name.toUpperCase()}.`,
-  ];
-  const width = Math.max(...lines.map((line) => line.length));
-  console.warn(`\n${lines.map((line) => `*** ${line.padEnd(width)} ***`).join('\n')}\n`);
-}
+export { findTool };
 
 export interface EtcdOptions {
   readonly flavour: Flavour;
@@ -216,14 +201,4 @@ async function freePort(): Promise<number> {
     if ((await bindingFailure({ host: '127.0.0.1', port })) === undefined) return port;
   }
   throw new Error(`all ${portsEach} ports of worker ${worker} are busy`);
-}
-
-/** Whether the build can serve: `dist` is there and knows the command. */
-export function drydockServes(): boolean {
-  if (!existsSync(drydock)) return false;
-  try {
-    return execFileSync(process.execPath, [drydock, 'etcd', '--help']).includes('--listen-client-urls');
-  } catch {
-    return false;
-  }
 }

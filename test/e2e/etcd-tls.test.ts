@@ -7,16 +7,14 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
 import { createAuthority, issueCertificate } from '../../src/platform/os/pki.ts';
-import { EtcdProcess, findTool, freePorts, missingTool, type EtcdOptions } from './etcd-process.ts';
+import { requires } from '../requirements.ts';
+import { EtcdProcess, freePorts, type EtcdOptions } from './etcd-process.ts';
 import { base64, call, etcdctl, etcdctlOk, gateway, runDrydock, type CallOptions } from './etcd-tools.ts';
 
 /**
  * TLS of real `drydock etcd` processes: clients of HTTP/2 and HTTP/1.1, with certificates and without, and members among
  * themselves. Users by certificate are in etcd-auth.test.ts.
  */
-
-const hasEtcdctl = findTool('etcdctl') !== undefined;
-if (!hasEtcdctl) missingTool('etcdctl', 'TLS is tested without it.');
 
 const folder = mkdtempSync(join(tmpdir(), 'drydock-tls-'));
 
@@ -118,7 +116,11 @@ describe('clients over TLS', () => {
     // Whoever knows another authority does not believe it, and it does not speak plainly.
     await expect(call(`${member.clientUrl}/health`, { tls: { ca: stranger.pem.ca } })).rejects.toThrow();
     await expect(call(`http://${member.endpoint}/health`)).rejects.toThrow();
-    if (!hasEtcdctl) return;
+  }, 60_000);
+
+  it('include etcdctl, if it trusts the CA', { ...requires('etcdctl'), timeout: 60_000 }, async () => {
+    const member = await started({ scheme: 'https', flags: serverFlags() });
+    await etcdctlOk(member, `--cacert=${server.files.ca}`, 'put', 'k', 'v');
     expect(await etcdctlOk(member, `--cacert=${server.files.ca}`, 'get', 'k')).toBe('k\nv\n');
     const mistrusted = await etcdctl(
       member,
@@ -128,7 +130,7 @@ describe('clients over TLS', () => {
       'k',
     );
     expect(mistrusted.code).not.toBe(0);
-  }, 60_000);
+  });
 
   it('are turned away without a certificate of the right authority where one is asked', async () => {
     const flags = [...serverFlags(), `--trusted-ca-file=${server.files.ca}`, '--client-cert-auth'];
@@ -143,19 +145,27 @@ describe('clients over TLS', () => {
     await expect(getByHttp2(member, '/health', { ca })).rejects.toThrow();
     // Those who were refused do no harm to those who are not.
     expect((await call(`${member.clientUrl}/health`, tlsOf(client))).status).toBe(200);
-    if (!hasEtcdctl) return;
-    const own = [`--cacert=${server.files.ca}`, `--cert=${client.files.cert}`, `--key=${client.files.key}`];
-    expect(await etcdctlOk(member, ...own, 'put', 'k', 'v')).toBe('OK\n');
-    const without = await etcdctl(
-      member,
-      `--cacert=${server.files.ca}`,
-      '--dial-timeout=1s',
-      'put',
-      'k',
-      'v',
-    );
-    expect(without.code).not.toBe(0);
   }, 60_000);
+
+  it(
+    'include etcdctl only if it presents a required certificate',
+    { ...requires('etcdctl'), timeout: 60_000 },
+    async () => {
+      const flags = [...serverFlags(), `--trusted-ca-file=${server.files.ca}`, '--client-cert-auth'];
+      const member = await started({ scheme: 'https', flags });
+      const own = [`--cacert=${server.files.ca}`, `--cert=${client.files.cert}`, `--key=${client.files.key}`];
+      expect(await etcdctlOk(member, ...own, 'put', 'k', 'v')).toBe('OK\n');
+      const without = await etcdctl(
+        member,
+        `--cacert=${server.files.ca}`,
+        '--dial-timeout=1s',
+        'put',
+        'k',
+        'v',
+      );
+      expect(without.code).not.toBe(0);
+    },
+  );
 });
 
 describe('members over mutual TLS', () => {

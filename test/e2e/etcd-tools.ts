@@ -5,7 +5,8 @@ import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { assert, must } from '../../src/base/assert.ts';
-import { findTool, type EtcdProcess } from './etcd-process.ts';
+import { findTool } from '../tools.ts';
+import { type EtcdProcess } from './etcd-process.ts';
 
 const drydock = join(resolve(import.meta.dirname, '../..'), 'dist/program/cli/drydock.js');
 

@@ -1,15 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { drydockServes } from './etcd-process.ts';
-import { canCompare, CtlPair } from './etcdctl-pair.ts';
+import { requires } from '../requirements.ts';
+import { CtlPair } from './etcdctl-pair.ts';
 
 /** Users, roles and permissions as one types them, held to a real etcd; certificates and JWT are in etcd-auth.test.ts. */
 
-const here = canCompare('what etcdctl prints of users and roles is not compared.') && drydockServes();
-
-describe.skipIf(!here)(
+describe(
   'etcdctl prints of drydock’s users what it prints of etcd’s',
-  { timeout: 120_000 },
+  { ...requires('etcd', 'etcdctl'), timeout: 120_000 },
   () => {
     let pair: CtlPair;
 

@@ -4,21 +4,20 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
-import { drydockServes, EtcdProcess, freePorts } from './etcd-process.ts';
+import { requires } from '../requirements.ts';
+import { EtcdProcess, freePorts } from './etcd-process.ts';
 import { eventually, runDrydock } from './etcd-tools.ts';
-import { canCompare, CtlPair, type CtlSide } from './etcdctl-pair.ts';
+import { CtlPair, type CtlSide } from './etcdctl-pair.ts';
 
 /** Three members of each as one types at them, and what goes from a real etcd to drydock and back: mirrors, snapshots. */
 
-const here =
-  canCompare('what etcdctl prints of members, mirrors and snapshots is not compared.') && drydockServes();
 const folder = mkdtempSync(join(tmpdir(), 'drydock-etcdctl-'));
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-describe.skipIf(!here)(
+describe(
   'etcdctl prints of three members of drydock what it prints of three of etcd',
-  { timeout: 120_000 },
+  { ...requires('etcd', 'etcdctl'), timeout: 120_000 },
   () => {
     let pair: CtlPair;
     const joining: EtcdProcess[] = [];
@@ -211,104 +210,108 @@ async function nameLeader(side: CtlSide): Promise<void> {
   }
 }
 
-describe.skipIf(!here)('what goes between a real etcd and drydock', { timeout: 120_000 }, () => {
-  let pair: CtlPair;
+describe(
+  'what goes between a real etcd and drydock',
+  { ...requires('etcd', 'etcdctl'), timeout: 120_000 },
+  () => {
+    let pair: CtlPair;
 
-  beforeAll(async () => {
-    pair = await CtlPair.start();
-    for (const run of ['put a 1', 'put a/1 x', 'put a/2 y', 'put b z', 'del a/2', 'put a/2 again']) {
-      await pair.outcomes({ run });
-    }
-  });
-
-  afterAll(() => pair.close());
-
-  it.each([
-    ['etcd', 'drydock'],
-    ['drydock', 'etcd'],
-  ] as const)('make-mirror from %s to %s, while it is written to', async (from, to) => {
-    const source = pair[from];
-    const target = pair[to];
-    const mirror = source.spawn({
-      run: `make-mirror ${target.members[0]!.endpoint} --dest-prefix=${from}/ --prefix=a`,
+    beforeAll(async () => {
+      pair = await CtlPair.start();
+      for (const run of ['put a 1', 'put a/1 x', 'put a/2 y', 'put b z', 'del a/2', 'put a/2 again']) {
+        await pair.outcomes({ run });
+      }
     });
-    const output: string[] = [];
-    for (const stream of [mirror.stdout, mirror.stderr])
-      stream!.on('data', (chunk) => output.push(String(chunk)));
-    try {
-      const expectThere = async (key: string, value: string): Promise<void> => {
-        await eventually(`${key} to be mirrored: ${output.join('')}`, async () => {
-          const { stdout } = await target.run({ run: `get ${key}` });
-          expect(stdout.toString()).toBe(value === '' ? '' : `${key}\n${value}\n`);
-        });
-      };
-      await expectThere(`${from}/`, '1');
-      await expectThere(`${from}//2`, 'again');
-      await source.run({ run: 'put a/3 new' });
-      await source.run({ run: 'del a/1' });
-      await source.run({ run: 'put c not-mirrored' });
-      await source.run({ run: 'txn', input: '\nput a/4 4\nput a/5 5\ndel a/2\n\n\n' });
-      await expectThere(`${from}//5`, '5');
-      await expectThere(`${from}//1`, '');
-      const { stdout } = await target.run({ run: `get ${from}/ --prefix` });
-      expect(stdout.toString()).toBe(
-        [
-          ['', '1'],
-          ['/3', 'new'],
-          ['/4', '4'],
-          ['/5', '5'],
-        ]
-          .map(([k, v]) => `${from}/${k}\n${v}\n`)
-          .join(''),
+
+    afterAll(() => pair.close());
+
+    it.each([
+      ['etcd', 'drydock'],
+      ['drydock', 'etcd'],
+    ] as const)('make-mirror from %s to %s, while it is written to', async (from, to) => {
+      const source = pair[from];
+      const target = pair[to];
+      const mirror = source.spawn({
+        run: `make-mirror ${target.members[0]!.endpoint} --dest-prefix=${from}/ --prefix=a`,
+      });
+      const output: string[] = [];
+      for (const stream of [mirror.stdout, mirror.stderr])
+        stream!.on('data', (chunk) => output.push(String(chunk)));
+      try {
+        const expectThere = async (key: string, value: string): Promise<void> => {
+          await eventually(`${key} to be mirrored: ${output.join('')}`, async () => {
+            const { stdout } = await target.run({ run: `get ${key}` });
+            expect(stdout.toString()).toBe(value === '' ? '' : `${key}\n${value}\n`);
+          });
+        };
+        await expectThere(`${from}/`, '1');
+        await expectThere(`${from}//2`, 'again');
+        await source.run({ run: 'put a/3 new' });
+        await source.run({ run: 'del a/1' });
+        await source.run({ run: 'put c not-mirrored' });
+        await source.run({ run: 'txn', input: '\nput a/4 4\nput a/5 5\ndel a/2\n\n\n' });
+        await expectThere(`${from}//5`, '5');
+        await expectThere(`${from}//1`, '');
+        const { stdout } = await target.run({ run: `get ${from}/ --prefix` });
+        expect(stdout.toString()).toBe(
+          [
+            ['', '1'],
+            ['/3', 'new'],
+            ['/4', '4'],
+            ['/5', '5'],
+          ]
+            .map(([k, v]) => `${from}/${k}\n${v}\n`)
+            .join(''),
+        );
+      } finally {
+        mirror.kill('SIGKILL');
+      }
+    });
+
+    it('snapshot save and status', async () => {
+      for (const side of pair.sides) side.names.set('folder', folder);
+      for (const side of pair.sides) side.names.set('file', join(folder, `${side.flavour}.db`));
+      await pair.same(
+        'snapshot save $file',
+        'snapshot save',
+        'snapshot save a b',
+        'snapshot save /nowhere/at/all',
+        'snapshot status',
       );
-    } finally {
-      mirror.kill('SIGKILL');
-    }
-  });
-
-  it('snapshot save and status', async () => {
-    for (const side of pair.sides) side.names.set('folder', folder);
-    for (const side of pair.sides) side.names.set('file', join(folder, `${side.flavour}.db`));
-    await pair.same(
-      'snapshot save $file',
-      'snapshot save',
-      'snapshot save a b',
-      'snapshot save /nowhere/at/all',
-      'snapshot status',
-    );
-    for (const side of pair.sides) expect(existsSync(must(side.names.get('file')))).toBe(true);
-    // The file of a real one is bbolt's; drydock's own says so in its first bytes, and each restores only its own.
-    const file = must(pair.drydock.names.get('file'));
-    const theirs = must(pair.etcd.names.get('file'));
-    const { code, stderr } = await pair.drydock.run({ run: 'snapshot status $file' });
-    expect(code).not.toBe(0);
-    expect(stderr).toMatch(/invalid database|snapshot file integrity check failed|Error/);
-    const refused = await runDrydock([
-      'etcd',
-      'snapshot',
-      'restore',
-      theirs,
-      '--data-dir',
-      join(folder, 'theirs'),
-    ]);
-    expect(refused.code).toBe(1);
-    expect(refused.output).toMatch(/^drydock: .*\n$/);
-    expect(existsSync(join(folder, 'theirs'))).toBe(false);
-    expect(readFileSync(file).length).toBeGreaterThan(0);
-    const restored = await pair.etcd.run({
-      run: `snapshot restore ${file} --data-dir ${join(folder, 'ours')}`,
+      for (const side of pair.sides) expect(existsSync(must(side.names.get('file')))).toBe(true);
+      // The file of a real one is bbolt's; drydock's own says so in its first bytes, and each restores only its own.
+      const file = must(pair.drydock.names.get('file'));
+      const theirs = must(pair.etcd.names.get('file'));
+      const { code, stderr } = await pair.drydock.run({ run: 'snapshot status $file' });
+      expect(code).not.toBe(0);
+      expect(stderr).toMatch(/invalid database|snapshot file integrity check failed|Error/);
+      const refused = await runDrydock([
+        'etcd',
+        'snapshot',
+        'restore',
+        theirs,
+        '--data-dir',
+        join(folder, 'theirs'),
+      ]);
+      expect(refused.code).toBe(1);
+      expect(refused.output).toMatch(/^drydock: .*\n$/);
+      expect(existsSync(join(folder, 'theirs'))).toBe(false);
+      expect(readFileSync(file).length).toBeGreaterThan(0);
+      const restored = await pair.etcd.run({
+        run: `snapshot restore ${file} --data-dir ${join(folder, 'ours')}`,
+      });
+      expect(restored.code).not.toBe(0);
     });
-    expect(restored.code).not.toBe(0);
-  });
 
-  it('check datascale', async () => {
-    // `check perf` takes a minute by itself: it is for people.
-    const ended = await Promise.all(
-      pair.sides.map((side) => side.run({ run: 'check datascale --load=s --auto-compact --auto-defrag' })),
-    );
-    for (const { code, stdout, stderr } of ended) {
-      expect(code, `${stdout.toString()}${stderr}`).toBe(0);
-      expect(stdout.toString()).toMatch(/^PASS: Approximate system memory used/m);
-    }
-  });
-});
+    it('check datascale', async () => {
+      // `check perf` takes a minute by itself: it is for people.
+      const ended = await Promise.all(
+        pair.sides.map((side) => side.run({ run: 'check datascale --load=s --auto-compact --auto-defrag' })),
+      );
+      for (const { code, stdout, stderr } of ended) {
+        expect(code, `${stdout.toString()}${stderr}`).toBe(0);
+        expect(stdout.toString()).toMatch(/^PASS: Approximate system memory used/m);
+      }
+    });
+  },
+);

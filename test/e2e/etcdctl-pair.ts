@@ -4,7 +4,8 @@ import { expect } from 'vitest';
 
 import { assert, must } from '../../src/base/assert.ts';
 import { decode } from '../etcd/differential/wire.ts';
-import { findTool, missingTool, startCluster, type EtcdProcess, type Flavour } from './etcd-process.ts';
+import { findTool } from '../tools.ts';
+import { startCluster, type EtcdProcess, type Flavour } from './etcd-process.ts';
 import { call, eventually } from './etcd-tools.ts';
 
 /**
@@ -12,13 +13,6 @@ import { call, eventually } from './etcd-tools.ts';
  * side chooses for itself (ids, ports, times, sizes, Raft's terms and indexes) gets the same name on both; everything else
  * counts, to the space.
  */
-
-/** Whether both tools are here; says so when they are not, with what is `lost`. */
-export function canCompare(lost: string): boolean {
-  const missing = (['etcd', 'etcdctl'] as const).find((name) => findTool(name) === undefined);
-  if (missing !== undefined) missingTool(missing, lost);
-  return missing === undefined;
-}
 
 export interface Command {
   /** As in a shell: words, '…' and "…" with spaces; `$name` is what `bind` or the side calls so, $NAME is left to a shell. */

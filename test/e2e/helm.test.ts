@@ -3,16 +3,14 @@ import { writeFileSync } from 'node:fs';
 import { AppsV1Api, KubeConfig } from '@kubernetes/client-node';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
+import { requires } from '../requirements.ts';
+import { findTool } from '../tools.ts';
 import { ApiServerProcess } from './apiserver-process.ts';
-import { findProgram } from './live-cluster.ts';
 
-const helm = findProgram('helm', (process.env['PATH'] ?? '').split(':'));
-if (helm === undefined) {
-  console.warn('\n*** helm is not here: NOTHING of what it does is tested. Run .ci/fetch-kubernetes. ***\n');
-}
+const helm = findTool('helm');
 
 /** A chart's life, with the real helm: it applies on the server and keeps its releases as protobuf. */
-describe.skipIf(helm === undefined)('helm', () => {
+describe('helm', requires('helm'), () => {
   let server: ApiServerProcess;
 
   const run = (...args: readonly string[]): string => {

@@ -1,24 +1,17 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
+import { areMet, requires } from '../requirements.ts';
+import { findCachedTool, referenceData } from '../tools.ts';
 import { ApiServerProcess } from './apiserver-process.ts';
-import { findProgram } from './live-cluster.ts';
 import { differencesOf, readRecordedCommands, requestsIn } from './recorded-commands.ts';
 
 /** 88 commands of kubectl 1.35 against a real kube-apiserver, kept beside the repository. */
-const summary = resolve(
-  import.meta.dirname,
-  '../../../shared/data/kubernetes/recorded/SUMMARY-kubectl-1.35.md',
-);
-const kubectl = findProgram('kubectl');
-const present = existsSync(summary) && kubectl !== undefined;
-if (!present) {
-  console.warn(
-    `\n*** NOT played: kubectl's recorded commands. They need ${summary} and .ci/fetch-kubectl. ***\n`,
-  );
-}
+const summary = resolve(referenceData, 'kubernetes/recorded/SUMMARY-kubectl-1.35.md');
+const kubectl = findCachedTool('kubectl');
+const present = areMet('reference-data');
 
 const manifest = (image: string, value: string): string => `
 apiVersion: apps/v1
@@ -109,7 +102,7 @@ const needsCluster: ReadonlyMap<string, string> = new Map([
   ...without('controllers', 'apply-ssa', 'rollout-undo', 'drain', 'delete-all', 'as', 'kustomize-prune'),
 ]);
 
-describe.skipIf(!present)('kubectl', () => {
+describe('kubectl', requires('kubectl', 'reference-data'), () => {
   let server: ApiServerProcess;
 
   const run = (args: readonly string[], input?: string) =>

@@ -11,15 +11,14 @@ import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { pod, pods } from '../apiserver/harness.ts';
 import { StoreClient } from '../apiserver/store-client.ts';
 import { KubeletMetrics } from '../apiserver/usage/kubelet-metrics.ts';
-import { findKubectl, runCommand } from './live-cluster.ts';
+import { requires } from '../requirements.ts';
+import { findTool } from '../tools.ts';
+import { runCommand } from './live-cluster.ts';
 
-const binary = findKubectl();
-if (binary === undefined) {
-  console.warn('\n*** kubectl is not here: `kubectl top` is not tested. Run .ci/fetch-kubectl. ***\n');
-}
+const binary = findTool('kubectl');
 
 /** An API server in this process, and a kubelet that knows nothing but /metrics/resource. */
-describe.skipIf(binary === undefined)('kubectl top', () => {
+describe('kubectl top', requires('kubectl'), () => {
   const directory = mkdtempSync(`${tmpdir()}/drydock-top-`);
   const metrics = new KubeletMetrics(Date.now() - 60_000);
   const kubelet = createServer(({ url: path }, response) => {

@@ -10,15 +10,11 @@ import type { ReplicationController } from '../../src/api/types/core.ts';
 import type { Node } from '../../src/api/types/node.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
 import { certificateRequest } from '../controllers/certificates/requests.ts';
-import { drydock, eventually, findKubectl, LiveCluster, runCommand, type Summary } from './live-cluster.ts';
+import { requires } from '../requirements.ts';
+import { findTool } from '../tools.ts';
+import { drydock, eventually, LiveCluster, runCommand, type Summary } from './live-cluster.ts';
 
-const binary = findKubectl();
-if (binary === undefined) {
-  console.warn(
-    '\n*** kubectl is not here: NOTHING of what real kubectl does against a live cluster is tested. ***\n' +
-      '*** Run .ci/fetch-kubectl, or put it on the PATH, or name it in $KUBECTL.                    ***\n',
-  );
-}
+const binary = findTool('kubectl');
 
 /** A container that runs until it is told to end. */
 const sleeper = { name: 'main', image: 'host', command: ['sleep', '3600'] };
@@ -63,7 +59,7 @@ const service = {
 };
 
 /** What its users do with a cluster, with the kubectl they do it with: each test goes on where the last one ended. */
-describe.skipIf(binary === undefined)('kubectl', () => {
+describe('kubectl', requires('kubectl'), () => {
   const cluster = new LiveCluster({ basePort: 17_540, loopbackBlock: 192 });
   let summary: Summary;
 

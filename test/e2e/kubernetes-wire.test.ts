@@ -1,16 +1,14 @@
 import { spawn } from 'node:child_process';
-import { existsSync, openSync, readFileSync } from 'node:fs';
+import { openSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
+import { requires } from '../requirements.ts';
+import { referenceData } from '../tools.ts';
 import { ApiServerProcess } from './apiserver-process.ts';
 
 /** What a real kube-apiserver answered to some hundred requests, with the program that asks them again, kept beside the repository. */
-const cases = resolve(import.meta.dirname, '../../../shared/data/kubernetes/wire');
-const present = existsSync(cases);
-if (!present) {
-  console.warn(`\n*** ${cases} is not here: NO answer is compared with a real kube-apiserver's. ***\n`);
-}
+const cases = resolve(referenceData, 'kubernetes/wire');
 
 /**
  * Answers that are the real server's. The other two of 577 cannot be had: one is Kubernetes' own description of a field, word for word; the other
@@ -18,7 +16,7 @@ if (!present) {
  */
 const equalAnswersMin = 575;
 
-describe.skipIf(!present)('the answers of a real kube-apiserver', () => {
+describe('the answers of a real kube-apiserver', requires('reference-data'), () => {
   let server: ApiServerProcess;
 
   beforeAll(async () => {

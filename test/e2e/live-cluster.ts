@@ -1,5 +1,5 @@
 import { spawn, type ChildProcess } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
@@ -142,17 +142,6 @@ export async function eventually(
     await new Promise((resume) => setTimeout(resume, 50));
   }
   throw new Error(`${what}: not within ${millisMax} ms. ${latest}`);
-}
-
-/** Where kubectl is, if anywhere: $KUBECTL, the PATH, or where .ci/fetch-kubectl puts it. */
-export function findKubectl(): string | undefined {
-  return process.env['KUBECTL'] ?? findProgram('kubectl', (process.env['PATH'] ?? '').split(':'));
-}
-
-/** Where a program is, if anywhere: in `folders`, or where .ci/fetch-kubectl puts it. */
-export function findProgram(name: string, folders: readonly string[] = []): string | undefined {
-  const all = [...folders, join(root, 'node_modules/.cache/drydock')];
-  return all.map((folder) => join(folder, name)).find((path) => existsSync(path));
 }
 
 function mentions(file: string, text: string): boolean {

@@ -5,10 +5,12 @@ import { join, resolve } from 'node:path';
 import { chromium, type Browser, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { findChromium, picture } from './browser.ts';
+import { requires } from '../requirements.ts';
+import { findChromium } from '../tools.ts';
+import { picture } from './browser.ts';
 
 /** `drydock sim view` in a real browser. */
-const executablePath = findChromium('test/e2e/sim-view.test.ts, the page of a run in a browser');
+const executablePath = findChromium();
 
 const drydock = resolve(import.meta.dirname, '../../dist/program/cli/drydock.js');
 
@@ -35,7 +37,7 @@ expect: {always: [linearizable]}
 duration: 6s
 `;
 
-describe.skipIf(executablePath === undefined)('the page of a run', () => {
+describe('the page of a run', requires('chromium'), () => {
   const folder = mkdtempSync(join(tmpdir(), 'drydock-view-'));
   let browser: Browser;
 

@@ -8,14 +8,12 @@ import { LinkEtcdClient } from '../../src/etcd/client/link-client.ts';
 import { serveEtcdLink } from '../../src/etcd/server/link-server.ts';
 import { LocalEtcdClient } from '../../src/etcd/client/local-client.ts';
 import type { Link, LinkEvents } from '../../src/platform/links.ts';
-import { findTool, freePorts, missingTool, type Flavour } from '../e2e/etcd-process.ts';
+import { describeFlavours } from '../e2e/etcd-flavours.ts';
+import { freePorts } from '../e2e/etcd-process.ts';
+import { requires } from '../requirements.ts';
 import { describeEtcdClient, eventually, WatchLog } from './client/etcd-client.compliance.ts';
 import { DrydockMember, osPlatform, serveMember, type ServedMember } from './etcd-member.ts';
 import { enableAuth } from './served-cluster.ts';
-
-const real = findTool('etcd') !== undefined;
-if (!real) missingTool('etcd', 'the gRPC client is not tried on a real etcd.');
-const flavours: readonly Flavour[] = real ? ['drydock', 'etcd'] : ['drydock'];
 
 const platform = osPlatform();
 const bytes = encodeUtf8;
@@ -56,7 +54,7 @@ describe('EtcdClient', () => {
   describeEtcdClient('over gRPC', () => overGrpc);
 });
 
-describe.skipIf(!real)('EtcdClient of a real etcd', () => {
+describe('EtcdClient of a real etcd', requires('etcd'), () => {
   let member: ServedMember;
   let client: GrpcEtcdClient;
 
@@ -72,7 +70,7 @@ describe.skipIf(!real)('EtcdClient of a real etcd', () => {
   describeEtcdClient('over gRPC', () => client);
 });
 
-describe.each(flavours)('a gRPC client of %s', (flavour) => {
+describeFlavours('a gRPC client of %s', {}, (flavour) => {
   let member: ServedMember;
   const clients: GrpcEtcdClient[] = [];
   const connect = (options: Partial<GrpcEtcdClientOptions> = {}): GrpcEtcdClient => {

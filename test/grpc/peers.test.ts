@@ -1,4 +1,4 @@
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
@@ -18,6 +18,7 @@ import type { Listener } from '../../src/platform/network.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { createAuthority, issueCertificate } from '../../src/platform/os/pki.ts';
 import type { Platform } from '../../src/platform/platform.ts';
+import { requires } from '../requirements.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-grpc-'));
 let platform: Platform;
@@ -301,9 +302,7 @@ describe('our channel', () => {
   });
 });
 
-const has = (program: string) => spawnSync('which', [program]).status === 0;
-
-describe.skipIf(!has('h2load'))('h2load', () => {
+describe('h2load', requires('h2load'), () => {
   it('finds no failed request', async () => {
     const body = join(directory, 'body');
     writeFileSync(body, Uint8Array.from([0, 0, 0, 0, 3, 1, 2, 3]));
@@ -325,5 +324,3 @@ describe.skipIf(!has('h2load'))('h2load', () => {
     expect(stdout).toContain('20000 succeeded, 0 failed, 0 errored, 0 timeout');
   });
 });
-if (!has('h2load'))
-  console.warn('h2load is not on PATH: the server was not loaded by it (Debian: nghttp2-client)');

@@ -21,6 +21,7 @@ import { ImageStore } from '../../src/kubelet/runtime/images/image-store.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { bindCapability } from '../kubelet/runtime/awkward-images.ts';
 import { tar } from '../kubelet/runtime/image-archive.ts';
+import { isRoot, requires } from '../requirements.ts';
 
 let directory: string;
 beforeAll(() => {
@@ -39,9 +40,8 @@ const buildOf = (name: string) => ({
   architecture: 'amd64',
   config,
 });
-const isRoot = process.getuid?.() === 0;
 
-it.runIf(isRoot)('makes an image of a folder, which a node takes', async () => {
+it('makes an image of a folder, which a node takes', requires('root'), async () => {
   const images = await ImageStore.open(createOsPlatform({ hostname: 'build' }), {
     directory: join(directory, 'images'),
     architecture: 'amd64',
@@ -58,8 +58,9 @@ it.runIf(isRoot)('makes an image of a folder, which a node takes', async () => {
   expect(execFileSync('stat', ['-c', '%a %u', join(layer, 'bin/app')], { encoding: 'utf8' })).toBe('755 0\n');
 });
 
-it.runIf(isRoot)(
+it(
   'retains file capabilities and user attributes, but not attributes of the host',
+  requires('root'),
   async () => {
     const root = join(directory, 'capable');
     mkdirSync(root);

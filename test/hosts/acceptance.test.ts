@@ -5,7 +5,6 @@
 
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { get } from 'node:http';
 import { tmpdir } from 'node:os';
@@ -15,10 +14,12 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
 import { isPodReady } from '../../src/api/pods/state.ts';
-import { hostsCanRun, TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { nodes, pods } from '../../src/client/resources.ts';
-import { eventually, findKubectl } from '../e2e/live-cluster.ts';
-import { Containerd, containerdMissing } from '../kubelet/runtime/containerd.ts';
+import { eventually } from '../e2e/live-cluster.ts';
+import { Containerd } from '../kubelet/runtime/containerd.ts';
+import { requires } from '../requirements.ts';
+import { findTool } from '../tools.ts';
 import { installPackage } from './installed-package.ts';
 import { TestCluster } from './test-cluster.ts';
 
@@ -31,17 +32,7 @@ const traefikNodePort = 30_080;
 /** A bound for one step on a busy machine, not an expected duration. */
 const millisMax = 180_000;
 
-function isAvailable(subject, problem) {
-  if (problem !== undefined) console.warn(`\n*** SKIPPED: ${subject}: ${problem} ***\n`);
-  return problem === undefined;
-}
-
-const canRun =
-  hostsCanRun(what) &&
-  isAvailable(what, existsSync(workloads) ? undefined : 'no workloads: run .ci/fetch-workloads') &&
-  isAvailable(what, findKubectl() === undefined ? 'no kubectl: run .ci/fetch-kubectl' : undefined);
-
-describe.skipIf(!canRun)(what, { timeout: 3 * millisMax }, () => {
+describe(what, { ...requires('test-hosts', 'workloads', 'kubectl'), timeout: 3 * millisMax }, () => {
   let directory;
   let drydock;
 
@@ -60,9 +51,8 @@ describe.skipIf(!canRun)(what, { timeout: 3 * millisMax }, () => {
 
   afterAll(() => rm(directory, { recursive: true, force: true }), millisMax);
 
-  const hasContainerd = canRun && isAvailable(`${what} under containerd`, containerdMissing());
   for (const runtime of ['embedded', 'containerd']) {
-    describe.skipIf(runtime === 'containerd' && !hasContainerd)(`under the ${runtime} runtime`, () => {
+    describe(`under the ${runtime} runtime`, runtime === 'containerd' ? requires('containerd') : {}, () => {
       const containerds = [];
       let hosts;
       let cluster;
@@ -79,7 +69,11 @@ describe.skipIf(!canRun)(what, { timeout: 3 * millisMax }, () => {
       }
 
       function tryKubectl(...args) {
-        return servers[0].run(findKubectl(), ['--kubeconfig', '/var/lib/drydock/server/kubeconfig', ...args]);
+        return servers[0].run(findTool('kubectl'), [
+          '--kubeconfig',
+          '/var/lib/drydock/server/kubeconfig',
+          ...args,
+        ]);
       }
 
       async function kubectl(...args) {

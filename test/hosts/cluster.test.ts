@@ -14,10 +14,12 @@ import {
 } from '../../src/client/resources.ts';
 import { certificateSignerOf } from '../../src/platform/os/os-certificate-signer.ts';
 import { loadAuthority, requestCertificate } from '../../src/platform/os/pki.ts';
-import { eventually, findKubectl } from '../e2e/live-cluster.ts';
+import { eventually } from '../e2e/live-cluster.ts';
+import { requires } from '../requirements.ts';
+import { findTool } from '../tools.ts';
 import { TestCluster, Writer } from './test-cluster.ts';
 import type { Output, TestHost } from '../../sim/live/test-hosts/test-host.ts';
-import { hostsCanRun, TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 
 const greeter = `require('node:http').createServer((_, answer) => answer.end('welcome')).listen(8080)`;
 /** Asks for a Service by its name, each time anew, and prints as JSON what it hears. */
@@ -35,7 +37,7 @@ const knocker = `
 const gapMillisMax = 10_000;
 
 /** Five machines, `drydock server` on three and `drydock agent` on two: what docs/hosts.md promises, done to them. */
-describe.skipIf(!hostsCanRun('a cluster of several hosts'))('a cluster of five hosts', () => {
+describe('a cluster of five hosts', requires('test-hosts'), () => {
   let hosts: TestHosts;
   let cluster: TestCluster;
   let h1: TestHost;
@@ -130,9 +132,10 @@ describe.skipIf(!hostsCanRun('a cluster of several hosts'))('a cluster of five h
       await client.resource(pods).delete(name, { namespace, gracePeriodSeconds: 0 });
   }, 60_000);
 
-  const kubectl = findKubectl();
-  it.skipIf(kubectl === undefined)(
+  const kubectl = findTool('kubectl');
+  it(
     'reaches a node behind a firewall by the tunnel that its agent holds open',
+    requires('kubectl'),
     async () => {
       const flags = ['--kubeconfig', '/var/lib/drydock/server/kubeconfig'];
       const run = (args: readonly string[], input = ''): Promise<Output> =>

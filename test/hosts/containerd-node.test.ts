@@ -1,30 +1,28 @@
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { isPodReady } from '../../src/api/pods/state.ts';
 import type { Container, Pod } from '../../src/api/types/pod.ts';
 import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
-import { hostsCanRun, TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { configMaps, nodes, pods, services } from '../../src/client/resources.ts';
-import { eventually, findKubectl } from '../e2e/live-cluster.ts';
-import { Containerd, containerdMissing } from '../kubelet/runtime/containerd.ts';
+import { eventually } from '../e2e/live-cluster.ts';
+import { Containerd } from '../kubelet/runtime/containerd.ts';
+import { requires } from '../requirements.ts';
+import { findTool } from '../tools.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const what = 'an agent whose pods run in containerd';
-const missing = containerdMissing();
-if (missing !== undefined) console.warn(`\n*** SKIPPED: ${what}: ${missing} ***\n`);
 
 const units = '/etc/systemd/system';
-if (!existsSync(units)) console.warn(`\n*** SKIPPED: an agent's systemd unit: there is no ${units} ***\n`);
 
 const image = 'drydock.test/shell:1';
 const namespace = 'default';
 const millisMax = 60_000;
 
 /** docs/containerd.md, done on a host. */
-describe.skipIf(missing !== undefined || !hostsCanRun(what))(what, { timeout: 3 * millisMax }, () => {
+describe(what, { ...requires('test-hosts', 'containerd'), timeout: 3 * millisMax }, () => {
   let hosts: TestHosts;
   let node: TestHost;
   let containerd: Containerd;
@@ -105,10 +103,10 @@ describe.skipIf(missing !== undefined || !hostsCanRun(what))(what, { timeout: 3 
     expect(await visit('first')).toBe('ahoy');
   });
 
-  it.skipIf(findKubectl() === undefined)('forwards a port of a pod’s own localhost', async () => {
+  it('forwards a port of a pod’s own localhost', requires('kubectl'), async () => {
     const server = hosts.all[0]!;
     const flags = ['--kubeconfig', '/var/lib/drydock/server/kubeconfig'];
-    const forward = server.start(findKubectl()!, [...flags, 'port-forward', 'web', '8081']);
+    const forward = server.start(findTool('kubectl')!, [...flags, 'port-forward', 'web', '8081']);
     await forward.says('Forwarding from 127.0.0.1');
     const ask = `fetch('http://127.0.0.1:8081').then((answer) => answer.text()).then(console.log)`;
     expect(await server.run('node', ['-e', ask])).toMatchObject({ stdout: 'ahoy\n' });
@@ -144,7 +142,7 @@ describe.skipIf(missing !== undefined || !hostsCanRun(what))(what, { timeout: 3 
     ]);
   });
 
-  it.skipIf(!existsSync(units))('is started the same way by its systemd unit', async () => {
+  it('is started the same way by its systemd unit', requires('systemd'), async () => {
     expect(await cluster.run(node, 'agent', '--systemd', '--runtime', 'containerd')).toMatchObject({
       code: 0,
     });

@@ -9,13 +9,14 @@ import { inParallel } from '../../src/base/parallel.ts';
 import { readKubeconfig } from '../../src/host/files/kubeconfig-file.ts';
 import { apiPort, HostedCluster } from '../../sim/live/test-hosts/hosted-cluster.ts';
 import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
-import { hostsCanRun, TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import type { ResourceClient } from '../../src/client/api-client.ts';
 import { pods } from '../../src/client/resources.ts';
 import type { HttpResponse } from '../../src/platform/http.ts';
 import type { Address } from '../../src/platform/network.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { drydock, eventually } from '../e2e/live-cluster.ts';
+import { requires } from '../requirements.ts';
 import { isThorough } from '../thorough.ts';
 
 /** What a real machine refuses and a simulated one takes: test/sim/any-object.test.ts cannot see these. As a hostPath one is made: /run is the host’s own. */
@@ -38,7 +39,7 @@ function variantsOf(value: unknown, place: string): readonly unknown[] {
   );
 }
 
-describe.skipIf(!hostsCanRun('odd input on real hosts'))('neither server nor agent ends for', () => {
+describe('neither server nor agent ends for', requires('test-hosts'), () => {
   let hosts: TestHosts;
   let server: TestHost;
   let agent: TestHost;

@@ -1,12 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
-import { hostsCanRun, TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { pods } from '../../src/client/resources.ts';
 import { eventually } from '../e2e/live-cluster.ts';
+import { requires } from '../requirements.ts';
 import { TestCluster, Writer } from './test-cluster.ts';
 
-describe.skipIf(!hostsCanRun('a restored cluster'))('an agent that has outlived a restore', () => {
+describe('an agent that has outlived a restore', requires('test-hosts'), () => {
   let hosts: TestHosts;
 
   beforeAll(async () => {

@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import type { Scenario } from '../../sim/scenario/scenario.ts';
 import { playForReal } from '../../sim/live/play-for-real.ts';
-import { hostsCanRun } from '../../sim/live/test-hosts/test-hosts.ts';
 import { drydock } from '../e2e/live-cluster.ts';
+import { requires } from '../requirements.ts';
 import { shareOf } from '../thorough.ts';
 
 function scenario(name: string): Scenario {
@@ -21,7 +21,7 @@ const stories = [
   ['host-reboot', { steps: { crash: 2, restart: 2 }, faults: { crash: 1, 'crash-silent': 1 } }],
 ] as const;
 
-describe.skipIf(!hostsCanRun('scenarios on several hosts'))('a scenario on test hosts', () => {
+describe('a scenario on test hosts', requires('test-hosts'), () => {
   for (const [name, done] of shareOf(stories, 2)) {
     it(`${name} keeps every promise`, async () => {
       const said: string[] = [];

@@ -3,13 +3,14 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest
 import { isPodReady } from '../../src/api/pods/state.ts';
 import { apiPort, HostedCluster } from '../../sim/live/test-hosts/hosted-cluster.ts';
 import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
-import { hostsCanRun, TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { pods } from '../../src/client/resources.ts';
-import { drydock, eventually, findKubectl } from '../e2e/live-cluster.ts';
+import { drydock, eventually } from '../e2e/live-cluster.ts';
+import { requires } from '../requirements.ts';
+import { findTool } from '../tools.ts';
 
 const what = 'streams into a pod, with people who are slow or leave';
-const binary = findKubectl();
-if (binary === undefined) console.warn(`\n*** SKIPPED: ${what}: run .ci/fetch-kubectl ***\n`);
+const binary = findTool('kubectl');
 
 /** 80 and, for the pod alone, 81 echo; 82 reads nothing and hangs up. */
 const servers = `
@@ -33,7 +34,7 @@ for (let takenAt = Date.now(); Date.now() - takenAt < 300; ) {
 }
 fs.writeFileSync("/tmp/sent", String(sent));`;
 
-describe.skipIf(binary === undefined || !hostsCanRun(what))(what, { timeout: 90_000 }, () => {
+describe(what, { ...requires('test-hosts', 'kubectl'), timeout: 90_000 }, () => {
   let hosts: TestHosts;
   let server: TestHost;
   let agent: TestHost;

@@ -7,7 +7,8 @@ import { must } from '../../src/base/assert.ts';
 import { eventually } from '../e2e/live-cluster.ts';
 import type { HostProcess } from '../../sim/live/test-hosts/host-process.ts';
 import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
-import { hostsCanRun, TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { requires } from '../requirements.ts';
 
 /** Prints every datagram that reaches port 7000, and answers who connects to it. */
 const ear = `
@@ -20,7 +21,7 @@ let words = 0;
 
 const networkOf = (): string => execFileSync('ip', ['-brief', 'link']).toString();
 
-describe.skipIf(!hostsCanRun('what only several machines can show'))('test hosts', () => {
+describe('test hosts', requires('test-hosts'), () => {
   const before = networkOf();
   const ears = new Map<TestHost, HostProcess>();
   let hosts: TestHosts;

@@ -283,17 +283,17 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(status('web')?.containerStatuses?.[0]?.state?.running).toBeDefined();
       }));
 
-    it.runIf(make === simWorld)('gives sidecars what is left of the pod’s grace', () =>
-      inWorld(async ({ world, api, apply, container, status, until }) => {
-        const command = world.command({ does: 'ignore-sigterm' });
-        const initContainers = [{ name: 'side', image: 'host', command, restartPolicy: 'Always' } as const];
-        apply('web', { does: 'ignore-sigterm' }, { spec: { initContainers } });
-        await until('running', () => container('web')?.state?.running);
-        api.delete('pods', 'web', 'default', 10);
-        await world.platform.clock.sleep(13_000);
-        expect(status('web')).toBeUndefined();
-      }),
-    );
+    if (make === simWorld)
+      it('gives sidecars what is left of the pod’s grace', () =>
+        inWorld(async ({ world, api, apply, container, status, until }) => {
+          const command = world.command({ does: 'ignore-sigterm' });
+          const initContainers = [{ name: 'side', image: 'host', command, restartPolicy: 'Always' } as const];
+          apply('web', { does: 'ignore-sigterm' }, { spec: { initContainers } });
+          await until('running', () => container('web')?.state?.running);
+          api.delete('pods', 'web', 'default', 10);
+          await world.platform.clock.sleep(13_000);
+          expect(status('web')).toBeUndefined();
+        }));
 
     it('takes no pod out of its Services by being restarted', () =>
       inWorld(async ({ world, api, apply, container, until, restart }) => {
@@ -432,17 +432,17 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(status('victim')?.message).toContain('Threshold quantity: 300Mi, available: 200Mi');
       }));
 
-    it.runIf(make === simWorld)('ends no second pod while the first has its grace', () =>
-      inWorld(async ({ world, machine, apply, container, status, until }) => {
-        const names = ['a', 'b'];
-        for (const each of names) apply(each, { does: 'ignore-sigterm' });
-        await until('running', () => names.every((each) => container(each)?.state?.running));
-        machine.memoryAvailableBytes = 200 * 1024 * 1024;
-        await until('evicted', () => names.some((each) => status(each)?.phase === 'Failed'));
-        await world.platform.clock.sleep(900);
-        expect(names.map((each) => status(each)?.phase).toSorted()).toEqual(['Failed', 'Running']);
-      }),
-    );
+    if (make === simWorld)
+      it('ends no second pod while the first has its grace', () =>
+        inWorld(async ({ world, machine, apply, container, status, until }) => {
+          const names = ['a', 'b'];
+          for (const each of names) apply(each, { does: 'ignore-sigterm' });
+          await until('running', () => names.every((each) => container(each)?.state?.running));
+          machine.memoryAvailableBytes = 200 * 1024 * 1024;
+          await until('evicted', () => names.some((each) => status(each)?.phase === 'Failed'));
+          await world.platform.clock.sleep(900);
+          expect(names.map((each) => status(each)?.phase).toSorted()).toEqual(['Failed', 'Running']);
+        }));
 
     it('ends its pods in good order when the machine goes down, and tells', () =>
       inWorld(async ({ api, machine, apply, container, status, until, restart }) => {

@@ -4,12 +4,11 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
 import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
-import { hostsCanRun, TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
-import { eventually, findKubectl } from '../e2e/live-cluster.ts';
-import { containerdMissing } from '../kubelet/runtime/containerd.ts';
+import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { eventually } from '../e2e/live-cluster.ts';
+import { requires } from '../requirements.ts';
 import { isThorough } from '../thorough.ts';
 import { MixedCluster, type Mixture } from './mixed-cluster.ts';
-import { kubernetesIsHere } from './programs.ts';
 
 const protobuf = 'application/vnd.kubernetes.protobuf';
 const mixtures: readonly Mixture[] = [
@@ -18,15 +17,9 @@ const mixtures: readonly Mixture[] = [
   { ours: ['etcd', 'kube-controller-manager', 'kube-scheduler', 'kube-proxy'], contentType: protobuf },
 ];
 
-const missing = findKubectl() === undefined ? 'run .ci/fetch-kubectl' : containerdMissing();
-if (missing !== undefined)
-  console.warn(`\n*** NO mixed cluster is tried without kubectl and containerd: ${missing}. ***\n`);
-const canRun =
-  missing === undefined && kubernetesIsHere('NO mixed cluster is tried') && hostsCanRun('a mixed cluster');
-
-describe.skipIf(!canRun).each(isThorough ? mixtures : mixtures.slice(0, 1))(
+describe.each(isThorough ? mixtures : mixtures.slice(0, 1))(
   'Kubernetes with our $ours, in $contentType',
-  { timeout: 180_000 },
+  { ...requires('test-hosts', 'containerd', 'kubernetes', 'kubectl'), timeout: 180_000 },
   (mixture) => {
     let hosts: TestHosts;
     let host: TestHost;

@@ -9,8 +9,9 @@ import type { HostProcess } from '../../sim/live/test-hosts/host-process.ts';
 import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
 import { createAuthority, issueCertificate } from '../../src/platform/os/pki.ts';
 import { kubeconfigOf } from '../e2e/apiserver-process.ts';
-import { drydock, eventually, findKubectl, findProgram } from '../e2e/live-cluster.ts';
+import { drydock, eventually } from '../e2e/live-cluster.ts';
 import { Containerd } from '../kubelet/runtime/containerd.ts';
+import { findCachedTool, findTool } from '../tools.ts';
 
 export type Part =
   | 'etcd'
@@ -70,7 +71,7 @@ export class MixedCluster {
 
   /** What kubectl prints. @throws its complaint */
   kubectl(...args: readonly string[]): Promise<string> {
-    return this.#run(must(findKubectl()), this.#asAdmin(args));
+    return this.#run(must(findTool('kubectl')), this.#asAdmin(args));
   }
 
   /** What a script prints that has client-node as `k8s`, and the administrator's `config`. @throws its complaint */
@@ -87,7 +88,7 @@ export class MixedCluster {
 
   /** A kubectl that goes on. */
   startKubectl(...args: readonly string[]): HostProcess {
-    return this.#host.start(must(findKubectl()), this.#asAdmin(args));
+    return this.#host.start(must(findTool('kubectl')), this.#asAdmin(args));
   }
 
   /** Asks until kubectl prints that. */
@@ -208,7 +209,7 @@ export class MixedCluster {
     const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${String(value)}`);
     const started = this.#mixture.ours.includes(part)
       ? this.#host.start(process.execPath, [drydock, part.replace('kube-', ''), ...args])
-      : this.#host.start(must(findProgram(part)), args);
+      : this.#host.start(must(findCachedTool(part)), args);
     this.#processes.set(part, started);
   }
 

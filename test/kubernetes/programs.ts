@@ -13,14 +13,6 @@ import { writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 
 import { commandOf, type ApiServerProcess, type Flavour } from '../e2e/apiserver-process.ts';
-import { findProgram } from '../e2e/live-cluster.ts';
-
-/** Whether the programs are here; says loudly what is `lost` if not. */
-export function kubernetesIsHere(lost: string): boolean {
-  if (findProgram('kube-apiserver') !== undefined) return true;
-  console.warn(`\n*** Kubernetes' own programs are not here: ${lost}. Run .ci/fetch-kubernetes. ***\n`);
-  return false;
-}
 
 /** Kubernetes' `kube-NAME` or `drydock NAME` as the only one of its kind before `server`, with all rights. */
 export function startComponent(

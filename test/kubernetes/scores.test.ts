@@ -9,9 +9,10 @@ import { plugins } from '../../src/scheduler/plugins/registry.ts';
 import { PodViews } from '../../src/scheduler/pod-view.ts';
 import { ApiServerProcess } from '../e2e/apiserver-process.ts';
 import { eventually } from '../e2e/live-cluster.ts';
+import { requires } from '../requirements.ts';
 import { unnamedNode, unnamedPod } from '../scheduler/worlds.ts';
 import { isThorough } from '../thorough.ts';
-import { kubernetesIsHere, startComponent } from './programs.ts';
+import { startComponent } from './programs.ts';
 
 const seeds = Array.from({ length: isThorough ? 30 : 1 }, (_, index) => index + 1);
 const nodeCount = 20;
@@ -36,62 +37,59 @@ interface Line {
   readonly score?: number;
 }
 
-describe.skipIf(!kubernetesIsHere('NO score is compared with kube-scheduler’s'))(
-  'the real kube-scheduler',
-  () => {
-    it.each(seeds)(
-      'finds the same nodes and gives them the same scores, in cluster %i',
-      { timeout: 180_000 },
-      async (seed) => {
-        const flags = ['--disable-admission-plugins=ServiceAccount,TaintNodesByCondition,RuntimeClass'];
-        const server = await ApiServerProcess.start({ flags });
-        onTestFinished(() => server.close());
-        const cache = await furnish(server, seed);
-        const lines: Line[] = [];
-        const real = startComponent(
-          'kubernetes',
-          'scheduler',
-          server,
-          ['--logging-format=json', '-v=10'],
-          (line) => {
-            if (/Plugin scored|Successfully bound|Unable to schedule/.test(line))
-              lines.push(JSON.parse(line) as Line);
-          },
-        );
-        onTestFinished(() => void real.kill('SIGKILL'));
+describe('the real kube-scheduler', requires('kubernetes'), () => {
+  it.each(seeds)(
+    'finds the same nodes and gives them the same scores, in cluster %i',
+    { timeout: 180_000 },
+    async (seed) => {
+      const flags = ['--disable-admission-plugins=ServiceAccount,TaintNodesByCondition,RuntimeClass'];
+      const server = await ApiServerProcess.start({ flags });
+      onTestFinished(() => server.close());
+      const cache = await furnish(server, seed);
+      const lines: Line[] = [];
+      const real = startComponent(
+        'kubernetes',
+        'scheduler',
+        server,
+        ['--logging-format=json', '-v=10'],
+        (line) => {
+          if (/Plugin scored|Successfully bound|Unable to schedule/.test(line))
+            lines.push(JSON.parse(line) as Line);
+        },
+      );
+      onTestFinished(() => void real.kill('SIGKILL'));
 
-        const defaults = Object.values(plugins).map(({ make, weight }) => ({ plugin: make(), weight }));
-        const cycle = new SchedulingCycle(
-          { name: 'p', plugins: defaults, tieBreak: 'first', seed: 0, sampling: 'all' },
-          () => 0,
+      const defaults = Object.values(plugins).map(({ make, weight }) => ({ plugin: make(), weight }));
+      const cycle = new SchedulingCycle(
+        { name: 'p', plugins: defaults, tieBreak: 'first', seed: 0, sampling: 'all' },
+        () => 0,
+      );
+      const views = new PodViews();
+      const placed: Pod[] = [];
+      const remove = async (pod: Pod): Promise<void> => {
+        await server.demand('DELETE', `${pathOf(pod)}?gracePeriodSeconds=0`);
+        cache.remove(pod.metadata.uid);
+      };
+      let scoreCount = 0;
+      for await (const pod of validPods(server, seed)) {
+        const said = (): readonly Line[] => lines.filter((line) => line.pod?.name === pod.metadata.name);
+        await eventually('kube-scheduler decides', 60_000, () =>
+          said().some(({ plugin }) => plugin === undefined),
         );
-        const views = new PodViews();
-        const placed: Pod[] = [];
-        const remove = async (pod: Pod): Promise<void> => {
-          await server.demand('DELETE', `${pathOf(pod)}?gracePeriodSeconds=0`);
-          cache.remove(pod.metadata.uid);
-        };
-        let scoreCount = 0;
-        for await (const pod of validPods(server, seed)) {
-          const said = (): readonly Line[] => lines.filter((line) => line.pod?.name === pod.metadata.name);
-          await eventually('kube-scheduler decides', 60_000, () =>
-            said().some(({ plugin }) => plugin === undefined),
-          );
-          const findings = findingsOf(cycle.decide(views.of(pod), cache.snapshot(), { explains: true }));
-          expect(findings, JSON.stringify(pod.spec)).toEqual(findingsIn(said()));
-          scoreCount += findings.scores.size;
-          if (findings.nodes.size === 0) {
-            await remove(pod);
-            continue;
-          }
-          cache.confirm(views.of((await server.demand('GET', pathOf(pod))) as unknown as Pod));
-          if (placed.push(pod) > placedMax) await remove(placed.shift()!);
+        const findings = findingsOf(cycle.decide(views.of(pod), cache.snapshot(), { explains: true }));
+        expect(findings, JSON.stringify(pod.spec)).toEqual(findingsIn(said()));
+        scoreCount += findings.scores.size;
+        if (findings.nodes.size === 0) {
+          await remove(pod);
+          continue;
         }
-        expect(scoreCount).toBeGreaterThan(podCount);
-      },
-    );
-  },
-);
+        cache.confirm(views.of((await server.demand('GET', pathOf(pod))) as unknown as Pod));
+        if (placed.push(pod) > placedMax) await remove(placed.shift()!);
+      }
+      expect(scoreCount).toBeGreaterThan(podCount);
+    },
+  );
+});
 
 /** Nodes, a second namespace and a Service: on the server, and in the cache that is returned. */
 async function furnish(server: ApiServerProcess, seed: number): Promise<SchedulerCache> {

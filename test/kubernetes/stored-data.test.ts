@@ -4,8 +4,8 @@ import type { JsonMap } from '../../src/api/formats/json.ts';
 import { specimenOf, specimens, type Specimen } from '../api/specimens/specimens.ts';
 import { ApiServerProcess, type ApiServerOptions, type Flavour } from '../e2e/apiserver-process.ts';
 import { eventually } from '../e2e/live-cluster.ts';
+import { requires } from '../requirements.ts';
 import { isThorough } from '../thorough.ts';
-import { kubernetesIsHere } from './programs.ts';
 
 const protobuf = 'application/vnd.kubernetes.protobuf';
 const handovers: readonly (readonly [Flavour, Flavour, string])[] = [
@@ -47,48 +47,45 @@ const gadgets = specimenOf(
 );
 const objects = [gadgets, serviceWith('holder', { ...address, ...port }), ...specimens];
 
-describe.skipIf(!kubernetesIsHere('NO data is handed over to a real kube-apiserver'))(
-  'one store, two API servers',
-  () => {
-    it.each(isThorough ? handovers : handovers.slice(0, 2))(
-      'what %s wrote, %s reads (%s)',
-      { timeout: 180_000 },
-      async (writer, reader, mediaType) => {
-        const optionsOf = (flavour: Flavour): ApiServerOptions => ({
-          flavour,
-          flags: [
-            `--storage-media-type=${mediaType}`,
-            '--disable-admission-plugins=ServiceAccount,ResourceQuota',
-          ],
-        });
-        const server = await ApiServerProcess.start(optionsOf(writer));
-        onTestFinished(() => server.close());
-        const make = ({ collection, object }: Specimen): Promise<JsonMap> =>
-          server.demand('POST', collection, object);
-        for (const specimen of objects) await make(specimen);
-        const widget = { apiVersion: 'example.com/v1', kind: 'Widget', metadata: { name: 'w' }, b: [1] };
-        await eventually(
-          'widgets are served',
-          30_000,
-          async () => (await server.ask('POST', widgets, widget)).status === 201,
-        );
-        const paths = [`${widgets}/w`, ...objects.map(({ collection, name }) => `${collection}/${name}`)];
-        const written = await Promise.all(paths.map((path) => server.demand('GET', path)));
+describe('one store, two API servers', requires('kubernetes'), () => {
+  it.each(isThorough ? handovers : handovers.slice(0, 2))(
+    'what %s wrote, %s reads (%s)',
+    { timeout: 180_000 },
+    async (writer, reader, mediaType) => {
+      const optionsOf = (flavour: Flavour): ApiServerOptions => ({
+        flavour,
+        flags: [
+          `--storage-media-type=${mediaType}`,
+          '--disable-admission-plugins=ServiceAccount,ResourceQuota',
+        ],
+      });
+      const server = await ApiServerProcess.start(optionsOf(writer));
+      onTestFinished(() => server.close());
+      const make = ({ collection, object }: Specimen): Promise<JsonMap> =>
+        server.demand('POST', collection, object);
+      for (const specimen of objects) await make(specimen);
+      const widget = { apiVersion: 'example.com/v1', kind: 'Widget', metadata: { name: 'w' }, b: [1] };
+      await eventually(
+        'widgets are served',
+        30_000,
+        async () => (await server.ask('POST', widgets, widget)).status === 201,
+      );
+      const paths = [`${widgets}/w`, ...objects.map(({ collection, name }) => `${collection}/${name}`)];
+      const written = await Promise.all(paths.map((path) => server.demand('GET', path)));
 
-        await server.replace(optionsOf(reader));
-        for (const [index, path] of paths.entries()) {
-          expect
-            .soft(lastingPart(await server.demand('GET', path)), path)
-            .toEqual(lastingPart(written[index]!));
-        }
-        await expect.soft(make(serviceWith('same-address', address))).rejects.toThrow('already allocated');
-        await expect.soft(make(serviceWith('same-port', port))).rejects.toThrow('already allocated');
-        await server.demand('DELETE', '/api/v1/namespaces/default/services/holder');
-        await make(serviceWith('heir', { ...address, ...port }));
-      },
-    );
-  },
-);
+      await server.replace(optionsOf(reader));
+      for (const [index, path] of paths.entries()) {
+        expect
+          .soft(lastingPart(await server.demand('GET', path)), path)
+          .toEqual(lastingPart(written[index]!));
+      }
+      await expect.soft(make(serviceWith('same-address', address))).rejects.toThrow('already allocated');
+      await expect.soft(make(serviceWith('same-port', port))).rejects.toThrow('already allocated');
+      await server.demand('DELETE', '/api/v1/namespaces/default/services/holder');
+      await make(serviceWith('heir', { ...address, ...port }));
+    },
+  );
+});
 
 /** Servers look after the status of some kinds themselves. */
 function lastingPart(object: JsonMap): unknown {

@@ -6,27 +6,6 @@ import { NetworkCommands } from '../../src/linux/network-commands.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { silent } from '../kubelet/worlds.ts';
 
-/** Why no hosts can be made here; undefined when they can. */
-export function missingForHosts(): string | undefined {
-  if (process.getuid?.() !== 0) return 'needs root';
-  const missing = ['ip', 'nft', 'nsenter', 'conntrack', 'busybox'].filter(
-    (program) => spawnSync('which', [program]).status !== 0,
-  );
-  if (missing.length > 0) return `needs ${missing.join(', ')}`;
-  const probe = `probe-${randomBytes(3).toString('hex')}`;
-  const made = spawnSync('ip', ['netns', 'add', probe], { encoding: 'utf8' });
-  if (made.status !== 0) return `may not make network namespaces: ${made.stderr.trim()}`;
-  spawnSync('ip', ['netns', 'delete', probe]);
-  return undefined;
-}
-
-/** Says loudly that tests of real networks are left out. */
-export function hostsCanBeMade(subject: string): boolean {
-  const missing = missingForHosts();
-  if (missing !== undefined) console.warn(`\n*** SKIPPED: ${subject}: ${missing}. ***\n`);
-  return missing === undefined;
-}
-
 /**
  * Machines as network namespaces, on one cable: 10.77.0.11, .12, … All names begin with a random prefix of their own; the machine's own
  * network is not touched.

@@ -310,32 +310,32 @@ export function backendCompliance(
         { numRuns: traits.runs },
       ));
 
-    it.runIf(traits.durable)('is found again as the last commit left it (B2)', () =>
-      inWorld(async (backend, world) => {
-        for (let main = 2; main < 300; main++)
-          backend.put(main, 0, bytes(`record ${main}`.repeat(main % 20)));
-        backend.setValue('applied', bytes('299'));
-        backend.commit();
-        for (let main = 2; main < 100; main++) backend.delete(main, 0);
-        backend.commit();
-        const { liveBytes } = backend;
-        backend.put(300, 0, bytes('never committed'));
-        backend.setValue('applied', bytes('300'));
-        await backend.close();
-        await backend.close();
-        const again = await world.open();
-        expect(scanned(again, 0, Infinity).map(([main]) => main)).toEqual(
-          Array.from({ length: 200 }, (_, i) => 100 + i),
-        );
-        expect(again.value('applied')).toEqual(bytes('299'));
-        expect([again.recordCount, again.liveBytes]).toEqual([200, liveBytes]);
-        again.put(300, 0, bytes('now'));
-        again.commit();
-        await again.flush();
-        expect(again.get(300, 0)).toEqual(bytes('now'));
-        await again.close();
-      }),
-    );
+    if (traits.durable)
+      it('is found again as the last commit left it (B2)', () =>
+        inWorld(async (backend, world) => {
+          for (let main = 2; main < 300; main++)
+            backend.put(main, 0, bytes(`record ${main}`.repeat(main % 20)));
+          backend.setValue('applied', bytes('299'));
+          backend.commit();
+          for (let main = 2; main < 100; main++) backend.delete(main, 0);
+          backend.commit();
+          const { liveBytes } = backend;
+          backend.put(300, 0, bytes('never committed'));
+          backend.setValue('applied', bytes('300'));
+          await backend.close();
+          await backend.close();
+          const again = await world.open();
+          expect(scanned(again, 0, Infinity).map(([main]) => main)).toEqual(
+            Array.from({ length: 200 }, (_, i) => 100 + i),
+          );
+          expect(again.value('applied')).toEqual(bytes('299'));
+          expect([again.recordCount, again.liveBytes]).toEqual([200, liveBytes]);
+          again.put(300, 0, bytes('now'));
+          again.commit();
+          await again.flush();
+          expect(again.get(300, 0)).toEqual(bytes('now'));
+          await again.close();
+        }));
 
     it('takes any number of steps between two flushes, and lets the owner wait for the disk', () =>
       inWorld(async (backend) => {

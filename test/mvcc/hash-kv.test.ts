@@ -5,10 +5,8 @@ import { must } from '../../src/base/assert.ts';
 import { MemoryBackend } from '../../src/mvcc/memory-backend.ts';
 import { Store } from '../../src/mvcc/store.ts';
 import type { LeaseId, RequestOp } from '../../src/mvcc/types.ts';
-import { EtcdProcess, findTool, missingTool } from '../e2e/etcd-process.ts';
-
-const etcdPath = findTool('etcd');
-if (etcdPath === undefined) missingTool('etcd', 'HashKV is not compared with the real one.');
+import { EtcdProcess } from '../e2e/etcd-process.ts';
+import { requires } from '../requirements.ts';
 
 /** The same commands to a real etcd, by its JSON gateway, and to a store. */
 class Both {
@@ -101,7 +99,7 @@ function bytesOf(text: string): Uint8Array {
   return Uint8Array.from(text, (unit) => unit.charCodeAt(0));
 }
 
-describe.skipIf(etcdPath === undefined)('HashKV of a real etcd', () => {
+describe('HashKV of a real etcd', requires('etcd'), () => {
   let etcd: EtcdProcess;
 
   beforeAll(async () => {

@@ -8,8 +8,9 @@ import type { PodAddress } from '../../src/kubelet/runtime/pod-network.ts';
 import { noObjects, ScriptLines } from '../../src/linux/nft-objects.ts';
 import { PolicyTable } from '../../src/network-policy/policy-enforcer.ts';
 import { policyObjects } from '../../src/network-policy/policy-rules.ts';
-import { hostsCanBeMade, TestHosts } from '../linux/test-hosts.ts';
+import { TestHosts } from '../linux/test-hosts.ts';
 import { ask } from '../linux/traffic.ts';
+import { requires } from '../requirements.ts';
 
 const meta = { uid: 'u', resourceVersion: '1', creationTimestamp: '2026-01-01T00:00:00Z' };
 
@@ -134,7 +135,7 @@ describe('NetworkPolicies as nftables', () => {
   });
 });
 
-describe.skipIf(!hostsCanBeMade('NetworkPolicies'))('NetworkPolicies on traffic', () => {
+describe('NetworkPolicies on traffic', requires('test-hosts'), () => {
   let machines: TestHosts;
   let addresses: readonly PodAddress[];
   let table: PolicyTable;

@@ -6,11 +6,9 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 
 import { OsProcesses } from '../../src/platform/os/os-processes.ts';
+import { requires } from '../requirements.ts';
 
-const isRoot = process.getuid?.() === 0;
-if (!isRoot) console.warn('SKIPPED: mounting a small disk needs root');
-
-it.skipIf(!isRoot)('records the exit code of a program that has filled the disk', async () => {
+it('records the exit code of a program that has filled the disk', requires('namespaces'), async () => {
   const folder = await mkdtemp(join(tmpdir(), 'drydock-full-'));
   execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'test', folder]);
   try {

@@ -1,4 +1,4 @@
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
 import type { EndpointSlice, Service } from '../../src/api/types/service.ts';
@@ -7,18 +7,15 @@ import type { PodAddress } from '../../src/kubelet/runtime/pod-network.ts';
 import { NftablesBackend } from '../../src/proxy/nftables-backend.ts';
 import { buildProxyTable, diffProxyTables } from '../../src/proxy/proxy-table.ts';
 import type { ProxyTable } from '../../src/proxy/proxy-table.ts';
-import { hostsCanBeMade, TestHosts } from '../linux/test-hosts.ts';
+import { TestHosts } from '../linux/test-hosts.ts';
 import { ask, askOften } from '../linux/traffic.ts';
+import { requires } from '../requirements.ts';
 import { serviceOf, sliceOf } from './objects.ts';
-
-const hasConntrack = spawnSync('conntrack', ['--version']).status === 0;
-if (!hasConntrack)
-  console.warn('\n*** SKIPPED: UDP flows through nftables: install the package conntrack ***\n');
 
 const podCidrsOf = (node: number) => [`10.244.${node + 1}.0/24`, `fd00:244:${node + 1}::/64`] as const;
 
 /** Two nodes with a pod each that serves, a third host outside of the cluster, and a pod that only asks. */
-describe.skipIf(!hostsCanBeMade('Services through nftables'))('Services through nftables', () => {
+describe('Services through nftables', requires('test-hosts'), () => {
   let machines: TestHosts;
   let backends: readonly NftablesBackend[];
   let tables: ProxyTable[];
@@ -197,39 +194,36 @@ describe.skipIf(!hostsCanBeMade('Services through nftables'))('Services through 
     expect(await fromPod(vip, 80)).toEqual(['timeout']);
   });
 
-  it.skipIf(!hasConntrack)(
-    'leads a UDP client that never pauses to a new Service, and to its next endpoint',
-    async () => {
-      const withSocket = (namespace: string, script: string) => {
-        const whole = `const socket = require('node:dgram').createSocket('udp4'); ${script}`;
-        const child = spawn('nsenter', [`--net=${namespace}`, process.execPath, '-e', whole]);
-        onTestFinished(() => void child.kill());
-        return child.stdout;
-      };
-      for (const [name, { namespacePath }] of Object.entries({ near, far }))
-        withSocket(
-          namespacePath!,
-          `socket.on('message', (_, { port, address }) => socket.send('${name}', port, address)).bind(8080)`,
-        );
-      let heard = '';
+  it('leads a UDP client that never pauses to a new Service, and to its next endpoint', async () => {
+    const withSocket = (namespace: string, script: string) => {
+      const whole = `const socket = require('node:dgram').createSocket('udp4'); ${script}`;
+      const child = spawn('nsenter', [`--net=${namespace}`, process.execPath, '-e', whole]);
+      onTestFinished(() => void child.kill());
+      return child.stdout;
+    };
+    for (const [name, { namespacePath }] of Object.entries({ near, far }))
       withSocket(
-        machines.hosts[2]!.namespacePath!,
-        `socket.on('message', (name) => console.log(String(name)));
+        namespacePath!,
+        `socket.on('message', (_, { port, address }) => socket.send('${name}', port, address)).bind(8080)`,
+      );
+    let heard = '';
+    withSocket(
+      machines.hosts[2]!.namespacePath!,
+      `socket.on('message', (name) => console.log(String(name)));
        setInterval(() => socket.send('?', 30053, '${node}', () => console.log('asked')), 50)`,
-      ).on('data', (text: Buffer) => (heard += text.toString()));
-      const hears = (word: string) => expect.poll(() => heard.includes(word), { timeout: 10_000 }).toBe(true);
-      await hears('asked');
-      const service = serviceOf({
-        clusterIP: vip,
-        type: 'NodePort',
-        ports: [{ port: 53, nodePort: 30_053, protocol: 'UDP' }],
-      });
-      await show(service, [near]);
-      await hears('near');
-      await show(service, [far]);
-      await hears('far');
-    },
-  );
+    ).on('data', (text: Buffer) => (heard += text.toString()));
+    const hears = (word: string) => expect.poll(() => heard.includes(word), { timeout: 10_000 }).toBe(true);
+    await hears('asked');
+    const service = serviceOf({
+      clusterIP: vip,
+      type: 'NodePort',
+      ports: [{ port: 53, nodePort: 30_053, protocol: 'UDP' }],
+    });
+    await show(service, [near]);
+    await hears('near');
+    await show(service, [far]);
+    await hears('far');
+  });
 
   it('leaves nothing of a Service that is gone', async () => {
     await Promise.all(

@@ -41,13 +41,6 @@ export function missingForHosts(): string | undefined {
   return undefined;
 }
 
-/** Says on standard error, for everyone to see, that `lost` is not tested and why. Whether hosts can be made. */
-export function hostsCanRun(lost: string): boolean {
-  const missing = missingForHosts();
-  if (missing !== undefined) console.warn(`\n*** SKIPPED: ${lost}: ${missing} ***\n`);
-  return missing === undefined;
-}
-
 const folderPrefix = 'drydock-hosts-';
 
 /** Of runs that were killed: their hosts ended with them, and left disks and empty control groups. */

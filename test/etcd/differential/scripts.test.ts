@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { findTool, missingTool } from '../../e2e/etcd-process.ts';
+import { requires } from '../../requirements.ts';
 import { Pair } from './pair.ts';
 import { anyBytes } from './scripts/any-bytes.ts';
 import { anyJson } from './scripts/any-json.ts';
@@ -11,9 +11,6 @@ import { endpoints, gateway } from './scripts/http.ts';
 import { compaction, puts, ranges, repeatedChanges, txns } from './scripts/kv.ts';
 import { expiry, leases } from './scripts/lease.ts';
 import { fragments, progress, watches } from './scripts/watch.ts';
-
-const here = findTool('etcd') !== undefined;
-if (!here) missingTool('etcd', 'NOTHING of what a real etcd answers is compared with drydock.');
 
 const scripts = {
   ranges,
@@ -39,7 +36,7 @@ const scripts = {
   'any JSON': anyJson,
 };
 
-describe.skipIf(!here)('every edge of the API is answered as a real etcd answers it', () => {
+describe('every edge of the API is answered as a real etcd answers it', requires('etcd'), () => {
   // Several at a time, for they wait most of it.
   it.concurrent.each(Object.entries(scripts))(
     '%s',

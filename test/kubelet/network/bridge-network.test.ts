@@ -2,8 +2,9 @@ import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 
 import { BridgeNetwork } from '../../../src/kubelet/network/bridge-network.ts';
-import { hostsCanBeMade, TestHosts } from '../../linux/test-hosts.ts';
+import { TestHosts } from '../../linux/test-hosts.ts';
 import { ask } from '../../linux/traffic.ts';
+import { requires } from '../../requirements.ts';
 
 async function openBridge(machines, options = {}) {
   const bridge = `${machines.prefix}-b1`;
@@ -21,7 +22,7 @@ function shell(namespacePath, script) {
   return execFileSync('nsenter', [`--net=${namespacePath}`, 'sh', '-ec', script], { encoding: 'utf8' });
 }
 
-describe.skipIf(!hostsCanBeMade('the pod network'))('BridgeNetwork', () => {
+describe('BridgeNetwork', requires('test-hosts'), () => {
   it('gives pods addresses by which they reach each other, over nodes too', async () => {
     using machines = new TestHosts(2);
     const networks = await Promise.all(

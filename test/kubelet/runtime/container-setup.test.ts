@@ -11,19 +11,18 @@ import type { IsolationChoice } from '../../../src/kubelet/runtime/isolation/cho
 import type { ContainerPlan } from '../../../src/kubelet/runtime/isolation/isolation.ts';
 import type { ContainerConfig, PodSandboxConfig, Runtime } from '../../../src/kubelet/runtime/runtime.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
+import { requires } from '../../requirements.ts';
 import { silent } from '../worlds.ts';
 import { openEmbedded } from './embedded.ts';
 import { execOutput } from './exec-output.ts';
 import { logOf } from './runtime.compliance.ts';
 
 const busybox = '/bin/busybox';
-const canRun = process.getuid?.() === 0 && existsSync(busybox);
-if (!canRun) console.warn(`SKIPPED: the setup of containers needs root and a static ${busybox}`);
 
 const platform = createOsPlatform({ hostname: 'local', logger: silent });
 const toolPath = process.env['PATH'] ?? '';
 
-describe.skipIf(!canRun)('the setup of a container', { timeout: 60_000 }, () => {
+describe('the setup of a container', { ...requires('namespaces', 'busybox'), timeout: 60_000 }, () => {
   let directory: string;
   let choice: IsolationChoice;
   let runtime: Runtime;

@@ -13,16 +13,12 @@ import { decodeUtf8 } from '../../../src/base/bytes.ts';
 import { CriRuntime } from '../../../src/kubelet/runtime/cri/cri-runtime.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import type { Program } from '../../platform/worlds.ts';
+import { areMet, requires } from '../../requirements.ts';
 import { silent } from '../worlds.ts';
-import { Containerd, containerdMissing, removeCgroups } from './containerd.ts';
+import { Containerd, removeCgroups } from './containerd.ts';
 import { tar } from './image-archive.ts';
 import { logOf, runtimeCompliance } from './runtime.compliance.ts';
 import type { RuntimeSubject } from './runtime.compliance.ts';
-
-const missing = containerdMissing();
-if (missing !== undefined) {
-  console.warn(`\n*** no containerd: CriRuntime is not held to the runtime suite: ${missing} ***\n`);
-}
 
 const image = 'drydock.test/shell:1';
 const abilities = { survival: true, shell: true, images: true, mounts: true, limits: true, rights: true };
@@ -32,7 +28,7 @@ let containerd: Containerd | undefined;
 let subjects = 0;
 
 beforeAll(async () => {
-  if (missing !== undefined) return;
+  if (!areMet('containerd')) return;
   containerd = await Containerd.start();
   await containerd.importShell(image);
 });
@@ -41,7 +37,7 @@ afterAll(async () => {
 });
 
 // All at once: what takes time is the kernel's part of it.
-describe.skipIf(missing !== undefined).concurrent('containerd', { timeout: 120_000 }, () => {
+describe.concurrent('containerd', { ...requires('containerd'), timeout: 120_000 }, () => {
   runtimeCompliance('cri, containerd', abilities, async (): Promise<RuntimeSubject> => {
     const { socket, directory } = must(containerd);
     // Each case is a node of its own: it sees no pods but its own.
@@ -80,7 +76,7 @@ describe.skipIf(missing !== undefined).concurrent('containerd', { timeout: 120_0
   });
 });
 
-describe.skipIf(missing !== undefined)('a containerd', { timeout: 120_000 }, () => {
+describe('a containerd', { ...requires('containerd'), timeout: 120_000 }, () => {
   it('may lose an image between its pull and its use', async () => {
     const { socket, directory } = must(containerd);
     const options = { socket, nodeName: 'pruned', logDirectory: directory, hostIP: '127.0.0.1' };
@@ -176,7 +172,7 @@ describe.skipIf(missing !== undefined)('a containerd', { timeout: 120_000 }, () 
   });
 });
 
-describe.skipIf(missing !== undefined)('a registry with a password', { timeout: 120_000 }, () => {
+describe('a registry with a password', { ...requires('containerd'), timeout: 120_000 }, () => {
   it('gives its images to pods that know it', async () => {
     const blobs = new Map<string, Buffer>();
     const add = (mediaType: string, bytes: Buffer) => {

@@ -1,4 +1,4 @@
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,6 +10,7 @@ import type { Isolation } from '../../../src/kubelet/runtime/isolation/isolation
 import type { Runtime } from '../../../src/kubelet/runtime/runtime.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import type { Program } from '../../platform/worlds.ts';
+import { requires } from '../../requirements.ts';
 import { osWorld, silent, simWorld } from '../worlds.ts';
 import type { RuntimeWorld } from '../worlds.ts';
 import { endPods, openEmbedded } from './embedded.ts';
@@ -22,23 +23,24 @@ const plain = { survival: true, images: false, mounts: false, limits: false, rig
 runtimeCompliance('embedded, process, os', { ...plain, shell: true }, () => subjectIn(osWorld));
 runtimeCompliance('embedded, process, sim', { ...plain, shell: false }, () => subjectIn(simWorld));
 
-if (process.getuid?.() === 0) {
-  const base = mkdtemp(join(tmpdir(), 'drydock-base-'));
+describe('with namespaces', requires('namespaces'), () => {
+  let base: string;
+  beforeAll(async () => {
+    base = await mkdtemp(join(tmpdir(), 'drydock-base-'));
+  });
   const toolPath = process.env['PATH'] ?? '';
   let isolation: Promise<Isolation> | undefined;
   const choose = async (): Promise<Isolation> => {
     const platform = createOsPlatform({ hostname: 'local', logger: silent });
-    const request = { directory: await base, toolPath, level: 'namespaces' as const };
+    const request = { directory: base, toolPath, level: 'namespaces' as const };
     return (await chooseIsolation(platform, request)).isolation;
   };
   const all = { survival: true, shell: true, images: false, mounts: true, limits: true, rights: true };
   runtimeCompliance('embedded, namespaces', all, async () =>
     subjectIn(osWorld, await (isolation ??= choose())),
   );
-  afterAll(async () => rm(await base, { recursive: true, force: true }));
-} else {
-  console.warn('SKIPPED: the embedded runtime with namespaces needs root');
-}
+  afterAll(() => rm(base, { recursive: true, force: true }));
+});
 
 async function subjectIn(make: () => Promise<RuntimeWorld>, isolation?: Isolation): Promise<RuntimeSubject> {
   const world = await make();

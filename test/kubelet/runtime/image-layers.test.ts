@@ -8,12 +8,19 @@ import { beforeAll, describe, expect, it, vi } from 'vitest';
 
 import { ArchiveFile } from '../../../src/kubelet/runtime/images/archive-file.ts';
 import { readTarEntries } from '../../../src/kubelet/runtime/images/tar-reader.ts';
+import { areMet, requires } from '../../requirements.ts';
 import { awkwardTrees, bindCapability, combineTrees } from './awkward-images.ts';
 import { tar } from './image-archive.ts';
-import { canRun, openImageRuntime, runtimeKinds, shellLayer } from './image-runtimes.ts';
+import {
+  describeRuntimes,
+  openImageRuntime,
+  runtimeKinds,
+  runtimeRequirements,
+  shellLayer,
+} from './image-runtimes.ts';
 import type { RuntimeKind } from './image-runtimes.ts';
 
-const kinds = runtimeKinds.filter(canRun);
+const kinds = runtimeKinds.filter((kind) => areMet(...runtimeRequirements[kind]));
 const image = 'drydock.test/awkward:1';
 /** The files of each runtime's container, by path. */
 const views = new Map<RuntimeKind, Record<string, Record<string, unknown>>>();
@@ -98,21 +105,25 @@ function filesOf(kind: RuntimeKind, tree: string) {
   return Object.fromEntries(entries.map(([path, file]) => [path.slice(tree.length + 1), file]));
 }
 
-describe.skipIf(!kinds.includes('containerd')).each(Object.keys(awkwardTrees))('%s', (tree) => {
-  it('look the same as under containerd', () => {
-    expect(Object.keys(filesOf('containerd', tree)).length).toBeGreaterThan(1);
-    expect(filesOf('namespaces', tree)).toEqual(filesOf('containerd', tree));
-  });
+describe.each(Object.keys(awkwardTrees))(
+  '%s',
+  requires('containerd', 'busybox', 'user-namespaces'),
+  (tree) => {
+    it('look the same as under containerd', () => {
+      expect(Object.keys(filesOf('containerd', tree)).length).toBeGreaterThan(1);
+      expect(filesOf('namespaces', tree)).toEqual(filesOf('containerd', tree));
+    });
 
-  it('differ without root only in owners and devices', () => {
-    const expected = Object.entries(filesOf('containerd', tree))
-      .filter(([, file]) => file.device === undefined)
-      .map(([path, file]) => [path, { ...file, owner: '0:0' }]);
-    expect(filesOf('user-namespaces', tree)).toEqual(Object.fromEntries(expected));
-  });
-});
+    it('differ without root only in owners and devices', () => {
+      const expected = Object.entries(filesOf('containerd', tree))
+        .filter(([, file]) => file.device === undefined)
+        .map(([path, file]) => [path, { ...file, owner: '0:0' }]);
+      expect(filesOf('user-namespaces', tree)).toEqual(Object.fromEntries(expected));
+    });
+  },
+);
 
-describe.each(kinds)('under %s', (kind) => {
+describeRuntimes('under %s', (kind) => {
   it('an opaque directory hides all of its lower descendants', () => {
     expect(Object.keys(filesOf(kind, 'opaque-directories/app'))).toEqual([
       '',
@@ -144,7 +155,8 @@ describe.each(kinds)('under %s', (kind) => {
     expect(files['capable'].xattrs).toEqual({ 'security.capability': bindCapability.toString('latin1') });
   });
 
-  it.skipIf(kind === 'user-namespaces')('a file capability takes effect for a non-root user', () => {
-    expect(capabilities.get(kind)).toBe('CapEff:\t0000000000000400\n');
-  });
+  if (kind !== 'user-namespaces')
+    it('a file capability takes effect for a non-root user', () => {
+      expect(capabilities.get(kind)).toBe('CapEff:\t0000000000000400\n');
+    });
 });

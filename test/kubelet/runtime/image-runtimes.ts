@@ -1,8 +1,8 @@
-import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { vi } from 'vitest';
+import { describe, vi } from 'vitest';
 
 import { CriRuntime } from '../../../src/kubelet/runtime/cri/cri-runtime.ts';
 import { EmbeddedRuntime } from '../../../src/kubelet/runtime/embedded-runtime.ts';
@@ -12,8 +12,10 @@ import { chooseIsolation } from '../../../src/kubelet/runtime/isolation/choose-i
 import { LoopbackNetwork } from '../../../src/kubelet/runtime/loopback-network.ts';
 import type { ContainerConfig, Runtime } from '../../../src/kubelet/runtime/runtime.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
+import type { Requirement } from '../../requirements.ts';
+import { requires } from '../../requirements.ts';
 import { silent } from '../worlds.ts';
-import { Containerd, containerdMissing } from './containerd.ts';
+import { Containerd } from './containerd.ts';
 import { imageLayout, tar, writeLayout } from './image-archive.ts';
 import { logOf } from './runtime.compliance.ts';
 
@@ -27,17 +29,18 @@ export const toolPath = process.env['PATH'] ?? '';
 export const isRoot = process.getuid?.() === 0;
 const busybox = '/bin/busybox';
 
-/** Whether the runtime can run here. If not, it prints the reason. */
-export function canRun(kind: RuntimeKind): boolean {
-  const missing = !existsSync(busybox)
-    ? `${busybox} not found: install busybox-static`
-    : kind === 'containerd'
-      ? containerdMissing()
-      : kind === 'namespaces' && !isRoot
-        ? 'it needs root'
-        : undefined;
-  if (missing !== undefined) console.warn(`SKIPPED: images under ${kind}: ${missing}`);
-  return missing === undefined;
+export const runtimeRequirements: Record<RuntimeKind, Requirement[]> = {
+  namespaces: ['busybox', 'namespaces'],
+  'user-namespaces': ['busybox', 'user-namespaces'],
+  containerd: ['busybox', 'containerd'],
+};
+
+/** Defines a suite for each runtime. `%s` in the name is the runtime. */
+export function describeRuntimes(name: string, body: (kind: RuntimeKind) => void): void {
+  for (const kind of runtimeKinds) {
+    const options = { ...requires(...runtimeRequirements[kind]), timeout: 120_000 };
+    describe(name.replace('%s', kind), options, () => body(kind));
+  }
 }
 
 /** A layer with a shell and the given busybox applets. */

@@ -1,15 +1,15 @@
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { text } from './awkward-images.ts';
 import { tar } from './image-archive.ts';
-import { canRun, openImageRuntime, runtimeKinds, shellLayer } from './image-runtimes.ts';
+import { describeRuntimes, openImageRuntime, shellLayer } from './image-runtimes.ts';
 import type { ImageRuntime } from './image-runtimes.ts';
 
 const image = 'drydock.test/reader:1';
 
-describe.each(runtimeKinds.filter(canRun))('an image volume under %s', { timeout: 120_000 }, (kind) => {
+describeRuntimes('an image volume under %s', (kind) => {
   let subject: ImageRuntime;
   let layered: string;
   let single: string;
@@ -66,27 +66,28 @@ describe.each(runtimeKinds.filter(canRun))('an image volume under %s', { timeout
     });
   });
 
-  it.skipIf(kind === 'containerd')('retains its format 1 layers until no container uses them', async () => {
-    const [name, layer] = ['drydock.test/old:1', tar([text('file')])];
-    const imageRef = await subject.import(name, [layer]);
-    const store = `${subject.directory}/images`;
-    const images = JSON.parse(readFileSync(`${store}/images.json`, 'utf8'));
-    const { layerFormat: _format, layers, ...stored } = images.pop();
-    renameSync(`${store}/layers/${layers[0]}`, `${store}/layers/old`);
-    writeFileSync(`${store}/images.json`, JSON.stringify([...images, { ...stored, layers: ['old'] }]));
-    await subject.runtime.pullImage(name, { never: true });
-    const id = await subject.start(image, 'exec sleep 600', { mounts: [mount('/v', imageRef)] });
-    await expect(subject.start(image, 'true', { mounts: [mount('/v', imageRef, 'a')] })).rejects.toThrow(
-      'an older release',
-    );
+  if (kind !== 'containerd')
+    it('retains its format 1 layers until no container uses them', async () => {
+      const [name, layer] = ['drydock.test/old:1', tar([text('file')])];
+      const imageRef = await subject.import(name, [layer]);
+      const store = `${subject.directory}/images`;
+      const images = JSON.parse(readFileSync(`${store}/images.json`, 'utf8'));
+      const { layerFormat: _format, layers, ...stored } = images.pop();
+      renameSync(`${store}/layers/${layers[0]}`, `${store}/layers/old`);
+      writeFileSync(`${store}/images.json`, JSON.stringify([...images, { ...stored, layers: ['old'] }]));
+      await subject.runtime.pullImage(name, { never: true });
+      const id = await subject.start(image, 'exec sleep 600', { mounts: [mount('/v', imageRef)] });
+      await expect(subject.start(image, 'true', { mounts: [mount('/v', imageRef, 'a')] })).rejects.toThrow(
+        'an older release',
+      );
 
-    await subject.import(name, [layer]);
-    await subject.restart();
-    expect(existsSync(`${store}/layers/old/file`)).toBe(true);
-    await subject.runtime.stopContainer(id, 0);
-    await subject.restart();
-    expect(existsSync(`${store}/layers/old`)).toBe(false);
-  });
+      await subject.import(name, [layer]);
+      await subject.restart();
+      expect(existsSync(`${store}/layers/old/file`)).toBe(true);
+      await subject.runtime.stopContainer(id, 0);
+      await subject.restart();
+      expect(existsSync(`${store}/layers/old`)).toBe(false);
+    });
 
   it('is mounted again after the agent restarts, and is released with the pod', async () => {
     await subject.restart();

@@ -15,6 +15,7 @@ import { parseReference } from '../../../src/kubelet/runtime/images/reference.ts
 import { chooseIsolation } from '../../../src/kubelet/runtime/isolation/choose-isolation.ts';
 import { LoopbackNetwork } from '../../../src/kubelet/runtime/loopback-network.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
+import { requires } from '../../requirements.ts';
 import { silent } from '../worlds.ts';
 import { tar } from './image-archive.ts';
 import { logOf } from './runtime.compliance.ts';
@@ -33,10 +34,8 @@ describe('the name of an image', () => {
 });
 
 const busybox = '/bin/busybox';
-const canRun = process.getuid?.() === 0 && existsSync(busybox);
-if (!canRun) console.warn(`SKIPPED: images need root and a static ${busybox} (Debian's busybox-static)`);
 
-describe.skipIf(!canRun)('an image from a registry', () => {
+describe('an image from a registry', requires('namespaces', 'busybox'), () => {
   const platform = createOsPlatform({ hostname: 'local', logger: silent });
   const toolPath = process.env['PATH'] ?? '';
   const blobs = new Map<string, Buffer>();

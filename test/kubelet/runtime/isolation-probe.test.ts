@@ -8,10 +8,8 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Cgroups } from '../../../src/kubelet/runtime/isolation/cgroups.ts';
 import { chooseIsolation } from '../../../src/kubelet/runtime/isolation/choose-isolation.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
+import { requires } from '../../requirements.ts';
 import { silent } from '../worlds.ts';
-
-const isRoot = process.getuid?.() === 0;
-if (!isRoot) console.warn('SKIPPED: probing isolation by namespaces needs root');
 
 let directory: string;
 beforeEach(async () => {
@@ -49,7 +47,7 @@ async function chooseWithBroken(program: string, condition: string, contents: Re
   return await chooseIsolation(platform, { directory: `${directory}/base`, toolPath });
 }
 
-describe.skipIf(!isRoot)('the isolation probe', { timeout: 90_000 }, () => {
+describe('the isolation probe', { ...requires('namespaces'), timeout: 90_000 }, () => {
   it.each([
     ['exec', 'nsenter', 'echo "$1" | grep -q target'],
     ['layers', 'mount', 'grep -qsE "lowerdir=[0-9:]{256}" ../fstab'],

@@ -7,258 +7,261 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { chooseIsolation } from '../../../src/kubelet/runtime/isolation/choose-isolation.ts';
 import type { Runtime, ContainerConfig } from '../../../src/kubelet/runtime/runtime.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
+import { requires } from '../../requirements.ts';
 import { openEmbedded } from './embedded.ts';
 import { logOf } from './runtime.compliance.ts';
 import { silent } from '../worlds.ts';
 
 const toolPath = process.env['PATH'] ?? '';
-const isRoot = process.getuid?.() === 0;
-if (!isRoot) console.warn('SKIPPED: isolation by namespaces needs root');
 
-describe.skipIf(!isRoot).each(['namespaces', 'user-namespaces'] as const)('isolation: %s', (level) => {
-  const platform = createOsPlatform({ hostname: 'local', logger: silent });
-  let directory: string;
-  let runtime: Runtime;
-  let sandbox: string;
-  let attempt = 0;
+describe.each(['namespaces', 'user-namespaces'] as const)(
+  'isolation: %s',
+  requires('namespaces'),
+  (level) => {
+    const platform = createOsPlatform({ hostname: 'local', logger: silent });
+    let directory: string;
+    let runtime: Runtime;
+    let sandbox: string;
+    let attempt = 0;
 
-  beforeAll(async () => {
-    directory = await mkdtemp(join(tmpdir(), 'drydock-isolation-'));
-    const { isolation } = await chooseIsolation(platform, {
-      directory: `${directory}/base`,
-      toolPath,
-      level,
-      profileDirectory: directory,
+    beforeAll(async () => {
+      directory = await mkdtemp(join(tmpdir(), 'drydock-isolation-'));
+      const { isolation } = await chooseIsolation(platform, {
+        directory: `${directory}/base`,
+        toolPath,
+        level,
+        profileDirectory: directory,
+      });
+      runtime = await openEmbedded({ platform, directory, programPath: toolPath }, 1 << 20, isolation);
+      sandbox = await runtime.runPodSandbox({
+        namespace: 'default',
+        name: 'web',
+        uid: `u${process.pid}`,
+        hostname: 'web-0',
+      });
+    }, 60_000);
+
+    afterAll(async () => {
+      await runtime?.removePodSandbox(sandbox);
+      await runtime?.shutdown();
+      await rm(directory, { recursive: true, force: true });
     });
-    runtime = await openEmbedded({ platform, directory, programPath: toolPath }, 1 << 20, isolation);
-    sandbox = await runtime.runPodSandbox({
-      namespace: 'default',
-      name: 'web',
-      uid: `u${process.pid}`,
-      hostname: 'web-0',
+
+    async function start(script: string, config: Partial<ContainerConfig> = {}): Promise<string> {
+      const id = await runtime.createContainer(sandbox, {
+        name: 'main',
+        attempt: attempt++,
+        image: 'host',
+        command: ['sh', '-c', script],
+        environment: {},
+        ...config,
+      });
+      await runtime.startContainer(id);
+      return id;
+    }
+
+    async function run(script: string, config: Partial<ContainerConfig> = {}) {
+      const id = await start(script, config);
+      while ((await runtime.containerStatus(id)).state !== 'Exited') await platform.clock.sleep(20);
+      const { exitCode, reason } = await runtime.containerStatus(id);
+      const log = await logOf(runtime, id, { follow: false, timestamps: false });
+      return { exitCode, reason, log };
+    }
+
+    it('shows a container nothing but its own processes, and its own name', async () => {
+      const { log } = await run(
+        'echo $$; hostname; ls /proc | grep -c "^[0-9]"; ls -a /.drydock/stage | wc -l',
+      );
+      expect(log).toMatch(/^1\nweb-0\n[2-5]\n2\n$/);
     });
-  }, 60_000);
 
-  afterAll(async () => {
-    await runtime?.removePodSandbox(sandbox);
-    await runtime?.shutdown();
-    await rm(directory, { recursive: true, force: true });
-  });
-
-  async function start(script: string, config: Partial<ContainerConfig> = {}): Promise<string> {
-    const id = await runtime.createContainer(sandbox, {
-      name: 'main',
-      attempt: attempt++,
-      image: 'host',
-      command: ['sh', '-c', script],
-      environment: {},
-      ...config,
+    it("keeps what it writes to the host's files for itself", async () => {
+      const name = `/etc/drydock-${process.pid}`;
+      const { exitCode, log } = await run(`echo mine >${name}; cat ${name}; echo there >there; pwd`);
+      expect(log).toMatch(/^mine\n\/.*\/work\n$/);
+      expect(exitCode).toBe(0);
+      await expect(readFile(name)).rejects.toThrow('ENOENT');
+      expect((await run('cat there')).log).toBe('there\n');
     });
-    await runtime.startContainer(id);
-    return id;
-  }
 
-  async function run(script: string, config: Partial<ContainerConfig> = {}) {
-    const id = await start(script, config);
-    while ((await runtime.containerStatus(id)).state !== 'Exited') await platform.clock.sleep(20);
-    const { exitCode, reason } = await runtime.containerStatus(id);
-    const log = await logOf(runtime, id, { follow: false, timestamps: false });
-    return { exitCode, reason, log };
-  }
+    it('mounts what it is told, at places that are not there yet', async () => {
+      await writeFile(join(directory, 'word'), 'ahoy\n');
+      const mounts = [
+        { hostPath: join(directory, 'word'), containerPath: '/some/where/word', readOnly: true },
+        { hostPath: directory, containerPath: '/var/run/all', readOnly: false },
+        { hostPath: join(directory, 'word'), containerPath: '/run/all/with in/word', readOnly: true },
+      ];
+      const { log } = await run(
+        'cat /some/where/word /run/all/word "/run/all/with in/word"; echo no 2>/dev/null >/some/where/word || echo ro; echo x >/var/run/all/x',
+        { mounts },
+      );
+      expect(log).toBe('ahoy\nahoy\nahoy\nro\n');
+      expect(await readFile(join(directory, 'x'), 'utf8')).toBe('x\n');
+    });
 
-  it('shows a container nothing but its own processes, and its own name', async () => {
-    const { log } = await run(
-      'echo $$; hostname; ls /proc | grep -c "^[0-9]"; ls -a /.drydock/stage | wc -l',
-    );
-    expect(log).toMatch(/^1\nweb-0\n[2-5]\n2\n$/);
-  });
+    it('takes rights away', async () => {
+      const security = { noNewPrivileges: true, readOnlyRoot: true, dropCapabilities: ['ALL'] };
+      const { log } = await run(
+        'grep -E "CapEff|CapBnd|NoNewPrivs" /proc/self/status; echo 2>/dev/null >/x || echo ro',
+        {
+          security,
+        },
+      );
+      expect(log.replaceAll(/[\t ]+/g, ' ')).toBe(
+        'CapEff: 0000000000000000\nCapBnd: 0000000000000000\nNoNewPrivs: 1\nro\n',
+      );
+    });
 
-  it("keeps what it writes to the host's files for itself", async () => {
-    const name = `/etc/drydock-${process.pid}`;
-    const { exitCode, log } = await run(`echo mine >${name}; cat ${name}; echo there >there; pwd`);
-    expect(log).toMatch(/^mine\n\/.*\/work\n$/);
-    expect(exitCode).toBe(0);
-    await expect(readFile(name)).rejects.toThrow('ENOENT');
-    expect((await run('cat there')).log).toBe('there\n');
-  });
+    it.each([true, false])('takes system calls away (no-new-privileges: %s)', async (noNewPrivileges) => {
+      const security = { seccompProfile: 'RuntimeDefault', noNewPrivileges };
+      const look =
+        'grep Seccomp: /proc/self/status; echo "$PERL5OPT$HOME"; unshare -U true 2>&1 || echo refused';
+      const environment = { PERL5OPT: '-MNone', LC_ALL: 'xx_XX', HOME: '/tmp' };
+      const seen = /^Seccomp:\t2\n-MNone\/tmp\nunshare: .*not permitted\nrefused\n$/;
+      expect((await run(look, { security, environment })).log).toMatch(seen);
+      const id = await start('trap exit TERM; while :; do sleep 0.1; done', { security, environment });
+      let output = '';
+      const exec = async (command: readonly [string, ...string[]]) => {
+        const child = await runtime.exec(id, {
+          command,
+          terminal: false,
+          output: (_stream, bytes) => void (output += Buffer.from(bytes).toString()),
+          talks: { drained() {} },
+        });
+        return await child.exited;
+      };
+      await exec(['sh', '-c', look]);
+      expect(output).toMatch(seen);
+      await expect(exec(['no-such-program'])).rejects.toThrow('cannot start no-such-program');
+      await runtime.stopContainer(id, 5000);
+    });
 
-  it('mounts what it is told, at places that are not there yet', async () => {
-    await writeFile(join(directory, 'word'), 'ahoy\n');
-    const mounts = [
-      { hostPath: join(directory, 'word'), containerPath: '/some/where/word', readOnly: true },
-      { hostPath: directory, containerPath: '/var/run/all', readOnly: false },
-      { hostPath: join(directory, 'word'), containerPath: '/run/all/with in/word', readOnly: true },
-    ];
-    const { log } = await run(
-      'cat /some/where/word /run/all/word "/run/all/with in/word"; echo no 2>/dev/null >/some/where/word || echo ro; echo x >/var/run/all/x',
-      { mounts },
-    );
-    expect(log).toBe('ahoy\nahoy\nahoy\nro\n');
-    expect(await readFile(join(directory, 'x'), 'utf8')).toBe('x\n');
-  });
+    it('takes those away that a profile of the host names', async () => {
+      const names = ['mkdir', 'mkdirat'];
+      const syscalls = [{ names, action: 'SCMP_ACT_ERRNO', errnoRet: 28 }];
+      const profile = { defaultAction: 'SCMP_ACT_ALLOW', syscalls };
+      await writeFile(join(directory, 'no-folders.json'), JSON.stringify(profile));
+      const security = { seccompProfile: 'Localhost/no-folders.json', noNewPrivileges: true };
+      const { log } = await run('mkdir /tmp/x 2>&1', { security });
+      expect(log).toContain('No space left on device');
+      await expect(run('', { security: { seccompProfile: 'Localhost/none.json' } })).rejects.toThrow(
+        `there is no seccomp profile ${directory}/none.json`,
+      );
+    });
 
-  it('takes rights away', async () => {
-    const security = { noNewPrivileges: true, readOnlyRoot: true, dropCapabilities: ['ALL'] };
-    const { log } = await run(
-      'grep -E "CapEff|CapBnd|NoNewPrivs" /proc/self/status; echo 2>/dev/null >/x || echo ro',
-      {
-        security,
-      },
-    );
-    expect(log.replaceAll(/[\t ]+/g, ' ')).toBe(
-      'CapEff: 0000000000000000\nCapBnd: 0000000000000000\nNoNewPrivs: 1\nro\n',
-    );
-  });
+    it('runs it as the user it wants, or says why not', async () => {
+      const security = { user: 1234, group: 99, supplementalGroups: [7, 8] };
+      const container = run('id -u; id -G', { security });
+      if (level === 'namespaces') expect((await container).log).toBe('1234\n99 7 8\n');
+      else
+        await expect(container).rejects.toThrow('cannot give a container users and groups other than root');
+    });
 
-  it.each([true, false])('takes system calls away (no-new-privileges: %s)', async (noNewPrivileges) => {
-    const security = { seccompProfile: 'RuntimeDefault', noNewPrivileges };
-    const look =
-      'grep Seccomp: /proc/self/status; echo "$PERL5OPT$HOME"; unshare -U true 2>&1 || echo refused';
-    const environment = { PERL5OPT: '-MNone', LC_ALL: 'xx_XX', HOME: '/tmp' };
-    const seen = /^Seccomp:\t2\n-MNone\/tmp\nunshare: .*not permitted\nrefused\n$/;
-    expect((await run(look, { security, environment })).log).toMatch(seen);
-    const id = await start('trap exit TERM; while :; do sleep 0.1; done', { security, environment });
-    let output = '';
-    const exec = async (command: readonly [string, ...string[]]) => {
+    it('says which program it cannot start', async () => {
+      await expect(start('', { command: ['no-such-program'] })).rejects.toThrow(
+        'cannot start no-such-program: no such program on PATH',
+      );
+    });
+
+    it('lets others in, with the same rights and no more', async () => {
+      const id = await start('trap "exit 5" TERM; echo up; while :; do sleep 0.1; done', {
+        environment: { WORD: 'a b', LD_DEBUG_OUTPUT: '/none' },
+        security: { dropCapabilities: ['ALL'] },
+      });
+      let output = '';
       const child = await runtime.exec(id, {
-        command,
+        command: ['sh', '-c', 'cat; echo "$WORD $LD_DEBUG_OUTPUT"; hostname; grep CapEff /proc/self/status'],
         terminal: false,
         output: (_stream, bytes) => void (output += Buffer.from(bytes).toString()),
         talks: { drained() {} },
       });
-      return await child.exited;
-    };
-    await exec(['sh', '-c', look]);
-    expect(output).toMatch(seen);
-    await expect(exec(['no-such-program'])).rejects.toThrow('cannot start no-such-program');
-    await runtime.stopContainer(id, 5000);
-  });
-
-  it('takes those away that a profile of the host names', async () => {
-    const names = ['mkdir', 'mkdirat'];
-    const syscalls = [{ names, action: 'SCMP_ACT_ERRNO', errnoRet: 28 }];
-    const profile = { defaultAction: 'SCMP_ACT_ALLOW', syscalls };
-    await writeFile(join(directory, 'no-folders.json'), JSON.stringify(profile));
-    const security = { seccompProfile: 'Localhost/no-folders.json', noNewPrivileges: true };
-    const { log } = await run('mkdir /tmp/x 2>&1', { security });
-    expect(log).toContain('No space left on device');
-    await expect(run('', { security: { seccompProfile: 'Localhost/none.json' } })).rejects.toThrow(
-      `there is no seccomp profile ${directory}/none.json`,
-    );
-  });
-
-  it('runs it as the user it wants, or says why not', async () => {
-    const security = { user: 1234, group: 99, supplementalGroups: [7, 8] };
-    const container = run('id -u; id -G', { security });
-    if (level === 'namespaces') expect((await container).log).toBe('1234\n99 7 8\n');
-    else await expect(container).rejects.toThrow('cannot give a container users and groups other than root');
-  });
-
-  it('says which program it cannot start', async () => {
-    await expect(start('', { command: ['no-such-program'] })).rejects.toThrow(
-      'cannot start no-such-program: no such program on PATH',
-    );
-  });
-
-  it('lets others in, with the same rights and no more', async () => {
-    const id = await start('trap "exit 5" TERM; echo up; while :; do sleep 0.1; done', {
-      environment: { WORD: 'a b', LD_DEBUG_OUTPUT: '/none' },
-      security: { dropCapabilities: ['ALL'] },
+      child.pipes!.write(Buffer.from('in\n'));
+      child.pipes!.end();
+      expect(await child.exited).toEqual({ exitCode: 0 });
+      expect(output).toBe('in\na b /none\nweb-0\nCapEff:\t0000000000000000\n');
+      const [stats] = await runtime.containerStats();
+      expect(stats).toMatchObject({ containerId: id });
+      expect(stats!.workingSetBytes).toBeGreaterThan(0);
+      await runtime.stopContainer(id, 5000);
+      expect(await runtime.containerStatus(id)).toMatchObject({ exitCode: 5, reason: 'Error' });
     });
-    let output = '';
-    const child = await runtime.exec(id, {
-      command: ['sh', '-c', 'cat; echo "$WORD $LD_DEBUG_OUTPUT"; hostname; grep CapEff /proc/self/status'],
-      terminal: false,
-      output: (_stream, bytes) => void (output += Buffer.from(bytes).toString()),
-      talks: { drained() {} },
-    });
-    child.pipes!.write(Buffer.from('in\n'));
-    child.pipes!.end();
-    expect(await child.exited).toEqual({ exitCode: 0 });
-    expect(output).toBe('in\na b /none\nweb-0\nCapEff:\t0000000000000000\n');
-    const [stats] = await runtime.containerStats();
-    expect(stats).toMatchObject({ containerId: id });
-    expect(stats!.workingSetBytes).toBeGreaterThan(0);
-    await runtime.stopContainer(id, 5000);
-    expect(await runtime.containerStatus(id)).toMatchObject({ exitCode: 5, reason: 'Error' });
-  });
 
-  /** What a command says in a container that runs. */
-  async function said(id: string, script: string, terminal = false): Promise<string> {
-    let text = '';
-    const output = (_stream: unknown, bytes: Uint8Array) => void (text += Buffer.from(bytes).toString());
-    const child = await runtime.exec(id, {
-      command: ['/bin/sh', '-c', script],
-      terminal,
-      output,
-      talks: { drained() {} },
-    });
-    await child.exited;
-    return text.trim();
-  }
-
-  it('mounts a volume inside another, whichever is named first', async () => {
-    const [inner, outer] = [await mkdtemp(`${directory}/in-`), await mkdtemp(`${directory}/out-`)];
-    await writeFile(`${inner}/word`, 'ahoy\n');
-    const mounts = [
-      { hostPath: inner, containerPath: '/tmp/a/b', readOnly: false },
-      { hostPath: outer, containerPath: '/tmp/a', readOnly: false },
-    ];
-    expect((await run('cat /tmp/a/b/word', { mounts })).log).toBe('ahoy\n');
-  });
-
-  it('keeps a variable out of the host’s list of processes, however its name begins', async () => {
-    const environment = { LANGCHAIN_KEY: 'hush', SHELLY_KEY: 'hush', BASHO_KEY: 'hush' };
-    const id = await start('/bin/sleep 60', { environment });
-    const spawn = vi.spyOn(platform.processes, 'spawn');
-    expect(await said(id, 'echo $LANGCHAIN_KEY')).toBe('hush');
-    const words = spawn.mock.calls.flatMap(([{ command }]) => command);
-    spawn.mockRestore();
-    expect(words.join(' ')).toContain('nsenter');
-    expect(words.join(' ')).not.toContain('hush');
-    await runtime.stopContainer(id, 0);
-  });
-
-  it('lets no variable of a container choose what runs on the host', async () => {
-    const id = await start('/bin/sleep 60', { environment: { SHELL: '/bin/echo' } });
-    expect(await said(id, 'echo $SHELL', true)).toBe('/bin/echo');
-    await runtime.stopContainer(id, 0);
-  });
-
-  it.runIf(level === 'namespaces')(
-    'loads nothing that a container names while it has the rights of the host',
-    async () => {
-      const id = await start('sleep 60');
-      await said(id, 'echo /own.so >/etc/ld.so.preload');
-      expect((await said(id, ':')).match(/own\.so/g), 'only its own shell tries').toHaveLength(1);
-      await runtime.stopContainer(id, 0);
-    },
-  );
-
-  it('takes the name of a capability for a word, not for a command', async () => {
-    const { log } = await run('true', { security: { addCapabilities: ['$(echo $((6*7)) >&2)'] } });
-    expect(log).not.toContain('42');
-  });
-
-  it('refuses mounts on its own tools, and a NUL, which a shell would drop', async () => {
-    const mounts = [{ hostPath: '/tmp', containerPath: '/mnt/../.drydock', readOnly: true }];
-    await expect(start('true', { mounts })).rejects.toThrow('a mount at /mnt/../.drydock');
-    await expect(start('tr\0ue')).rejects.toThrow('holds a NUL');
-  });
-
-  it('refuses those who come in as a container ends', async () => {
-    const id = await start('sleep 0.2');
-    const knocks: Promise<unknown>[] = [];
-    while ((await runtime.containerStatus(id)).state === 'Running') {
-      knocks.push(said(id, '\0').catch((error: Error) => error.name));
-      await new Promise((resume) => setTimeout(resume, 1));
+    /** What a command says in a container that runs. */
+    async function said(id: string, script: string, terminal = false): Promise<string> {
+      let text = '';
+      const output = (_stream: unknown, bytes: Uint8Array) => void (text += Buffer.from(bytes).toString());
+      const child = await runtime.exec(id, {
+        command: ['/bin/sh', '-c', script],
+        terminal,
+        output,
+        talks: { drained() {} },
+      });
+      await child.exited;
+      return text.trim();
     }
-    expect(new Set(await Promise.all(knocks))).toEqual(new Set(['RuntimeError']));
-  });
 
-  it.runIf(level === 'namespaces')('ends what uses more memory than it may, and says so', async () => {
-    const resources = { memoryLimitBytes: 32 << 20, cpuShares: 512, cpuQuotaMicros: 50_000 };
-    const { exitCode, reason } = await run('word=a; while :; do word=$word$word; done', { resources });
-    expect({ exitCode, reason }).toEqual({ exitCode: 137, reason: 'OOMKilled' });
-  });
-});
+    it('mounts a volume inside another, whichever is named first', async () => {
+      const [inner, outer] = [await mkdtemp(`${directory}/in-`), await mkdtemp(`${directory}/out-`)];
+      await writeFile(`${inner}/word`, 'ahoy\n');
+      const mounts = [
+        { hostPath: inner, containerPath: '/tmp/a/b', readOnly: false },
+        { hostPath: outer, containerPath: '/tmp/a', readOnly: false },
+      ];
+      expect((await run('cat /tmp/a/b/word', { mounts })).log).toBe('ahoy\n');
+    });
+
+    it('keeps a variable out of the host’s list of processes, however its name begins', async () => {
+      const environment = { LANGCHAIN_KEY: 'hush', SHELLY_KEY: 'hush', BASHO_KEY: 'hush' };
+      const id = await start('/bin/sleep 60', { environment });
+      const spawn = vi.spyOn(platform.processes, 'spawn');
+      expect(await said(id, 'echo $LANGCHAIN_KEY')).toBe('hush');
+      const words = spawn.mock.calls.flatMap(([{ command }]) => command);
+      spawn.mockRestore();
+      expect(words.join(' ')).toContain('nsenter');
+      expect(words.join(' ')).not.toContain('hush');
+      await runtime.stopContainer(id, 0);
+    });
+
+    it('lets no variable of a container choose what runs on the host', async () => {
+      const id = await start('/bin/sleep 60', { environment: { SHELL: '/bin/echo' } });
+      expect(await said(id, 'echo $SHELL', true)).toBe('/bin/echo');
+      await runtime.stopContainer(id, 0);
+    });
+
+    if (level === 'namespaces')
+      it('loads nothing that a container names while it has the rights of the host', async () => {
+        const id = await start('sleep 60');
+        await said(id, 'echo /own.so >/etc/ld.so.preload');
+        expect((await said(id, ':')).match(/own\.so/g), 'only its own shell tries').toHaveLength(1);
+        await runtime.stopContainer(id, 0);
+      });
+
+    it('takes the name of a capability for a word, not for a command', async () => {
+      const { log } = await run('true', { security: { addCapabilities: ['$(echo $((6*7)) >&2)'] } });
+      expect(log).not.toContain('42');
+    });
+
+    it('refuses mounts on its own tools, and a NUL, which a shell would drop', async () => {
+      const mounts = [{ hostPath: '/tmp', containerPath: '/mnt/../.drydock', readOnly: true }];
+      await expect(start('true', { mounts })).rejects.toThrow('a mount at /mnt/../.drydock');
+      await expect(start('tr\0ue')).rejects.toThrow('holds a NUL');
+    });
+
+    it('refuses those who come in as a container ends', async () => {
+      const id = await start('sleep 0.2');
+      const knocks: Promise<unknown>[] = [];
+      while ((await runtime.containerStatus(id)).state === 'Running') {
+        knocks.push(said(id, '\0').catch((error: Error) => error.name));
+        await new Promise((resume) => setTimeout(resume, 1));
+      }
+      expect(new Set(await Promise.all(knocks))).toEqual(new Set(['RuntimeError']));
+    });
+
+    if (level === 'namespaces')
+      it('ends what uses more memory than it may, and says so', async () => {
+        const resources = { memoryLimitBytes: 32 << 20, cpuShares: 512, cpuQuotaMicros: 50_000 };
+        const { exitCode, reason } = await run('word=a; while :; do word=$word$word; done', { resources });
+        expect({ exitCode, reason }).toEqual({ exitCode: 137, reason: 'OOMKilled' });
+      });
+  },
+);

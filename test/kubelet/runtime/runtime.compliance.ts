@@ -76,10 +76,10 @@ export function runtimeCompliance(
     }
   };
   const whereItCan = (ability: keyof RuntimeAbilities, title: string, work: Case): void => {
-    it.runIf(can[ability])(title, () => inWorld(work));
+    if (can[ability]) it(title, () => inWorld(work));
   };
   const whereItCannot = (ability: keyof RuntimeAbilities, title: string, work: Case): void => {
-    it.skipIf(can[ability])(title, () => inWorld(work));
+    if (!can[ability]) it(title, () => inWorld(work));
   };
 
   describe(`runtime: ${name}`, () => {
@@ -436,20 +436,20 @@ export function runtimeCompliance(
         });
       });
 
-      it.runIf(can.survival && can.shell)('learns how those ended that nobody watched', () =>
-        inWorld(async (subject, runtime) => {
-          const sandbox = await runtime.runPodSandbox(subject.pod);
-          const command = ['sh', '-c', 'sleep 0.5; echo late; exit 6'];
-          const id = await runtime.createContainer(sandbox, containerOf(subject, command));
-          await runtime.startContainer(id);
-          await runtime.shutdown();
-          await subject.platform.clock.sleep(1_000);
-          await inNextLife(subject, async (next) => {
-            expect(await untilExited(subject, next, id)).toMatchObject({ exitCode: 6, reason: 'Error' });
-            expect(await logOf(next, id, wholeLog)).toBe('late\n');
-          });
-        }),
-      );
+      if (can.survival && can.shell)
+        it('learns how those ended that nobody watched', () =>
+          inWorld(async (subject, runtime) => {
+            const sandbox = await runtime.runPodSandbox(subject.pod);
+            const command = ['sh', '-c', 'sleep 0.5; echo late; exit 6'];
+            const id = await runtime.createContainer(sandbox, containerOf(subject, command));
+            await runtime.startContainer(id);
+            await runtime.shutdown();
+            await subject.platform.clock.sleep(1_000);
+            await inNextLife(subject, async (next) => {
+              expect(await untilExited(subject, next, id)).toMatchObject({ exitCode: 6, reason: 'Error' });
+              expect(await logOf(next, id, wholeLog)).toBe('late\n');
+            });
+          }));
 
       whereItCannot('survival', 'finds ended what could not go on', async (subject, runtime) => {
         const id = await start(subject, runtime, { does: 'run' });

@@ -1,4 +1,4 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { chmod, copyFile, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
@@ -11,16 +11,13 @@ import { EmbeddedRuntime } from '../../../src/kubelet/runtime/embedded-runtime.t
 import { chooseIsolation } from '../../../src/kubelet/runtime/isolation/choose-isolation.ts';
 import type { ContainerSecurity, Runtime } from '../../../src/kubelet/runtime/runtime.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
+import { requires } from '../../requirements.ts';
 import { silent } from '../worlds.ts';
-import { Containerd, containerdMissing, removeCgroups } from './containerd.ts';
+import { Containerd, removeCgroups } from './containerd.ts';
 import { execOutput } from './exec-output.ts';
 import { imageArchive } from './image-archive.ts';
 import { observeScript, parseObservations } from './observations.ts';
 import { logOf } from './runtime.compliance.ts';
-
-const missing = containerdMissing();
-if (missing !== undefined)
-  console.warn(`SKIPPED: the embedded runtime is not compared with runc: ${missing}`);
 
 const image = 'drydock.test/observer:1';
 const cgroupParent = `/drydock-runc-${process.pid}/pod`;
@@ -66,9 +63,9 @@ function differencesFor(user: string, reference: Record<string, string>) {
   };
 }
 
-describe.skipIf(missing !== undefined)(
+describe(
   'the embedded runtime and containerd with runc',
-  { timeout: 120_000 },
+  { ...requires('containerd', 'setcap'), timeout: 120_000 },
   () => {
     let containerd: Containerd;
     let namespacePath: string;
@@ -134,9 +131,7 @@ describe.skipIf(missing !== undefined)(
       await mkdir(volume);
       await chmod(volume, 0o777);
       await copyFile(busybox, join(volume, 'grep'));
-      if (spawnSync('setcap', ['cap_net_bind_service=+ep', join(volume, 'grep')]).status !== 0) {
-        console.warn('SKIPPED: file capabilities are not compared, because setcap is unavailable');
-      }
+      execFileSync('setcap', ['cap_net_bind_service=+ep', join(volume, 'grep')]);
     }, 120_000);
 
     afterAll(async () => {

@@ -1,9 +1,9 @@
 import { existsSync, readdirSync } from 'node:fs';
 
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
 
 import { DiskError } from '../../../src/platform/errors.ts';
-import { canRun, openImageRuntime, platform, runtimeKinds, shellLayer } from './image-runtimes.ts';
+import { describeRuntimes, openImageRuntime, platform, shellLayer } from './image-runtimes.ts';
 import type { ImageRuntime } from './image-runtimes.ts';
 
 const image = 'drydock.test/writer:1';
@@ -12,7 +12,7 @@ const mebibyte = 1024 * 1024;
 const write = `d=$(printf '/\\377'); mkdir $d
 head -c ${3 * mebibyte} /dev/zero >$d/a; ln $d/a $d/b; chmod 0 $d`;
 
-describe.each(runtimeKinds.filter(canRun))('the writable layer under %s', { timeout: 120_000 }, (kind) => {
+describeRuntimes('the writable layer under %s', (kind) => {
   let subject: ImageRuntime;
   beforeAll(async () => {
     subject = await openImageRuntime(kind);
@@ -42,9 +42,8 @@ describe.each(runtimeKinds.filter(canRun))('the writable layer under %s', { time
     if (kind !== 'containerd') expect(existsSync(await runDirectoryOf(id))).toBe(false);
   });
 
-  it.skipIf(kind === 'containerd')(
-    'is freed at exit even if the disk is too full to record that',
-    async () => {
+  if (kind !== 'containerd')
+    it('is freed at exit even if the disk is too full to record that', async () => {
       const id = await subject.start(image, `${write}; exec sleep 600`);
       const runDirectory = await runDirectoryOf(id);
       expect(readdirSync(runDirectory)).toContain('up');
@@ -54,17 +53,17 @@ describe.each(runtimeKinds.filter(canRun))('the writable layer under %s', { time
       await subject.runtime.stopContainer(id, 0);
       expect(await subject.runtime.containerStatus(id)).toMatchObject({ state: 'Exited', exitCode: 137 });
       expect(readdirSync(runDirectory)).not.toContain('up');
-    },
-  );
+    });
 
-  it.skipIf(kind === 'containerd')('does not hide an exit when a bug throws while it is freed', async () => {
-    const id = await subject.start(image, 'exec sleep 600');
-    const bug = new TypeError('injected');
-    vi.spyOn(platform.disk, 'removeTree').mockRejectedValueOnce(bug);
-    const contain = vi.spyOn(platform.containment, 'contain').mockReturnValue();
-    await subject.runtime.stopContainer(id, 0);
-    expect(await subject.runtime.containerStatus(id)).toMatchObject({ state: 'Exited', exitCode: 137 });
-    expect(contain).toHaveBeenCalledExactlyOnceWith('background-task', bug, expect.anything());
-    expect(existsSync(await runDirectoryOf(id))).toBe(false);
-  });
+  if (kind !== 'containerd')
+    it('does not hide an exit when a bug throws while it is freed', async () => {
+      const id = await subject.start(image, 'exec sleep 600');
+      const bug = new TypeError('injected');
+      vi.spyOn(platform.disk, 'removeTree').mockRejectedValueOnce(bug);
+      const contain = vi.spyOn(platform.containment, 'contain').mockReturnValue();
+      await subject.runtime.stopContainer(id, 0);
+      expect(await subject.runtime.containerStatus(id)).toMatchObject({ state: 'Exited', exitCode: 137 });
+      expect(contain).toHaveBeenCalledExactlyOnceWith('background-task', bug, expect.anything());
+      expect(existsSync(await runDirectoryOf(id))).toBe(false);
+    });
 });

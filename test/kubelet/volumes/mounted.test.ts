@@ -13,21 +13,17 @@ import { Kubelet } from '../../../src/kubelet/kubelet.ts';
 import { fastKubeletTiming } from '../../../src/kubelet/kubelet-options.ts';
 import { CriRuntime } from '../../../src/kubelet/runtime/cri/cri-runtime.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
+import { requires } from '../../requirements.ts';
 import { FakeApiClient } from '../fake-api-client.ts';
 import { podOf } from '../objects.ts';
-import { Containerd, containerdMissing } from '../runtime/containerd.ts';
+import { Containerd } from '../runtime/containerd.ts';
 import { silent } from '../worlds.ts';
 
 /** What a pod sees of all that the kubelet gives it, in real containers. */
 
-const missing = containerdMissing();
-if (missing !== undefined) {
-  console.warn(`\n*** no containerd: nobody looks at volumes from inside a container: ${missing} ***\n`);
-}
-
 const image = 'drydock.test/shell:1';
 
-describe.skipIf(missing !== undefined)('what a container sees', () => {
+describe('what a container sees', requires('containerd'), () => {
   const api = new FakeApiClient();
   const stopped = new AbortController();
   let containerd: Containerd | undefined;

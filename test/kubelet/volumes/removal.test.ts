@@ -1,11 +1,11 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 
 import { describe, expect, it, onTestFinished } from 'vitest';
 
+import { requires } from '../../requirements.ts';
 import { osWorld } from '../worlds.ts';
 
-const canMount = spawnSync('unshare', ['--mount', 'true']).status === 0;
 const built = (path) => JSON.stringify(new URL(`../../../dist/src/${path}`, import.meta.url).href);
 
 /** Mounts `data` into a volume, as a container does through Bidirectional propagation, then removes the pod. */
@@ -20,7 +20,7 @@ const failing = { spawn: async () => ({ exited: Promise.resolve({ exitCode: 32 }
 await removePodDirectory(unmount === 'works' ? platform : { ...platform, processes: failing }, directory + '/pod');
 `;
 
-describe.skipIf(!canMount)('removing a pod directory that contains a mount (needs root)', () => {
+describe('removing a pod directory that contains a mount (needs root)', requires('namespaces'), () => {
   it.each([
     ['works', false, ''],
     ['fails', true, 'pod directory not removed because it contains a mount\n'],

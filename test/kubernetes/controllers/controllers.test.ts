@@ -6,7 +6,7 @@ import { parse } from 'yaml';
 
 import { equalJson, type JsonMap } from '../../../src/api/formats/json.ts';
 import { eventually } from '../../e2e/live-cluster.ts';
-import { kubernetesIsHere } from '../programs.ts';
+import { requires } from '../../requirements.ts';
 import { shareOf } from '../../thorough.ts';
 import { pictureOf } from './picture.ts';
 import { Stage, type Step } from './stage.ts';
@@ -29,56 +29,53 @@ const lookMillis = 300;
 const quietLooks = 5;
 const looksMax = 200;
 
-describe.skipIf(!kubernetesIsHere('NO controller is compared with the real one'))(
-  'the real controllers and ours leave the same objects',
-  () => {
-    let stages: readonly Stage[] = [];
-    const onBoth = <T>(work: (stage: Stage) => Promise<T>): Promise<T[]> => Promise.all(stages.map(work));
+describe('the real controllers and ours leave the same objects', requires('kubernetes'), () => {
+  let stages: readonly Stage[] = [];
+  const onBoth = <T>(work: (stage: Stage) => Promise<T>): Promise<T[]> => Promise.all(stages.map(work));
 
-    beforeAll(async () => {
-      stages = await Promise.all([Stage.open('kubernetes'), Stage.open('drydock')]);
-      const accounts = { apiVersion: 'v1', kind: 'ServiceAccount' };
-      await onBoth((stage) =>
-        eventually('controllers run', 60_000, async () => (await stage.list(accounts, 'default')).length > 0),
-      );
-    }, 120_000);
-
-    afterAll(() => onBoth((stage) => stage.close()));
-
-    /** The pictures of both when they are the same and stay so, or as they are after a long time. */
-    async function settled(
-      types: readonly JsonMap[],
-      namespace: string,
-    ): Promise<readonly (readonly string[])[]> {
-      let pictures: readonly (readonly string[])[] = [];
-      for (let look = 0, quiet = 0; look < looksMax && quiet < quietLooks; look++) {
-        await sleep(lookMillis);
-        const [before] = pictures;
-        pictures = await onBoth(async (stage) => {
-          await stage.tendPods(namespace);
-          return pictureOf((await Promise.all(types.map((type) => stage.list(type, namespace)))).flat());
-        });
-        quiet = pictures.every((picture) => equalJson(picture, before)) ? quiet + 1 : 0;
-      }
-      return pictures;
-    }
-
-    it.concurrent.each(shareOf(Object.entries(stories), 3))(
-      '%s',
-      { timeout: 300_000 },
-      async (namespace, steps) => {
-        const named: readonly JsonMap[] = [
-          ...dependentTypes,
-          ...steps.flatMap((step) => ('apply' in step ? [step.apply] : [])),
-        ];
-        const types = [...new Map(named.map((type) => [type['kind'], type])).values()];
-        await onBoth((stage) => stage.begin(namespace));
-        for (const [index, step] of steps.entries()) {
-          await onBoth((stage) => stage.play(step, namespace));
-          const [real, ours] = await settled(types, namespace);
-          expect(ours, `after step ${index + 1}`).toEqual(real);
-        }
-      },
+  beforeAll(async () => {
+    stages = await Promise.all([Stage.open('kubernetes'), Stage.open('drydock')]);
+    const accounts = { apiVersion: 'v1', kind: 'ServiceAccount' };
+    await onBoth((stage) =>
+      eventually('controllers run', 60_000, async () => (await stage.list(accounts, 'default')).length > 0),
     );
-  },
-);
+  }, 120_000);
+
+  afterAll(() => onBoth((stage) => stage.close()));
+
+  /** The pictures of both when they are the same and stay so, or as they are after a long time. */
+  async function settled(
+    types: readonly JsonMap[],
+    namespace: string,
+  ): Promise<readonly (readonly string[])[]> {
+    let pictures: readonly (readonly string[])[] = [];
+    for (let look = 0, quiet = 0; look < looksMax && quiet < quietLooks; look++) {
+      await sleep(lookMillis);
+      const [before] = pictures;
+      pictures = await onBoth(async (stage) => {
+        await stage.tendPods(namespace);
+        return pictureOf((await Promise.all(types.map((type) => stage.list(type, namespace)))).flat());
+      });
+      quiet = pictures.every((picture) => equalJson(picture, before)) ? quiet + 1 : 0;
+    }
+    return pictures;
+  }
+
+  it.concurrent.each(shareOf(Object.entries(stories), 3))(
+    '%s',
+    { timeout: 300_000 },
+    async (namespace, steps) => {
+      const named: readonly JsonMap[] = [
+        ...dependentTypes,
+        ...steps.flatMap((step) => ('apply' in step ? [step.apply] : [])),
+      ];
+      const types = [...new Map(named.map((type) => [type['kind'], type])).values()];
+      await onBoth((stage) => stage.begin(namespace));
+      for (const [index, step] of steps.entries()) {
+        await onBoth((stage) => stage.play(step, namespace));
+        const [real, ours] = await settled(types, namespace);
+        expect(ours, `after step ${index + 1}`).toEqual(real);
+      }
+    },
+  );
+});

@@ -4,10 +4,9 @@ import { definition, definitions, odd, odds, version } from '../../apiserver/odd
 import { ApiServerProcess } from '../../e2e/apiserver-process.ts';
 import type { Answer } from '../../e2e/apiserver-process.ts';
 import { eventually } from '../../e2e/live-cluster.ts';
-import { isThorough } from '../../thorough.ts';
+import { requires } from '../../requirements.ts';
 import { saidOnlyBy } from '../answers/comparison.ts';
 import type { Difference } from '../answers/comparison.ts';
-import { kubernetesIsHere } from '../programs.ts';
 import { fields, values } from './fields.ts';
 
 const applying = { 'content-type': 'application/apply-patch+yaml' };
@@ -34,50 +33,52 @@ function withoutValuesOfRules(answer: Answer): Answer {
   return { ...answer, body: JSON.parse(body) as Answer['body'] };
 }
 
-describe.skipIf(
-  !isThorough || !kubernetesIsHere('NO custom resource is compared with a running kube-apiserver’s'),
-)('a real kube-apiserver answers the same of a custom resource', () => {
-  let real: ApiServerProcess;
-  let ours: ApiServerProcess;
+describe(
+  'a real kube-apiserver answers the same of a custom resource',
+  requires('thorough', 'kubernetes'),
+  () => {
+    let real: ApiServerProcess;
+    let ours: ApiServerProcess;
 
-  beforeAll(async () => {
-    ours = await ApiServerProcess.start();
-    real = await ApiServerProcess.start({ flavour: 'kubernetes' });
-    for (const server of [real, ours]) {
-      await server.demand('POST', definitions, definition([version(fields)]));
-      const isServed = async (): Promise<boolean> => (await server.ask('GET', odds)).status === 200;
-      await eventually('odds are served', 60_000, isServed);
-    }
-  }, 150_000);
-
-  afterAll(() => Promise.all([real?.close(), ours?.close()]), 90_000);
-
-  it.each(Object.keys(fields))('in the field %s', { timeout: 300_000 }, async (field) => {
-    const found: Difference[] = [];
-    /** Whether both have taken it. */
-    const ask = async (question: string, ...how: Parameters<ApiServerProcess['ask']>): Promise<boolean> => {
-      const answerOf = (server: ApiServerProcess) => server.ask(...how).then(withoutValuesOfRules);
-      const [one, other] = await Promise.all([answerOf(real), answerOf(ours)]);
-      found.push({
-        question: `${field} ${question}`,
-        real: saidOnlyBy(one, other),
-        ours: saidOnlyBy(other, one),
-      });
-      return one.status < 300 && other.status < 300;
-    };
-    for (const [index, first] of values.entries()) {
-      const name = `${field.toLowerCase()}-${index}`;
-      const having = (value: unknown) => odd({ [field]: value }, { metadata: { name } });
-      const [path, before] = [`${odds}/${name}?fieldManager=`, JSON.stringify(first)];
-      await ask(`create ${before}`, 'POST', `${odds}?dryRun=All`, having(first));
-      if (!(await ask(`apply ${before}`, 'PATCH', `${path}one`, having(first), applying))) continue;
-      for (const second of before.includes('null') ? [] : values) {
-        const [url, change] = [`${path}other&dryRun=All`, `${JSON.stringify(second)} over ${before}`];
-        await ask(`merge ${change}`, 'PATCH', url, having(second), merging);
-        await ask(`apply ${change}`, 'PATCH', url, having(second), applying);
-        await ask(`force ${change}`, 'PATCH', `${url}&force=true`, having(second), applying);
+    beforeAll(async () => {
+      ours = await ApiServerProcess.start();
+      real = await ApiServerProcess.start({ flavour: 'kubernetes' });
+      for (const server of [real, ours]) {
+        await server.demand('POST', definitions, definition([version(fields)]));
+        const isServed = async (): Promise<boolean> => (await server.ask('GET', odds)).status === 200;
+        await eventually('odds are served', 60_000, isServed);
       }
-    }
-    expect(found.filter((one) => !isExplained(one))).toEqual([]);
-  });
-});
+    }, 150_000);
+
+    afterAll(() => Promise.all([real?.close(), ours?.close()]), 90_000);
+
+    it.each(Object.keys(fields))('in the field %s', { timeout: 300_000 }, async (field) => {
+      const found: Difference[] = [];
+      /** Whether both have taken it. */
+      const ask = async (question: string, ...how: Parameters<ApiServerProcess['ask']>): Promise<boolean> => {
+        const answerOf = (server: ApiServerProcess) => server.ask(...how).then(withoutValuesOfRules);
+        const [one, other] = await Promise.all([answerOf(real), answerOf(ours)]);
+        found.push({
+          question: `${field} ${question}`,
+          real: saidOnlyBy(one, other),
+          ours: saidOnlyBy(other, one),
+        });
+        return one.status < 300 && other.status < 300;
+      };
+      for (const [index, first] of values.entries()) {
+        const name = `${field.toLowerCase()}-${index}`;
+        const having = (value: unknown) => odd({ [field]: value }, { metadata: { name } });
+        const [path, before] = [`${odds}/${name}?fieldManager=`, JSON.stringify(first)];
+        await ask(`create ${before}`, 'POST', `${odds}?dryRun=All`, having(first));
+        if (!(await ask(`apply ${before}`, 'PATCH', `${path}one`, having(first), applying))) continue;
+        for (const second of before.includes('null') ? [] : values) {
+          const [url, change] = [`${path}other&dryRun=All`, `${JSON.stringify(second)} over ${before}`];
+          await ask(`merge ${change}`, 'PATCH', url, having(second), merging);
+          await ask(`apply ${change}`, 'PATCH', url, having(second), applying);
+          await ask(`force ${change}`, 'PATCH', `${url}&force=true`, having(second), applying);
+        }
+      }
+      expect(found.filter((one) => !isExplained(one))).toEqual([]);
+    });
+  },
+);

@@ -2,9 +2,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { equalJson } from '../../../src/api/formats/json.ts';
 import { ApiServerProcess } from '../../e2e/apiserver-process.ts';
-import { isThorough } from '../../thorough.ts';
+import { requires } from '../../requirements.ts';
 import { unexplained } from '../answers/known-differences.ts';
-import { kubernetesIsHere } from '../programs.ts';
 import { historyOf, type Chapter } from './history.ts';
 import { known } from './known-differences.ts';
 import { wishes } from './wishes.ts';
@@ -17,8 +16,9 @@ function saidOnlyIn({ answer, state }: Chapter, other: Chapter): readonly string
   return [...answer, ...state].filter((line) => !shared.has(line));
 }
 
-describe.skipIf(!isThorough || !kubernetesIsHere('NO history is compared with a running kube-apiserver’s'))(
+describe(
   'an object that several managers write has the same history in a real kube-apiserver',
+  requires('thorough', 'kubernetes'),
   () => {
     let real: ApiServerProcess;
     let ours: ApiServerProcess;

@@ -1,0 +1,12 @@
+import { describe } from 'vitest';
+
+import { requires } from '../requirements.ts';
+import type { Flavour } from './etcd-process.ts';
+
+/** Defines a suite for drydock and again for a real etcd, which validates the expectations. `%s` is the flavour. */
+export function describeFlavours(name: string, options: object, body: (flavour: Flavour) => void): void {
+  describe(name.replace('%s', 'drydock'), options, () => body('drydock'));
+  const etcd = requires('etcd');
+  const meta = { ...(options as typeof etcd).meta, ...etcd.meta };
+  describe(name.replace('%s', 'etcd'), { ...options, ...etcd, meta }, () => body('etcd'));
+}

@@ -1,0 +1,177 @@
+/**
+ * What a test may require of the machine. This is the only supported way to skip a test:
+ *
+ *     describe('kubectl', requires('kubectl'), () => { ... });
+ *     it('mounts a volume', { ...requires('namespaces'), timeout: 60_000 }, () => { ... });
+ *
+ * A probe inspects the machine and never runs drydock's code, so a broken product cannot skip its own tests.
+ * A case that does not apply to one variant of a shared suite is not skipped: do not define it for that variant.
+ * skip-reporter.ts prints what was skipped and enforces strict mode.
+ */
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+
+import { isThorough } from './thorough.ts';
+import { findCachedTool, findChromium, findOnPath, findTool, referenceData } from './tools.ts';
+
+interface Definition {
+  /** Requirements that must be met before `probe` is meaningful. */
+  readonly after?: readonly string[];
+  readonly probe: () => boolean;
+  /** What the tests need, as a noun phrase. */
+  readonly description: string;
+  /** How to meet the requirement. */
+  readonly remedy: string;
+}
+
+export const isRoot = process.getuid?.() === 0;
+
+const succeeds = (program: string, ...args: string[]) =>
+  spawnSync(program, args, { stdio: 'ignore' }).status === 0;
+const areOnPath = (...names: string[]) => names.every((name) => findOnPath(name) !== undefined);
+const areCached = (...names: string[]) => names.every((name) => findCachedTool(name) !== undefined);
+const installHostTools = 'run .ci/fetch-host-tools as root';
+
+export const requirements = {
+  thorough: {
+    probe: () => isThorough,
+    description: 'thorough mode, because they are slow',
+    remedy: 'run npm run test:thorough',
+  },
+  'reference-data': {
+    probe: () => existsSync(referenceData),
+    description: 'recorded Kubernetes responses and published traces',
+    remedy: 'put them in ../shared/data, next to the repository',
+  },
+
+  // Privileges and kernel features.
+  root: { probe: () => isRoot, description: 'root', remedy: 'run the tests as root' },
+  'non-root': {
+    probe: () => !isRoot,
+    description: 'a user that file permissions apply to',
+    remedy: 'run the tests as a non-root user',
+  },
+  namespaces: {
+    after: ['root'],
+    probe: () => succeeds('unshare', '--net', '--mount', '--pid', '--cgroup', '--fork', 'true'),
+    description: 'permission to create namespaces',
+    remedy: 'run the tests on a Linux host or in a privileged container',
+  },
+  'user-namespaces': {
+    probe: () =>
+      succeeds('unshare', '--user', '--map-root-user', '--mount', '--pid', '--fork', '--mount-proc', 'true'),
+    description: 'unprivileged user namespaces',
+    remedy: 'allow them in the kernel (user.max_user_namespaces) and in its security policy',
+  },
+  'test-hosts': {
+    after: ['namespaces', 'network-tools', 'busybox'],
+    probe: () => succeeds('unshare', '--net', 'nft', 'list', 'ruleset'),
+    description: 'nftables in network namespaces',
+    remedy: 'use a kernel with nf_tables',
+  },
+  systemd: {
+    probe: () => existsSync('/etc/systemd/system'),
+    description: 'the directory /etc/systemd/system',
+    remedy: 'run the tests on a distribution that uses systemd',
+  },
+
+  // System packages.
+  bash: { probe: () => existsSync('/bin/bash'), description: '/bin/bash', remedy: 'install bash' },
+  'network-tools': {
+    probe: () => areOnPath('ip', 'nft', 'conntrack', 'nsenter'),
+    description: 'ip, nft, conntrack and nsenter',
+    remedy: installHostTools,
+  },
+  busybox: {
+    probe: () => existsSync('/bin/busybox'),
+    description: 'a static /bin/busybox',
+    remedy: installHostTools,
+  },
+  setcap: { probe: () => areOnPath('setcap'), description: 'setcap', remedy: installHostTools },
+  compressors: {
+    probe: () => areOnPath('gzip', 'zstd', 'xz', 'bzip2'),
+    description: 'gzip, zstd, xz and bzip2',
+    remedy: installHostTools,
+  },
+  h2load: { probe: () => areOnPath('h2load'), description: 'h2load', remedy: installHostTools },
+  chromium: {
+    probe: () => findChromium() !== undefined,
+    description: 'Chromium',
+    remedy: 'run .ci/fetch-chromium as root, or set $CHROMIUM',
+  },
+
+  // Programs in the tool cache.
+  etcd: {
+    probe: () => findTool('etcd') !== undefined,
+    description: 'etcd',
+    remedy: 'run .ci/fetch-etcd, or set $ETCD',
+  },
+  etcdctl: {
+    probe: () => findTool('etcdctl') !== undefined,
+    description: 'etcdctl',
+    remedy: 'run .ci/fetch-etcd, or set $ETCDCTL',
+  },
+  kubectl: {
+    probe: () => findTool('kubectl') !== undefined,
+    description: 'kubectl',
+    remedy: 'run .ci/fetch-kubectl, or set $KUBECTL',
+  },
+  helm: {
+    probe: () => findTool('helm') !== undefined,
+    description: 'helm',
+    remedy: 'run .ci/fetch-kubernetes, or set $HELM',
+  },
+  kubernetes: {
+    probe: () =>
+      areCached('kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kube-proxy', 'kubelet'),
+    description: 'the upstream Kubernetes components',
+    remedy: 'run .ci/fetch-kubernetes',
+  },
+  containerd: {
+    after: ['namespaces'],
+    probe: () => areCached('containerd/containerd', 'containerd/runc'),
+    description: 'containerd and runc',
+    remedy: 'run .ci/fetch-containerd',
+  },
+  workloads: {
+    probe: () => areCached('workloads'),
+    description: 'nginx, PostgreSQL and Traefik',
+    remedy: 'run .ci/fetch-workloads',
+  },
+} satisfies Record<string, Definition>;
+
+export type Requirement = keyof typeof requirements;
+
+const unmetByName = new Map<Requirement, readonly Requirement[]>();
+
+/** Returns the unmet prerequisites of a requirement or, if there are none and its probe fails, the requirement. */
+function findUnmet(name: Requirement): readonly Requirement[] {
+  let unmet = unmetByName.get(name);
+  if (unmet === undefined) {
+    const { after = [], probe }: Definition = requirements[name];
+    unmet = (after as Requirement[]).flatMap(findUnmet);
+    if (unmet.length === 0 && !probe()) unmet = [name];
+    unmetByName.set(name, unmet);
+  }
+  return unmet;
+}
+
+/** Reports whether all requirements are met. For setup code that runs outside the suite that declares them. */
+export function areMet(...names: Requirement[]): boolean {
+  return names.flatMap(findUnmet).length === 0;
+}
+
+// Each requirement has its own key, because vitest merges the metadata of nested suites by key.
+const metaKeyOf = (name: string) => `unmet:${name}`;
+
+/** Returns options for `describe` or `it` that skip the tests, and record why, if a requirement is unmet. */
+export function requires(...names: Requirement[]): { skip?: true; meta?: Record<string, true> } {
+  const unmet = names.flatMap(findUnmet);
+  if (unmet.length === 0) return {};
+  return { skip: true, meta: Object.fromEntries(unmet.map((name) => [metaKeyOf(name), true])) };
+}
+
+/** Returns the unmet requirements that `requires` recorded in the metadata of a test. */
+export function unmetRequirementsOf(meta: object): Requirement[] {
+  return (Object.keys(requirements) as Requirement[]).filter((name) => metaKeyOf(name) in meta);
+}

@@ -1,0 +1,31 @@
+/** Locates the external programs and data that some tests use. */
+import { existsSync } from 'node:fs';
+import { delimiter, join, resolve } from 'node:path';
+
+/** The directory that the scripts in .ci/ install programs into. */
+export const toolCache = resolve(import.meta.dirname, '../node_modules/.cache/drydock');
+
+/** Recorded Kubernetes responses and published traces, which are not part of the repository. */
+export const referenceData = resolve(import.meta.dirname, '../../shared/data');
+
+/** Returns the path of a program in the tool cache. Use it when a test depends on the exact version. */
+export function findCachedTool(name: string): string | undefined {
+  const path = join(toolCache, name);
+  return existsSync(path) ? path : undefined;
+}
+
+/** Returns the path of a program on the PATH. */
+export function findOnPath(name: string): string | undefined {
+  const directories = (process.env['PATH'] ?? '').split(delimiter);
+  return directories.map((directory) => join(directory, name)).find((path) => existsSync(path));
+}
+
+/** Returns the path of a program from its variable (such as $ETCD), the PATH or the tool cache, in that order. */
+export function findTool(name: 'etcd' | 'etcdctl' | 'kubectl' | 'helm'): string | undefined {
+  return process.env[name.toUpperCase()] ?? findOnPath(name) ?? findCachedTool(name);
+}
+
+/** Returns the path of Chromium from $CHROMIUM or the PATH. */
+export function findChromium(): string | undefined {
+  return process.env['CHROMIUM'] ?? findOnPath('chromium') ?? findOnPath('chromium-browser');
+}
