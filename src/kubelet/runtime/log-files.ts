@@ -1,9 +1,12 @@
 import type { Disk } from '../../platform/disk.ts';
 import { listIfExists, removeIfExists } from './files.ts';
 
-/** The files of one log: `0.log` is written; `0.log.1`, `0.log.2` … came before it, the highest number last. */
+/**
+ * Locates a container log. `0.log` is the current file. `0.log.1`, `0.log.2` and so on are rotated files,
+ * with the newest having the highest number.
+ */
 export interface LogFile {
-  /** Absolute. */
+  /** An absolute path. */
   readonly directory: string;
   readonly name: string;
 }
@@ -12,7 +15,10 @@ export function rotatedPath(path: string, rotation: number): string {
   return `${path}.${rotation}`;
 }
 
-/** The numbers of the rotated files of log `name` among the names of its folder, ascending. */
+/**
+ * Returns the rotation numbers of the log `name` that occur in the directory listing `names`, in ascending
+ * order.
+ */
 export function rotationsOf(name: string, names: readonly string[]): readonly number[] {
   return names
     .filter((each) => each.startsWith(`${name}.`))

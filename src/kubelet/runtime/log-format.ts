@@ -1,14 +1,14 @@
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 
 /**
- * The CRI log format, one entry a line: `2026-11-23T06:18:31.418000000Z stdout F hello`.
- * F ends a line of the container; P is a piece of one that goes on in the next entry of its stream.
+ * An entry in the CRI log format, which has one per line: `2026-11-23T06:18:31.418000000Z stdout F hello`.
+ * The tag F ends a line of output. The tag P marks a partial line that continues in the stream's next entry.
  */
 export interface LogEntry {
   readonly timeMillis: number;
   readonly stream: 'stdout' | 'stderr';
   readonly partial: boolean;
-  /** Without the line's end. */
+  /** The content, without the trailing newline. */
   readonly content: Uint8Array;
 }
 
@@ -18,7 +18,7 @@ export type LogPiece = Pick<LogEntry, 'content' | 'partial'>;
 const newline = 0x0a;
 const space = 0x20;
 
-/** RFC 3339 with nine digits of fraction, as the CRI writes times. */
+/** Formats a time as CRI does: RFC 3339 with nine fractional digits. */
 export function formatLogTime(timeMillis: number): string {
   return new Date(timeMillis).toISOString().replace('Z', '000000Z');
 }
@@ -28,7 +28,9 @@ export function formatLogEntry(entry: LogEntry): Uint8Array {
   return concatBytes([encodeUtf8(head), entry.content, Uint8Array.of(newline)]);
 }
 
-/** `line` is without its end. Undefined when it is not in the format (a torn write, a foreign file). */
+/**
+ * Parses a line without its newline. Returns undefined if it is malformed, for example after a torn write.
+ */
 export function parseLogEntry(line: Uint8Array): LogEntry | undefined {
   const timeEnd = line.indexOf(space);
   const streamEnd = timeEnd < 0 ? -1 : line.indexOf(space, timeEnd + 1);
@@ -42,7 +44,7 @@ export function parseLogEntry(line: Uint8Array): LogEntry | undefined {
   return { timeMillis, stream, partial: tag === 'P', content: line.subarray(tagEnd + 1) };
 }
 
-/** Cuts a byte stream into lines; a line longer than `lineBytesMax` leaves in partial pieces. */
+/** Splits a byte stream into lines. A line longer than `lineBytesMax` is returned in partial pieces. */
 export class LineSplitter {
   readonly #lineBytesMax: number;
   #rest: Uint8Array = new Uint8Array(0);
@@ -51,7 +53,7 @@ export class LineSplitter {
     this.#lineBytesMax = lineBytesMax;
   }
 
-  /** How much of what was pushed waits for its line's end. */
+  /** The number of buffered bytes that are waiting for a newline. */
   get restBytes(): number {
     return this.#rest.length;
   }

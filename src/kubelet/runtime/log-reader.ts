@@ -7,7 +7,7 @@ import type { LogOptions } from './runtime.ts';
 
 const followPollMillis = 200;
 
-/** Reads a container's log, the oldest file first. Ends when the log does, or when `signal` aborts. */
+/** Reads a container's log, oldest file first. Stops at the end of the log or when `signal` aborts. */
 export async function* readContainerLog(
   source: LogSource,
   options: LogOptions,
@@ -29,7 +29,7 @@ export async function* readContainerLog(
     if (!options.follow || writer === undefined) return;
 
     while (!signal.aborted && !output.full) {
-      // Asked before the read: what was written before the close is then surely read.
+      // Sampled before the read, so that everything written before the close is read.
       const { closed } = writer;
       const entries = await trail.next();
       if (entries !== undefined) {
@@ -44,7 +44,7 @@ export async function* readContainerLog(
   }
 }
 
-/** Applies LogOptions to entries: which of them leave, and how they look. */
+/** Filters and formats log entries according to LogOptions. */
 class LogOutput {
   readonly #options: LogOptions;
   #tail: LogEntry[] = [];
@@ -57,7 +57,7 @@ class LogOutput {
     this.#bytesLeft = options.limitBytes ?? Number.MAX_SAFE_INTEGER;
   }
 
-  /** True when `limitBytes` have been given out. */
+  /** True once `limitBytes` have been output. */
   get full(): boolean {
     return this.#bytesLeft === 0;
   }
@@ -87,7 +87,7 @@ class LogOutput {
     }
   }
 
-  /** What has come together since the last call, as at most one chunk. */
+  /** Returns the output accumulated since the last call, as at most one chunk. */
   take(): Uint8Array[] {
     if (this.#chunks.length === 0) return [];
     const chunk = concatBytes(this.#chunks);

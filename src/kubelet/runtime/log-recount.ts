@@ -5,7 +5,10 @@ import { parseLogEntry } from './log-format.ts';
 
 const chunkBytes = 256 * 1024;
 
-/** How much output the log has from `fromBytes` on, for each stream, and where its last whole line ends. */
+/**
+ * Counts each stream's output bytes in the log from `fromBytes` on, and finds the end of the last complete
+ * entry.
+ */
 export async function recountLog(
   file: DiskFile,
   fromBytes: number,
@@ -19,7 +22,7 @@ export async function recountLog(
     let begin = 0;
     for (let end = data.indexOf(0x0a); end >= 0; end = data.indexOf(0x0a, begin)) {
       const entry = parseLogEntry(data.subarray(begin, end));
-      // The line's own end belongs to the output, too.
+      // The newline of a full line was part of the output too.
       if (entry !== undefined) counted[entry.stream] += entry.content.length + (entry.partial ? 0 : 1);
       begin = end + 1;
     }

@@ -10,10 +10,10 @@ import type { LogEntry } from './log-format.ts';
 const chunkBytes = 64 * 1024;
 const rotationPollMillis = 5;
 
-/** The side of the writer that a reader needs. */
+/** The writer's state that a reader needs. */
 export interface LogProgress {
   readonly rotations: number;
-  /** While true, nobody can say which file is which. */
+  /** True during a rotation, when file names are changing and readers cannot rely on them. */
   readonly isRotating: boolean;
   readonly closed: boolean;
 }
@@ -21,15 +21,15 @@ export interface LogProgress {
 export interface LogSource extends LogFile {
   readonly disk: Disk;
   readonly clock: Clock;
-  /** Absent when the container has ended. */
+  /** Undefined if the container has exited. */
   readonly writer: LogProgress | undefined;
 }
 
-/** Reads the files of one log in their order, while they are written, renamed and removed. */
+/** Reads the files of one log in order, while they are concurrently written, rotated and removed. */
 export class LogTrail {
   readonly #source: LogSource;
   readonly #endedRotations: number;
-  /** The number that the file has, or will get. */
+  /** The rotation number that the current file has, or will get. */
   #number: number;
   #file: DiskFile | undefined;
   #offset = 0;
@@ -46,10 +46,10 @@ export class LogTrail {
     this.#number = rotations[0] ?? this.#rotations + 1;
   }
 
-  /** The next entries, or undefined when there are none yet. */
+  /** Returns the next entries, or undefined if none are available yet. */
   async next(): Promise<LogEntry[] | undefined> {
     for (;;) {
-      // Asked before the read: then nothing comes after what is read.
+      // Sampled before the read, because a file that was already rotated cannot grow afterwards.
       const isWhole = this.#number <= this.#rotations;
       this.#file ??= await this.#open();
       const bytes = await this.#file?.read(this.#offset, chunkBytes);

@@ -6,10 +6,12 @@ import { RuntimeError } from './runtime.ts';
 import type { HostPort } from './runtime.ts';
 
 /**
- * Pods on the host's own network, each with an address of its own: a part of 127.0.0.0/8 where several nodes share a machine. It needs no
- * rights. A pod is free to listen on all addresses, and then takes that port from the others.
+ * A pod network that needs no privileges. Pods share the host's network namespace, and each gets its own
+ * address, from part of 127.0.0.0/8 if several nodes share a machine. A pod that listens on all addresses
+ * takes that port from all other pods.
  *
- * Disk: one empty file for each pod, named `ADDRESS_UID`. They are not synced: power loss ends the pods, too.
+ * Each allocation is an empty file named `ADDRESS_UID`. The files are not synced, because a power loss also
+ * kills the pods.
  */
 export class LoopbackNetwork implements PodNetwork {
   readonly #disk: Disk;
@@ -18,13 +20,13 @@ export class LoopbackNetwork implements PodNetwork {
   readonly #pool: AddressPool;
   readonly #addresses = new Map<string, string>();
 
-  /** `directory` is absolute, and this network's alone. */
+  /** `directory` is an absolute path that only this network uses. */
   static async open(disk: Disk, directory: string, podCidr: string): Promise<LoopbackNetwork> {
     const network = new LoopbackNetwork(disk, directory, podCidr);
     await disk.makeDirectory(directory);
     for (const name of await listIfExists(disk, directory)) {
       const [ip = '', uid = ''] = name.split('_', 2);
-      // The block may be another one now.
+      // The pod CIDR may have changed since the address was allocated.
       if (network.#pool.claim(ip)) network.#addresses.set(uid, ip);
       else await removeIfExists(disk, `${directory}/${name}`);
     }
@@ -39,7 +41,8 @@ export class LoopbackNetwork implements PodNetwork {
   }
 
   async attach(uid: string, hostPorts: readonly HostPort[]): Promise<PodAddress> {
-    // What listens on all addresses has its port on the host, too; another port would have to be forwarded.
+    // A pod that listens on all addresses already has its port on the host. A different host port would need
+    // forwarding.
     const port = hostPorts.find(({ hostPort, containerPort }) => hostPort !== containerPort);
     if (port !== undefined) {
       const message = `hostPort ${port.hostPort} leads to port ${port.containerPort} of the pod: that needs a pod network of its own, and pods of this node share the host's`;

@@ -6,16 +6,16 @@ import type { PodResources } from './pod-namespaces.ts';
 import type { Privileges } from './privileges.ts';
 
 /**
- * Everything that the mount tables (container-mounts.ts) and scripts (container-script.ts) are generated
- * from.
+ * The inputs from which the mount tables (container-mounts.ts) and scripts (container-script.ts) are
+ * generated.
  */
 export interface ContainerSpec {
   readonly base: IsolationBase;
-  /** Free of symbolic links. */
+  /** The container's run directory, with symbolic links resolved. */
   readonly runDirectory: string;
   /** The empty directory on which the container's root is assembled. */
   readonly root: string;
-  /** The top layer first. Undefined for image "host". */
+  /** The layer directories, top layer first. Undefined for the image "host". */
   readonly layers: readonly string[] | undefined;
   readonly hostname: string;
   /** The namespaces that the container shares with the host. */
@@ -25,7 +25,7 @@ export interface ContainerSpec {
   readonly pod: PodResources | undefined;
   readonly cgroup: ContainerCgroup | undefined;
   readonly oomScoreAdjust: number | undefined;
-  /** A mount comes after the mounts that contain it. */
+  /** Sorted so that a mount comes after the mounts that contain it. */
   readonly volumes: readonly Volume[];
   readonly hasTerminal: boolean;
   readonly isPrivileged: boolean;
@@ -35,7 +35,7 @@ export interface ContainerSpec {
   /** `user` or `user:group`, as numbers or names. */
   readonly user: string;
   readonly supplementalGroups: readonly number[];
-  /** Absolute. */
+  /** An absolute path in the container. */
   readonly workingDirectory: string;
   readonly environment: Readonly<Record<string, string>>;
   readonly command: readonly [string, ...string[]];

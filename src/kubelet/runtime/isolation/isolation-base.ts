@@ -21,7 +21,7 @@ export interface IsolationBase {
   readonly hostLayer: string;
   /** The top-level directories of the host that image "host" shows. */
   readonly hostDirectories: readonly { readonly name: string; readonly hasMounts: boolean }[];
-  /** Those of `kernelPaths` that this kernel has. */
+  /** The entries of `kernelPaths` that exist on this host. */
   readonly readOnlyPaths: readonly string[];
   readonly maskedPaths: readonly { readonly path: string; readonly isDirectory: boolean }[];
   readonly hasMessageQueues: boolean;

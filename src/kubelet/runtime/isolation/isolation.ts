@@ -1,16 +1,17 @@
 /**
- * isolation/: how far the embedded runtime keeps a container apart from the host and its neighbours. The strongest level that the
- * host allows is found by trying it, and published on the node.
+ * Isolation determines how the embedded runtime separates a container from the host and from other
+ * containers. The agent probes for the strongest level that the host supports, and publishes it on the Node.
  *
- * | level             | needs                   | gives                                                                        |
- * |-------------------|-------------------------|------------------------------------------------------------------------------|
- * | `namespaces`      | root                    | own files, processes, host name; images; cgroup limits; users; capabilities  |
- * | `user-namespaces` | a kernel that lets it   | own files, processes, host name; images; no limits, no other users           |
- * | `process`         | nothing                 | a folder, an address and a log                                               |
+ * - `namespaces` requires root. It provides a private file system, PIDs and hostname, images, cgroup limits,
+ *   users and capabilities.
+ * - `user-namespaces` requires unprivileged user namespaces. It provides a private file system, PIDs and
+ *   hostname, and images, but no limits and no other users.
+ * - `process` has no requirements. It provides only a directory, an address and a log.
  *
- * Invariants
- *   I1  What a level cannot give is refused by name (mounts, images, users) or published on the node (limits): never left out in silence.
- *   I2  Nothing of a container's environment or image runs with the host's rights: they take effect after the rights are gone.
+ * Invariants:
+ * - I1: A feature that a level lacks is either rejected by name (mounts, images, users) or published on the
+ *   Node (limits). It is never ignored silently.
+ * - I2: A container's environment and image take effect only after the host's privileges have been dropped.
  */
 
 import type { ChildProcess, KeptProcess, LaunchSpec } from '../../../platform/processes.ts';
@@ -29,52 +30,57 @@ export type IsolationLevel = (typeof isolationLevels)[number];
 
 export interface Isolation {
   readonly level: IsolationLevel;
-  /** In one sentence, for people: what containers get here, and what not. */
+  /** One sentence for users that describes what this level provides and lacks. */
   readonly description: string;
   readonly withholds: NonNullable<RuntimeVersion['withholds']>;
-  /** Whether containers can have fewer system calls than the host's programs. */
+  /** Whether seccomp filters are supported. */
   readonly filtersCalls: boolean;
-  /** Whether containers can have files of their own. */
+  /** Whether containers can have their own root file system. */
   readonly takesImages: boolean;
-  /** What the container asks for and would not get, in words; empty: nothing. Rejects when it cannot be understood. */
+  /**
+   * Describes the features in `config` that this level cannot provide. Rejects if the configuration is
+   * invalid.
+   */
   refusals(config: ContainerConfig): Promise<readonly string[]>;
-  /** How to launch it; if it wants a terminal, as a child of `script`. */
+  /**
+   * Prepares the container and returns how to launch it. With a terminal, the process runs under script(1).
+   */
   prepare(container: ContainerPlan): Promise<PreparedContainer>;
-  /** Starts another program where a running one is. */
+  /** Starts another process in a running container. */
   exec(container: ContainerPlace, program: KeptProcess, options: ExecOptions): Promise<ChildProcess>;
-  /** `stop` is the signal that its image wants for a good end; `kill` cannot be refused. */
+  /** Signals the container. `stop` sends its graceful stop signal, and `kill` sends SIGKILL. */
   signal(container: ContainerPlace, program: KeptProcess, how: 'stop' | 'kill'): Promise<void>;
   stats(
     containers: ReadonlyMap<string, { readonly place: ContainerPlace; readonly program: KeptProcess }>,
   ): Promise<readonly Omit<ContainerStats, 'atMillis'>[]>;
   update(container: ContainerPlace, resources: ContainerResources): Promise<void>;
-  /** Takes away what is left of an ended container, and tells whether it had used up its memory. */
+  /** Cleans up after a container has exited, and reports whether it was OOM-killed. */
   finish(container: ContainerPlace): Promise<{ readonly isOutOfMemory: boolean }>;
-  /** Takes away what its containers shared. */
+  /** Removes the resources that the pod's containers shared. */
   removePod(config: PodSandboxConfig): Promise<void>;
 }
 
-/** All that decides how a container looks from inside. */
+/** Everything that determines a container's environment. */
 export interface ContainerPlan {
   readonly id: string;
   readonly pod: PodSandboxConfig;
-  /** Of the pod; undefined: the host's. */
+  /** The pod's network namespace, or undefined for the host's. */
   readonly networkPath: string | undefined;
-  /** Image layers as folders, the top one first; undefined: the host's own files. */
+  /** The image's layer directories, top layer first. Undefined to use the host's file system. */
   readonly layers: readonly string[] | undefined;
   /** Image volumes. `config.mounts` does not contain them. */
   readonly imageMounts?: readonly ImageMount[];
   readonly command: readonly [string, ...string[]];
   readonly environment: Readonly<Record<string, string>>;
   readonly workingDirectory: string;
-  /** The container's alone, until its end is written down. */
+  /** A directory private to the container, which exists until its exit is persisted. */
   readonly runFolder: string;
   /** A directory that the pod's containers of image "host" share, at the same path as on the host. */
   readonly workFolder: string;
   readonly stopSignal: string;
-  /** `user`, `user:group`, numbers or names; empty: root. */
+  /** `user` or `user:group`, as numbers or names. Empty means root. */
   readonly user: string;
-  /** Of the pod. */
+  /** The pod's IP. */
   readonly ip: string;
   readonly config: ContainerConfig;
 }
@@ -93,21 +99,27 @@ export interface PreparedContainer {
   readonly place: ContainerPlace;
 }
 
-/** What is remembered of a running container, for whoever comes in later. */
+/**
+ * What is needed to exec into, signal and clean up a running container. It is persisted in state.json, so the
+ * property names must not change.
+ */
 export interface ContainerPlace {
   readonly environment: Readonly<Record<string, string>>;
   readonly workingDirectory: string;
   readonly stopSignal: string;
-  /** The name of its cgroup, where it has one. */
+  /** The name of the container's cgroup, if it has one. */
   readonly cgroup?: string;
-  /** What its programs may do at most, as setpriv takes it. */
+  /** The capability bounding set, in the syntax of setpriv. */
   readonly boundingSet?: string;
   readonly noNewPrivileges?: boolean;
   readonly filter?: SeccompFilter;
   readonly runFolder?: string;
-  /** Where the tools are inside it. Absent if an older release started it: then they are in /dev/.tools. */
+  /**
+   * The path of the tools in the container. Absent if an older release started it, in which case they are in
+   * /dev/.tools.
+   */
   readonly toolsPath?: string;
   readonly input?: ContainerConfig['input'];
-  /** Its program is a child of `script`. */
+  /** Whether the main process has a terminal, and so runs under script(1). */
   readonly terminal?: boolean;
 }

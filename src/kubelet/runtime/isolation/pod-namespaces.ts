@@ -48,7 +48,7 @@ export class PodNamespaces {
   readonly #platform: Platform;
   readonly #toolPath: string;
   readonly #prefix: string;
-  /** By pod uid. The containers of a pod may start at the same time. */
+  /** Creations in progress, by pod UID. The containers of a pod may start concurrently. */
   readonly #creations = new Map<string, Promise<PodResources>>();
 
   /** `agentDirectory` distinguishes the agents of one host. */

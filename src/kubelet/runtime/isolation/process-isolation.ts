@@ -5,7 +5,7 @@ import type { ContainerConfig, ContainerStats, ExecOptions } from '../runtime.ts
 import { inTerminal, signalWord } from '../shell.ts';
 import type { ContainerPlace, ContainerPlan, Isolation, PreparedContainer } from './isolation.ts';
 
-/** A container is a process group of the agent's own user, on the host's own files. */
+/** Runs a container as a process group of the agent's user, on the host's file system. */
 export class ProcessIsolation implements Isolation {
   readonly level = 'process';
   readonly description =
@@ -25,7 +25,8 @@ export class ProcessIsolation implements Isolation {
     const { seccompProfile = '' } = security;
     return Promise.resolve([
       ...(unplaced.length === 0 ? [] : [`mounts (at ${places})`]),
-      // Nearly every pod may have the default, and it is withheld with the rest of `security`; who wrote a profile wants that.
+      // RuntimeDefault is common, so it is accepted but not enforced, like the rest of `security`. A custom
+      // profile is a deliberate choice, so it is rejected.
       ...(seccompProfile.startsWith('Localhost/') ? [`the seccomp profile ${seccompProfile}`] : []),
     ]);
   }
@@ -64,7 +65,7 @@ export class ProcessIsolation implements Isolation {
     const signal = how === 'kill' ? 'SIGKILL' : place.stopSignal;
     const isUsual = signal === 'SIGKILL' || signal === 'SIGTERM';
     if (place.terminal === true || (!isUsual && (await processes.isAlive(pid, startId)))) {
-      // Before a terminal it leads a group of its own; `script` ends with it.
+      // With a terminal, the process leads its own group under script(1), which exits when it does.
       const find = place.terminal === true ? 'read -r child _ <"/proc/$1/task/$1/children"' : 'child=$1';
       const script = `${find}; [ -n "$child" ] && kill -s ${signalWord(signal)} -- "-$child"`;
       const { exited } = await processes.spawn({
