@@ -45,7 +45,7 @@ export class LoopbackNetwork implements PodNetwork {
     // forwarding.
     const port = hostPorts.find(({ hostPort, containerPort }) => hostPort !== containerPort);
     if (port !== undefined) {
-      const message = `hostPort ${port.hostPort} leads to port ${port.containerPort} of the pod: that needs a pod network of its own, and pods of this node share the host's`;
+      const message = `cannot map hostPort ${port.hostPort} to container port ${port.containerPort}: pods on this node share the host's network, so the ports must be equal`;
       throw new RuntimeError('InvalidArgument', message);
     }
     const known = this.#addresses.get(uid);

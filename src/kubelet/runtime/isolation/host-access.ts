@@ -61,7 +61,10 @@ export async function runScript(
  */
 export async function writeText(disk: Disk, path: string, text: string): Promise<void> {
   if (text.includes('\0')) {
-    throw new RuntimeError('StartFailed', 'a command, a variable or a path of the container holds a NUL');
+    throw new RuntimeError(
+      'StartFailed',
+      'a command, environment variable or path of the container contains a NUL character',
+    );
   }
   const file = await openEmpty(disk, path);
   try {

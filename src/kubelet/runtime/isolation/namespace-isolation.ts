@@ -132,7 +132,7 @@ export class NamespaceIsolation implements Isolation {
     const pid = await this.#firstProcess(program);
     const identity = await readWhole(disk, identityFile(must(place.runFolder)));
     if (pid === undefined || identity === undefined || identity.length === 0) {
-      throw new RuntimeError('NotFound', 'the container has just ended');
+      throw new RuntimeError('NotFound', 'the container has exited');
     }
     const target = {
       place,

@@ -9,7 +9,7 @@ import type { ContainerPlace, ContainerPlan, Isolation, PreparedContainer } from
 export class ProcessIsolation implements Isolation {
   readonly level = 'process';
   readonly description =
-    'containers are plain processes of the host: no files of their own, no limits, no images but "host"';
+    'containers are plain host processes: no private file system, no limits, and only the image "host"';
   readonly withholds = ['resources', 'security'] as const;
   readonly filtersCalls = false;
   readonly takesImages = false;
@@ -93,7 +93,10 @@ export class ProcessIsolation implements Isolation {
 
   update(): Promise<void> {
     return Promise.reject(
-      new RuntimeError('Unsupported', 'this node limits no resources: its containers are plain processes'),
+      new RuntimeError(
+        'Unsupported',
+        'this node does not enforce resource limits: its containers are plain processes',
+      ),
     );
   }
 
