@@ -1,8 +1,8 @@
 import { concatBytes, encodeUtf8 } from '../../base/bytes.ts';
 import { formatLogTime } from './log-format.ts';
 import type { LogEntry } from './log-format.ts';
-import { LogTrail } from './log-trail.ts';
-import type { LogSource } from './log-trail.ts';
+import { LogTrail } from './log-cursor.ts';
+import type { LogSource } from './log-cursor.ts';
 import type { LogOptions } from './runtime.ts';
 
 const followPollMillis = 200;

@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { must } from '../../../src/base/assert.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import { ContainerLog, defaultLogBounds } from '../../../src/kubelet/runtime/container-log.ts';
-import { LogTrail } from '../../../src/kubelet/runtime/log-trail.ts';
+import { LogTrail } from '../../../src/kubelet/runtime/log-cursor.ts';
 import { DiskError } from '../../../src/platform/errors.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import type { ProgramProcess } from '../../../sim/cluster/programs.ts';
