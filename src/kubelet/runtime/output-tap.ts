@@ -1,16 +1,17 @@
 import { deferred } from '../../base/deferred.ts';
 import type { OutputStream } from '../../platform/processes.ts';
 
-/** Who sees a container's output while it is taken. */
+/** An attached client that receives a container's output as it is copied to the log. */
 export interface OutputReader {
   readonly output: (stream: OutputStream, bytes: Uint8Array) => void;
-  /** It has more than it can hand on. */
+  /** True while the reader applies backpressure. */
   isBusy: boolean;
 }
 
 /**
- * Lets those who are attached to a container see its output. Who is too slow slows the program, as a real terminal does: the rest waits on
- * disk. After the program's end nobody is waited for: what is left is no more than the disk kept (shim.ts, S3).
+ * Delivers a container's output to attached clients. A slow client slows the process, as a real terminal
+ * does, and the backlog waits on disk. After the process exits, backpressure is ignored, because the
+ * remaining output is bounded by the shim's spool (S3 in shim.ts).
  */
 export class OutputTap {
   readonly #readers = new Set<OutputReader>();

@@ -1,18 +1,21 @@
 import type { HostPort } from './runtime.ts';
 
-/** Gives pods their place in the network. The agent chooses one for its runtime. */
+/** Attaches pods to the network. The agent chooses an implementation for its runtime. */
 export interface PodNetwork {
-  /** Idempotent by uid. Rejects with RuntimeError 'NoAddress' when all addresses are in use. */
+  /**
+   * Attaches a pod. Idempotent by UID. Rejects with the RuntimeError code 'NoAddress' if all addresses are in
+   * use.
+   */
   attach(uid: string, hostPorts: readonly HostPort[]): Promise<PodAddress>;
-  /** Idempotent. */
+  /** Detaches a pod. Idempotent. */
   detach(uid: string): Promise<void>;
-  /** What is attached, by uid: after a restart, too. */
+  /** Returns the attached pods by UID, including those attached before a restart. */
   list(): Promise<ReadonlyMap<string, PodAddress>>;
 }
 
 export interface PodAddress {
-  /** The main one first; at most one of each family. */
+  /** The pod's addresses, primary first, with at most one per IP family. */
   readonly ips: readonly [string, ...string[]];
-  /** Of the pod's own network namespace, as nsenter takes it; undefined where pods live in the host's. */
+  /** The path of the pod's network namespace, for nsenter. Undefined if pods share the host's. */
   readonly namespacePath?: string;
 }

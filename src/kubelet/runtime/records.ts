@@ -1,7 +1,10 @@
 import type { ContainerPlace, ImageMount } from './isolation/isolation.ts';
 import type { ContainerConfig, PodSandbox, RuntimeContainer } from './runtime.ts';
 
-/** What the embedded runtime knows of a container; without what is only needed to start it, this is on disk. */
+/**
+ * The embedded runtime's record of a container. It is persisted, except for the fields that are needed only
+ * to start it.
+ */
 export interface ContainerRecord {
   readonly id: string;
   readonly sandboxId: string;
@@ -18,22 +21,22 @@ export interface ContainerRecord {
   exitCode?: number;
   reason?: string;
   message?: string;
-  /** While Running: where its program is, for others that shall see what it sees. */
+  /** Set while Running: what is needed to exec into and signal the container. */
   place?: ContainerPlace;
-  /** While Created. */
+  /** Set while Created: the configuration to start the container with. */
   config?: ContainerConfig;
-  /** While Created: the image volumes, which `config.mounts` does not contain. */
+  /** Set while Created: the image volumes, which `config.mounts` does not contain. */
   imageMounts?: readonly ImageMount[];
 }
 
-/** `state.json` of a sandbox. */
+/** The content of a sandbox's `state.json`. */
 export interface StoredSandbox extends Omit<PodSandbox, 'state'> {
   state: PodSandbox['state'];
   readonly containers: ContainerRecord[];
 }
 
 export interface SandboxRecord extends StoredSandbox {
-  /** Writes take their turn. */
+  /** The latest write of `state.json`. The next write waits for it. */
   saving: Promise<void>;
 }
 

@@ -3,7 +3,7 @@ import type { Clock, Timer } from '../../platform/clock.ts';
 import type { KeptProcess } from '../../platform/processes.ts';
 import type { ContainerLog } from './container-log.ts';
 
-/** A container's program while it runs, and how it is being stopped. */
+/** The process and log of a running container, and the progress of stopping it. */
 export class RunningContainer {
   readonly program: KeptProcess;
   readonly log: ContainerLog;
@@ -25,12 +25,15 @@ export class RunningContainer {
     this.log = log;
   }
 
-  /** Resolves when it is written down that it has ended. */
+  /** Resolves once the container's exit has been recorded. */
   get ended(): Promise<void> {
     return this.#ended.promise;
   }
 
-  /** Asks it to end, then kills it; the earliest time that was asked for counts. Resolves when it is written down that it has ended. */
+  /**
+   * Sends the stop signal, then SIGKILL after the timeout. Across calls, the earliest deadline applies.
+   * Resolves once the exit has been recorded.
+   */
   async stop(timeoutMillis: number): Promise<void> {
     const killAtMillis = this.#clock.monotonicMillis() + timeoutMillis;
     if (killAtMillis < this.#killAtMillis) {
@@ -60,13 +63,13 @@ export class RunningContainer {
     }
   }
 
-  /** To be called when its end is written down. */
+  /** Must be called once the container's exit has been recorded. */
   markEnded(): void {
     this.#killTimer?.cancel();
     this.#ended.resolve();
   }
 
-  /** Leaves it running. */
+  /** Stops tracking the container and leaves it running. */
   async release(): Promise<void> {
     this.#killTimer?.cancel();
     await this.log.release();

@@ -2,75 +2,91 @@ import { compareStrings } from '../../base/order.ts';
 import type { ChildProcess, ProcessSpec } from '../../platform/processes.ts';
 
 /**
- * The container runtime as the kubelet sees it, in the verbs of CRI (RuntimeService and what is needed
- * of ImageService), so that an embedded runtime and a CRI socket are the same to a pod worker.
+ * The kubelet's interface to a container runtime. It follows CRI's RuntimeService and part of its
+ * ImageService, so that pod workers treat the embedded runtime and a CRI runtime alike.
  *
- * Every method may reject with a RuntimeError or a DiskError. Ids are chosen by the runtime.
+ * Every method may reject with a RuntimeError or a DiskError. The runtime chooses all IDs.
  */
 export interface Runtime {
   version(): Promise<RuntimeVersion>;
 
-  /** Makes the pod's place (folder, address). A second call for the same uid returns the same id. */
+  /**
+   * Creates the pod's sandbox, with its directory and address. A second call for the same UID returns the
+   * same ID.
+   */
   runPodSandbox(config: PodSandboxConfig): Promise<string>;
-  /** Kills what runs in it and frees its address. Idempotent. */
+  /** Kills the sandbox's containers and releases its address. Idempotent. */
   stopPodSandbox(sandboxId: string): Promise<void>;
-  /** Stops it and forgets it with all its containers and logs. Idempotent. */
+  /** Stops the sandbox and removes it with all its containers and logs. Idempotent. */
   removePodSandbox(sandboxId: string): Promise<void>;
-  /** In order of id. */
+  /** Returns all sandboxes, sorted by ID. */
   listPodSandbox(): Promise<readonly PodSandbox[]>;
-  /** The file by which a sandbox's network namespace is entered; undefined where there is none, or no such sandbox. */
+  /** Returns the path of the sandbox's network namespace, or undefined if it has none or does not exist. */
   networkPath(sandboxId: string): Promise<string | undefined>;
 
   /**
-   * Makes an image ready and returns its reference: that which is here already, or else the registry's. Rejects with 'ImagePull' when it
-   * cannot.
+   * Returns the reference of an image, pulling it if it is not present. Rejects with 'ImagePull' on failure.
    */
   pullImage(image: string, options?: PullOptions): Promise<string>;
-  /** Those that take room on this node, in order of id. */
+  /** Returns the images that use disk space on this node, sorted by ID. */
   listImages(): Promise<readonly RuntimeImage[]>;
-  /** By id, tag or digest. Idempotent. */
+  /** Removes an image by ID, tag or digest. Idempotent. */
   removeImage(image: string): Promise<void>;
-  /** Where the images are, and what they take; undefined where they take nothing. */
+  /** Returns the location and size of the image store, or undefined if there is none. */
   imageFsInfo(): Promise<ImageFilesystem | undefined>;
-  /** Rejects with 'Unsupported', naming the part of `config`, when it cannot give the container what that asks for. */
+  /**
+   * Creates a container. Rejects with 'Unsupported' and names the setting if the runtime cannot provide part
+   * of `config`.
+   */
   createContainer(sandboxId: string, config: ContainerConfig): Promise<string>;
   /**
-   * Changes the limits of a container that is created or runs; what is not named stays. Rejects with 'NotFound' when it has ended, with
-   * 'Unsupported' where nothing is limited.
+   * Changes the limits of a created or running container. Omitted limits are unchanged. Rejects with
+   * 'NotFound' if the container has exited, and with 'Unsupported' if the runtime does not enforce limits.
    */
   updateContainerResources(containerId: string, resources: ContainerResources): Promise<void>;
-  /** Rejects with 'StartFailed' when the program cannot be started; the container is then Exited. */
+  /**
+   * Starts a created container. Rejects with 'StartFailed' if its process cannot start, and the container is
+   * then Exited.
+   */
   startContainer(containerId: string): Promise<void>;
   /**
-   * Its stop signal, then SIGKILL when `timeoutMillis` have passed; SIGKILL at once for 0. Resolves when it has
-   * ended. A later call may shorten the wait, never lengthen it.
+   * Sends the stop signal, then SIGKILL after `timeoutMillis` (immediately for 0). Resolves when the
+   * container has exited. A later call may shorten the timeout but never extends it.
    */
   stopContainer(containerId: string, timeoutMillis: number): Promise<void>;
-  /** Forgets an ended container and its log. Idempotent. Rejects with 'InvalidArgument' while it runs. */
+  /** Removes an exited container and its log. Idempotent. Rejects with 'InvalidArgument' if it is running. */
   removeContainer(containerId: string): Promise<void>;
-  /** In order of sandbox, name and attempt. */
+  /** Returns all containers, sorted by sandbox, name and attempt. */
   listContainers(): Promise<readonly RuntimeContainer[]>;
-  /** Rejects with 'NotFound'. */
+  /** Returns one container. Rejects with 'NotFound' if it does not exist. */
   containerStatus(containerId: string): Promise<RuntimeContainer>;
-  /** The log's lines as the container wrote them. Rejects with 'NotFound'. Ends when `signal` aborts. */
+  /**
+   * Streams the container's output from its log, until the end or until `signal` aborts. Rejects with
+   * 'NotFound' if the container does not exist.
+   */
   containerLogs(containerId: string, options: LogOptions, signal: AbortSignal): AsyncIterable<Uint8Array>;
-  /** What running containers use, in no order. */
+  /** Returns the resource usage of running containers, in no particular order. */
   containerStats(): Promise<readonly ContainerStats[]>;
 
   /**
-   * Runs another program where a running container is. Rejects with 'NotFound' when it does not run. When the program cannot be
-   * started, either this or its `exited` rejects with 'StartFailed': not every runtime knows at once.
+   * Runs a command in a container. Rejects with 'NotFound' if the container is not running. If the command
+   * cannot start, either this call or `exited` rejects with 'StartFailed', because some runtimes find out
+   * only later.
    */
   exec(containerId: string, options: ExecOptions): Promise<ContainerProcess>;
   /**
-   * Talks to a running container's own program: what it writes from now on, and its input if `ContainerConfig.input` says that it has one.
-   * Rejects with 'NotFound' when it does not run. `exited` resolves when it has ended; `signal` only leaves it.
+   * Attaches to a container's main process: to its output from now on, and to its stdin if
+   * `ContainerConfig.input` is set. Rejects with 'NotFound' if the container is not running. `exited`
+   * resolves when the process exits, and `signal` only detaches.
    */
   attach(containerId: string, options: AttachOptions): Promise<ContainerProcess>;
 
-  /** Told the uid of the pod whose containers changed state. Returns the way to stop listening. */
+  /**
+   * Calls `changed` with the UID of each pod whose containers change state. Returns a function that
+   * unsubscribes.
+   */
   subscribe(changed: (podUid: string) => void): () => void;
-  /** The agent ends: stops the containers that cannot go on without it, and no others. */
+  /** Called when the agent exits. Stops only the containers that cannot run without the agent. */
   shutdown(): Promise<void>;
 }
 
@@ -78,42 +94,43 @@ export interface RuntimeVersion {
   readonly runtimeName: string;
   readonly runtimeVersion: string;
   /**
-   * Parts of a container's config that are taken and not kept, because nearly every pod has them and most can do without: the node
-   * says so. Whatever else a runtime cannot do it refuses.
+   * Parts of ContainerConfig that the runtime accepts but does not enforce, because nearly every pod sets
+   * them and most work without them. The node publishes this list. The runtime rejects all other unsupported
+   * settings.
    */
   readonly withholds?: readonly ('resources' | 'security')[];
 }
 
 export interface RuntimeImage {
-  /** `sha256:…` of its config. */
+  /** The digest of the image's config, `sha256:…`. */
   readonly id: string;
   readonly tags: readonly string[];
-  /** `NAME@sha256:…` of its manifest. */
+  /** References by manifest digest, `NAME@sha256:…`. */
   readonly digests: readonly string[];
   readonly sizeBytes: number;
-  /** The runtime itself needs it: not for removal. */
+  /** The runtime itself needs the image, so it must not be removed. */
   readonly pinned: boolean;
 }
 
 export interface ImageFilesystem {
-  /** A folder on it. */
+  /** A directory on the file system that holds the images. */
   readonly path: string;
   readonly usedBytes: number;
 }
 
 export interface PullOptions {
-  /** Ask the registry although an image of that name is here. */
+  /** Contact the registry even if the image is present. */
   readonly always?: boolean;
-  /** Ask no registry: rejects when it is not here. */
+  /** Never contact a registry, and reject if the image is not present. */
   readonly never?: boolean;
   readonly credentials?: RegistryCredentials;
 }
 
-/** What a registry asks of who wants an image that is not everybody's. */
+/** Credentials for a private registry. */
 export interface RegistryCredentials {
   readonly username?: string;
   readonly password?: string;
-  /** Instead of both. */
+  /** A bearer token to use instead of the username and password. */
   readonly registryToken?: string;
 }
 
@@ -121,18 +138,18 @@ export interface PodSandboxConfig {
   readonly namespace: string;
   readonly name: string;
   readonly uid: string;
-  /** What the pod calls itself. Default: its name. */
+  /** The pod's hostname. Defaults to its name. */
   readonly hostname?: string;
-  /** Which of the host's own namespaces it stays in; on the host's network it has the node's address. */
+  /** The namespaces that the pod shares with the host. A host-network pod has the node's address. */
   readonly host?: { readonly network?: boolean; readonly pid?: boolean; readonly ipc?: boolean };
-  /** Of its resolv.conf. Default: the host's. */
+  /** The content of the pod's resolv.conf. Defaults to the host's. */
   readonly dns?: {
     readonly servers: readonly string[];
     readonly searches: readonly string[];
     readonly options: readonly string[];
   };
   readonly hostPorts?: readonly HostPort[];
-  /** Where its cgroups are, as `/kubepods/burstable/podUID`. */
+  /** The pod's cgroup, such as `/kubepods/burstable/podUID`. */
   readonly cgroupParent?: string;
   /**
    * Kernel parameters to set in the pod's network and IPC namespaces, by dotted name (`net.ipv4.tcp_syncookies`).
@@ -143,7 +160,7 @@ export interface PodSandboxConfig {
   readonly sysctls?: Readonly<Record<string, string>>;
 }
 
-/** A port of the node that leads to the pod. */
+/** A port on the node that is forwarded to the pod. */
 export interface HostPort {
   readonly protocol: 'TCP' | 'UDP' | 'SCTP';
   readonly hostIP?: string;
@@ -154,42 +171,48 @@ export interface HostPort {
 export interface PodSandbox {
   readonly id: string;
   readonly config: PodSandboxConfig;
-  /** NotReady once stopped: it has no address any more. */
+  /** A stopped sandbox is NotReady and has released its address. */
   readonly state: 'Ready' | 'NotReady';
-  /** Empty where it never had one. */
+  /** Empty if the sandbox never had an address. */
   readonly ip: string;
   readonly createdAtMillis: number;
 }
 
 export interface ContainerConfig {
   readonly name: string;
-  /** 0 for the first start, one more for each restart. */
+  /** 0 for the first start, incremented on each restart. */
   readonly attempt: number;
   readonly image: string;
-  /** Instead of the image's own entrypoint; empty: that. */
+  /** Overrides the image's entrypoint, unless empty. */
   readonly command: readonly string[];
-  /** Instead of the image's own arguments; empty: those, unless there is a command. */
+  /** Overrides the image's arguments. If empty, those apply unless `command` is set. */
   readonly args?: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
   readonly workingDirectory?: string;
-  /** Asks it to end, as `SIGQUIT` or `SIGRTMIN+3`. Default: what the image says, or SIGTERM. */
+  /**
+   * The signal for a graceful stop, such as `SIGQUIT` or `SIGRTMIN+3`. Defaults to the image's, then to
+   * SIGTERM.
+   */
   readonly stopSignal?: string;
-  /** Whether its program reads what those write who `attach`: until the first of them leaves, or always. Default: its input is empty. */
+  /**
+   * Keeps stdin open for attached clients, either until the first one detaches or always. By default, stdin
+   * is empty.
+   */
   readonly input?: 'once' | 'always';
-  /** Whether its program is before a terminal. */
+  /** Whether the main process gets a TTY. */
   readonly terminal?: boolean;
   readonly mounts?: readonly Mount[];
   readonly resources?: ContainerResources;
   readonly security?: ContainerSecurity;
 }
 
-/** A file or folder of the host that the container sees at another place. */
+/** A host file or directory to mount into the container. */
 export interface Mount {
   /** An absolute path that exists. Empty if `image` is set, as in CRI. */
   readonly hostPath: string;
   /** Mounts the content of an image instead of a host path. Such a mount is always read-only. */
   readonly image?: MountImage;
-  /** Absolute. */
+  /** An absolute path in the container. */
   readonly containerPath: string;
   readonly readOnly: boolean;
   /**
@@ -198,8 +221,8 @@ export interface Mount {
    */
   readonly propagation?: 'HostToContainer' | 'Bidirectional';
   /**
-   * A runtime that cannot mount tells the container here, in a variable of this name, where the file is. Without a name it refuses
-   * the container.
+   * A runtime that cannot mount passes the host path in an environment variable of this name instead. If
+   * unset, such a runtime rejects the container.
    */
   readonly insteadVariable?: string;
 }
@@ -215,31 +238,31 @@ export interface MountImage {
   readonly subPath?: string;
 }
 
-/** What the container's cgroup gets; what is not named is not limited. */
+/** The container's cgroup settings. An omitted resource is not limited. */
 export interface ContainerResources {
-  /** Relative to other containers: 1024 for each core that was asked for, at least 2. */
+  /** The CPU weight relative to other containers: 1024 per requested core, and at least 2. */
   readonly cpuShares?: number;
-  /** CPU time within each 100 ms. */
+  /** The CPU time allowed per 100 ms period. */
   readonly cpuQuotaMicros?: number;
   readonly memoryLimitBytes?: number;
   readonly oomScoreAdjust?: number;
 }
 
-/** The securityContext of the container over that of its pod. */
+/** The container's securityContext, merged over its pod's. */
 export interface ContainerSecurity {
   readonly privileged?: boolean;
-  /** Number, or a name of the image's /etc/passwd. Default: the image's. */
+  /** A UID, or a name in the image's /etc/passwd. Defaults to the image's user. */
   readonly user?: number | string;
   readonly group?: number;
   readonly supplementalGroups?: readonly number[];
   readonly readOnlyRoot?: boolean;
   readonly noNewPrivileges?: boolean;
-  /** Without `CAP_`; ALL for all. */
+  /** Capability names without the `CAP_` prefix, or `ALL`. */
   readonly addCapabilities?: readonly string[];
   readonly dropCapabilities?: readonly string[];
-  /** Refuse a user that turns out to be root. */
+  /** Rejects the container if its user resolves to root. */
   readonly mustNotBeRoot?: boolean;
-  /** Which system calls there are: `RuntimeDefault`, or `Localhost/PROFILE`. Default: all. */
+  /** `RuntimeDefault` or `Localhost/PROFILE`. By default, system calls are not filtered. */
   readonly seccompProfile?: string;
 }
 
@@ -251,35 +274,35 @@ export interface RuntimeContainer {
   readonly image: string;
   readonly imageRef: string;
   readonly state: 'Created' | 'Running' | 'Exited';
-  /** Wall clock. */
+  /** This and the following times are on the wall clock. */
   readonly createdAtMillis: number;
   readonly startedAtMillis?: number;
   readonly finishedAtMillis?: number;
   /** Present when Exited. */
   readonly exitCode?: number;
-  /** Present when Exited: Completed, Error, StartError, ContainerStatusUnknown. */
+  /** Present when Exited: for example Completed, Error, OOMKilled, StartError or ContainerStatusUnknown. */
   readonly reason?: string;
   readonly message?: string;
 }
 
-/** The order of `listContainers`. */
+/** Compares containers in the order of `listContainers`. */
 export function compareContainers(a: RuntimeContainer, b: RuntimeContainer): number {
   return compareStrings(a.sandboxId, b.sandboxId) || compareStrings(a.name, b.name) || a.attempt - b.attempt;
 }
 
 export interface ContainerStats {
   readonly containerId: string;
-  /** CPU time since it was started. */
+  /** Cumulative CPU time since the container started. */
   readonly cpuUsageNanos: number;
-  /** Memory that cannot be taken from it without harm. */
+  /** Memory in use that cannot be reclaimed. */
   readonly workingSetBytes: number;
-  /** Its processes with their threads; absent where they are not counted. */
+  /** The number of processes and threads. Absent if not measured. */
   readonly processCount?: number;
   /** Disk usage of the container's writable layer. It may be a few seconds old. Absent if not measured. */
   readonly writableLayer?: FilesystemUsage;
   /** Disk usage of the container's log, including rotated files. Absent if not measured. */
   readonly logs?: FilesystemUsage;
-  /** When this was so, by the wall clock. */
+  /** The wall-clock time of the measurement. */
   readonly atMillis: number;
 }
 
@@ -289,33 +312,36 @@ export interface FilesystemUsage {
 }
 
 export interface LogOptions {
-  /** Wait for more until the container ends. */
+  /** Keep streaming until the container exits. */
   readonly follow: boolean;
-  /** Only the last lines. */
+  /** Return only this many lines from the end. */
   readonly tailLines?: number;
-  /** Only lines written at or after this wall clock time. */
+  /** Return only lines written at or after this wall-clock time. */
   readonly sinceMillis?: number;
-  /** Begin each line with its time. */
+  /** Prefix each line with its timestamp. */
   readonly timestamps: boolean;
   readonly limitBytes?: number;
 }
 
 export interface ExecOptions extends Required<Pick<ProcessSpec, 'output' | 'talks'>> {
   readonly command: readonly [string, ...string[]];
-  /** Whether the program shall believe that a person sits before it. */
+  /** Whether to allocate a TTY. */
   readonly terminal: boolean;
 }
 
 export interface AttachOptions extends Pick<ExecOptions, 'output' | 'talks'> {
-  /** As the container's config says. */
+  /** Must match `ContainerConfig.terminal`. */
   readonly terminal: boolean;
-  /** Whether he who attaches writes, too. */
+  /** Whether the client sends input. */
   readonly input: boolean;
 }
 
-/** A program that `exec` has started; killed, it may go on where the runtime can only leave it. */
+/**
+ * A process reached through `exec` or `attach`. If the runtime cannot deliver signals, `signal` only
+ * disconnects and the process may keep running.
+ */
 export interface ContainerProcess extends Pick<ChildProcess, 'exited' | 'pipes' | 'signal'> {
-  /** How large its terminal is; without one nothing happens. */
+  /** Resizes the process's terminal, if it has one. */
   resize(size: TerminalSize): void;
 }
 
@@ -331,7 +357,7 @@ export type RuntimeErrorCode =
   | 'StartFailed'
   | 'NoAddress'
   | 'Unsupported'
-  /** The runtime itself did not answer, or failed: worth another try. */
+  /** The runtime did not respond or failed internally. The call can be retried. */
   | 'Unavailable';
 
 export class RuntimeError extends Error {

@@ -1,4 +1,4 @@
-/** A word that a shell takes as it is. */
+/** Quotes a word so that a shell takes it literally. */
 export function quote(word: string): string {
   return /^[\w./:=,+@%-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }
@@ -7,7 +7,10 @@ export function quoteAll(words: readonly string[]): string {
   return words.map(quote).join(' ');
 }
 
-/** What `kill -s` takes for `SIGTERM`, `TERM`, `15` or `SIGRTMIN+3`: shells do not know the last kind. */
+/**
+ * Converts `SIGTERM`, `TERM`, `15` or `SIGRTMIN+3` to an argument of `kill -s`. Real-time signals become
+ * numbers, because shells do not accept their names.
+ */
 export function signalWord(signal: string): string {
   const name = signal.toUpperCase().replace(/^SIG/, '');
   const [, end, distance = '0'] = /^RT(MIN|MAX)(?:[+-](\d+))?$/.exec(name) ?? [];
@@ -15,7 +18,7 @@ export function signalWord(signal: string): string {
   return String(end === 'MIN' ? 34 + Number(distance) : 64 - Number(distance));
 }
 
-/** `script` gives a program a terminal, and hands on how it ended. */
+/** Wraps a command in script(1), which allocates a terminal and passes on the exit code. */
 export function inTerminal(command: readonly string[]): readonly [string, ...string[]] {
   return ['script', '-qefc', `exec ${quoteAll(command)}`, '/dev/null'];
 }

@@ -2,7 +2,10 @@ import { ProcessError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { TerminalSize } from './runtime.ts';
 
-/** The program is a child of `script`, which may not have started it yet. Its terminal is its input. */
+/**
+ * Resizes the terminal on stdin of the child of script(1). It retries, because the child may not have started
+ * yet.
+ */
 const script = `for wait in 0 0.05 0.2 1; do
   sleep $wait
   # It has no line's end.
@@ -10,7 +13,7 @@ const script = `for wait in 0 0.05 0.2 1; do
   [ -n "$child" ] && stty -F "/proc/$child/fd/0" rows "$2" cols "$3" && break
 done 2>/dev/null`;
 
-/** Tells the terminal that `script` (inTerminal) has made how large it is; one size after the other. */
+/** Returns a function that resizes a terminal created by `inTerminal`. Resizes are applied in order. */
 export function terminalResizer(
   { processes, logger, containment }: Platform,
   toolPath: string,

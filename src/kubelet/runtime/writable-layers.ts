@@ -24,7 +24,7 @@ export class WritableLayers {
   readonly #platform: Platform;
   readonly #tools: LayerTools;
   readonly #stopping = new AbortController();
-  /** By run directory. */
+  /** The latest measurements, by run directory. */
   #usage: ReadonlyMap<string, FilesystemUsage> = new Map();
   #measuring: Promise<void> | undefined;
   #dueAtMillis = 0;

@@ -6,10 +6,13 @@ import type { Platform } from '../../platform/platform.ts';
 import { problemOf } from '../failures.ts';
 import { textAnswer } from './responses.ts';
 
-/** The group of the API servers' certificates, and of administrators'. They are let in although no API server answers. */
+/**
+ * The group of API server and administrator certificates. Its members are authorized even if no API server is
+ * available.
+ */
 const administrators = 'system:masters';
 
-/** So long a verdict of the API server holds here: the real kubelet's times. */
+/** How long authorization decisions are cached, as in the upstream kubelet. */
 const allowedMillis = 300_000;
 const refusedMillis = 30_000;
 const rememberedMax = 1_000;
@@ -23,7 +26,10 @@ const verbs: Readonly<Record<string, string>> = {
   DELETE: 'delete',
 };
 
-/** What of a node each path is, by its first part. Whoever may use the proxy may do all. */
+/**
+ * Maps the first path segment to the node subresource that authorizes it. Access to `proxy` allows every
+ * path.
+ */
 const subresources = dictionary<string>({
   metrics: 'metrics',
   stats: 'stats',
@@ -38,7 +44,7 @@ interface Caller {
   readonly groups: readonly string[];
 }
 
-/** Who may ask a kubelet for what: the API server says so. */
+/** Authenticates and authorizes kubelet requests by delegating to the API server. */
 export class KubeletAccess {
   readonly #platform: Platform;
   readonly #client: ApiClient;
@@ -51,7 +57,7 @@ export class KubeletAccess {
     this.#nodeName = nodeName;
   }
 
-  /** The answer to who may not; undefined for who may. */
+  /** Returns the error response for a request that is not allowed, or undefined if it is allowed. */
   async refuse(request: HttpServerRequest, root: string): Promise<HttpResponse | undefined> {
     const verb = verbs[request.method] ?? 'get';
     const subresource = subresources[root] ?? 'proxy';

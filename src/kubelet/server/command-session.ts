@@ -11,40 +11,43 @@ export interface CommandOptions {
   readonly runtime: Runtime;
   readonly containment: Containment;
   readonly containerId: string;
-  /** undefined: the container's own program. */
+  /** The command to execute, or undefined to attach to the container's main process. */
   readonly command: readonly string[] | undefined;
   readonly terminal: boolean;
   readonly streams: readonly ('input' | 'output' | 'error')[];
 }
 
-/** With so much input and no program yet, no more is read. */
+/** Reading pauses if this much input arrives before the process has started. */
 const earlyBytesMax = 256 * 1024;
 
-/** What streams are called by those who open them. */
+/** The `streamtype` header of each standard stream. */
 const streamTypes = { input: 'stdin', output: 'stdout', error: 'stderr' } as const;
-/** No others are kept: a client can make up types without end. */
+/** Streams of other types are not retained, because a client could invent any number of types. */
 const knownTypes: ReadonlySet<string> = new Set([...Object.values(streamTypes), 'error', 'resize']);
 
-/** A program and the streams by which somebody talks to it. It starts when all are there, and ends when he leaves. */
+/**
+ * Serves one exec or attach request. The process starts once the client has opened all streams, and is killed
+ * (or detached from) when the client disconnects.
+ */
 export class CommandSession {
   readonly connection: SpdyConnection;
   readonly #options: CommandOptions;
   readonly #streams = new Map<string, SpdyStream>();
   readonly #missing: Set<string>;
-  /** Input that came before the program was there. */
+  /** Input received before the process started. */
   readonly #early: Uint8Array[] = [];
   #earlyBytes = 0;
   #child: ContainerProcess | undefined;
   #isInputOver = false;
   #hasLeft = false;
   #isFinished = false;
-  /** The last that was told, maybe before the program was there. */
+  /** The latest terminal size, which may arrive before the process starts. */
   #size: TerminalSize | undefined;
 
   constructor(options: CommandOptions, stream: ByteStream) {
     this.#options = options;
     const { terminal, streams } = options;
-    // A terminal has one output.
+    // A terminal merges stderr into stdout.
     const wanted = streams.filter((one) => !(terminal && one === 'error')).map((one) => streamTypes[one]);
     this.#missing = new Set(['error', ...wanted, ...(terminal ? ['resize'] : [])]);
     this.connection = new SpdyConnection(stream, 'server', {
@@ -117,11 +120,11 @@ export class CommandSession {
     if (this.#isInputOver || !hasInput) child.pipes?.end();
     if (this.#hasLeft) child.signal('SIGKILL');
     const end = await child.exited;
-    // How a container's own program ended its pod tells.
+    // The exit code of the main process is reported in the pod's status, not through attach.
     return command === undefined ? { exitCode: 0 } : end;
   }
 
-  /** `{"Width":80,"Height":24}`, each in one frame. */
+  /** Handles a resize message such as `{"Width":80,"Height":24}`. Each arrives in one frame. */
   #resize(bytes: Uint8Array): void {
     const [, columns, rows] = /"Width":(\d+),"Height":(\d+)/.exec(decodeUtf8(bytes)) ?? [];
     if (columns === undefined) return;

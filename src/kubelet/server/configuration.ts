@@ -1,6 +1,9 @@
 import type { KubeletOptions } from '../kubelet-options.ts';
 
-/** How the kubelet is set, as a KubeletConfiguration says it (`/configz`). Only what there is to be set here. */
+/**
+ * Returns the KubeletConfiguration that `/configz` serves. It contains only the settings that this kubelet
+ * has.
+ */
 export function configurationOf(options: KubeletOptions): object {
   const { listen, clusterDns, timing } = options;
   const seconds = (millis: number): string => `${millis / 1000}s`;

@@ -7,7 +7,7 @@ import { RuntimeError } from '../runtime/runtime.ts';
 import type { LogOptions, Runtime, RuntimeContainer } from '../runtime/runtime.ts';
 import { textAnswer } from './responses.ts';
 
-/** What a container wrote: `/containerLogs/NS/POD/CONTAINER`, with the query of pods/log. */
+/** Serves `/containerLogs/NS/POD/CONTAINER`, which takes the query parameters of pods/log. */
 export async function containerLogs(
   {
     runtime,
@@ -48,7 +48,10 @@ export async function containerLogs(
   return { status: 200, headers: { 'content-type': 'text/plain' }, body };
 }
 
-/** The one that ended last before the running one; an ended one is its own previous, as in the kubelet. */
+/**
+ * Returns the attempt for `previous=true`: the current one if it has exited, as upstream does, and otherwise
+ * the one before it.
+ */
 function previousOf(
   attempts: readonly RuntimeContainer[],
   current: RuntimeContainer,
@@ -56,14 +59,14 @@ function previousOf(
   return current.state === 'Exited' ? current : attempts.at(-2);
 }
 
-/** Why a container has not been started, as its status tells. */
+/** Returns why a container has not started, according to its status. */
 function waitingFor(status: ContainerStatus | undefined): string {
   const reason = status?.state?.waiting?.reason ?? 'ContainerCreating';
   const failsToPull = reason === 'ErrImagePull' || reason === 'ImagePullBackOff';
   return failsToPull ? 'trying and failing to pull image' : reason;
 }
 
-/** The query of pods/log, or what is wrong with it. */
+/** Parses the query parameters of pods/log. Returns an error message if they are invalid. */
 export function parseLogOptions(query: URLSearchParams, nowMillis: number): LogOptions | string {
   const numbers: Record<string, number> = {};
   for (const name of ['tailLines', 'sinceSeconds', 'limitBytes']) {
@@ -89,7 +92,10 @@ export function parseLogOptions(query: URLSearchParams, nowMillis: number): LogO
   };
 }
 
-/** `start(signal)` as a body whose reader may leave at any time, also while it waits for the next chunk. */
+/**
+ * Wraps `start(signal)` as a response body that the reader can cancel at any time, even while it waits for a
+ * chunk.
+ */
 function cancellable(start: (signal: AbortSignal) => AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
   return {
     [Symbol.asyncIterator]() {
@@ -100,7 +106,7 @@ function cancellable(start: (signal: AbortSignal) => AsyncIterable<Uint8Array>):
           try {
             return await source.next();
           } catch (error) {
-            // Removed while it was read: its log ends here.
+            // The container was removed during the read, which ends its log.
             if (error instanceof RuntimeError) return { done: true, value: undefined };
             throw error;
           }

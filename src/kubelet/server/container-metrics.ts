@@ -11,8 +11,8 @@ const nanosPerSecond = 1e9;
 const quotaPeriodMicros = 100_000;
 
 /**
- * What `/metrics/cadvisor` says, by the names that dashboards and alerts know: of what cAdvisor measures that which runtimes tell. A pod's
- * own series have no `container`.
+ * Renders `/metrics/cadvisor`: the cAdvisor metrics that runtimes can supply, under the names that dashboards
+ * and alerts expect. Pod-level series have an empty `container` label.
  */
 export function containerMetrics(
   capacity: ResourceList,

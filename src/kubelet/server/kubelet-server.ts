@@ -33,21 +33,21 @@ export interface KubeletServerOptions {
   readonly runtime: Runtime;
   readonly pods: Lister<Pod>;
   readonly machineUsage: (() => MachineUsage) | undefined;
-  /** Of the node. */
+  /** The node's capacity. */
   readonly capacity: ResourceList;
-  /** A folder on the file system whose room is told. */
+  /** A directory on the file system whose usage `/stats/summary` reports. */
   readonly directory: string;
-  /** What `/configz` says: a KubeletConfiguration. */
+  /** The KubeletConfiguration that `/configz` serves. */
   readonly configuration: object;
 }
 
-/** `/run` waits no longer for a command. */
+/** The timeout of a command run through `/run`. */
 const runMillisMax = 60_000;
 
-/** What is asked for, taken apart. */
+/** A request with its parsed path and query. */
 interface Asked {
   readonly request: HttpServerRequest;
-  /** Of the path, after the first. */
+  /** The path segments after the first. */
   readonly segments: readonly string[];
   readonly query: URLSearchParams;
 }
@@ -55,11 +55,12 @@ interface Asked {
 type Route = (asked: Asked) => HttpResponse | Promise<HttpResponse>;
 
 /**
- * server/: the kubelet's own HTTP API, with the real one's paths and shapes: what the API server needs for logs, exec and port-forward, and
- * what metrics are made of. With mutual TLS everything but `/healthz` is for who may have it (access.ts).
+ * The kubelet's HTTP API, with upstream's paths and formats. It serves logs, exec, attach and port forwarding
+ * to the API server, and metrics to scrapers. With mutual TLS, every path except `/healthz` requires
+ * authorization (access.ts).
  */
 export class KubeletServer {
-  /** None until the pods have workers. */
+  /** Returns the pods and their probe counts. There are none until the pods have workers. */
   probedPods: () => readonly ProbedPod[] = () => [];
   /** Returns the emptyDirs of a pod. There are none until the pods have workers. */
   emptyDirsOf: (podUid: string) => readonly EmptyDir[] = () => [];
@@ -72,7 +73,7 @@ export class KubeletServer {
     pods: 0,
     containers: new Map(),
   };
-  /** GET, by the first part of the path. */
+  /** GET handlers, by the first path segment. */
   readonly #routes: Readonly<Record<string, Route>>;
 
   constructor(platform: Platform, options: KubeletServerOptions) {
@@ -115,7 +116,7 @@ export class KubeletServer {
     });
   }
 
-  /** Rejects with a NetworkError when the address cannot be had. */
+  /** Starts listening. Rejects with a NetworkError if the address cannot be bound. */
   async listen(): Promise<Listener> {
     const { listen, tls } = this.#options;
     return await this.#platform.network.http.serve(listen, (request) => this.handle(request), {
@@ -150,7 +151,9 @@ export class KubeletServer {
     return (await this.#routes[root]?.({ request, segments, query })) ?? notFound;
   }
 
-  /** As the runtime has them: what the API has forgotten, too. */
+  /**
+   * Serves the pods that are running according to the runtime, including any that were deleted from the API.
+   */
   async #runningPods(): Promise<HttpResponse> {
     const { runtime } = this.#options;
     const containers = (await runtime.listContainers()).filter(({ state }) => state === 'Running');
@@ -197,7 +200,7 @@ export class KubeletServer {
     return metricsAnswer(this.#metrics.text());
   }
 
-  /** `POST /run/NS/POD/CONTAINER?cmd=ls`: what a command says, without a stream. */
+  /** Serves `POST /run/NS/POD/CONTAINER?cmd=ls`, which returns a command's output without streaming. */
   async #run({ segments, query }: Asked): Promise<HttpResponse> {
     const { runtime, pods } = this.#options;
     const [namespace = '', name = '', container = ''] = segments;

@@ -1,4 +1,4 @@
-/** One sample: labels, value, and when it was so by the wall clock. */
+/** One sample: its labels, its value and an optional wall-clock timestamp. */
 export type Sample = readonly [labels: Readonly<Record<string, string>>, value: number, atMillis?: number];
 
 export type Family = readonly [
@@ -8,7 +8,7 @@ export type Family = readonly [
   samples: readonly Sample[],
 ];
 
-/** Prometheus' text format 0.0.4; families without a sample are left out. */
+/** Renders the Prometheus text format 0.0.4. Families without samples are omitted. */
 export function familiesText(families: readonly Family[]): string {
   return families
     .filter(([, , , samples]) => samples.length > 0)
@@ -19,7 +19,7 @@ export function familiesText(families: readonly Family[]): string {
     .join('');
 }
 
-/** Names of Kubernetes' objects have nothing in them to escape. */
+/** Formats a sample. Label values are not escaped, because Kubernetes names contain no special characters. */
 function textOf([labels, value, atMillis]: Sample): string {
   const pairs = Object.entries(labels).map(([name, text]) => `${name}="${text}"`);
   const set = pairs.length === 0 ? '' : `{${pairs.join(',')}}`;

@@ -7,11 +7,14 @@ import type { ByteStream, StreamEvents } from '../../platform/streams.ts';
 
 export interface PodPlace {
   readonly ip: string;
-  /** Of its network namespace; undefined: it has none of its own. */
+  /** The path of the pod's network namespace, or undefined if it shares the host's. */
   readonly networkPath: string | undefined;
 }
 
-/** Connects to a port of localhost, says so with one byte, and copies both ways until the server has ended. */
+/**
+ * A Perl program that connects to a port on localhost, prints one byte to confirm it, and relays in both
+ * directions until the server closes.
+ */
 const relay = `
 sub dial { IO::Socket::IP->new(PeerHost => $_[0], PeerPort => $ARGV[0], GetAddrInfoFlags => 0, Timeout => 5) }
 my $socket = dial('127.0.0.1') // dial('::1') // exit 1;
@@ -26,8 +29,9 @@ kill KILL => $upward;
 wait;`;
 
 /**
- * Connects to a port of a pod: at its address, or else at its own localhost, where debuggers and admin pages listen. Node cannot enter
- * a network namespace, so that way costs a process. Rejects with the NetworkError of the first way.
+ * Connects to a pod's port at the pod's IP, and falls back to the pod's localhost, where debuggers and admin
+ * pages often listen. The fallback needs a helper process, because Node.js cannot enter a network namespace.
+ * If both fail, rejects with the first attempt's NetworkError.
  */
 export async function connectToPod(
   platform: Platform,

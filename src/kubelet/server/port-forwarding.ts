@@ -8,15 +8,21 @@ import { connectToPod, type PodPlace } from './pod-port.ts';
 
 const ignored: SpdyStreamEvents = { data: () => {}, ended: () => {}, broken: () => {} };
 
-/** Ports of a pod over one connection: each request is a stream of bytes, and one beside it that tells what went wrong. */
+/**
+ * Serves port forwarding to a pod over one SPDY connection. Each request has a data stream and an error
+ * stream.
+ */
 export class PortForwarding {
   readonly connection: SpdyConnection;
   readonly #platform: Platform;
   readonly #pod: PodPlace;
-  /** By the id of the request. */
+  /** Error streams whose data stream has not been opened yet, by request ID. */
   readonly #errorStreams = new Map<string, SpdyStream>();
   readonly #sockets = new Set<ByteStream>();
-  /** Those whose port takes nothing just now. SPDY has no windows here: all wait for them. */
+  /**
+   * Streams whose socket cannot accept more data. There is no per-stream flow control, so they pause the
+   * whole connection.
+   */
   readonly #behind = new Set<SpdyStream>();
 
   constructor(platform: Platform, pod: PodPlace, stream: ByteStream) {
@@ -37,7 +43,7 @@ export class PortForwarding {
     const { streamtype, requestid = '', port } = stream.headers;
     if (streamtype === 'error') {
       this.#errorStreams.set(requestid, stream);
-      // Only streams that stand are counted by the connection.
+      // The connection limits only open streams, so drop a reset one to keep this map bounded.
       return { ...ignored, broken: () => void this.#errorStreams.delete(requestid) };
     }
     const errors = this.#errorStreams.get(requestid);

@@ -9,7 +9,7 @@ export interface ProbedPod {
 
 const results = { success: 'successful', failure: 'failed', unknown: 'unknown' } as const;
 
-/** `/metrics/probes`. A container that is restarted counts from zero. */
+/** Renders `/metrics/probes`. A container's counts start from zero when it restarts. */
 export function probeMetrics(pods: readonly ProbedPod[]): string {
   const samples = pods.flatMap(({ pod: { metadata }, probeCounts }) =>
     probeCounts.map(({ container, kind, outcome, count }): Sample => {

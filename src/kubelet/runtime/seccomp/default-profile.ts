@@ -3,7 +3,10 @@ import type { ContainerSecurity } from '../runtime.ts';
 import type { SeccompArgument, SeccompProfile, SeccompRule } from './profile.ts';
 import type { Architecture } from './system-calls.ts';
 
-/** Calls that only a container with the capability gets: they reach what namespaces do not divide, or have had too many holes. */
+/**
+ * System calls that require a capability, because namespaces do not isolate them or they have a history of
+ * vulnerabilities.
+ */
 const guarded: Readonly<Record<string, string>> = {
   BPF: 'bpf',
   DAC_READ_SEARCH: 'open_by_handle_at',
@@ -22,7 +25,10 @@ const guarded: Readonly<Record<string, string>> = {
   SYS_TTY_CONFIG: 'vhangup',
 };
 
-/** Calls that no container gets: keys and io_uring know no namespaces; the rest changes the machine, or is long gone. */
+/**
+ * System calls that are always denied. Keyrings and io_uring are not namespaced, and the rest affect the
+ * whole machine or are obsolete.
+ */
 const forbidden = `_sysctl add_key afs_syscall create_module get_kernel_syms getpmsg io_uring_enter io_uring_register
   io_uring_setup kexec_file_load kexec_load keyctl migrate_pages move_pages nfsservctl pivot_root putpmsg query_module request_key
   security swapoff swapon sysfs tuxcall uselib userfaultfd ustat vserver`;
@@ -31,12 +37,15 @@ const forbidden = `_sysctl add_key afs_syscall create_module get_kernel_syms get
 const newNamespaces = 0x7e02_0000;
 const noSuchCall = 38;
 const addressFamilies = { kernelCrypto: 38, hypervisor: 40 };
-/** Linux and 32-bit Linux, each with and without the old address layout; and the question which one it is. */
+/**
+ * The allowed arguments of personality(2): PER_LINUX and PER_LINUX32, each with and without UNAME26, and the
+ * query value.
+ */
 const personalities = [0, 0x8, 0x2_0000, 0x2_0008, 0xffff_ffff];
 
 /**
- * What `RuntimeDefault` means: the calls that containerd allows to the same container (contrib/seccomp), told by those that it does not.
- * The others fail with EPERM.
+ * Returns the `RuntimeDefault` profile. It allows the same calls as containerd does (contrib/seccomp), but is
+ * defined by listing those that are denied. Denied calls fail with EPERM.
  */
 export function defaultProfile(security: ContainerSecurity, { callNumbers }: Architecture): SeccompProfile {
   const isAdministrator = hasCapability(security, 'SYS_ADMIN');
@@ -68,7 +77,8 @@ export function defaultProfile(security: ContainerSecurity, { callNumbers }: Arc
     syscalls: [
       { names: [...callNumbers.keys()].filter((name) => !decided.has(name)), action: 'SCMP_ACT_ALLOW' },
       ...conditional,
-      // Its flags are in memory, where no filter can look. C libraries then take `clone`.
+      // A filter cannot inspect clone3's flags, which are in memory. ENOSYS makes C libraries fall back to
+      // `clone`.
       ...(isAdministrator ? [] : [{ names: ['clone3'], action: 'SCMP_ACT_ERRNO', errnoRet: noSuchCall }]),
     ],
   };

@@ -5,14 +5,14 @@ import type { SeccompArgument, SeccompProfile, SeccompRule } from './profile.ts'
 import type { Architecture } from './system-calls.ts';
 
 /**
- * Writes a profile as a program of the kernel's packet filter machine (seccomp(2), linux/filter.h). It sees `struct seccomp_data`: the
- * call's number, the architecture, and six arguments of 64 bits.
+ * Compiles a profile to a classic BPF program (seccomp(2), linux/filter.h). Its input is `struct
+ * seccomp_data`: the system call number, the architecture and six 64-bit arguments.
  *
- * Invariants
- *   F1  The first rule for a call that holds decides; where none does, the default action.
- *   F2  A call that did not exist when the table was written is answered with ENOSYS where others get an error: programs then do
- *       without it. (runc does the same.)
- *   F3  So is every call of another architecture: it would have other numbers.
+ * Invariants:
+ * - F1: The first matching rule for a call decides. If none matches, the default action applies.
+ * - F2: If the default action is an error, calls newer than the table fail with ENOSYS, so that programs fall
+ *   back. runc does the same.
+ * - F3: Calls of another architecture always fail with ENOSYS, because their numbers differ.
  */
 export function compileFilter(profile: SeccompProfile, architecture: Architecture): Uint8Array {
   const { callNumbers, auditNumber } = architecture;
@@ -21,7 +21,7 @@ export function compileFilter(profile: SeccompProfile, architecture: Architectur
   for (const rule of profile.syscalls ?? []) {
     for (const name of rule.names) {
       const number = callNumbers.get(name);
-      // Profiles name the calls of all architectures.
+      // Profiles may list calls that exist only on other architectures.
       if (number === undefined) continue;
       rules.set(number, [...(rules.get(number) ?? []), rule]);
     }
@@ -57,12 +57,12 @@ const instructionsMax = 4096;
 const numberOffset = 0;
 const architectureOffset = 4;
 const argumentsOffset = 16;
-/** Above it x86 has the calls of a third way to run programs (x32), which would get around a list of what is forbidden. */
+/** Higher numbers on x86 belong to the x32 ABI, which could otherwise bypass a deny list. */
 const newestPossible = 0x3fff_ffff;
 const noSuchCall = 0x0005_0000 | 38;
 const notPermitted = 1;
 
-/** `struct sock_filter`: what to do, how many steps to skip if it holds and if not, and a number. */
+/** `struct sock_filter`: an opcode, the jump offsets for true and false, and an operand. */
 type Instruction = readonly [code: number, whenTrue: number, whenFalse: number, operand: number];
 
 const jumps = { equal: 0x15, greater: 0x25, atLeast: 0x35 } as const;
@@ -88,13 +88,15 @@ function verdictOf(action: string, errno = notPermitted): number {
   return action === 'SCMP_ACT_ERRNO' || action === 'SCMP_ACT_TRACE' ? verdict + (errno & 0xffff) : verdict;
 }
 
-/** Undefined: the arguments matter. */
+/** Returns the first rule's verdict if it is unconditional, or undefined if it depends on the arguments. */
 function verdictWithoutArguments([first]: readonly SeccompRule[]): number | undefined {
   const { args, action, errnoRet } = must(first);
   return (args ?? []).length === 0 ? verdictOf(action, errnoRet) : undefined;
 }
 
-/** Calls whose numbers follow each other and that get the same answer: most do, so the program stays short. */
+/**
+ * Groups consecutive call numbers that have the same unconditional verdict, which keeps the program short.
+ */
 function plainRuns(rules: ReadonlyMap<number, readonly SeccompRule[]>) {
   const runs: { from: number; to: number; readonly verdict: number }[] = [];
   for (const [number, own] of [...rules].toSorted(([a], [b]) => a - b)) {
@@ -107,14 +109,17 @@ function plainRuns(rules: ReadonlyMap<number, readonly SeccompRule[]>) {
   return runs;
 }
 
-/** Answers if all comparisons hold, else goes on behind itself. */
+/** Compiles a rule that returns its verdict if all comparisons hold, and otherwise falls through. */
 function conditional({ args = [], action, errnoRet }: SeccompRule): readonly Instruction[] {
   let steps: Instruction[] = [answer(verdictOf(action, errnoRet))];
   for (const argument of args.toReversed()) steps = [...compare(argument, steps.length), ...steps];
   return steps;
 }
 
-/** Goes on if the comparison holds, else skips `rest` steps. The machine has 32 bits: the upper half is compared first. */
+/**
+ * Compiles a comparison that falls through if it holds, and otherwise skips `rest` instructions. BPF
+ * registers have 32 bits, so the upper half is compared first.
+ */
 function compare({ index, op, value, valueTwo = 0 }: SeccompArgument, rest: number): readonly Instruction[] {
   const low = load(argumentsOffset + 8 * index);
   const high = load(argumentsOffset + 8 * index + 4);

@@ -1,6 +1,9 @@
 import { RuntimeError } from '../runtime.ts';
 
-/** The part `linux.seccomp` of an OCI runtime's config, as which containerd reads the files of `Localhost` profiles. */
+/**
+ * The `linux.seccomp` section of an OCI runtime config, which is the format that containerd expects of
+ * `Localhost` profiles.
+ */
 export interface SeccompProfile {
   readonly defaultAction: string;
   readonly defaultErrnoRet?: number;
@@ -12,7 +15,7 @@ export interface SeccompRule {
   readonly names: readonly string[];
   readonly action: string;
   readonly errnoRet?: number;
-  /** All must hold. */
+  /** The rule matches only if all comparisons hold. */
   readonly args?: readonly SeccompArgument[];
 }
 
@@ -33,7 +36,7 @@ export const comparisons = [
   'SCMP_CMP_MASKED_EQ',
 ] as const;
 
-/** What the kernel does with a call: SECCOMP_RET_… of linux/seccomp.h. Asking another process (NOTIFY) is not among them. */
+/** The SECCOMP_RET_… value (linux/seccomp.h) of each action. SCMP_ACT_NOTIFY is not supported. */
 export const actions: Readonly<Record<string, number>> = {
   SCMP_ACT_KILL: 0x0000_0000,
   SCMP_ACT_KILL_THREAD: 0x0000_0000,
@@ -50,12 +53,15 @@ const profileKeys = new Set([
   'defaultErrnoRet',
   'architectures',
   'syscalls',
-  // How the filter is installed, not what it does.
+  // Accepted and ignored, because it affects only how the filter is installed.
   'flags',
 ]);
 const ruleKeys = new Set(['names', 'action', 'errnoRet', 'args', 'comment']);
 
-/** Throws 'InvalidArgument', naming what is wrong in `path`: a profile that is understood by half protects by half. */
+/**
+ * Parses a profile. Throws 'InvalidArgument' for any invalid or unknown field, because a partly understood
+ * profile would give only partial protection.
+ */
 export function parseProfile(text: string, path: string): SeccompProfile {
   const refuse = (problem: string): never => {
     throw new RuntimeError('InvalidArgument', `seccomp profile ${path}: ${problem}`);

@@ -1,12 +1,12 @@
 /**
- * seccomp/: which system calls a container has (`securityContext.seccompProfile`).
+ * Restricts a container's system calls (`securityContext.seccompProfile`).
  *
- * Node cannot install a filter, and one holds only for who installs it and what comes after. So the last step before a container's program
- * is a few lines of perl (last-step.ts), which Debian always has: they install the filter and become the program. profile.ts reads profiles,
- * default-profile.ts is `RuntimeDefault`, filter.ts writes them for the kernel.
+ * Node.js cannot install a filter, and a filter applies only to the installing process and its descendants.
+ * So the last step before a container's command is a short Perl program (loader.ts) that installs the filter
+ * and then executes the command. Debian always includes Perl. profile.ts parses profiles, default-profile.ts
+ * defines `RuntimeDefault`, and filter.ts compiles them to BPF.
  *
- * Invariant
- *   C1  A program that was promised a filter runs with it, or not at all.
+ * Invariant: a container that specifies a profile runs with its filter or does not run.
  */
 
 import { must } from '../../../base/assert.ts';
@@ -23,14 +23,14 @@ import type { SeccompProfile } from './profile.ts';
 import { architectures } from './system-calls.ts';
 import type { Architecture } from './system-calls.ts';
 
-/** Where `Localhost` profiles are, as for the real kubelet. */
+/** The directory of `Localhost` profiles, as in the upstream kubelet. */
 export const usualProfileDirectory = '/var/lib/kubelet/seccomp';
 
-/** What a container may call. Small: it is handed on as an argument. */
+/** A compiled filter. It must be small, because it is passed as a command-line argument. */
 export interface SeccompFilter {
-  /** As the kernel takes it, in hexadecimal. */
+  /** The BPF program, in hexadecimal. */
   readonly program: string;
-  /** The number of prctl(2) here. */
+  /** The system call number of prctl(2) on this architecture. */
   readonly prctl: number;
 }
 
@@ -39,7 +39,9 @@ export class Seccomp {
   readonly #architecture: Architecture;
   readonly #directory: string;
 
-  /** Undefined where no filter can be installed: then `complain` is told why. */
+  /**
+   * Checks that filters can be installed. If not, passes the reason to `reportProblem` and returns undefined.
+   */
   static async detect(
     platform: Platform,
     toolPath: string,
@@ -81,7 +83,10 @@ export class Seccomp {
     return must(this.#architecture.callNumbers.get('capset'));
   }
 
-  /** Undefined: the container may call all. Rejects with 'InvalidArgument' when its profile cannot be read. */
+  /**
+   * Returns the container's filter, or undefined if it is unconfined. Rejects with 'InvalidArgument' if its
+   * profile is missing or invalid.
+   */
   async filterFor(security: ContainerSecurity = {}): Promise<SeccompFilter | undefined> {
     const { seccompProfile, privileged } = security;
     if (seccompProfile === undefined || privileged === true) return undefined;

@@ -1,9 +1,9 @@
 /**
- * The numbers of Linux' system calls, as names in the order of their numbers; a number among them is that of the next name. (Kernel:
- * `include/uapi/asm-generic/unistd.h`, `arch/x86/entry/syscalls/syscall_64.tbl`.)
+ * Linux system call tables. Each lists names in numeric order, and a number in the list sets that of the next
+ * name. Sources: `include/uapi/asm-generic/unistd.h` and `arch/x86/entry/syscalls/syscall_64.tbl`.
  */
 
-/** Since 5.1 a new call has the same number everywhere. */
+/** Since Linux 5.1, new calls have the same number on all architectures. */
 const shared = `
   424 pidfd_send_signal io_uring_setup io_uring_enter io_uring_register open_tree move_mount fsopen
   fsconfig fsmount fspick pidfd_open clone3 close_range openat2 pidfd_getfd faccessat2 process_madvise
@@ -82,9 +82,9 @@ const arm64 = `
 `;
 
 export interface Architecture {
-  /** As `uname -m` names it. */
+  /** The output of `uname -m`. */
   readonly machine: string;
-  /** AUDIT_ARCH_… of linux/audit.h: what the kernel calls it to a filter. */
+  /** The AUDIT_ARCH_… value (linux/audit.h) that the kernel passes to a filter. */
   readonly auditNumber: number;
   readonly callNumbers: ReadonlyMap<string, number>;
 }
