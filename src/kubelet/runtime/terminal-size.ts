@@ -30,7 +30,7 @@ export function terminalResizer(
       await child.exited;
     } catch (error) {
       if (!(error instanceof ProcessError)) return containment.contain('request', error, { scriptPid });
-      logger.warn('a terminal keeps its size', { problem: error.message });
+      logger.warn('failed to resize terminal', { problem: error.message });
     }
   };
   let last = Promise.resolve();

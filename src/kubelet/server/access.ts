@@ -64,7 +64,10 @@ export class KubeletAccess {
     try {
       const caller = await this.#identify(request);
       if (caller === undefined)
-        return textAnswer(401, 'Unauthorized: show a client certificate of this cluster, or a token\n');
+        return textAnswer(
+          401,
+          'Unauthorized: present a client certificate of this cluster or a bearer token\n',
+        );
       if (caller.groups.includes(administrators)) return undefined;
       for (const each of new Set([subresource, 'proxy'])) {
         if (await this.#isAllowed(caller, verb, each)) return undefined;
@@ -73,8 +76,11 @@ export class KubeletAccess {
       return textAnswer(403, `Forbidden ${what}\n`);
     } catch (error) {
       const problem = problemOf(error);
-      this.#platform.logger.warn('nobody can say who may ask this kubelet', { problem });
-      return textAnswer(500, `Internal error: the API server cannot be asked who may do this: ${problem}\n`);
+      this.#platform.logger.warn('failed to authorize kubelet request with the API server', { problem });
+      return textAnswer(
+        500,
+        `Internal error: failed to authorize the request with the API server: ${problem}\n`,
+      );
     }
   }
 

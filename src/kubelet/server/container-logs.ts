@@ -72,7 +72,7 @@ export function parseLogOptions(query: URLSearchParams, nowMillis: number): LogO
   for (const name of ['tailLines', 'sinceSeconds', 'limitBytes']) {
     const value = query.get(name);
     if (value === null || value === '') continue;
-    if (!/^\d{1,15}$/.test(value)) return `${name} must be a number that is not negative`;
+    if (!/^\d{1,15}$/.test(value)) return `${name} must be a non-negative integer`;
     numbers[name] = Number(value);
   }
   const { tailLines, sinceSeconds, limitBytes } = numbers;

@@ -147,7 +147,7 @@ export class KubeletServer {
     const stream = await this.#streams.handle(request, [root, ...segments], query);
     if (stream !== undefined) return stream;
     if (root === 'run' && request.method === 'POST') return await this.#run({ request, segments, query });
-    if (request.method !== 'GET') return textAnswer(405, 'only GET is served here\n');
+    if (request.method !== 'GET') return textAnswer(405, 'method not allowed: expected GET\n');
     return (await this.#routes[root]?.({ request, segments, query })) ?? notFound;
   }
 
@@ -213,7 +213,7 @@ export class KubeletServer {
     if (sandbox === undefined || running === undefined)
       return textAnswer(404, `container not found ("${container}")\n`);
     const [program = '', ...args] = (query.get('cmd') ?? '').split(' ');
-    if (program === '') return textAnswer(400, 'say what to run: ?cmd=ls\n');
+    if (program === '') return textAnswer(400, 'missing command: specify one as in ?cmd=ls\n');
     const command = [program, ...args] as const;
     const { clock } = this.#platform;
     const { exitCode, output } = await runInContainer(clock, runtime, running.id, command, runMillisMax);

@@ -48,7 +48,10 @@ export function compileFilter(profile: SeccompProfile, architecture: Architectur
     answer(otherwise),
   ];
   if (program.length > instructionsMax)
-    throw new RuntimeError('InvalidArgument', `a seccomp profile has more than ${instructionsMax} steps`);
+    throw new RuntimeError(
+      'InvalidArgument',
+      `the seccomp profile compiles to more than ${instructionsMax} instructions`,
+    );
   return encode(program);
 }
 

@@ -68,16 +68,15 @@ export function parseProfile(text: string, path: string): SeccompProfile {
   };
   const known = (value: Record<string, unknown>, keys: ReadonlySet<string>, at: string): void => {
     const other = Object.keys(value).find((key) => !keys.has(key));
-    if (other !== undefined)
-      refuse(`${at}${other} is not known here (it is read as an OCI runtime reads it)`);
+    if (other !== undefined) refuse(`${at}${other} is not a supported field of an OCI seccomp profile`);
   };
   let profile: unknown;
   try {
     profile = JSON.parse(text);
   } catch (error) {
-    refuse(`no JSON: ${(error as SyntaxError).message}`);
+    refuse(`invalid JSON: ${(error as SyntaxError).message}`);
   }
-  if (!isRecord(profile)) return refuse('no object');
+  if (!isRecord(profile)) return refuse('expected a JSON object');
   known(profile, profileKeys, '');
   const checkAction = (action: unknown, at: string): void => {
     if (typeof action !== 'string' || !Object.hasOwn(actions, action))
@@ -96,7 +95,7 @@ export function parseProfile(text: string, path: string): SeccompProfile {
       refuse(`${at}names must be a list of system calls`);
     if (!Array.isArray(args ?? [])) refuse(`${at}args must be a list`);
     for (const argument of (args ?? []) as unknown[])
-      if (!isArgument(argument)) refuse(`${at}args: ${JSON.stringify(argument)} compares nothing`);
+      if (!isArgument(argument)) refuse(`${at}args: ${JSON.stringify(argument)} is not a valid comparison`);
   }
   return profile as unknown as SeccompProfile;
 }

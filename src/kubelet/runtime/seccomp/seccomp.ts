@@ -61,7 +61,7 @@ export class Seccomp {
     const { said: machine } = await run('uname', '-m');
     const architecture = architectures.find((each) => each.machine === machine);
     if (architecture === undefined) {
-      complain(`the system calls of ${machine} are not known here`);
+      complain(`seccomp is not supported on the architecture ${machine}`);
       return undefined;
     }
     const filter = { program: allowAll, prctl: must(architecture.callNumbers.get('prctl')) };
@@ -102,7 +102,7 @@ export class Seccomp {
   async #read(name: string): Promise<SeccompProfile> {
     const path = `${this.#directory}/${name}`;
     const bytes = await readWhole(this.#platform.disk, path);
-    if (bytes === undefined) throw new RuntimeError('InvalidArgument', `there is no seccomp profile ${path}`);
+    if (bytes === undefined) throw new RuntimeError('InvalidArgument', `seccomp profile ${path} not found`);
     return parseProfile(decodeUtf8(bytes), path);
   }
 }
