@@ -1,9 +1,9 @@
 import { deferred } from '../base/deferred.ts';
 
 /**
- * Tasks that live and die together: the first to fail stops the others, and `join` rejects with its
- * failure once all have ended. Each has a signal of its own, so that none carries the listeners of many
- * (engines take more than ten for a leak).
+ * A group of tasks that stop together, like Go's errgroup. The first failure aborts the other tasks, and
+ * `join` rejects with it once all have returned. Each task has its own signal, because Node.js warns of a
+ * leak when one signal has more than ten listeners.
  */
 export class TaskScope {
   readonly #running = new Set<AbortController>();
@@ -29,7 +29,7 @@ export class TaskScope {
     void this.#follow(task, controller);
   }
 
-  /** Resolves when every task has ended. Called once, after the first `add`. */
+  /** Resolves when all tasks have returned. Call it once, after the first `add`. */
   async join(): Promise<void> {
     await this.#ended.promise;
     this.#outer.removeEventListener('abort', this.#stop);

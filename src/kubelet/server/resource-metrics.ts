@@ -5,8 +5,8 @@ import type { Family, Sample } from './metric-families.ts';
 const nanosPerSecond = 1e9;
 
 /**
- * What `/metrics/resource` says, which `kubectl top` and the autoscaler live on: Prometheus' text format 0.0.4, with the times at which the
- * numbers were read.
+ * Renders `/metrics/resource`, the source for `kubectl top` and the autoscaler, in the Prometheus text
+ * format. Samples carry the time of their measurement.
  */
 export function resourceMetrics(
   node: MachineUsage | undefined,
@@ -68,7 +68,7 @@ export function resourceMetrics(
       'Current working set of the pod in bytes',
       pods.map((usage) => [podLabels(usage), usage.workingSetBytes, usage.atMillis]),
     ],
-    // The older name of the two is read as well.
+    // Some clients still read the older name, scrape_error.
     ...['resource_scrape_error', 'scrape_error'].map(
       (name) =>
         [

@@ -5,7 +5,7 @@ import { podStorageOf } from '../pod/storage.ts';
 import type { EmptyDirUsage } from '../pod/storage.ts';
 import type { FilesystemUsage } from '../runtime/runtime.ts';
 
-/** What `/stats/summary` says, in the shape of stats/v1alpha1. */
+/** Builds the response of `/stats/summary`, in the format of stats/v1alpha1. */
 export function statsSummary(
   nodeName: string,
   machine: MachineUsage | undefined,

@@ -9,12 +9,14 @@ import type { Runtime, RuntimeContainer } from '../runtime/runtime.ts';
 import { CommandSession } from './command-session.ts';
 import { PortForwarding } from './port-forwarding.ts';
 
-/** How programs are talked to, newest first; from the fourth on their end is told as a Status. */
+/**
+ * The supported exec and attach protocols, newest first. Since version 4, the exit is reported as a Status.
+ */
 const commandProtocols = ['v5.channel.k8s.io', 'v4.channel.k8s.io'] as const;
 const portProtocols = ['portforward.k8s.io'] as const;
 
 /**
- * Programs in running containers and their ports, over SPDY/3.1: `/exec/NS/POD/CONTAINER`, `/attach/NS/POD/CONTAINER` and
+ * Serves the SPDY/3.1 endpoints `/exec/NS/POD/CONTAINER`, `/attach/NS/POD/CONTAINER` and
  * `/portForward/NS/POD`.
  */
 export class StreamServer {
@@ -28,7 +30,7 @@ export class StreamServer {
     this.#pods = options.pods;
   }
 
-  /** undefined for what is not served here. */
+  /** Handles a request, or returns undefined if its path is not a streaming endpoint. */
   async handle(
     request: HttpServerRequest,
     segments: readonly string[],
@@ -70,7 +72,10 @@ export class StreamServer {
   }
 }
 
-/** The 101 with the first protocol of ours that was offered, or why there is none. */
+/**
+ * Negotiates a subprotocol. Returns a 101 response with the first of `protocols` that the client offers, or
+ * an error response.
+ */
 function agree(
   { headers }: HttpServerRequest,
   protocols: readonly string[],

@@ -1,7 +1,7 @@
 import { configMapFiles, defaultMode } from './projections.ts';
 import type { VolumeKind } from './volume.ts';
 
-/** A file for each value of a ConfigMap. */
+/** A volume with one file for each key of a ConfigMap. */
 export const configMap: VolumeKind = {
   source: 'configMap',
   async prepare({ configMap: source = {} }, setting) {

@@ -1,7 +1,7 @@
 import { defaultMode, downwardFiles } from './projections.ts';
 import type { VolumeKind } from './volume.ts';
 
-/** Files that tell the pod about itself. */
+/** A volume with files that expose the pod's own fields. */
 export const downwardApi: VolumeKind = {
   source: 'downwardAPI',
   async prepare({ downwardAPI: source = {} }, setting) {

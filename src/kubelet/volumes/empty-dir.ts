@@ -1,11 +1,12 @@
 import type { VolumeKind } from './volume.ts';
 
-/** Everybody in the pod may write there, whoever they are. */
+/** World-writable, because the pod's containers may run as any user. */
 const mode = 0o777;
 
 /**
- * A folder as long-lived as the pod. With medium `Memory` it is on the node's tmpfs and counts as memory of whoever writes to it. Its
- * sizeLimit is not a wall: a pod that goes beyond is evicted (eviction/local-storage.ts).
+ * A directory that lives as long as the pod. With medium `Memory` it is on the node's tmpfs and is charged to
+ * the writer's memory. `sizeLimit` is not a quota: a pod that exceeds it is evicted
+ * (eviction/local-storage.ts).
  */
 export const emptyDir: VolumeKind = {
   source: 'emptyDir',

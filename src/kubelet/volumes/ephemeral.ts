@@ -2,7 +2,7 @@ import { findClaimed } from './persistent-volume-claim.ts';
 import { VolumeError } from './volume.ts';
 import type { VolumeKind } from './volume.ts';
 
-/** A persistent volume whose claim lives as long as the pod, and is named after both. */
+/** A generic ephemeral volume: a claim that the pod owns, named `POD-VOLUME`. */
 export const ephemeral: VolumeKind = {
   source: 'ephemeral',
   async prepare({ name }, setting) {

@@ -7,7 +7,7 @@ import type { VolumeKind } from './volume.ts';
 const directoryMode = 0o755;
 const fileMode = 0o644;
 
-/** What must be at the path for each type, and how a message calls it. */
+/** The file type that each hostPath type requires, and its name in error messages. */
 const wanted: Readonly<Record<string, readonly [type: FileType, noun: string] | undefined>> = {
   Directory: ['directory', 'directory'],
   DirectoryOrCreate: ['directory', 'directory'],
@@ -18,7 +18,7 @@ const wanted: Readonly<Record<string, readonly [type: FileType, noun: string] | 
   BlockDevice: ['block-device', 'block device'],
 };
 
-/** A file or folder of the node itself. */
+/** A file or directory on the node. */
 export const hostPath: VolumeKind = {
   source: 'hostPath',
   async prepare({ hostPath: source }, { platform }) {
@@ -26,13 +26,16 @@ export const hostPath: VolumeKind = {
   },
 };
 
-/** The path, once what is there is what was asked for. Rejects with a VolumeError. */
+/**
+ * Checks the path against its hostPath type, creating it if the type allows, and returns it. Rejects with a
+ * VolumeError on a mismatch.
+ */
 export async function findHostPath(platform: Platform, { path, type = '' }: HostPathSource): Promise<string> {
   const found = await platform.files.describe(path);
   const want = wanted[type];
   if (want === undefined) {
     if (type !== '') throw new VolumeError(`unknown hostPath type ${JSON.stringify(type)}`);
-    // As container runtimes do with a source that is missing.
+    // Container runtimes also create a missing source as a directory.
     if (found === undefined) await makeDirectory(platform, path);
     return path;
   }

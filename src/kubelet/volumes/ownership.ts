@@ -2,10 +2,13 @@ import type { Platform } from '../../platform/platform.ts';
 
 const readMode = 0o440;
 const writeMode = 0o660;
-/** New files in such a folder belong to its group, too; everybody in the group may enter. */
+/** The setgid bit, so that new files inherit the group, and search permission for the owner and group. */
 const folderMode = 0o2110;
 
-/** Lets a group have a volume and all in it (fsGroup). With `OnRootMismatch` nothing is done where the volume's own folder has it. */
+/**
+ * Applies fsGroup recursively to a volume. With `OnRootMismatch`, it does nothing if the volume's root
+ * already has the group and mode.
+ */
 export async function giveToGroup(
   { disk, files }: Platform,
   path: string,

@@ -4,15 +4,16 @@ import { removeIfExists } from '../runtime/files.ts';
 import type { Payload } from './volume.ts';
 
 const directoryMode = 0o755;
-/** A link to the folder with the files of now. */
+/** The symbolic link to the directory that holds the current files. */
 const current = '..data';
 const next = '..data_tmp';
 
 /**
- * Replaces all files of a volume at once (V2): they are written into a folder of their own, which then takes the place of the one
- * before. What a reader opens by its name leads there through two links: `key → ..data/key`, `..data → ..2026_11_23_…`.
+ * Replaces all files of a volume atomically (V2 in volume.ts). The files are written to a new directory, and
+ * then a symbolic link is switched to it. Readers reach a file through two links: `key → ..data/key` and
+ * `..data → ..2026_11_23_…`.
  *
- * @param own gives what was written to whom it shall belong, before anybody sees it
+ * @param setOwnership sets the ownership of the new directory before it becomes visible
  */
 export async function writePayload(
   platform: Platform,

@@ -2,7 +2,7 @@ import { findHostPath } from './host-path.ts';
 import { VolumeError } from './volume.ts';
 import type { VolumeContent, VolumeKind, VolumeSetting } from './volume.ts';
 
-/** The volume that a claim is bound to. */
+/** The persistent volume that a claim is bound to. */
 export const persistentVolumeClaim: VolumeKind = {
   source: 'persistentVolumeClaim',
   prepare({ persistentVolumeClaim: { claimName, readOnly = false } = { claimName: '' } }, setting) {
@@ -10,7 +10,10 @@ export const persistentVolumeClaim: VolumeKind = {
   },
 };
 
-/** Rejects with a VolumeError until the claim is bound to a volume that is on this node. */
+/**
+ * Resolves a claim to its volume's path. Rejects with a VolumeError until the claim is bound to a volume on
+ * this node.
+ */
 export async function findClaimed(
   claimName: string,
   readOnly: boolean,
@@ -28,7 +31,8 @@ export async function findClaimed(
     throw new VolumeError(`persistentvolume "${volumeName}" belongs to another claim`);
   if (volumeMode === 'Block')
     throw new VolumeError(`PVC ${claimName} is a block device: this kubelet mounts file systems only`);
-  // A local volume is never made here: an empty folder in the place of a disk that is missing would lose data.
+  // A local volume's directory is never created, because an empty directory in place of a missing disk would
+  // lose data.
   const source = local === undefined ? hostPath : { path: local.path, type: 'Directory' };
   if (source === undefined)
     throw new VolumeError(

@@ -17,12 +17,12 @@ import { VolumeError } from './volume.ts';
 import type { ImageSource, Payload, VolumeObjects } from './volume.ts';
 
 export interface PodVolumesOptions {
-  /** Of this pod alone; made when it is needed. */
+  /** The pod's own directory, which is created on demand. */
   readonly directory: string;
-  /** The same where files live in memory. */
+  /** The pod's own directory on tmpfs, which is created on demand. */
   readonly memoryDirectory: string;
   readonly objects: VolumeObjects;
-  /** What the node has. */
+  /** The node's capacity. */
   readonly capacity: ResourceList;
 }
 
@@ -34,12 +34,15 @@ interface ReadyVolume {
   readonly image?: ImageSource;
 }
 
-/** Where clients look for their token, and the volume that the API server gives every pod for it. */
+/**
+ * The mount path of the service account token, and the name prefix of the volume that the API server adds for
+ * it.
+ */
 const tokenDirectory = '/var/run/secrets/kubernetes.io/serviceaccount';
 const tokenVolumePrefix = 'kube-api-access-';
 export const tokenVariable = 'DRYDOCK_SERVICE_ACCOUNT';
 
-/** The volumes of one pod. */
+/** Sets up, updates and tears down the volumes of one pod. */
 export class PodVolumes {
   readonly #platform: Platform;
   readonly #options: PodVolumesOptions;
@@ -51,16 +54,16 @@ export class PodVolumes {
   }
 
   /**
-   * Makes what the pod's containers mount, and brings files up to date whose source has changed.
+   * Sets up the volumes that the pod's containers mount, and updates files whose source has changed.
    *
-   * @returns what is missing, in a sentence; undefined when all is there
+   * @returns the error message of the first volume that is not ready, or undefined if all are ready
    */
   async setUp(pod: Pod): Promise<string | undefined> {
     const mounted = new Set(
       allContainers(pod.spec).flatMap(({ volumeMounts = [] }) => volumeMounts.map(({ name }) => name)),
     );
     let missing: string | undefined;
-    // All of them, whatever fails: the token comes last, and must be renewed.
+    // Continue after a failure, because the token volume comes last and must still be refreshed.
     for (const volume of volumesOf(pod)) {
       if (!mounted.has(volume.name)) continue;
       try {
@@ -74,7 +77,7 @@ export class PodVolumes {
     return missing;
   }
 
-  /** The image volumes that a container mounts, by volume name. Call it after `setUp`. */
+  /** Returns the image volumes that a container mounts, by volume name. Call it after `setUp`. */
   imagesOf({ volumeMounts = [] }: Container): ReadonlyMap<string, ImageSource> {
     return new Map(
       volumeMounts.flatMap(({ name }) => {
@@ -118,7 +121,7 @@ export class PodVolumes {
     return mounts;
   }
 
-  /** Where its emptyDirs are. */
+  /** Returns the pod's emptyDir volumes that have been set up. */
   scratchOf(pod: Pod): readonly EmptyDir[] {
     return volumesOf(pod).flatMap(({ name, emptyDir }) => {
       const ready = this.#ready.get(name);
@@ -126,7 +129,7 @@ export class PodVolumes {
     });
   }
 
-  /** Removes all that was the pod's own. Idempotent. */
+  /** Removes all data that belongs to the pod. Idempotent. */
   async tearDown(): Promise<void> {
     this.#ready.clear();
     await removePodDirectory(this.#platform, this.#options.directory);
@@ -140,7 +143,7 @@ export class PodVolumes {
       throw new VolumeError(`this kubelet has no volumes of kind ${sources.join(', ')}`);
     }
     const before = this.#ready.get(volume.name);
-    // Only files have a source that changes.
+    // Only payload volumes can change after setup.
     if (before !== undefined && before.payload === undefined) return;
     const { objects, capacity } = this.#options;
     const [directory, memoryDirectory] = [this.#options.directory, this.#options.memoryDirectory].map(

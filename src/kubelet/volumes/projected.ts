@@ -3,7 +3,7 @@ import { configMapFiles, defaultMode, downwardFiles, secretFiles, tokenFiles } f
 import { VolumeError } from './volume.ts';
 import type { Payload, PayloadFile, VolumeKind, VolumeSetting } from './volume.ts';
 
-/** Files of several sources in one folder: above all what a program needs to talk to the API. */
+/** A volume that combines the files of several sources, most often the credentials for the API server. */
 export const projected: VolumeKind = {
   source: 'projected',
   async prepare({ projected: { sources = [], defaultMode: mode = defaultMode } = {} }, setting) {

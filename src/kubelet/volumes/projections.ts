@@ -11,9 +11,11 @@ import { fieldOf, resourceOf } from '../pod/fields.ts';
 import { VolumeError } from './volume.ts';
 import type { Payload, PayloadFile, VolumeSetting } from './volume.ts';
 
-/** The files that each source of values becomes: what volumes of one source and projected ones have in common. */
+/**
+ * Converts ConfigMaps, Secrets, pod fields and tokens to files, for both single-source and projected volumes.
+ */
 
-/** Of files for which nobody says another. */
+/** The mode of files for which the volume specifies none. */
 export const defaultMode = 0o644;
 
 export async function configMapFiles(
@@ -41,7 +43,7 @@ export async function secretFiles(
   return chosen(new Map(entries), items, mode, optional, 'references non-existent secret key');
 }
 
-/** What the pod may know of itself. */
+/** Returns the files of a downward API source. */
 export function downwardFiles(
   { items = [] }: DownwardProjection,
   mode: number,
@@ -59,7 +61,7 @@ export function downwardFiles(
   return files;
 }
 
-/** Only its owner reads a token, where an owner or a group is known that does. */
+/** The mode of a token file if the pod has an fsGroup, which later adds read access for that group. */
 const tokenMode = 0o600;
 
 export async function tokenFiles(
@@ -72,7 +74,7 @@ export async function tokenFiles(
   return new Map([[token.path, { bytes, mode: isGroups ? tokenMode : mode }]]);
 }
 
-/** All values under their keys, or those that `items` name. */
+/** Returns a file for each entry of `items`, or for every key if `items` is undefined. */
 function chosen(
   values: ReadonlyMap<string, Uint8Array>,
   items: readonly KeyToPath[] | undefined,

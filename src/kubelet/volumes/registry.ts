@@ -9,7 +9,7 @@ import { projected } from './projected.ts';
 import { secret } from './secret.ts';
 import type { VolumeKind } from './volume.ts';
 
-/** Every kind of volume that this kubelet can give. */
+/** The volume types that this kubelet supports. */
 export const volumeKinds: readonly VolumeKind[] = [
   configMap,
   downwardApi,

@@ -8,8 +8,9 @@ import { openIfExists } from '../runtime/files.ts';
 const chunkBytes = 256 * 1024;
 
 /**
- * Removes a pod's directory. Mount propagation lets a container leave a mount in it, and the data on such a mount
- * is not the pod's (V3). So mounts are detached first, and the directory stays if one cannot be detached.
+ * Removes a pod's directory. Mount propagation lets a container leave a mount in it, and the data on such a
+ * mount is not the pod's (V3 in volume.ts). So mounts are detached first, and the directory stays if one
+ * cannot be detached.
  */
 export async function removePodDirectory(platform: Platform, directory: string): Promise<void> {
   const { disk, files, logger } = platform;
@@ -24,7 +25,7 @@ export async function removePodDirectory(platform: Platform, directory: string):
   logger.warn('pod directory not removed because it contains a mount', { mountPoint: mountPoints[0]! });
 }
 
-/** The mount points below `directory`, in the order in which they were mounted. */
+/** Returns the mount points below `directory`, in the order in which they were mounted. */
 async function listMountPoints(disk: Disk, directory: string): Promise<readonly string[]> {
   const file = await openIfExists(disk, '/proc/self/mountinfo');
   if (file === undefined) return [];
@@ -49,7 +50,7 @@ function unescapeOctal(text: string): string {
   return text.replaceAll(/\\([0-7]{3})/g, (_escape, code: string) => String.fromCodePoint(parseInt(code, 8)));
 }
 
-/** The caller checks the result in the mount table. */
+/** Tries to detach the mounts. The caller checks the result in the mount table. */
 async function unmount({ processes }: Platform, mountPoints: readonly string[]): Promise<void> {
   try {
     const child = await processes.spawn({

@@ -1,7 +1,7 @@
 import { defaultMode, secretFiles } from './projections.ts';
 import type { VolumeKind } from './volume.ts';
 
-/** A file for each value of a Secret: in memory, never on a disk. */
+/** A volume with one file for each key of a Secret. It is stored on tmpfs, never on disk. */
 export const secret: VolumeKind = {
   source: 'secret',
   async prepare({ secret: source = {} }, setting) {

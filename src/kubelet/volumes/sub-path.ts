@@ -22,8 +22,9 @@ export function expandSubPath(
 }
 
 /**
- * Where `subPath` of a volume is, without links. Folders that are missing are made. Rejects with a VolumeError when it leads outside:
- * what is in a volume its containers write, links to the node's own files too (V4).
+ * Resolves a volume's `subPath` to a path without symbolic links, creating missing directories. Rejects with
+ * a VolumeError if it leaves the volume, because containers can plant links to the node's files there (V4 in
+ * volume.ts).
  */
 export async function findSubPath(
   { disk, files }: Platform,
@@ -38,7 +39,7 @@ export async function findSubPath(
     const next = `${at}/${name}`;
     if ((await files.describe(next, 'shown')) === undefined) {
       await disk.makeDirectory(next);
-      // Whoever may write to the volume may write here.
+      // Give the new directory the same permissions as the volume.
       if (volume !== undefined) await files.setAccess(next, { mode: volume.mode });
     }
     at = await files.resolve(next);

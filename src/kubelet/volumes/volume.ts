@@ -6,56 +6,62 @@ import type { TokenProjection, Volume } from '../../api/types/volumes.ts';
 import type { Platform } from '../../platform/platform.ts';
 
 /**
- * volumes/: the files and folders that a pod's containers see besides their image.
+ * Volumes are the files and directories that a pod's containers see in addition to their image.
  *
- * Boundary: makes them with the platform's disk and files, out of objects that it is handed, and says where on the host they are.
- * Mounting is the runtime's. One kind of volume = one file and one line in registry.ts.
+ * This directory prepares them on the host from API objects, and returns their paths. The runtime mounts
+ * them. Each volume type is one file and one line in registry.ts.
  *
- * Invariants
- *   V1  Setting up is idempotent: an agent that was restarted finds its pods' data again.
- *   V2  The files of a ConfigMap, a Secret or the pod itself change together: a reader sees all old or all new ones.
- *   V3  What is not the pod's own (hostPath, persistent volumes) is never removed.
- *   V4  A subPath leads nowhere outside its volume.
- *   V5  A kind that is not in the registry is refused by name.
+ * Invariants:
+ * - V1: Setup is idempotent, so a restarted agent finds its pods' data again.
+ * - V2: The files of a ConfigMap, Secret or downward API volume change atomically: a reader sees either all
+ *   old or all new files.
+ * - V3: Data that the pod does not own (hostPath and persistent volumes) is never removed.
+ * - V4: A subPath never resolves outside its volume.
+ * - V5: A type that is not in the registry is rejected by name.
  */
 export interface VolumeKind {
-  /** The field that a volume of this kind has. */
+  /** The field of `Volume` that selects this type. */
   readonly source: Exclude<keyof Volume, 'name'>;
-  /** Rejects with a VolumeError, DiskError, ApiError or NetworkError while it cannot be had. */
+  /**
+   * Prepares the volume. Rejects with a VolumeError, DiskError, ApiError or NetworkError while it is
+   * unavailable.
+   */
   prepare(volume: Volume, setting: VolumeSetting): Promise<VolumeContent>;
 }
 
 export interface VolumeSetting {
   readonly platform: Platform;
   readonly pod: Pod;
-  /** Of this volume alone; the kind makes it if it wants it. It is removed with the pod. */
+  /** The volume's own directory. `prepare` creates it if needed, and it is removed with the pod. */
   readonly directory: string;
-  /** The same where files live in memory. */
+  /** Like `directory`, but on tmpfs. */
   readonly memoryDirectory: string;
   readonly objects: VolumeObjects;
-  /** What the node has. */
+  /** The node's capacity. */
   readonly capacity: ResourceList;
 }
 
-/** What volumes are made of; undefined = there is none. */
+/**
+ * Reads the API objects that volumes are built from. Methods return undefined if the object does not exist.
+ */
 export interface VolumeObjects {
   configMap(name: string): Promise<ConfigMap | undefined>;
   secret(name: string): Promise<Secret | undefined>;
   claim(name: string): Promise<PersistentVolumeClaim | undefined>;
   persistentVolume(name: string): Promise<PersistentVolume | undefined>;
-  /** A token of the pod's service account, with most of its life before it. */
+  /** Returns a token of the pod's service account that is not yet due for refresh. */
   token(request: TokenProjection): Promise<string>;
 }
 
 export type VolumeContent =
-  /** A file or folder that is there. */
+  /** An existing file or directory. */
   | {
       readonly path: string;
       readonly readOnly?: boolean;
-      /** It gets the pod's fsGroup. */
+      /** Whether the pod's fsGroup is applied to it. */
       readonly takesGroup?: boolean;
     }
-  /** Files to be written; secret ones never to a disk. */
+  /** Files to write. Secret files are never written to disk. */
   | { readonly payload: Payload; readonly isSecret: boolean }
   /** An image that the runtime mounts. */
   | { readonly image: ImageSource };
@@ -65,7 +71,7 @@ export interface ImageSource {
   readonly pullPolicy?: string;
 }
 
-/** By path within the volume, without links or `..`. */
+/** Files by their path in the volume, which contains no links or `..`. */
 export type Payload = ReadonlyMap<string, PayloadFile>;
 
 export interface PayloadFile {
@@ -73,7 +79,7 @@ export interface PayloadFile {
   readonly mode: number;
 }
 
-/** Why a volume cannot be had now: what is missing may come. */
+/** The volume is currently unavailable. Setup is retried, because a missing object may appear. */
 export class VolumeError extends Error {
   override readonly name = 'VolumeError';
 }
