@@ -30,7 +30,7 @@ export async function findClaimed(
   if (claimRef?.uid !== claim.metadata.uid)
     throw new VolumeError(`persistentvolume "${volumeName}" belongs to another claim`);
   if (volumeMode === 'Block')
-    throw new VolumeError(`PVC ${claimName} is a block device: this kubelet mounts file systems only`);
+    throw new VolumeError(`PVC ${claimName} has volumeMode Block: this kubelet supports only Filesystem`);
   // A local volume's directory is never created, because an empty directory in place of a missing disk would
   // lose data.
   const source = local === undefined ? hostPath : { path: local.path, type: 'Directory' };

@@ -71,7 +71,11 @@ export class PodVolumes {
       } catch (error) {
         const problem = `MountVolume.SetUp failed for volume "${volume.name}" : ${problemOf(error)}`;
         if (!this.#ready.has(volume.name)) missing ??= problem;
-        else this.#platform.logger.warn('a volume keeps its old files', { pod: pod.metadata.name, problem });
+        else
+          this.#platform.logger.warn('failed to update volume, keeping its old files', {
+            pod: pod.metadata.name,
+            problem,
+          });
       }
     }
     return missing;
@@ -103,7 +107,10 @@ export class PodVolumes {
       const subPath = expandSubPath(mount, environment);
       const containerPath = normalizeContainerPath(mount.mountPath);
       if (volume.image !== undefined) {
-        const imageRef = must(imageRefs.get(mount.name), 'an image volume is pulled before it is mounted');
+        const imageRef = must(
+          imageRefs.get(mount.name),
+          'an image volume must be pulled before it is mounted',
+        );
         const image = { imageRef, ...(subPath !== '' && { subPath }) };
         mounts.push({ hostPath: '', image, containerPath, readOnly: true });
         continue;
@@ -140,7 +147,7 @@ export class PodVolumes {
     const kind = volumeKinds.find(({ source }) => volume[source] !== undefined);
     if (kind === undefined) {
       const sources = Object.keys(volume).filter((field) => field !== 'name');
-      throw new VolumeError(`this kubelet has no volumes of kind ${sources.join(', ')}`);
+      throw new VolumeError(`this kubelet does not support volumes of type ${sources.join(', ')}`);
     }
     const before = this.#ready.get(volume.name);
     // Only payload volumes can change after setup.
