@@ -137,8 +137,8 @@ async function isolation(): Promise<readonly Finding[]> {
       ),
       finding(
         'seccomp',
-        found.filtersCalls ? 'good' : 'lacking',
-        found.filtersCalls ? 'profiles of pods are kept' : 'not there',
+        found.supportsSeccomp ? 'good' : 'lacking',
+        found.supportsSeccomp ? 'profiles of pods are kept' : 'not there',
         'pods that ask for a profile are refused, or run without one where they are plain processes: install perl',
       ),
       ...(found.level === 'process' ? [] : probedFeatures(problems)),

@@ -67,7 +67,7 @@ export async function openNodeRuntime(
       runtime: await EmbeddedRuntime.open(platform, { directory, network, isolation, images, programPath }),
       labels: {
         'drydock.dev/isolation': isolation.level,
-        'drydock.dev/seccomp': String(isolation.filtersCalls),
+        'drydock.dev/seccomp': String(isolation.supportsSeccomp),
       },
       annotations: { 'drydock.dev/isolation': isolation.description },
     };

@@ -1,4 +1,4 @@
-import type { ContainerPlace } from './isolation/isolation.ts';
+import type { ContainerHandle } from './isolation/isolation.ts';
 import type { OutputReader } from './output-tap.ts';
 import type { RunningContainer } from './running-container.ts';
 import type { AttachOptions, ContainerProcess, TerminalSize } from './runtime.ts';
@@ -9,7 +9,7 @@ import type { AttachOptions, ContainerProcess, TerminalSize } from './runtime.ts
  */
 export async function attachTo(
   { program, log, ended }: RunningContainer,
-  place: ContainerPlace,
+  place: ContainerHandle,
   options: AttachOptions,
   resize: (size: TerminalSize) => void,
 ): Promise<ContainerProcess> {

@@ -96,7 +96,7 @@ export class EmbeddedRuntime implements Runtime {
       toolPath: programPath,
       isRoot: isolation.level === 'namespaces',
     });
-    this.#writableLayers = isolation.takesImages ? new WritableLayers(platform, tools) : undefined;
+    this.#writableLayers = isolation.supportsImages ? new WritableLayers(platform, tools) : undefined;
   }
 
   version(): Promise<RuntimeVersion> {
@@ -188,7 +188,7 @@ export class EmbeddedRuntime implements Runtime {
     const sandbox = this.#sandbox(sandboxId);
     if (sandbox.state !== 'Ready') throw new RuntimeError('NotFound', `sandbox ${sandboxId} is stopped`);
     const { isolation } = this.#options;
-    const unsupported = await isolation.refusals(config);
+    const unsupported = await isolation.unsupportedFeatures(config);
     if (unsupported.length > 0) {
       const message = `this node does not support ${unsupported.join(', ')}: ${isolation.description}`;
       throw new RuntimeError('Unsupported', message);
@@ -381,7 +381,7 @@ export class EmbeddedRuntime implements Runtime {
 
   #imagesFor(image: string): ImageStore {
     const { images, isolation } = this.#options;
-    if (images !== undefined && isolation.takesImages) return images;
+    if (images !== undefined && isolation.supportsImages) return images;
     throw new RuntimeError(
       'ImagePull',
       `image "${image}" cannot be run here: use image "host"; ${isolation.description}`,

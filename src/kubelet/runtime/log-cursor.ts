@@ -26,7 +26,7 @@ export interface LogSource extends LogFile {
 }
 
 /** Reads the files of one log in order, while they are concurrently written, rotated and removed. */
-export class LogTrail {
+export class LogCursor {
   readonly #source: LogSource;
   readonly #endedRotations: number;
   /** The rotation number that the current file has, or will get. */
@@ -35,9 +35,9 @@ export class LogTrail {
   #offset = 0;
   #rest: Uint8Array = emptyBytes;
 
-  static async open(source: LogSource): Promise<LogTrail> {
+  static async open(source: LogSource): Promise<LogCursor> {
     const rotations = rotationsOf(source.name, await listIfExists(source.disk, source.directory));
-    return new LogTrail(source, rotations);
+    return new LogCursor(source, rotations);
   }
 
   private constructor(source: LogSource, rotations: readonly number[]) {
@@ -50,11 +50,11 @@ export class LogTrail {
   async next(): Promise<LogEntry[] | undefined> {
     for (;;) {
       // Sampled before the read, because a file that was already rotated cannot grow afterwards.
-      const isWhole = this.#number <= this.#rotations;
+      const isComplete = this.#number <= this.#rotations;
       this.#file ??= await this.#open();
       const bytes = await this.#file?.read(this.#offset, chunkBytes);
       if (bytes !== undefined && bytes.length > 0) return this.#parse(bytes);
-      if (!isWhole) return undefined;
+      if (!isComplete) return undefined;
       await this.close();
       this.#number++;
     }

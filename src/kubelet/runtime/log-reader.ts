@@ -1,7 +1,7 @@
 import { concatBytes, encodeUtf8 } from '../../base/bytes.ts';
 import { formatLogTime } from './log-format.ts';
 import type { LogEntry } from './log-format.ts';
-import { LogTrail } from './log-cursor.ts';
+import { LogCursor } from './log-cursor.ts';
 import type { LogSource } from './log-cursor.ts';
 import type { LogOptions } from './runtime.ts';
 
@@ -15,7 +15,7 @@ export async function* readContainerLog(
 ): AsyncGenerator<Uint8Array, void, void> {
   const { writer, clock } = source;
   const output = new LogOutput(options);
-  const trail = await LogTrail.open(source);
+  const trail = await LogCursor.open(source);
   try {
     for (;;) {
       const entries = await trail.next();
@@ -67,7 +67,7 @@ class LogOutput {
     if (tailLines === undefined) {
       this.add(entries);
     } else if (tailLines > 0) {
-      this.#tail = [...this.#tail, ...entries.filter((entry) => this.#wanted(entry))].slice(-tailLines);
+      this.#tail = [...this.#tail, ...entries.filter((entry) => this.#isSelected(entry))].slice(-tailLines);
     }
   }
 
@@ -78,7 +78,7 @@ class LogOutput {
 
   add(entries: readonly LogEntry[]): void {
     for (const entry of entries) {
-      if (!this.#wanted(entry)) continue;
+      if (!this.#isSelected(entry)) continue;
       if (this.#options.timestamps && !this.#lineOpen)
         this.#write(encodeUtf8(`${formatLogTime(entry.timeMillis)} `));
       this.#write(entry.content);
@@ -95,7 +95,7 @@ class LogOutput {
     return [chunk];
   }
 
-  #wanted(entry: LogEntry): boolean {
+  #isSelected(entry: LogEntry): boolean {
     return this.#options.sinceMillis === undefined || entry.timeMillis >= this.#options.sinceMillis;
   }
 

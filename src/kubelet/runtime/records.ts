@@ -1,4 +1,4 @@
-import type { ContainerPlace, ImageMount } from './isolation/isolation.ts';
+import type { ContainerHandle, ImageMount } from './isolation/isolation.ts';
 import type { ContainerConfig, PodSandbox, RuntimeContainer } from './runtime.ts';
 
 /**
@@ -22,7 +22,7 @@ export interface ContainerRecord {
   reason?: string;
   message?: string;
   /** Set while Running: what is needed to exec into and signal the container. */
-  place?: ContainerPlace;
+  place?: ContainerHandle;
   /** Set while Created: the configuration to start the container with. */
   config?: ContainerConfig;
   /** Set while Created: the image volumes, which `config.mounts` does not contain. */

@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { must } from '../../../src/base/assert.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import { ContainerLog, defaultLogBounds } from '../../../src/kubelet/runtime/container-log.ts';
-import { LogTrail } from '../../../src/kubelet/runtime/log-cursor.ts';
+import { LogCursor } from '../../../src/kubelet/runtime/log-cursor.ts';
 import { DiskError } from '../../../src/platform/errors.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import type { ProgramProcess } from '../../../sim/cluster/programs.ts';
@@ -127,7 +127,7 @@ interface Streams {
 }
 
 async function readStreams({ disk, clock }: Platform, directory: string): Promise<Streams> {
-  const trail = await LogTrail.open({ disk, clock, directory, name: '0.log', writer: undefined });
+  const trail = await LogCursor.open({ disk, clock, directory, name: '0.log', writer: undefined });
   const text = { stdout: '', stderr: '' };
   for (let entries = await trail.next(); entries !== undefined; entries = await trail.next()) {
     for (const { stream, content, partial } of entries) {

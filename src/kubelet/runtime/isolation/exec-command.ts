@@ -1,13 +1,13 @@
 import type { ProcessSpec } from '../../../platform/processes.ts';
 import type { ExecOptions } from '../runtime.ts';
 import { inTerminal, quote } from '../shell.ts';
-import type { ContainerPlace } from './isolation.ts';
+import type { ContainerHandle } from './isolation.ts';
 import { encodeEnvironment, finalSteps, legacyToolsPath, tool } from './privileges.ts';
 import type { Privileges } from './privileges.ts';
 
 /** A running container, as `exec` needs it. */
 export interface ExecTarget {
-  readonly place: ContainerPlace;
+  readonly place: ContainerHandle;
   /** The host's PID of its first process. */
   readonly pid: number;
   /** The content of its `identityFile`. */

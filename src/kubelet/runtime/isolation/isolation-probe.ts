@@ -5,7 +5,7 @@ import type { Platform } from '../../../platform/platform.ts';
 import type { KeptProcess } from '../../../platform/processes.ts';
 import { RuntimeError } from '../runtime.ts';
 import { writeText } from './host-access.ts';
-import type { ContainerPlace, ContainerPlan, Isolation } from './isolation.ts';
+import type { ContainerHandle, ContainerPlan, Isolation } from './isolation.ts';
 
 /** The most layers that Docker builds. */
 export const probeLayerCount = 127;
@@ -52,7 +52,7 @@ export async function probeIsolation(
     user: '',
     config: { name: 'probe', attempt: 0, image: 'host', command, environment: {}, resources },
   };
-  let place: ContainerPlace | undefined;
+  let place: ContainerHandle | undefined;
   try {
     const prepared = await isolation.prepare(plan);
     place = prepared.place;
@@ -76,7 +76,7 @@ export async function probeIsolation(
 
 async function readMarker(
   isolation: Isolation,
-  place: ContainerPlace,
+  place: ContainerHandle,
   program: KeptProcess,
 ): Promise<string> {
   let output = '';

@@ -34,28 +34,28 @@ export interface Isolation {
   readonly description: string;
   readonly withholds: NonNullable<RuntimeVersion['withholds']>;
   /** Whether seccomp filters are supported. */
-  readonly filtersCalls: boolean;
+  readonly supportsSeccomp: boolean;
   /** Whether containers can have their own root file system. */
-  readonly takesImages: boolean;
+  readonly supportsImages: boolean;
   /**
    * Describes the features in `config` that this level cannot provide. Rejects if the configuration is
    * invalid.
    */
-  refusals(config: ContainerConfig): Promise<readonly string[]>;
+  unsupportedFeatures(config: ContainerConfig): Promise<readonly string[]>;
   /**
    * Prepares the container and returns how to launch it. With a terminal, the process runs under script(1).
    */
   prepare(container: ContainerPlan): Promise<PreparedContainer>;
   /** Starts another process in a running container. */
-  exec(container: ContainerPlace, program: KeptProcess, options: ExecOptions): Promise<ChildProcess>;
+  exec(container: ContainerHandle, program: KeptProcess, options: ExecOptions): Promise<ChildProcess>;
   /** Signals the container. `stop` sends its graceful stop signal, and `kill` sends SIGKILL. */
-  signal(container: ContainerPlace, program: KeptProcess, how: 'stop' | 'kill'): Promise<void>;
+  signal(container: ContainerHandle, program: KeptProcess, action: 'stop' | 'kill'): Promise<void>;
   stats(
-    containers: ReadonlyMap<string, { readonly place: ContainerPlace; readonly program: KeptProcess }>,
+    containers: ReadonlyMap<string, { readonly place: ContainerHandle; readonly program: KeptProcess }>,
   ): Promise<readonly Omit<ContainerStats, 'atMillis'>[]>;
-  update(container: ContainerPlace, resources: ContainerResources): Promise<void>;
+  update(container: ContainerHandle, resources: ContainerResources): Promise<void>;
   /** Cleans up after a container has exited, and reports whether it was OOM-killed. */
-  finish(container: ContainerPlace): Promise<{ readonly isOutOfMemory: boolean }>;
+  finish(container: ContainerHandle): Promise<{ readonly isOutOfMemory: boolean }>;
   /** Removes the resources that the pod's containers shared. */
   removePod(config: PodSandboxConfig): Promise<void>;
 }
@@ -96,14 +96,14 @@ export interface ImageMount {
 
 export interface PreparedContainer {
   readonly launch: Omit<LaunchSpec, 'folder'>;
-  readonly place: ContainerPlace;
+  readonly place: ContainerHandle;
 }
 
 /**
  * What is needed to exec into, signal and clean up a running container. It is persisted in state.json, so the
  * property names must not change.
  */
-export interface ContainerPlace {
+export interface ContainerHandle {
   readonly environment: Readonly<Record<string, string>>;
   readonly workingDirectory: string;
   readonly stopSignal: string;

@@ -23,7 +23,7 @@ import { cleanPath, isReservedPath, prepareVolumes } from './container-volumes.t
 import { buildExecCommand } from './exec-command.ts';
 import { readKernelFile, runScript, writeText } from './host-access.ts';
 import type { IsolationBase } from './isolation-base.ts';
-import type { ContainerPlace, ContainerPlan, Isolation, PreparedContainer } from './isolation.ts';
+import type { ContainerHandle, ContainerPlan, Isolation, PreparedContainer } from './isolation.ts';
 import { PodNamespaces } from './pod-namespaces.ts';
 import type { Privileges } from './privileges.ts';
 import { ProcessIsolation } from './process-isolation.ts';
@@ -54,18 +54,18 @@ export class NamespaceIsolation implements Isolation {
   readonly level: 'namespaces' | 'user-namespaces';
   readonly description: string;
   readonly withholds: readonly 'resources'[];
-  readonly filtersCalls: boolean;
-  readonly takesImages = true;
+  readonly supportsSeccomp: boolean;
+  readonly supportsImages = true;
   readonly #platform: Platform;
   readonly #options: NamespaceIsolationOptions;
-  readonly #plain: ProcessIsolation;
+  readonly #processIsolation: ProcessIsolation;
   readonly #pods: PodNamespaces | undefined;
 
   constructor(platform: Platform, options: NamespaceIsolationOptions) {
     const { base, cgroups, hasUserNamespace, seccomp, toolPath } = options;
     this.#platform = platform;
     this.#options = options;
-    this.#plain = new ProcessIsolation(platform);
+    this.#processIsolation = new ProcessIsolation(platform);
     this.#pods = hasUserNamespace ? undefined : new PodNamespaces(platform, toolPath, base.toolsDirectory);
     this.level = hasUserNamespace ? 'user-namespaces' : 'namespaces';
     const limited = ['CPU', 'memory'].filter(
@@ -78,11 +78,11 @@ export class NamespaceIsolation implements Isolation {
         : `limits on ${limited.join(' and ')}${limited.length === 1 ? ' only' : ''}`;
     const users = hasUserNamespace ? 'one user' : 'users and capabilities';
     const calls = seccomp === undefined ? 'no seccomp' : 'seccomp';
-    this.filtersCalls = seccomp !== undefined;
+    this.supportsSeccomp = seccomp !== undefined;
     this.description = `containers have their own files, processes and host name, ${users}, ${calls}, ${limits}`;
   }
 
-  async refusals({ security = {}, mounts = [] }: ContainerConfig): Promise<readonly string[]> {
+  async unsupportedFeatures({ security = {}, mounts = [] }: ContainerConfig): Promise<readonly string[]> {
     const { seccomp, hasUserNamespace } = this.#options;
     const { user, group, supplementalGroups = [], seccompProfile } = security;
     await seccomp?.filterFor(security);
@@ -98,7 +98,7 @@ export class NamespaceIsolation implements Isolation {
         seccompProfile !== undefined &&
         `the seccomp profile ${seccompProfile} (is perl installed?)`,
       ...mounts.map(({ containerPath }) => isReservedPath(containerPath) && `a mount at ${containerPath}`),
-    ].filter((refused) => refused !== false);
+    ].filter((feature) => feature !== false);
   }
 
   async prepare(plan: ContainerPlan): Promise<PreparedContainer> {
@@ -126,7 +126,7 @@ export class NamespaceIsolation implements Isolation {
     };
   }
 
-  async exec(place: ContainerPlace, program: KeptProcess, options: ExecOptions): Promise<ChildProcess> {
+  async exec(place: ContainerHandle, program: KeptProcess, options: ExecOptions): Promise<ChildProcess> {
     const { disk, processes } = this.#platform;
     const { cgroups, toolPath } = this.#options;
     const pid = await this.#firstProcess(program);
@@ -162,7 +162,7 @@ export class NamespaceIsolation implements Isolation {
     return { ...child, signal: (signal) => child.signal(signal), exited };
   }
 
-  async signal(place: ContainerPlace, program: KeptProcess, how: 'stop' | 'kill'): Promise<void> {
+  async signal(place: ContainerHandle, program: KeptProcess, action: 'stop' | 'kill'): Promise<void> {
     const { processes } = this.#platform;
     const first = await this.#firstProcess(program);
     if (first === undefined) {
@@ -170,17 +170,19 @@ export class NamespaceIsolation implements Isolation {
       await processes.signal(program.pid, program.startId, 'SIGKILL');
       return;
     }
-    const signal = signalWord(how === 'kill' ? 'KILL' : place.stopSignal);
+    const signal = signalWord(action === 'kill' ? 'KILL' : place.stopSignal);
     await runScript(processes, this.#options.toolPath, `kill -s ${signal} ${first}`);
   }
 
   async stats(
-    containers: ReadonlyMap<string, { readonly place: ContainerPlace; readonly program: KeptProcess }>,
+    containers: ReadonlyMap<string, { readonly place: ContainerHandle; readonly program: KeptProcess }>,
   ): Promise<readonly Omit<ContainerStats, 'atMillis'>[]> {
     const { cgroups } = this.#options;
-    if (cgroups === undefined) return await this.#plain.stats(containers);
+    if (cgroups === undefined) return await this.#processIsolation.stats(containers);
     // Without the memory controller, memory is measured from the processes.
-    const measured = cgroups.missingControllers.includes('memory') ? await this.#plain.stats(containers) : [];
+    const measured = cgroups.missingControllers.includes('memory')
+      ? await this.#processIsolation.stats(containers)
+      : [];
     const stats: Omit<ContainerStats, 'atMillis'>[] = [];
     for (const [containerId, { place }] of containers) {
       const usage = place.cgroup === undefined ? undefined : await cgroups.usage(place.cgroup);
@@ -191,11 +193,11 @@ export class NamespaceIsolation implements Isolation {
     return stats;
   }
 
-  async update({ cgroup }: ContainerPlace, resources: ContainerResources): Promise<void> {
+  async update({ cgroup }: ContainerHandle, resources: ContainerResources): Promise<void> {
     if (cgroup !== undefined) await this.#options.cgroups?.update(cgroup, resources);
   }
 
-  async finish({ cgroup }: ContainerPlace): Promise<{ readonly isOutOfMemory: boolean }> {
+  async finish({ cgroup }: ContainerHandle): Promise<{ readonly isOutOfMemory: boolean }> {
     const { cgroups } = this.#options;
     if (cgroups === undefined || cgroup === undefined) return { isOutOfMemory: false };
     const isOutOfMemory = await cgroups.isOutOfMemory(cgroup);

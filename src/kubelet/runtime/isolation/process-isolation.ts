@@ -3,7 +3,7 @@ import type { ChildProcess, KeptProcess } from '../../../platform/processes.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { ContainerConfig, ContainerStats, ExecOptions } from '../runtime.ts';
 import { inTerminal, signalWord } from '../shell.ts';
-import type { ContainerPlace, ContainerPlan, Isolation, PreparedContainer } from './isolation.ts';
+import type { ContainerHandle, ContainerPlan, Isolation, PreparedContainer } from './isolation.ts';
 
 /** Runs a container as a process group of the agent's user, on the host's file system. */
 export class ProcessIsolation implements Isolation {
@@ -11,20 +11,20 @@ export class ProcessIsolation implements Isolation {
   readonly description =
     'containers are plain host processes: no private file system, no limits, and only the image "host"';
   readonly withholds = ['resources', 'security'] as const;
-  readonly filtersCalls = false;
-  readonly takesImages = false;
+  readonly supportsSeccomp = false;
+  readonly supportsImages = false;
   readonly #platform: Platform;
 
   constructor(platform: Platform) {
     this.#platform = platform;
   }
 
-  refusals({ mounts = [], security = {} }: ContainerConfig): Promise<readonly string[]> {
-    const unplaced = mounts.filter(({ insteadVariable }) => insteadVariable === undefined);
-    const places = unplaced.map(({ containerPath }) => containerPath).join(', ');
+  unsupportedFeatures({ mounts = [], security = {} }: ContainerConfig): Promise<readonly string[]> {
+    const unsupportedMounts = mounts.filter(({ insteadVariable }) => insteadVariable === undefined);
+    const places = unsupportedMounts.map(({ containerPath }) => containerPath).join(', ');
     const { seccompProfile = '' } = security;
     return Promise.resolve([
-      ...(unplaced.length === 0 ? [] : [`mounts (at ${places})`]),
+      ...(unsupportedMounts.length === 0 ? [] : [`mounts (at ${places})`]),
       // RuntimeDefault is common, so it is accepted but not enforced, like the rest of `security`. A custom
       // profile is a deliberate choice, so it is rejected.
       ...(seccompProfile.startsWith('Localhost/') ? [`the seccomp profile ${seccompProfile}`] : []),
@@ -51,7 +51,7 @@ export class ProcessIsolation implements Isolation {
     return { launch: { command: own, environment, workingDirectory }, place };
   }
 
-  exec(place: ContainerPlace, _program: KeptProcess, options: ExecOptions): Promise<ChildProcess> {
+  exec(place: ContainerHandle, _program: KeptProcess, options: ExecOptions): Promise<ChildProcess> {
     const { terminal, command, output, talks } = options;
     const { workingDirectory } = place;
     const environment = terminal ? { TERM: 'xterm', ...place.environment } : place.environment;
@@ -59,12 +59,12 @@ export class ProcessIsolation implements Isolation {
     return this.#platform.processes.spawn({ workingDirectory, environment, command: own, output, talks });
   }
 
-  async signal(place: ContainerPlace, program: KeptProcess, how: 'stop' | 'kill'): Promise<void> {
+  async signal(place: ContainerHandle, program: KeptProcess, action: 'stop' | 'kill'): Promise<void> {
     const { processes } = this.#platform;
     const { pid, startId } = program;
-    const signal = how === 'kill' ? 'SIGKILL' : place.stopSignal;
-    const isUsual = signal === 'SIGKILL' || signal === 'SIGTERM';
-    if (place.terminal === true || (!isUsual && (await processes.isAlive(pid, startId)))) {
+    const signal = action === 'kill' ? 'SIGKILL' : place.stopSignal;
+    const isStandardSignal = signal === 'SIGKILL' || signal === 'SIGTERM';
+    if (place.terminal === true || (!isStandardSignal && (await processes.isAlive(pid, startId)))) {
       // With a terminal, the process leads its own group under script(1), which exits when it does.
       const find = place.terminal === true ? 'read -r child _ <"/proc/$1/task/$1/children"' : 'child=$1';
       const script = `${find}; [ -n "$child" ] && kill -s ${signalWord(signal)} -- "-$child"`;
@@ -76,7 +76,7 @@ export class ProcessIsolation implements Isolation {
       });
       if ((await exited).exitCode === 0) return;
     }
-    await processes.signal(pid, startId, isUsual ? signal : 'SIGTERM');
+    await processes.signal(pid, startId, isStandardSignal ? signal : 'SIGTERM');
   }
 
   async stats(
