@@ -49,7 +49,7 @@ export class TerminationMessages {
       hostPath,
       containerPath: normalizeContainerPath(terminationMessagePath),
       readOnly: false,
-      insteadVariable: 'DRYDOCK_TERMINATION_LOG',
+      fallbackVariable: 'DRYDOCK_TERMINATION_LOG',
     };
   }
 

@@ -61,7 +61,7 @@ export class PodFiles {
       containerPath: hostsPath,
       readOnly: false,
       // A runtime that cannot mount may fall back to the node's hosts file, unless the pod has host aliases.
-      ...(!isNeeded && { insteadVariable: 'DRYDOCK_HOSTS' }),
+      ...(!isNeeded && { fallbackVariable: 'DRYDOCK_HOSTS' }),
     };
   }
 }

@@ -16,10 +16,10 @@ export interface OutputReader {
 export class OutputTap {
   readonly #readers = new Set<OutputReader>();
   #changed = deferred<void>();
-  #isEnding = false;
+  #hasExited = false;
 
   get mustWait(): boolean {
-    return !this.#isEnding && [...this.#readers].some(({ isBusy }) => isBusy);
+    return !this.#hasExited && [...this.#readers].some(({ isBusy }) => isBusy);
   }
 
   add(reader: OutputReader): void {
@@ -37,7 +37,7 @@ export class OutputTap {
   }
 
   end(): void {
-    this.#isEnding = true;
+    this.#hasExited = true;
     this.#changed.resolve();
   }
 

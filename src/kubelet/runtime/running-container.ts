@@ -8,7 +8,7 @@ export class RunningContainer {
   readonly program: KeptProcess;
   readonly log: ContainerLog;
   readonly #clock: Clock;
-  readonly #signal: (how: 'stop' | 'kill') => Promise<void>;
+  readonly #signal: (action: 'stop' | 'kill') => Promise<void>;
   readonly #ended = deferred<void>();
   #killTimer: Timer | undefined;
   #killAtMillis = Number.POSITIVE_INFINITY;
@@ -17,7 +17,7 @@ export class RunningContainer {
     clock: Clock,
     program: KeptProcess,
     log: ContainerLog,
-    signal: (how: 'stop' | 'kill') => Promise<void>,
+    signal: (action: 'stop' | 'kill') => Promise<void>,
   ) {
     this.#clock = clock;
     this.#signal = signal;

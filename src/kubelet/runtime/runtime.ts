@@ -98,7 +98,7 @@ export interface RuntimeVersion {
    * them and most work without them. The node publishes this list. The runtime rejects all other unsupported
    * settings.
    */
-  readonly withholds?: readonly ('resources' | 'security')[];
+  readonly unenforced?: readonly ('resources' | 'security')[];
 }
 
 export interface RuntimeImage {
@@ -224,7 +224,7 @@ export interface Mount {
    * A runtime that cannot mount passes the host path in an environment variable of this name instead. If
    * unset, such a runtime rejects the container.
    */
-  readonly insteadVariable?: string;
+  readonly fallbackVariable?: string;
 }
 
 /** The source of an image volume. */

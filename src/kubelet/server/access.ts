@@ -14,8 +14,8 @@ const administrators = 'system:masters';
 
 /** How long authorization decisions are cached, as in the upstream kubelet. */
 const allowedMillis = 300_000;
-const refusedMillis = 30_000;
-const rememberedMax = 1_000;
+const deniedMillis = 30_000;
+const cacheSizeMax = 1_000;
 
 const verbs: Readonly<Record<string, string>> = {
   GET: 'get',
@@ -49,7 +49,7 @@ export class KubeletAccess {
   readonly #platform: Platform;
   readonly #client: ApiClient;
   readonly #nodeName: string;
-  readonly #verdicts = new Map<string, { readonly isAllowed: boolean; readonly untilMillis: number }>();
+  readonly #decisions = new Map<string, { readonly isAllowed: boolean; readonly untilMillis: number }>();
 
   constructor(platform: Platform, client: ApiClient, nodeName: string) {
     this.#platform = platform;
@@ -58,7 +58,7 @@ export class KubeletAccess {
   }
 
   /** Returns the error response for a request that is not allowed, or undefined if it is allowed. */
-  async refuse(request: HttpServerRequest, root: string): Promise<HttpResponse | undefined> {
+  async authorize(request: HttpServerRequest, root: string): Promise<HttpResponse | undefined> {
     const verb = verbs[request.method] ?? 'get';
     const subresource = subresources[root] ?? 'proxy';
     try {
@@ -101,7 +101,7 @@ export class KubeletAccess {
   async #isAllowed({ user, groups }: Caller, verb: string, subresource: string): Promise<boolean> {
     const nowMillis = this.#platform.clock.monotonicMillis();
     const key = JSON.stringify([user, groups, verb, subresource]);
-    const known = this.#verdicts.get(key);
+    const known = this.#decisions.get(key);
     if (known !== undefined && known.untilMillis > nowMillis) return known.isAllowed;
     const { status } = await this.#client.resource(subjectAccessReviews).create({
       apiVersion: 'authorization.k8s.io/v1',
@@ -114,9 +114,9 @@ export class KubeletAccess {
       },
     });
     const isAllowed = status?.allowed === true;
-    if (this.#verdicts.size >= rememberedMax) this.#verdicts.clear();
-    const untilMillis = nowMillis + (isAllowed ? allowedMillis : refusedMillis);
-    this.#verdicts.set(key, { isAllowed, untilMillis });
+    if (this.#decisions.size >= cacheSizeMax) this.#decisions.clear();
+    const untilMillis = nowMillis + (isAllowed ? allowedMillis : deniedMillis);
+    this.#decisions.set(key, { isAllowed, untilMillis });
     return isAllowed;
   }
 }

@@ -38,8 +38,8 @@ export class CommandSession {
   readonly #early: Uint8Array[] = [];
   #earlyBytes = 0;
   #child: ContainerProcess | undefined;
-  #isInputOver = false;
-  #hasLeft = false;
+  #isInputClosed = false;
+  #isDisconnected = false;
   #isFinished = false;
   /** The latest terminal size, which may arrive before the process starts. */
   #size: TerminalSize | undefined;
@@ -48,13 +48,13 @@ export class CommandSession {
     this.#options = options;
     const { terminal, streams } = options;
     // A terminal merges stderr into stdout.
-    const wanted = streams.filter((one) => !(terminal && one === 'error')).map((one) => streamTypes[one]);
-    this.#missing = new Set(['error', ...wanted, ...(terminal ? ['resize'] : [])]);
+    const expected = streams.filter((one) => !(terminal && one === 'error')).map((one) => streamTypes[one]);
+    this.#missing = new Set(['error', ...expected, ...(terminal ? ['resize'] : [])]);
     this.connection = new SpdyConnection(stream, 'server', {
       opened: (opened) => this.#open(opened),
       drained: () => this.#child?.pipes?.resume(),
       closed: () => {
-        this.#hasLeft = true;
+        this.#isDisconnected = true;
         this.#child?.signal('SIGKILL');
         this.#child?.pipes?.resume();
       },
@@ -70,19 +70,19 @@ export class CommandSession {
       data: (bytes) => {
         if (type === 'resize') this.#resize(bytes);
         if (!isInput) return;
-        if (this.#child === undefined) this.#keep(bytes);
+        if (this.#child === undefined) this.#bufferInput(bytes);
         else if (this.#child.pipes?.write(bytes) === false) this.connection.pause();
       },
       ended: () => {
         if (!isInput) return;
-        this.#isInputOver = true;
+        this.#isInputClosed = true;
         this.#child?.pipes?.end();
       },
       broken: () => {},
     };
   }
 
-  #keep(bytes: Uint8Array): void {
+  #bufferInput(bytes: Uint8Array): void {
     if (this.#isFinished) return;
     this.#early.push(bytes);
     this.#earlyBytes += bytes.length;
@@ -91,14 +91,14 @@ export class CommandSession {
 
   async #run(): Promise<void> {
     try {
-      this.#finish(await this.#talk());
+      this.#finish(await this.#runProcess());
     } catch (error) {
       const { containerId } = this.#options;
       this.#finish({ failure: containFailure(this.#options, 'request', error, { containerId }) });
     }
   }
 
-  async #talk(): Promise<End> {
+  async #runProcess(): Promise<CommandResult> {
     const { runtime, containerId, terminal, command } = this.#options;
     const hasInput = this.#streams.has('stdin');
     const io = {
@@ -117,8 +117,8 @@ export class CommandSession {
     if (this.#size !== undefined) child.resize(this.#size);
     for (const bytes of this.#early.splice(0)) child.pipes?.write(bytes);
     this.connection.resume();
-    if (this.#isInputOver || !hasInput) child.pipes?.end();
-    if (this.#hasLeft) child.signal('SIGKILL');
+    if (this.#isInputClosed || !hasInput) child.pipes?.end();
+    if (this.#isDisconnected) child.signal('SIGKILL');
     const end = await child.exited;
     // The exit code of the main process is reported in the pod's status, not through attach.
     return command === undefined ? { exitCode: 0 } : end;
@@ -132,7 +132,7 @@ export class CommandSession {
     this.#child?.resize(this.#size);
   }
 
-  #finish(end: End): void {
+  #finish(end: CommandResult): void {
     this.#isFinished = true;
     this.#streams.get('error')?.write(encodeUtf8(JSON.stringify(statusOf(end))));
     for (const stream of this.#streams.values()) stream.end();
@@ -140,9 +140,9 @@ export class CommandSession {
   }
 }
 
-type End = { readonly exitCode: number } | { readonly failure: string };
+type CommandResult = { readonly exitCode: number } | { readonly failure: string };
 
-function statusOf(end: End): object {
+function statusOf(end: CommandResult): object {
   if ('failure' in end) {
     const message = `Internal error occurred: error executing command in container: ${end.failure}`;
     return { metadata: {}, status: 'Failure', message, reason: 'InternalError', code: 500 };

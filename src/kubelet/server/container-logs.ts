@@ -34,17 +34,20 @@ export async function containerLogs(
     // The containers of an evicted pod are removed with their logs.
     if (status?.state?.terminated !== undefined)
       return textAnswer(400, `container "${containerName}" in pod "${podName}" is terminated\n`);
-    const why = waitingFor(status);
-    return textAnswer(400, `container "${containerName}" in pod "${podName}" is waiting to start: ${why}\n`);
+    const reason = waitingFor(status);
+    return textAnswer(
+      400,
+      `container "${containerName}" in pod "${podName}" is waiting to start: ${reason}\n`,
+    );
   }
-  const wanted = isTrue(query.get('previous')) ? previousOf(attempts, current) : current;
-  if (wanted === undefined) {
+  const selected = isTrue(query.get('previous')) ? previousOf(attempts, current) : current;
+  if (selected === undefined) {
     return textAnswer(
       400,
       `previous terminated container "${containerName}" in pod "${podName}" not found\n`,
     );
   }
-  const body = cancellable((signal) => runtime.containerLogs(wanted.id, options, signal));
+  const body = cancellable((signal) => runtime.containerLogs(selected.id, options, signal));
   return { status: 200, headers: { 'content-type': 'text/plain' }, body };
 }
 
@@ -99,8 +102,8 @@ export function parseLogOptions(query: URLSearchParams, nowMillis: number): LogO
 function cancellable(start: (signal: AbortSignal) => AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
   return {
     [Symbol.asyncIterator]() {
-      const left = new AbortController();
-      const source = start(left.signal)[Symbol.asyncIterator]();
+      const controller = new AbortController();
+      const source = start(controller.signal)[Symbol.asyncIterator]();
       return {
         next: async () => {
           try {
@@ -112,7 +115,7 @@ function cancellable(start: (signal: AbortSignal) => AsyncIterable<Uint8Array>):
           }
         },
         return: async () => {
-          left.abort();
+          controller.abort();
           await source.return?.();
           return { done: true, value: undefined };
         },

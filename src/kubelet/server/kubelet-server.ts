@@ -45,14 +45,14 @@ export interface KubeletServerOptions {
 const runMillisMax = 60_000;
 
 /** A request with its parsed path and query. */
-interface Asked {
+interface RouteRequest {
   readonly request: HttpServerRequest;
   /** The path segments after the first. */
   readonly segments: readonly string[];
   readonly query: URLSearchParams;
 }
 
-type Route = (asked: Asked) => HttpResponse | Promise<HttpResponse>;
+type Route = (routeRequest: RouteRequest) => HttpResponse | Promise<HttpResponse>;
 
 /**
  * The kubelet's HTTP API, with upstream's paths and formats. It serves logs, exec, attach and port forwarding
@@ -108,7 +108,7 @@ export class KubeletServer {
       runningpods: () => this.#runningPods(),
       configz: () => jsonAnswer({ kubeletconfig: configuration }),
       stats: ({ segments: [which] }) => (which === 'summary' ? this.#summary() : notFound),
-      metrics: ({ segments: [which] }) => this.#measure(which),
+      metrics: ({ segments: [which] }) => this.#serveMetrics(which),
       containerLogs: ({ segments, query }) =>
         segments.length === 3
           ? containerLogs({ runtime, pods, nowMillis: platform.clock.wallMillis() }, segments, query)
@@ -141,8 +141,8 @@ export class KubeletServer {
     const query = new URLSearchParams(text);
     if (root === 'healthz') return textAnswer(200, 'ok');
     if (this.#options.tls === 'mutual') {
-      const refusal = await this.#access.refuse(request, root);
-      if (refusal !== undefined) return refusal;
+      const denial = await this.#access.authorize(request, root);
+      if (denial !== undefined) return denial;
     }
     const stream = await this.#streams.handle(request, [root, ...segments], query);
     if (stream !== undefined) return stream;
@@ -174,21 +174,21 @@ export class KubeletServer {
       const emptyDirs = await measureEmptyDirs(files, this.emptyDirsOf(usage.pod.metadata.uid));
       usages.push({ ...usage, emptyDirs });
     }
-    const room = await files.room(directory);
-    return jsonAnswer(statsSummary(nodeName, machineUsage?.(), room, usages, clock.wallMillis()));
+    const diskSpace = await files.room(directory);
+    return jsonAnswer(statsSummary(nodeName, machineUsage?.(), diskSpace, usages, clock.wallMillis()));
   }
 
-  async #measure(which: string | undefined): Promise<HttpResponse> {
+  async #serveMetrics(which: string | undefined): Promise<HttpResponse> {
     const { runtime, pods, machineUsage, capacity } = this.#options;
     if (which === 'resource') {
       const usages = await podUsages(runtime, pods);
-      return metricsAnswer(resourceMetrics(machineUsage?.(), usages, this.#platform.clock.wallMillis()));
+      return metricsResponse(resourceMetrics(machineUsage?.(), usages, this.#platform.clock.wallMillis()));
     }
     if (which === 'cadvisor') {
       const usages = await podUsages(runtime, pods);
-      return metricsAnswer(containerMetrics(capacity, usages, this.#platform.clock.wallMillis()));
+      return metricsResponse(containerMetrics(capacity, usages, this.#platform.clock.wallMillis()));
     }
-    if (which === 'probes') return metricsAnswer(probeMetrics(this.probedPods()));
+    if (which === 'probes') return metricsResponse(probeMetrics(this.probedPods()));
     if (which !== undefined) return notFound;
     const containers = new Map<string, number>();
     for (const { state } of await runtime.listContainers()) {
@@ -197,11 +197,11 @@ export class KubeletServer {
     }
     const sandboxes = (await runtime.listPodSandbox()).filter(({ state }) => state === 'Ready');
     this.#running = { pods: sandboxes.length, containers };
-    return metricsAnswer(this.#metrics.text());
+    return metricsResponse(this.#metrics.text());
   }
 
   /** Serves `POST /run/NS/POD/CONTAINER?cmd=ls`, which returns a command's output without streaming. */
-  async #run({ segments, query }: Asked): Promise<HttpResponse> {
+  async #run({ segments, query }: RouteRequest): Promise<HttpResponse> {
     const { runtime, pods } = this.#options;
     const [namespace = '', name = '', container = ''] = segments;
     const pod = pods.get(`${namespace}/${name}`);
@@ -227,7 +227,7 @@ function podList(items: readonly object[]): object {
   return { kind: 'PodList', apiVersion: 'v1', metadata: {}, items };
 }
 
-function metricsAnswer(text: string): HttpResponse {
+function metricsResponse(text: string): HttpResponse {
   return {
     ...textAnswer(200, text),
     headers: { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' },

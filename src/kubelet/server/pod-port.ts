@@ -5,7 +5,7 @@ import { NetworkError, ProcessError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { ByteStream, StreamEvents } from '../../platform/streams.ts';
 
-export interface PodPlace {
+export interface PodEndpoint {
   readonly ip: string;
   /** The path of the pod's network namespace, or undefined if it shares the host's. */
   readonly networkPath: string | undefined;
@@ -35,7 +35,7 @@ wait;`;
  */
 export async function connectToPod(
   platform: Platform,
-  { ip, networkPath }: PodPlace,
+  { ip, networkPath }: PodEndpoint,
   port: number,
   events: StreamEvents,
 ): Promise<ByteStream> {
@@ -56,9 +56,9 @@ async function connectInside(
   networkPath: string,
   port: number,
   events: StreamEvents,
-  refusal: NetworkError,
+  directError: NetworkError,
 ): Promise<ByteStream> {
-  const greeted = deferred<void>();
+  const connected = deferred<void>();
   let isConnected = false;
   const child = await processes.spawn({
     command: ['nsenter', `--net=${networkPath}`, 'perl', '-MIO::Socket::IP', '-e', relay, '--', String(port)],
@@ -66,15 +66,15 @@ async function connectInside(
     workingDirectory: '/',
     output(stream, bytes) {
       if (stream === 'stderr') return;
-      const said = isConnected ? bytes : bytes.subarray(1);
+      const payload = isConnected ? bytes : bytes.subarray(1);
       isConnected = true;
-      greeted.resolve();
-      if (said.length > 0) events.data(said);
+      connected.resolve();
+      if (payload.length > 0) events.data(payload);
     },
     talks: { drained: () => events.drained() },
   });
-  await Promise.race([greeted.promise, child.exited]);
-  if (!isConnected) throw refusal;
+  await Promise.race([connected.promise, child.exited]);
+  if (!isConnected) throw directError;
   void child.exited.then(() => {
     events.ended();
     events.closed();

@@ -4,7 +4,7 @@ import type { ByteStream, StreamEvents } from '../../platform/streams.ts';
 import { SpdyConnection } from '../../streaming/spdy-connection.ts';
 import type { SpdyStream, SpdyStreamEvents } from '../../streaming/spdy-connection.ts';
 import { containFailure } from '../failures.ts';
-import { connectToPod, type PodPlace } from './pod-port.ts';
+import { connectToPod, type PodEndpoint } from './pod-port.ts';
 
 const ignored: SpdyStreamEvents = { data: () => {}, ended: () => {}, broken: () => {} };
 
@@ -15,7 +15,7 @@ const ignored: SpdyStreamEvents = { data: () => {}, ended: () => {}, broken: () 
 export class PortForwarding {
   readonly connection: SpdyConnection;
   readonly #platform: Platform;
-  readonly #pod: PodPlace;
+  readonly #pod: PodEndpoint;
   /** Error streams whose data stream has not been opened yet, by request ID. */
   readonly #errorStreams = new Map<string, SpdyStream>();
   readonly #sockets = new Set<ByteStream>();
@@ -23,9 +23,9 @@ export class PortForwarding {
    * Streams whose socket cannot accept more data. There is no per-stream flow control, so they pause the
    * whole connection.
    */
-  readonly #behind = new Set<SpdyStream>();
+  readonly #blocked = new Set<SpdyStream>();
 
-  constructor(platform: Platform, pod: PodPlace, stream: ByteStream) {
+  constructor(platform: Platform, pod: PodEndpoint, stream: ByteStream) {
     this.#platform = platform;
     this.#pod = pod;
     this.connection = new SpdyConnection(stream, 'server', {
@@ -55,9 +55,9 @@ export class PortForwarding {
     const early: Uint8Array[] = [];
     let socket: ByteStream | undefined;
     let hasEnded = false;
-    let isOver = false;
+    let isFinished = false;
     const finish = (failure?: string): void => {
-      isOver = true;
+      isFinished = true;
       if (socket !== undefined) this.#sockets.delete(socket);
       this.#release(stream);
       if (failure !== undefined)
@@ -66,12 +66,12 @@ export class PortForwarding {
       stream.end();
     };
     const send = (bytes: Uint8Array): void => {
-      if (isOver) return;
+      if (isFinished) return;
       if (socket === undefined) early.push(bytes);
       if (socket?.write(bytes) !== true) this.#waitFor(stream);
     };
     const start = (connected: ByteStream): void => {
-      if (isOver) return connected.destroy();
+      if (isFinished) return connected.destroy();
       socket = connected;
       this.#sockets.add(connected);
       this.#release(stream);
@@ -96,18 +96,18 @@ export class PortForwarding {
         socket?.end();
       },
       broken: () => {
-        isOver = true;
+        isFinished = true;
         socket?.destroy();
       },
     };
   }
 
   #waitFor(stream: SpdyStream): void {
-    this.#behind.add(stream);
+    this.#blocked.add(stream);
     this.connection.pause();
   }
 
   #release(stream: SpdyStream): void {
-    if (this.#behind.delete(stream) && this.#behind.size === 0) this.connection.resume();
+    if (this.#blocked.delete(stream) && this.#blocked.size === 0) this.connection.resume();
   }
 }

@@ -122,7 +122,7 @@ export class PodVolumes {
         containerPath,
         readOnly: volume.readOnly || mount.readOnly === true,
         ...((propagation === 'HostToContainer' || propagation === 'Bidirectional') && { propagation }),
-        ...(isToken && { insteadVariable: tokenVariable }),
+        ...(isToken && { fallbackVariable: tokenVariable }),
       });
     }
     return mounts;

@@ -660,7 +660,7 @@ async function refusesOrWithholds(
   part: 'resources' | 'security',
   config: ContainerConfig,
 ): Promise<void> {
-  const { withholds = [] } = await runtime.version();
+  const { unenforced: withholds = [] } = await runtime.version();
   const attempt = runtime.createContainer(await runtime.runPodSandbox(subject.pod), config);
   if (withholds.includes(part)) await attempt;
   else await refuses(attempt, 'Unsupported', part);

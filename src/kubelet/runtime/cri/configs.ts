@@ -7,7 +7,7 @@ import type {
   ContainerSecurity,
   PodSandboxConfig,
 } from '../runtime.ts';
-import { usualProfileDirectory } from '../seccomp/seccomp.ts';
+import { defaultProfileDirectory } from '../seccomp/seccomp.ts';
 import { mountPropagation, namespaceMode, profileType, protocol } from './messages.ts';
 import type { ContainerConfig, SandboxConfig } from './messages.ts';
 
@@ -199,7 +199,7 @@ function seccompOf(profile: string | undefined) {
   if (profile === 'RuntimeDefault') return { profileType: RuntimeDefault };
   return {
     profileType: Localhost,
-    localhostRef: `${usualProfileDirectory}/${profile.slice('Localhost/'.length)}`,
+    localhostRef: `${defaultProfileDirectory}/${profile.slice('Localhost/'.length)}`,
   };
 }
 

@@ -32,7 +32,7 @@ export interface Isolation {
   readonly level: IsolationLevel;
   /** One sentence for users that describes what this level provides and lacks. */
   readonly description: string;
-  readonly withholds: NonNullable<RuntimeVersion['withholds']>;
+  readonly withholds: NonNullable<RuntimeVersion['unenforced']>;
   /** Whether seccomp filters are supported. */
   readonly supportsSeccomp: boolean;
   /** Whether containers can have their own root file system. */

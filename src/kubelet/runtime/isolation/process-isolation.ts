@@ -20,7 +20,9 @@ export class ProcessIsolation implements Isolation {
   }
 
   unsupportedFeatures({ mounts = [], security = {} }: ContainerConfig): Promise<readonly string[]> {
-    const unsupportedMounts = mounts.filter(({ insteadVariable }) => insteadVariable === undefined);
+    const unsupportedMounts = mounts.filter(
+      ({ fallbackVariable: insteadVariable }) => insteadVariable === undefined,
+    );
     const places = unsupportedMounts.map(({ containerPath }) => containerPath).join(', ');
     const { seccompProfile = '' } = security;
     return Promise.resolve([
@@ -38,7 +40,7 @@ export class ProcessIsolation implements Isolation {
     if (sysctls.length > 0) {
       throw new RuntimeError('Unsupported', `cannot set sysctl ${sysctls.join(', ')}: ${this.description}`);
     }
-    const places = (config.mounts ?? []).map(({ insteadVariable = '', hostPath }) => [
+    const places = (config.mounts ?? []).map(({ fallbackVariable: insteadVariable = '', hostPath }) => [
       insteadVariable,
       hostPath,
     ]);

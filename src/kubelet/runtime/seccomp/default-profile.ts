@@ -7,7 +7,7 @@ import type { Architecture } from './system-calls.ts';
  * System calls that require a capability, because namespaces do not isolate them or they have a history of
  * vulnerabilities.
  */
-const guarded: Readonly<Record<string, string>> = {
+const callsByCapability: Readonly<Record<string, string>> = {
   BPF: 'bpf',
   DAC_READ_SEARCH: 'open_by_handle_at',
   PERFMON: 'perf_event_open',
@@ -49,9 +49,9 @@ const personalities = [0, 0x8, 0x2_0000, 0x2_0008, 0xffff_ffff];
  */
 export function defaultProfile(security: ContainerSecurity, { callNumbers }: Architecture): SeccompProfile {
   const isAdministrator = hasCapability(security, 'SYS_ADMIN');
-  const withheld = new Set([...words(forbidden), ...Object.values(guarded).flatMap(words)]);
-  for (const [capability, calls] of Object.entries(guarded)) {
-    if (hasCapability(security, capability)) for (const call of words(calls)) withheld.delete(call);
+  const denied = new Set([...splitWords(forbidden), ...Object.values(callsByCapability).flatMap(splitWords)]);
+  for (const [capability, calls] of Object.entries(callsByCapability)) {
+    if (hasCapability(security, capability)) for (const call of splitWords(calls)) denied.delete(call);
   }
   const first = (op: string, value: number, valueTwo = 0): readonly SeccompArgument[] => [
     { index: 0, op, value, valueTwo },
@@ -71,7 +71,7 @@ export function defaultProfile(security: ContainerSecurity, { callNumbers }: Arc
     ].map((args) => allowIf('socket', args)),
     ...(isAdministrator ? [] : [allowIf('clone', first('SCMP_CMP_MASKED_EQ', newNamespaces, 0))]),
   ];
-  const decided = new Set([...withheld, ...conditional.flatMap(({ names }) => names)]);
+  const decided = new Set([...denied, ...conditional.flatMap(({ names }) => names)]);
   return {
     defaultAction: 'SCMP_ACT_ERRNO',
     syscalls: [
@@ -84,6 +84,6 @@ export function defaultProfile(security: ContainerSecurity, { callNumbers }: Arc
   };
 }
 
-function words(text: string): readonly string[] {
+function splitWords(text: string): readonly string[] {
   return text.split(/\s+/);
 }

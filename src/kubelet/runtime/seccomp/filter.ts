@@ -27,25 +27,25 @@ export function compileFilter(profile: SeccompProfile, architecture: Architectur
     }
   }
   const newest = Math.max(...callNumbers.values());
-  const isRefusal = profile.defaultAction === 'SCMP_ACT_ERRNO';
+  const isDenyByDefault = profile.defaultAction === 'SCMP_ACT_ERRNO';
   const program: Instruction[] = [
     load(architectureOffset),
     jump('equal', auditNumber, 1, 0),
-    answer(noSuchCall),
+    returnVerdict(noSuchCall),
     load(numberOffset),
-    jump('greater', isRefusal ? newest : newestPossible, 0, 1),
-    answer(noSuchCall),
+    jump('greater', isDenyByDefault ? newest : newestPossible, 0, 1),
+    returnVerdict(noSuchCall),
     ...plainRuns(rules).flatMap(({ from, to, verdict }) =>
       from === to
-        ? [jump('equal', from, 0, 1), answer(verdict)]
-        : [jump('atLeast', from, 0, 2), jump('greater', to, 1, 0), answer(verdict)],
+        ? [jump('equal', from, 0, 1), returnVerdict(verdict)]
+        : [jump('atLeast', from, 0, 2), jump('greater', to, 1, 0), returnVerdict(verdict)],
     ),
     ...[...rules].flatMap(([number, own]) => {
       if (verdictWithoutArguments(own) !== undefined) return [];
-      const body = [...own.flatMap(conditional), answer(otherwise)];
+      const body = [...own.flatMap(conditional), returnVerdict(otherwise)];
       return [jump('equal', number, 1, 0), skip(body.length), ...body];
     }),
-    answer(otherwise),
+    returnVerdict(otherwise),
   ];
   if (program.length > instructionsMax)
     throw new RuntimeError(
@@ -74,15 +74,20 @@ function load(offset: number): Instruction {
   return [0x20, 0, 0, offset];
 }
 
-function jump(how: keyof typeof jumps, operand: number, whenTrue: number, whenFalse: number): Instruction {
-  return [jumps[how], whenTrue, whenFalse, operand];
+function jump(
+  condition: keyof typeof jumps,
+  operand: number,
+  whenTrue: number,
+  whenFalse: number,
+): Instruction {
+  return [jumps[condition], whenTrue, whenFalse, operand];
 }
 
 function skip(steps: number): Instruction {
   return [0x05, 0, 0, steps];
 }
 
-function answer(verdict: number): Instruction {
+function returnVerdict(verdict: number): Instruction {
   return [0x06, 0, 0, verdict];
 }
 
@@ -114,7 +119,7 @@ function plainRuns(rules: ReadonlyMap<number, readonly SeccompRule[]>) {
 
 /** Compiles a rule that returns its verdict if all comparisons hold, and otherwise falls through. */
 function conditional({ args = [], action, errnoRet }: SeccompRule): readonly Instruction[] {
-  let steps: Instruction[] = [answer(verdictOf(action, errnoRet))];
+  let steps: Instruction[] = [returnVerdict(verdictOf(action, errnoRet))];
   for (const argument of args.toReversed()) steps = [...compare(argument, steps.length), ...steps];
   return steps;
 }
@@ -127,14 +132,14 @@ function compare({ index, op, value, valueTwo = 0 }: SeccompArgument, rest: numb
   const low = load(argumentsOffset + 8 * index);
   const high = load(argumentsOffset + 8 * index + 4);
   const [highValue, lowValue] = halves(value);
-  const ordered = (how: 'greater' | 'atLeast', isWanted: boolean): readonly Instruction[] => {
-    const [whenTrue, whenFalse] = isWanted ? [0, rest] : [rest, 0];
+  const ordered = (condition: 'greater' | 'atLeast', expected: boolean): readonly Instruction[] => {
+    const [whenTrue, whenFalse] = expected ? [0, rest] : [rest, 0];
     return [
       high,
       jump('greater', highValue, whenTrue + 3, 0),
       jump('equal', highValue, 0, whenFalse + 2),
       low,
-      jump(how, lowValue, whenTrue, whenFalse),
+      jump(condition, lowValue, whenTrue, whenFalse),
     ];
   };
   switch (op) {
@@ -152,15 +157,15 @@ function compare({ index, op, value, valueTwo = 0 }: SeccompArgument, rest: numb
       return ordered('atLeast', false);
     default: {
       // SCMP_CMP_MASKED_EQ: the value is the mask.
-      const [highWanted, lowWanted] = halves(valueTwo);
+      const [highExpected, lowExpected] = halves(valueTwo);
       const mask = (bits: number): Instruction => [0x54, 0, 0, bits];
       return [
         high,
         mask(highValue),
-        jump('equal', highWanted, 0, rest + 3),
+        jump('equal', highExpected, 0, rest + 3),
         low,
         mask(lowValue),
-        jump('equal', lowWanted, 0, rest),
+        jump('equal', lowExpected, 0, rest),
       ];
     }
   }

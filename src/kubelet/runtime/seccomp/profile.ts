@@ -63,39 +63,39 @@ const ruleKeys = new Set(['names', 'action', 'errnoRet', 'args', 'comment']);
  * profile would give only partial protection.
  */
 export function parseProfile(text: string, path: string): SeccompProfile {
-  const refuse = (problem: string): never => {
+  const fail = (problem: string): never => {
     throw new RuntimeError('InvalidArgument', `seccomp profile ${path}: ${problem}`);
   };
-  const known = (value: Record<string, unknown>, keys: ReadonlySet<string>, at: string): void => {
+  const rejectUnknownKeys = (value: Record<string, unknown>, keys: ReadonlySet<string>, at: string): void => {
     const other = Object.keys(value).find((key) => !keys.has(key));
-    if (other !== undefined) refuse(`${at}${other} is not a supported field of an OCI seccomp profile`);
+    if (other !== undefined) fail(`${at}${other} is not a supported field of an OCI seccomp profile`);
   };
   let profile: unknown;
   try {
     profile = JSON.parse(text);
   } catch (error) {
-    refuse(`invalid JSON: ${(error as SyntaxError).message}`);
+    fail(`invalid JSON: ${(error as SyntaxError).message}`);
   }
-  if (!isRecord(profile)) return refuse('expected a JSON object');
-  known(profile, profileKeys, '');
+  if (!isRecord(profile)) return fail('expected a JSON object');
+  rejectUnknownKeys(profile, profileKeys, '');
   const checkAction = (action: unknown, at: string): void => {
     if (typeof action !== 'string' || !Object.hasOwn(actions, action))
-      refuse(`${at} must be one of ${Object.keys(actions).join(', ')}`);
+      fail(`${at} must be one of ${Object.keys(actions).join(', ')}`);
   };
   checkAction(profile['defaultAction'], 'defaultAction');
   const { syscalls = [] } = profile;
-  if (!Array.isArray(syscalls)) return refuse('syscalls must be a list');
+  if (!Array.isArray(syscalls)) return fail('syscalls must be a list');
   for (const [i, rule] of (syscalls as unknown[]).entries()) {
     const at = `syscalls[${i}].`;
-    if (!isRecord(rule)) return refuse(`syscalls[${i}] must be an object`);
-    known(rule, ruleKeys, at);
+    if (!isRecord(rule)) return fail(`syscalls[${i}] must be an object`);
+    rejectUnknownKeys(rule, ruleKeys, at);
     checkAction(rule['action'], `${at}action`);
     const { names, args } = rule;
     if (!Array.isArray(names) || names.some((name) => typeof name !== 'string'))
-      refuse(`${at}names must be a list of system calls`);
-    if (!Array.isArray(args ?? [])) refuse(`${at}args must be a list`);
+      fail(`${at}names must be a list of system calls`);
+    if (!Array.isArray(args ?? [])) fail(`${at}args must be a list`);
     for (const argument of (args ?? []) as unknown[])
-      if (!isArgument(argument)) refuse(`${at}args: ${JSON.stringify(argument)} is not a valid comparison`);
+      if (!isArgument(argument)) fail(`${at}args: ${JSON.stringify(argument)} is not a valid comparison`);
   }
   return profile as unknown as SeccompProfile;
 }

@@ -24,7 +24,7 @@ import { architectures } from './system-calls.ts';
 import type { Architecture } from './system-calls.ts';
 
 /** The directory of `Localhost` profiles, as in the upstream kubelet. */
-export const usualProfileDirectory = '/var/lib/kubelet/seccomp';
+export const defaultProfileDirectory = '/var/lib/kubelet/seccomp';
 
 /** A compiled filter. It must be small, because it is passed as a command-line argument. */
 export interface SeccompFilter {
@@ -45,8 +45,8 @@ export class Seccomp {
   static async detect(
     platform: Platform,
     toolPath: string,
-    complain: (problem: string) => void,
-    directory = usualProfileDirectory,
+    reportProblem: (problem: string) => void,
+    directory = defaultProfileDirectory,
   ): Promise<Seccomp | undefined> {
     const run = async (...command: readonly [string, ...string[]]) => {
       let said = '';
@@ -61,14 +61,14 @@ export class Seccomp {
     const { said: machine } = await run('uname', '-m');
     const architecture = architectures.find((each) => each.machine === machine);
     if (architecture === undefined) {
-      complain(`seccomp is not supported on the architecture ${machine}`);
+      reportProblem(`seccomp is not supported on the architecture ${machine}`);
       return undefined;
     }
     const filter = { program: allowAll, prctl: must(architecture.callNumbers.get('prctl')) };
     const perl = ['setpriv', '--no-new-privs', 'perl'] as const;
     const { exitCode, said } = await run(...perl, ...lastStepArguments({ filter }), 'true');
     if (exitCode === 0) return new Seccomp(platform, architecture, directory);
-    complain(exitCode === 127 ? 'perl, which installs the filters, is not installed' : said);
+    reportProblem(exitCode === 127 ? 'perl, which installs the filters, is not installed' : said);
     return undefined;
   }
 
