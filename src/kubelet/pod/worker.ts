@@ -190,8 +190,8 @@ export class PodWorker {
   }
 
   /** Returns the pod's emptyDir volumes. */
-  emptyDirs(): ReturnType<PodVolumes['scratchOf']> {
-    return this.#volumes.scratchOf(this.#pod);
+  emptyDirs(): ReturnType<PodVolumes['emptyDirsOf']> {
+    return this.#volumes.emptyDirsOf(this.#pod);
   }
 
   /**

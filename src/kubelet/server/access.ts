@@ -4,7 +4,7 @@ import { subjectAccessReviews, tokenReviews } from '../../client/resources.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { problemOf } from '../failures.ts';
-import { textAnswer } from './responses.ts';
+import { textResponse } from './responses.ts';
 
 /**
  * The group of API server and administrator certificates. Its members are authorized even if no API server is
@@ -64,7 +64,7 @@ export class KubeletAccess {
     try {
       const caller = await this.#identify(request);
       if (caller === undefined)
-        return textAnswer(
+        return textResponse(
           401,
           'Unauthorized: present a client certificate of this cluster or a bearer token\n',
         );
@@ -73,11 +73,11 @@ export class KubeletAccess {
         if (await this.#isAllowed(caller, verb, each)) return undefined;
       }
       const what = `(user=${caller.user}, verb=${verb}, resource=nodes, subresource=${subresource})`;
-      return textAnswer(403, `Forbidden ${what}\n`);
+      return textResponse(403, `Forbidden ${what}\n`);
     } catch (error) {
       const problem = problemOf(error);
       this.#platform.logger.warn('failed to authorize kubelet request with the API server', { problem });
-      return textAnswer(
+      return textResponse(
         500,
         `Internal error: failed to authorize the request with the API server: ${problem}\n`,
       );

@@ -5,7 +5,7 @@ import type { Lister } from '../../client/informer.ts';
 import type { HttpResponse } from '../../platform/http.ts';
 import { RuntimeError } from '../runtime/runtime.ts';
 import type { LogOptions, Runtime, RuntimeContainer } from '../runtime/runtime.ts';
-import { textAnswer } from './responses.ts';
+import { textResponse } from './responses.ts';
 
 /** Serves `/containerLogs/NS/POD/CONTAINER`, which takes the query parameters of pods/log. */
 export async function containerLogs(
@@ -18,11 +18,11 @@ export async function containerLogs(
   query: URLSearchParams,
 ): Promise<HttpResponse> {
   const options = parseLogOptions(query, nowMillis);
-  if (typeof options === 'string') return textAnswer(400, `${options}\n`);
+  if (typeof options === 'string') return textResponse(400, `${options}\n`);
   const pod = pods.get(`${namespace}/${podName}`);
-  if (pod === undefined) return textAnswer(404, `pod "${podName}" not found in namespace "${namespace}"\n`);
+  if (pod === undefined) return textResponse(404, `pod "${podName}" not found in namespace "${namespace}"\n`);
   if (!allContainers(pod.spec).some((container) => container.name === containerName)) {
-    return textAnswer(404, `container ${containerName} is not valid for pod ${podName}\n`);
+    return textResponse(404, `container ${containerName} is not valid for pod ${podName}\n`);
   }
   const sandbox = (await runtime.listPodSandbox()).find((each) => each.config.uid === pod.metadata.uid);
   const attempts = (await runtime.listContainers()).filter(
@@ -33,16 +33,16 @@ export async function containerLogs(
     const status = allContainerStatuses(pod.status).find(({ name }) => name === containerName);
     // The containers of an evicted pod are removed with their logs.
     if (status?.state?.terminated !== undefined)
-      return textAnswer(400, `container "${containerName}" in pod "${podName}" is terminated\n`);
+      return textResponse(400, `container "${containerName}" in pod "${podName}" is terminated\n`);
     const reason = waitingFor(status);
-    return textAnswer(
+    return textResponse(
       400,
       `container "${containerName}" in pod "${podName}" is waiting to start: ${reason}\n`,
     );
   }
   const selected = isTrue(query.get('previous')) ? previousOf(attempts, current) : current;
   if (selected === undefined) {
-    return textAnswer(
+    return textResponse(
       400,
       `previous terminated container "${containerName}" in pod "${podName}" not found\n`,
     );

@@ -17,7 +17,7 @@ import { measureEmptyDirs } from '../pod/storage.ts';
 import type { EmptyDir } from '../pod/storage.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { KubeletAccess } from './access.ts';
-import { jsonAnswer, textAnswer } from './responses.ts';
+import { jsonResponse, textResponse } from './responses.ts';
 import { containerLogs } from './container-logs.ts';
 import { containerMetrics } from './container-metrics.ts';
 import { probeMetrics, type ProbedPod } from './probe-metrics.ts';
@@ -104,9 +104,9 @@ export class KubeletServer {
     );
     const { runtime, pods, configuration } = options;
     this.#routes = dictionary<Route>({
-      pods: () => jsonAnswer(podList(pods.list())),
+      pods: () => jsonResponse(podList(pods.list())),
       runningpods: () => this.#runningPods(),
-      configz: () => jsonAnswer({ kubeletconfig: configuration }),
+      configz: () => jsonResponse({ kubeletconfig: configuration }),
       stats: ({ segments: [which] }) => (which === 'summary' ? this.#summary() : notFound),
       metrics: ({ segments: [which] }) => this.#serveMetrics(which),
       containerLogs: ({ segments, query }) =>
@@ -130,7 +130,7 @@ export class KubeletServer {
       return await this.#route(request);
     } catch (error) {
       const fields = { method: request.method, path: request.path.split('?', 1)[0]! };
-      return textAnswer(500, `${containFailure(this.#platform, 'request', error, fields)}\n`);
+      return textResponse(500, `${containFailure(this.#platform, 'request', error, fields)}\n`);
     }
   }
 
@@ -139,7 +139,7 @@ export class KubeletServer {
     const [root = '', ...rest] = path.slice(1).split('/').map(percentDecoded);
     const segments = rest.at(-1) === '' ? rest.slice(0, -1) : rest;
     const query = new URLSearchParams(text);
-    if (root === 'healthz') return textAnswer(200, 'ok');
+    if (root === 'healthz') return textResponse(200, 'ok');
     if (this.#options.tls === 'mutual') {
       const denial = await this.#access.authorize(request, root);
       if (denial !== undefined) return denial;
@@ -147,7 +147,7 @@ export class KubeletServer {
     const stream = await this.#streams.handle(request, [root, ...segments], query);
     if (stream !== undefined) return stream;
     if (root === 'run' && request.method === 'POST') return await this.#run({ request, segments, query });
-    if (request.method !== 'GET') return textAnswer(405, 'method not allowed: expected GET\n');
+    if (request.method !== 'GET') return textResponse(405, 'method not allowed: expected GET\n');
     return (await this.#routes[root]?.({ request, segments, query })) ?? notFound;
   }
 
@@ -163,7 +163,7 @@ export class KubeletServer {
       const spec = { containers: own.map(({ name: container, image }) => ({ name: container, image })) };
       return { metadata: { name, namespace, uid }, spec, status: {} };
     });
-    return jsonAnswer(podList(running));
+    return jsonResponse(podList(running));
   }
 
   async #summary(): Promise<HttpResponse> {
@@ -175,7 +175,7 @@ export class KubeletServer {
       usages.push({ ...usage, emptyDirs });
     }
     const diskSpace = await files.room(directory);
-    return jsonAnswer(statsSummary(nodeName, machineUsage?.(), diskSpace, usages, clock.wallMillis()));
+    return jsonResponse(statsSummary(nodeName, machineUsage?.(), diskSpace, usages, clock.wallMillis()));
   }
 
   async #serveMetrics(which: string | undefined): Promise<HttpResponse> {
@@ -211,17 +211,17 @@ export class KubeletServer {
       (each) => each.sandboxId === sandbox?.id && each.name === container && each.state === 'Running',
     );
     if (sandbox === undefined || running === undefined)
-      return textAnswer(404, `container not found ("${container}")\n`);
+      return textResponse(404, `container not found ("${container}")\n`);
     const [program = '', ...args] = (query.get('cmd') ?? '').split(' ');
-    if (program === '') return textAnswer(400, 'missing command: specify one as in ?cmd=ls\n');
+    if (program === '') return textResponse(400, 'missing command: specify one as in ?cmd=ls\n');
     const command = [program, ...args] as const;
     const { clock } = this.#platform;
     const { exitCode, output } = await runInContainer(clock, runtime, running.id, command, runMillisMax);
-    return textAnswer(exitCode === 0 ? 200 : 500, output);
+    return textResponse(exitCode === 0 ? 200 : 500, output);
   }
 }
 
-const notFound = textAnswer(404, '404 page not found\n');
+const notFound = textResponse(404, '404 page not found\n');
 
 function podList(items: readonly object[]): object {
   return { kind: 'PodList', apiVersion: 'v1', metadata: {}, items };
@@ -229,7 +229,7 @@ function podList(items: readonly object[]): object {
 
 function metricsResponse(text: string): HttpResponse {
   return {
-    ...textAnswer(200, text),
+    ...textResponse(200, text),
     headers: { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' },
   };
 }

@@ -17,44 +17,44 @@ export function resourceMetrics(
     namespace: pod.metadata.namespace ?? '',
     pod: pod.metadata.name,
   });
-  const ofContainers = (
+  const containerSamples = (
     value: (usage: PodUsage['containers'][number]) => readonly [number, number?],
   ): Sample[] =>
     pods.flatMap((usage) =>
       usage.containers.map((each): Sample => [{ container: each.name, ...podLabels(usage) }, ...value(each)]),
     );
-  const ofNode = (value: (usage: MachineUsage) => number): Sample[] =>
+  const nodeSamples = (value: (usage: MachineUsage) => number): Sample[] =>
     node === undefined ? [] : [[{}, value(node), nowMillis]];
   const families: readonly Family[] = [
     [
       'container_cpu_usage_seconds_total',
       'counter',
       'Cumulative cpu time consumed by the container in core-seconds',
-      ofContainers(({ cpuUsageNanos, atMillis }) => [cpuUsageNanos / nanosPerSecond, atMillis]),
+      containerSamples(({ cpuUsageNanos, atMillis }) => [cpuUsageNanos / nanosPerSecond, atMillis]),
     ],
     [
       'container_memory_working_set_bytes',
       'gauge',
       'Current working set of the container in bytes',
-      ofContainers(({ workingSetBytes, atMillis }) => [workingSetBytes, atMillis]),
+      containerSamples(({ workingSetBytes, atMillis }) => [workingSetBytes, atMillis]),
     ],
     [
       'container_start_time_seconds',
       'gauge',
       'Start time of the container since unix epoch in seconds',
-      ofContainers(({ startedAtMillis }) => [startedAtMillis / 1000]),
+      containerSamples(({ startedAtMillis }) => [startedAtMillis / 1000]),
     ],
     [
       'node_cpu_usage_seconds_total',
       'counter',
       'Cumulative cpu time consumed by the node in core-seconds',
-      ofNode(({ cpuUsageNanos }) => cpuUsageNanos / nanosPerSecond),
+      nodeSamples(({ cpuUsageNanos }) => cpuUsageNanos / nanosPerSecond),
     ],
     [
       'node_memory_working_set_bytes',
       'gauge',
       'Current working set of the node in bytes',
-      ofNode(({ memoryTotalBytes, memoryAvailableBytes }) => memoryTotalBytes - memoryAvailableBytes),
+      nodeSamples(({ memoryTotalBytes, memoryAvailableBytes }) => memoryTotalBytes - memoryAvailableBytes),
     ],
     [
       'pod_cpu_usage_seconds_total',

@@ -9,19 +9,19 @@ import type { FilesystemUsage } from '../runtime/runtime.ts';
 export function statsSummary(
   nodeName: string,
   machine: MachineUsage | undefined,
-  room: DiskRoom,
+  diskSpace: DiskRoom,
   pods: readonly (PodUsage & { readonly emptyDirs: readonly EmptyDirUsage[] })[],
   nowMillis: number,
 ): object {
   const time = formatTime(nowMillis);
   const fs = {
     time,
-    availableBytes: room.freeBytes,
-    capacityBytes: room.totalBytes,
-    usedBytes: room.totalBytes - room.freeBytes,
-    inodesFree: room.freeFiles,
-    inodes: room.totalFiles,
-    inodesUsed: room.totalFiles - room.freeFiles,
+    availableBytes: diskSpace.freeBytes,
+    capacityBytes: diskSpace.totalBytes,
+    usedBytes: diskSpace.totalBytes - diskSpace.freeBytes,
+    inodesFree: diskSpace.freeFiles,
+    inodes: diskSpace.totalFiles,
+    inodesUsed: diskSpace.totalFiles - diskSpace.freeFiles,
   };
   const onNodeFs = ({ usedBytes, inodesUsed }: FilesystemUsage): object => ({ ...fs, usedBytes, inodesUsed });
   return {

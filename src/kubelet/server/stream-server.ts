@@ -44,11 +44,11 @@ export class StreamServer {
     const sandbox = sandboxes.find(({ config }) => config.uid === pod.metadata.uid);
     if (root === 'portForward') {
       if (sandbox?.state !== 'Ready') return text(404, `pod ${namespace}/${name} is not running`);
-      const place = { ip: sandbox.ip, networkPath: await this.#runtime.networkPath(sandbox.id) };
-      return agree(
+      const endpoint = { ip: sandbox.ip, networkPath: await this.#runtime.networkPath(sandbox.id) };
+      return negotiateUpgrade(
         request,
         portProtocols,
-        (stream) => new PortForwarding(this.#platform, place, stream).connection,
+        (stream) => new PortForwarding(this.#platform, endpoint, stream).connection,
       );
     }
     const running = (await this.#runtime.listContainers()).find(
@@ -68,7 +68,11 @@ export class StreamServer {
     };
     if (options.streams.length === 0)
       return text(400, 'you must specify at least 1 of stdin, stdout, stderr');
-    return agree(request, commandProtocols, (stream) => new CommandSession(options, stream).connection);
+    return negotiateUpgrade(
+      request,
+      commandProtocols,
+      (stream) => new CommandSession(options, stream).connection,
+    );
   }
 }
 
@@ -76,7 +80,7 @@ export class StreamServer {
  * Negotiates a subprotocol. Returns a 101 response with the first of `protocols` that the client offers, or
  * an error response.
  */
-function agree(
+function negotiateUpgrade(
   { headers }: HttpServerRequest,
   protocols: readonly string[],
   upgrade: (stream: ByteStream) => SpdyConnection,

@@ -16,6 +16,6 @@ export const emptyDir: VolumeKind = {
       await platform.disk.makeDirectory(path);
       await platform.files.setAccess(path, { mode });
     }
-    return { path, takesGroup: true };
+    return { path, appliesFsGroup: true };
   },
 };

@@ -1,4 +1,4 @@
-import { findClaimed } from './persistent-volume-claim.ts';
+import { resolveClaim } from './persistent-volume-claim.ts';
 import { VolumeError } from './volume.ts';
 import type { VolumeKind } from './volume.ts';
 
@@ -11,6 +11,6 @@ export const ephemeral: VolumeKind = {
     const claim = await setting.objects.claim(claimName);
     const isOwn = claim?.metadata.ownerReferences?.some(({ uid }) => uid === metadata.uid) ?? true;
     if (!isOwn) throw new VolumeError(`PVC ${claimName} was not created for pod ${metadata.name}`);
-    return findClaimed(claimName, false, setting);
+    return resolveClaim(claimName, false, setting);
   },
 };

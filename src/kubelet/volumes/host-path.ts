@@ -8,7 +8,7 @@ const directoryMode = 0o755;
 const fileMode = 0o644;
 
 /** The file type that each hostPath type requires, and its name in error messages. */
-const wanted: Readonly<Record<string, readonly [type: FileType, noun: string] | undefined>> = {
+const requiredTypes: Readonly<Record<string, readonly [type: FileType, noun: string] | undefined>> = {
   Directory: ['directory', 'directory'],
   DirectoryOrCreate: ['directory', 'directory'],
   File: ['file', 'file'],
@@ -22,7 +22,7 @@ const wanted: Readonly<Record<string, readonly [type: FileType, noun: string] | 
 export const hostPath: VolumeKind = {
   source: 'hostPath',
   async prepare({ hostPath: source }, { platform }) {
-    return { path: await findHostPath(platform, source!) };
+    return { path: await prepareHostPath(platform, source!) };
   },
 };
 
@@ -30,10 +30,13 @@ export const hostPath: VolumeKind = {
  * Checks the path against its hostPath type, creating it if the type allows, and returns it. Rejects with a
  * VolumeError on a mismatch.
  */
-export async function findHostPath(platform: Platform, { path, type = '' }: HostPathSource): Promise<string> {
+export async function prepareHostPath(
+  platform: Platform,
+  { path, type = '' }: HostPathSource,
+): Promise<string> {
   const found = await platform.files.describe(path);
-  const want = wanted[type];
-  if (want === undefined) {
+  const required = requiredTypes[type];
+  if (required === undefined) {
     if (type !== '') throw new VolumeError(`unknown hostPath type ${JSON.stringify(type)}`);
     // Container runtimes also create a missing source as a directory.
     if (found === undefined) await makeDirectory(platform, path);
@@ -41,8 +44,8 @@ export async function findHostPath(platform: Platform, { path, type = '' }: Host
   }
   if (found === undefined && type === 'DirectoryOrCreate') await makeDirectory(platform, path);
   else if (found === undefined && type === 'FileOrCreate') await makeFile(platform, path);
-  else if (found?.type !== want[0])
-    throw new VolumeError(`hostPath type check failed: ${path} is not a ${want[1]}`);
+  else if (found?.type !== required[0])
+    throw new VolumeError(`hostPath type check failed: ${path} is not a ${required[1]}`);
   return path;
 }
 

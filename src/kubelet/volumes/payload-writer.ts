@@ -19,17 +19,17 @@ export async function writePayload(
   platform: Platform,
   directory: string,
   payload: Payload,
-  own: (path: string) => Promise<void>,
+  setOwnership: (path: string) => Promise<void>,
 ): Promise<void> {
   const { disk, files, clock, random } = platform;
-  await makeFolder(platform, directory);
+  await ensureDirectory(platform, directory);
   const time = formatTime(clock.wallMillis()).replaceAll(/[-:T]/g, '_').replace('Z', '');
   const generation = `..${time}.${String(random.integer(1e9)).padStart(9, '0')}`;
-  await makeFolder(platform, `${directory}/${generation}`);
+  await ensureDirectory(platform, `${directory}/${generation}`);
   for (const [path, { bytes, mode }] of payload) {
-    const folders = path.split('/').slice(0, -1);
-    for (let i = 1; i <= folders.length; i++)
-      await makeFolder(platform, `${directory}/${generation}/${folders.slice(0, i).join('/')}`);
+    const parents = path.split('/').slice(0, -1);
+    for (let i = 1; i <= parents.length; i++)
+      await ensureDirectory(platform, `${directory}/${generation}/${parents.slice(0, i).join('/')}`);
     const file = await disk.open(`${directory}/${generation}/${path}`, 'create', mode);
     try {
       await file.write(0, bytes);
@@ -38,16 +38,16 @@ export async function writePayload(
     }
     await files.setAccess(file.path, { mode });
   }
-  await own(`${directory}/${generation}`);
+  await setOwnership(`${directory}/${generation}`);
   await removeIfExists(disk, `${directory}/${next}`);
   await files.makeLink(`${directory}/${next}`, generation);
   await disk.rename(`${directory}/${next}`, `${directory}/${current}`);
   const visible = new Set([...payload.keys()].map((path) => path.split('/', 1)[0]!));
-  const there = new Set(await disk.list(directory));
+  const existing = new Set(await disk.list(directory));
   for (const name of visible) {
-    if (!there.has(name)) await files.makeLink(`${directory}/${name}`, `${current}/${name}`);
+    if (!existing.has(name)) await files.makeLink(`${directory}/${name}`, `${current}/${name}`);
   }
-  for (const name of there) {
+  for (const name of existing) {
     if (name === current || name === generation || visible.has(name)) continue;
     if (name.startsWith('..')) await disk.removeTree(`${directory}/${name}`);
     else await disk.remove(`${directory}/${name}`);
@@ -66,7 +66,7 @@ export function isSamePayload(a: Payload, b: Payload | undefined): boolean {
   });
 }
 
-async function makeFolder({ disk, files }: Platform, path: string): Promise<void> {
+async function ensureDirectory({ disk, files }: Platform, path: string): Promise<void> {
   if (await disk.exists(path)) return;
   await disk.makeDirectory(path);
   await files.setAccess(path, { mode: directoryMode });

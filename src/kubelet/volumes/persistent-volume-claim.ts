@@ -1,12 +1,12 @@
-import { findHostPath } from './host-path.ts';
+import { prepareHostPath } from './host-path.ts';
 import { VolumeError } from './volume.ts';
-import type { VolumeContent, VolumeKind, VolumeSetting } from './volume.ts';
+import type { VolumeContent, VolumeKind, VolumeContext } from './volume.ts';
 
 /** The persistent volume that a claim is bound to. */
 export const persistentVolumeClaim: VolumeKind = {
   source: 'persistentVolumeClaim',
   prepare({ persistentVolumeClaim: { claimName, readOnly = false } = { claimName: '' } }, setting) {
-    return findClaimed(claimName, readOnly, setting);
+    return resolveClaim(claimName, readOnly, setting);
   },
 };
 
@@ -14,10 +14,10 @@ export const persistentVolumeClaim: VolumeKind = {
  * Resolves a claim to its volume's path. Rejects with a VolumeError until the claim is bound to a volume on
  * this node.
  */
-export async function findClaimed(
+export async function resolveClaim(
   claimName: string,
   readOnly: boolean,
-  { objects, platform }: VolumeSetting,
+  { objects, platform }: VolumeContext,
 ): Promise<VolumeContent> {
   const claim = await objects.claim(claimName);
   if (claim === undefined) throw new VolumeError(`persistentvolumeclaim "${claimName}" not found`);
@@ -38,5 +38,5 @@ export async function findClaimed(
     throw new VolumeError(
       `persistentvolume "${volumeName}" is neither local nor hostPath: this kubelet cannot mount it`,
     );
-  return { path: await findHostPath(platform, source), readOnly, takesGroup: true };
+  return { path: await prepareHostPath(platform, source), readOnly, appliesFsGroup: true };
 }

@@ -8,11 +8,11 @@ import { problemOf } from '../failures.ts';
 import { checkRelativePath, normalizeContainerPath } from '../pod/paths.ts';
 import type { EmptyDir } from '../pod/storage.ts';
 import type { Mount } from '../runtime/runtime.ts';
-import { giveToGroup } from './ownership.ts';
+import { applyFsGroup } from './ownership.ts';
 import { isSamePayload, writePayload } from './payload-writer.ts';
 import { volumeKinds } from './registry.ts';
 import { removePodDirectory } from './removal.ts';
-import { expandSubPath, findSubPath } from './sub-path.ts';
+import { expandSubPath, resolveSubPath } from './sub-path.ts';
 import { VolumeError } from './volume.ts';
 import type { ImageSource, Payload, VolumeObjects } from './volume.ts';
 
@@ -118,7 +118,7 @@ export class PodVolumes {
       const { mountPropagation: propagation } = mount;
       const isToken = mount.mountPath === tokenDirectory && mount.name.startsWith(tokenVolumePrefix);
       mounts.push({
-        hostPath: subPath === '' ? volume.path : await findSubPath(this.#platform, volume.path, subPath),
+        hostPath: subPath === '' ? volume.path : await resolveSubPath(this.#platform, volume.path, subPath),
         containerPath,
         readOnly: volume.readOnly || mount.readOnly === true,
         ...((propagation === 'HostToContainer' || propagation === 'Bidirectional') && { propagation }),
@@ -129,7 +129,7 @@ export class PodVolumes {
   }
 
   /** Returns the pod's emptyDir volumes that have been set up. */
-  scratchOf(pod: Pod): readonly EmptyDir[] {
+  emptyDirsOf(pod: Pod): readonly EmptyDir[] {
     return volumesOf(pod).flatMap(({ name, emptyDir }) => {
       const ready = this.#ready.get(name);
       return emptyDir === undefined || ready === undefined ? [] : [{ ...emptyDir, name, path: ready.path }];
@@ -176,14 +176,14 @@ export class PodVolumes {
       for (const file of payload.keys()) checkPayloadPath(file);
       const path = content.isSecret ? memoryDirectory : directory;
       await writePayload(platform, path, payload, async (written) => {
-        if (fsGroup !== undefined) await giveToGroup(platform, written, fsGroup, { readOnly: true });
+        if (fsGroup !== undefined) await applyFsGroup(platform, written, fsGroup, { readOnly: true });
       });
       this.#ready.set(volume.name, { path, readOnly: true, payload });
       return;
     }
-    const { path, readOnly = false, takesGroup = false } = content;
+    const { path, readOnly = false, appliesFsGroup: takesGroup = false } = content;
     if (takesGroup && !readOnly && fsGroup !== undefined)
-      await giveToGroup(platform, path, fsGroup, { readOnly, policy });
+      await applyFsGroup(platform, path, fsGroup, { readOnly, policy });
     this.#ready.set(volume.name, { path, readOnly });
   }
 }

@@ -1,7 +1,7 @@
 import type { VolumeProjection } from '../../api/types/volumes.ts';
 import { configMapFiles, defaultMode, downwardFiles, secretFiles, tokenFiles } from './projections.ts';
 import { VolumeError } from './volume.ts';
-import type { Payload, PayloadFile, VolumeKind, VolumeSetting } from './volume.ts';
+import type { Payload, PayloadFile, VolumeKind, VolumeContext } from './volume.ts';
 
 /** A volume that combines the files of several sources, most often the credentials for the API server. */
 export const projected: VolumeKind = {
@@ -15,7 +15,7 @@ export const projected: VolumeKind = {
   },
 };
 
-async function filesOf(source: VolumeProjection, mode: number, setting: VolumeSetting): Promise<Payload> {
+async function filesOf(source: VolumeProjection, mode: number, setting: VolumeContext): Promise<Payload> {
   if (source.configMap !== undefined) return configMapFiles(source.configMap, mode, setting);
   if (source.secret !== undefined) return secretFiles(source.secret, mode, setting);
   if (source.downwardAPI !== undefined) return downwardFiles(source.downwardAPI, mode, setting);

@@ -9,7 +9,7 @@ import { emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
 import { compareStrings } from '../../base/order.ts';
 import { fieldOf, resourceOf } from '../pod/fields.ts';
 import { VolumeError } from './volume.ts';
-import type { Payload, PayloadFile, VolumeSetting } from './volume.ts';
+import type { Payload, PayloadFile, VolumeContext } from './volume.ts';
 
 /**
  * Converts ConfigMaps, Secrets, pod fields and tokens to files, for both single-source and projected volumes.
@@ -21,7 +21,7 @@ export const defaultMode = 0o644;
 export async function configMapFiles(
   { name = '', items, optional = false }: ConfigMapProjection,
   mode: number,
-  { objects }: VolumeSetting,
+  { objects }: VolumeContext,
 ): Promise<Payload> {
   const map = await objects.configMap(name);
   if (map === undefined && !optional) throw new VolumeError(`configmap "${name}" not found`);
@@ -29,25 +29,25 @@ export async function configMapFiles(
     ...Object.entries(map?.data ?? {}).map(([key, text]) => [key, encodeUtf8(text)] as const),
     ...Object.entries(map?.binaryData ?? {}).map(([key, text]) => [key, bytesOf(text)] as const),
   ]);
-  return chosen(values, items, mode, optional, 'configmap references non-existent config key');
+  return selectFiles(values, items, mode, optional, 'configmap references non-existent config key');
 }
 
 export async function secretFiles(
   { name = '', items, optional = false }: ConfigMapProjection,
   mode: number,
-  { objects }: VolumeSetting,
+  { objects }: VolumeContext,
 ): Promise<Payload> {
   const secret = await objects.secret(name);
   if (secret === undefined && !optional) throw new VolumeError(`secret "${name}" not found`);
   const entries = Object.entries(secret?.data ?? {}).map(([key, text]) => [key, bytesOf(text)] as const);
-  return chosen(new Map(entries), items, mode, optional, 'references non-existent secret key');
+  return selectFiles(new Map(entries), items, mode, optional, 'references non-existent secret key');
 }
 
 /** Returns the files of a downward API source. */
 export function downwardFiles(
   { items = [] }: DownwardProjection,
   mode: number,
-  { pod, capacity }: VolumeSetting,
+  { pod, capacity }: VolumeContext,
 ): Payload {
   const files = new Map<string, PayloadFile>();
   for (const { path, mode: own = mode, fieldRef, resourceFieldRef } of items) {
@@ -67,27 +67,27 @@ const tokenMode = 0o600;
 export async function tokenFiles(
   token: TokenProjection,
   mode: number,
-  { objects, pod }: VolumeSetting,
+  { objects, pod }: VolumeContext,
 ): Promise<Payload> {
-  const isGroups = pod.spec.securityContext?.fsGroup !== undefined;
+  const hasFsGroup = pod.spec.securityContext?.fsGroup !== undefined;
   const bytes = encodeUtf8(await objects.token(token));
-  return new Map([[token.path, { bytes, mode: isGroups ? tokenMode : mode }]]);
+  return new Map([[token.path, { bytes, mode: hasFsGroup ? tokenMode : mode }]]);
 }
 
 /** Returns a file for each entry of `items`, or for every key if `items` is undefined. */
-function chosen(
+function selectFiles(
   values: ReadonlyMap<string, Uint8Array>,
   items: readonly KeyToPath[] | undefined,
   mode: number,
   optional: boolean,
-  complaint: string,
+  missingKeyMessage: string,
 ): Payload {
   const files = new Map<string, PayloadFile>();
-  const wanted = items ?? [...values.keys()].toSorted(compareStrings).map((key) => ({ key, path: key }));
-  for (const { key, path, mode: own = mode } of wanted as readonly KeyToPath[]) {
+  const selected = items ?? [...values.keys()].toSorted(compareStrings).map((key) => ({ key, path: key }));
+  for (const { key, path, mode: own = mode } of selected as readonly KeyToPath[]) {
     const bytes = values.get(key);
     if (bytes !== undefined) files.set(path, { bytes, mode: own });
-    else if (!optional) throw new VolumeError(`${complaint}: ${key}`);
+    else if (!optional) throw new VolumeError(`${missingKeyMessage}: ${key}`);
   }
   return files;
 }

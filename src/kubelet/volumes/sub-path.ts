@@ -26,7 +26,7 @@ export function expandSubPath(
  * a VolumeError if it leaves the volume, because containers can plant links to the node's files there (V4 in
  * volume.ts).
  */
-export async function findSubPath(
+export async function resolveSubPath(
   { disk, files }: Platform,
   volumePath: string,
   subPath: string,

@@ -26,10 +26,10 @@ export interface VolumeKind {
    * Prepares the volume. Rejects with a VolumeError, DiskError, ApiError or NetworkError while it is
    * unavailable.
    */
-  prepare(volume: Volume, setting: VolumeSetting): Promise<VolumeContent>;
+  prepare(volume: Volume, context: VolumeContext): Promise<VolumeContent>;
 }
 
-export interface VolumeSetting {
+export interface VolumeContext {
   readonly platform: Platform;
   readonly pod: Pod;
   /** The volume's own directory. `prepare` creates it if needed, and it is removed with the pod. */
@@ -59,7 +59,7 @@ export type VolumeContent =
       readonly path: string;
       readonly readOnly?: boolean;
       /** Whether the pod's fsGroup is applied to it. */
-      readonly takesGroup?: boolean;
+      readonly appliesFsGroup?: boolean;
     }
   /** Files to write. Secret files are never written to disk. */
   | { readonly payload: Payload; readonly isSecret: boolean }
