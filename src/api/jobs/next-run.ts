@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import { parseDurationMillis } from '../../base/duration.ts';
 
 /** When schedules of CronJobs are due. Only for those that schedule.ts has nothing against. */
 
@@ -25,13 +26,11 @@ const fields = [
   { min: 0, max: 6, names: 'sunmontuewedthufrisat' },
 ] as const;
 
-const unitMillis: Readonly<Record<string, number>> = { h: hourMillis, m: minuteMillis, s: 1000, ms: 1 };
-
 /** The first time after `afterMillis`, both wall time; undefined: never. `timeZone` is for schedules that name none. */
 export function nextRun(schedule: string, timeZone: string, afterMillis: number): number | undefined {
   const [, zone = timeZone, body = ''] = /^(?:(?:CRON_)?TZ=(\S*)\s+)?(.*)$/.exec(schedule.trim()) ?? [];
   if (body.startsWith('@every '))
-    return afterMillis + Math.max(1000, durationOf(body.slice('@every '.length)));
+    return afterMillis + Math.max(1000, parseDurationMillis(body.slice('@every '.length)) ?? 0);
   const texts = (descriptors[body] ?? body).split(/\s+/);
   assert(texts.length === fields.length, () => `not a schedule: ${schedule}`);
   const [minutes, hours, days, months, weekdays] = texts.map(valuesOf) as [
@@ -77,11 +76,6 @@ function valuesOf(text: string, index: number): Values {
     for (let value = from; value <= to; value += Number(step ?? 1)) values.add(value);
   }
   return values;
-}
-
-function durationOf(text: string): number {
-  const parts = text.matchAll(/([\d.]+)(h|ms|m|s)/g);
-  return [...parts].reduce((sum, [, number, unit]) => sum + Number(number) * unitMillis[unit!]!, 0);
 }
 
 interface LocalTime {

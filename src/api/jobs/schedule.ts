@@ -1,3 +1,4 @@
+import { isDuration } from '../../base/duration.ts';
 import { isTimeZone } from './time-zones.ts';
 
 /** Schedules of CronJobs: `0 8-17 * * MON-FRI`, `@daily`, `@every 90m`. */
@@ -55,13 +56,11 @@ function bodyProblem(schedule: string): string | undefined {
   return undefined;
 }
 
-const duration = /^[+-]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+$/;
-
 function descriptorProblem(schedule: string): string | undefined {
   if (descriptors.has(schedule)) return undefined;
   if (!schedule.startsWith('@every ')) return `unrecognized descriptor: ${schedule}`;
   const text = schedule.slice('@every '.length);
-  if (duration.test(text) || /^[+-]?0$/.test(text)) return undefined;
+  if (isDuration(text)) return undefined;
   return `failed to parse duration ${schedule}: time: ${durationProblem(text)}`;
 }
 

@@ -1,3 +1,4 @@
+import { parseDurationNanos } from '../../../base/duration.ts';
 import { memoized } from '../../../base/memo.ts';
 import { spend } from '../effort.ts';
 import { EvaluationError } from '../failure.ts';
@@ -43,34 +44,12 @@ function fractionText(nanos: bigint): string {
   return nanos === 0n ? '' : `.${String(nanos).padStart(9, '0').replace(/0+$/, '')}`;
 }
 
-const unitNanos: Readonly<Record<string, bigint>> = {
-  ns: 1n,
-  us: 1000n,
-  µs: 1000n,
-  μs: 1000n,
-  ms: nanosPerMilli,
-  s: nanosPerSecond,
-  m: 60n * nanosPerSecond,
-  h: 3600n * nanosPerSecond,
-};
-
-/** `1h30m`, `-1.5s`; undefined when `text` is no duration of Go's. */
+/** Parses a Go duration such as `1h30m` or `-1.5s`. Returns undefined if it is invalid or overflows int64. */
 export function parseDuration(text: string): Duration | undefined {
-  const [, sign = '', rest = ''] = /^([+-]?)(.*)$/.exec(text) ?? [];
-  if (rest === '0') return new Duration(0n);
-  // Every other character may begin a number.
-  spend(rest.length);
-  if (!/^(?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|[uµμ]s|ms|s|m|h))+$/.test(rest)) return undefined;
-  let nanos = 0n;
-  for (const [, whole = '', fraction = '', unit = ''] of rest.matchAll(
-    /(\d*)\.?(\d*)(ns|[uµμ]s|ms|s|m|h)/g,
-  )) {
-    const scale = unitNanos[unit]!;
-    nanos += BigInt(whole === '' ? '0' : whole) * scale;
-    if (fraction !== '') nanos += (BigInt(fraction) * scale) / 10n ** BigInt(fraction.length);
-  }
-  if (sign === '-') nanos = -nanos;
-  return nanos < intMin || nanos > intMax ? undefined : new Duration(nanos);
+  // Every second character can start a term, so the work grows with the length.
+  spend(text.length);
+  const nanos = parseDurationNanos(text);
+  return nanos === undefined || nanos < intMin || nanos > intMax ? undefined : new Duration(nanos);
 }
 
 /** In seconds: `5400s`, `0.5s`. */
