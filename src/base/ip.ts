@@ -10,6 +10,13 @@ export function parseIp(text: string): Ip | undefined {
   return text.includes(':') ? parseIpV6(text) : parseIpV4(text);
 }
 
+/** Like `parseIp`, but rejects leading zeros in a dotted quad, as Go's `netip.ParseAddr` does. */
+export function parseStrictIp(text: string): Ip | undefined {
+  const ip = parseIp(text);
+  if (ip === undefined || !text.includes('.')) return ip;
+  return text.slice(text.lastIndexOf(':') + 1) === ip.slice(-4).join('.') ? ip : undefined;
+}
+
 function parseIpV4(text: string): Ip | undefined {
   const parts = text.split('.');
   if (parts.length !== 4 || !parts.every((part) => /^\d+$/.test(part) && Number(part) <= 255))

@@ -1,4 +1,5 @@
 import { assert } from './assert.ts';
+import { parseStrictIp } from './ip.ts';
 
 /** A block of IPv4 addresses: `10.96.0.0/16`. */
 export interface Cidr {
@@ -10,16 +11,8 @@ export interface Cidr {
 
 /** The address as an unsigned 32-bit number, or undefined when `text` is not a dotted quad. */
 export function parseIpv4(text: string): number | undefined {
-  const parts = text.split('.');
-  if (parts.length !== 4) return undefined;
-  let value = 0;
-  for (const part of parts) {
-    if (!/^(0|[1-9]\d{0,2})$/.test(part)) return undefined;
-    const octet = Number(part);
-    if (octet > 255) return undefined;
-    value = value * 256 + octet;
-  }
-  return value;
+  const ip = parseStrictIp(text);
+  return ip?.length === 4 ? ip.reduce((value, byte) => value * 256 + byte, 0) : undefined;
 }
 
 export function formatIpv4(value: number): string {

@@ -1,4 +1,5 @@
 import { equalBytes } from '../../../base/bytes.ts';
+import { formatIp, isMapped, parseStrictIp } from '../../../base/ip.ts';
 import { exactly, plus, scaled, traversal, traversalFactor } from '../cost.ts';
 import type { Cost } from '../cost.ts';
 import { EvaluationError } from '../failure.ts';
@@ -128,63 +129,16 @@ function cidrOf(text: string): Cidr {
 
 /** The address, or what is wrong with it. */
 function parseAddress(text: string): Address | string {
-  const quad = bytesOfQuad(text);
-  if (quad !== undefined) return new Address(Uint8Array.from(quad));
-  if (!text.includes(':')) return `ParseAddr(${JSON.stringify(text)}): unable to parse IP`;
-  if (text.includes('%')) return `IP address ${JSON.stringify(text)} with zone value is not allowed`;
-  const bytes = bytesOfIpv6(text);
+  if (text.includes(':') && text.includes('%'))
+    return `IP address ${JSON.stringify(text)} with zone value is not allowed`;
+  const bytes = parseStrictIp(text);
   if (bytes === undefined) return `ParseAddr(${JSON.stringify(text)}): unable to parse IP`;
-  const isMapped = bytes.slice(0, 10).every((byte) => byte === 0) && bytes[10] === 0xff && bytes[11] === 0xff;
-  if (isMapped) return `IPv4-mapped IPv6 address ${JSON.stringify(text)} is not allowed`;
+  if (isMapped(bytes)) return `IPv4-mapped IPv6 address ${JSON.stringify(text)} is not allowed`;
   return new Address(Uint8Array.from(bytes));
 }
 
-function bytesOfQuad(text: string): number[] | undefined {
-  const parts = text.split('.');
-  const isQuad =
-    parts.length === 4 && parts.every((part) => /^(?:0|[1-9]\d{0,2})$/.test(part) && Number(part) < 256);
-  return isQuad ? parts.map(Number) : undefined;
-}
-
-function bytesOfIpv6(text: string): number[] | undefined {
-  const halves = text.split('::');
-  if (halves.length > 2) return undefined;
-  // Only the end may be written as four numbers.
-  if (halves.length === 2 && halves[0]!.includes('.')) return undefined;
-  const [head, tail] = [halves[0]!, halves[1] ?? ''].map((half) => (half === '' ? [] : bytesOfGroups(half)));
-  if (head === undefined || tail === undefined) return undefined;
-  const missing = 16 - head.length - tail.length;
-  if (halves.length === 1 ? missing !== 0 : missing < 2) return undefined;
-  return [...head, ...Array.from({ length: missing }, () => 0), ...tail];
-}
-
-function bytesOfGroups(text: string): number[] | undefined {
-  const bytes: number[] = [];
-  const groups = text.split(':');
-  for (const [index, group] of groups.entries()) {
-    const quad = index === groups.length - 1 ? bytesOfQuad(group) : undefined;
-    if (quad !== undefined) bytes.push(...quad);
-    else if (/^[0-9a-fA-F]{1,4}$/.test(group)) {
-      const value = Number.parseInt(group, 16);
-      bytes.push(value >> 8, value & 0xff);
-    } else return undefined;
-  }
-  return bytes;
-}
-
-/** RFC 5952: the longest run of zeros is left out. */
 function addressText({ bytes }: Address): string {
-  if (bytes.length === 4) return bytes.join('.');
-  const groups = Array.from({ length: 8 }, (_, i) => ((bytes[2 * i]! << 8) | bytes[2 * i + 1]!).toString(16));
-  const runs = groups.join(':').match(/(?:^|:)0(?::0)+(?=:|$)/g) ?? [];
-  const longest = runs.reduce(
-    (best, run) => (run.replace(/^:/, '').length > best.replace(/^:/, '').length ? run : best),
-    '',
-  );
-  if (longest === '') return groups.join(':');
-  const text = groups.join(':');
-  const at = text.indexOf(longest);
-  return `${text.slice(0, at)}::${text.slice(at + longest.length).replace(/^:/, '')}`;
+  return formatIp([...bytes]);
 }
 
 function parseBlock(text: string): Cidr | string {
