@@ -6,6 +6,21 @@ export type JsonPath = (object: unknown) => readonly unknown[];
 
 type Step = (value: unknown) => readonly unknown[];
 
+/** `.name`, or `..name` for recursive descent. Captures the second dot, if any, and the escaped name. */
+const fieldPattern = /^\.(\.?)((?:[^\s.,[\]{}\\]|\\.)+)/;
+/** A backslash and the character that it escapes. */
+const escapePattern = /\\(.)/g;
+/** `[?(@.path)]` or `[?(@.path == operand)]`. Captures the path, the operator and the operand. */
+const filterPattern = /^\[\?\(\s*@([^=!<>\s)]*)\s*(?:(==|!=|<=?|>=?)\s*("[^"]*"|'[^']*'|[^\s)]+)\s*)?\)\]/;
+/** `[subscript, ...]`. Captures the text between the brackets. */
+const subscriptsPattern = /^\[([^\]]*)\]/;
+/** The subscript `'name'`. Captures the name. */
+const quotedNamePattern = /^'([^'[]*)'$/;
+/** The subscript `index`, `start:end` or `start:end:stride`. Captures each number, which may be empty. */
+const slicePattern = /^(-?\d*)(?::(-?\d*)(?::(\d*))?)?$/;
+/** A string in single or double quotes. Captures the quote and the content. */
+const stringLiteralPattern = /^(['"])(.*)\1$/;
+
 /** Reads the JSONPath of a printer column; undefined when it is none. */
 export function parseJsonPath(path: string): JsonPath | undefined {
   const steps: Step[] = [];
@@ -22,17 +37,15 @@ export function parseJsonPath(path: string): JsonPath | undefined {
 
 /** The step that `text` begins with, and how long it is. */
 function nextStep(text: string): readonly [Step, number] | undefined {
-  const field = /^\.(\.?)((?:[^\s.,[\]{}\\]|\\.)+)/.exec(text);
+  const field = fieldPattern.exec(text);
   if (field !== null) {
-    const name = field[2]!.replaceAll(/\\(.)/g, '$1');
+    const name = field[2]!.replaceAll(escapePattern, '$1');
     if (field[1] !== '') return [(value) => everywhere(value, name), field[0].length];
     return [name === '*' ? all : (value) => own(value, name), field[0].length];
   }
-  const filter = /^\[\?\(\s*@([^=!<>\s)]*)\s*(?:(==|!=|<=?|>=?)\s*("[^"]*"|'[^']*'|[^\s)]+)\s*)?\)\]/.exec(
-    text,
-  );
+  const filter = filterPattern.exec(text);
   if (filter !== null) return [matching(filter[1]!, filter[2], filter[3] ?? ''), filter[0].length];
-  const bracket = /^\[([^\]]*)\]/.exec(text);
+  const bracket = subscriptsPattern.exec(text);
   if (bracket === null) return undefined;
   // Only the first value of a path is ever used, so the first choice that has one is enough.
   const choices = bracket[1]!.split(',').map((choice) => choiceOf(choice.trim()));
@@ -50,10 +63,10 @@ function firstOf(choices: readonly Step[], value: unknown): readonly unknown[] {
 
 /** What stands in brackets. A name in quotes is a path again: its dots need their backslashes. */
 function choiceOf(text: string): Step | undefined {
-  const name = /^'([^'[]*)'$/.exec(text)?.[1];
+  const name = quotedNamePattern.exec(text)?.[1];
   if (name !== undefined) return parseJsonPath(`.${name}`);
   if (text === '*') return listOf;
-  const [, from, to, stride] = /^(-?\d*)(?::(-?\d*)(?::(\d*))?)?$/.exec(text) ?? [];
+  const [, from, to, stride] = slicePattern.exec(text) ?? [];
   if (from === undefined) return undefined;
   return (value) => {
     const list = listOf(value);
@@ -92,7 +105,7 @@ function matching(path: string, operator: string | undefined, literal: string): 
 }
 
 function literalOf(text: string): unknown {
-  const quoted = /^(['"])(.*)\1$/.exec(text)?.[2];
+  const quoted = stringLiteralPattern.exec(text)?.[2];
   if (quoted !== undefined) return quoted;
   if (text === 'true' || text === 'false') return text === 'true';
   return exactNumber(text);
