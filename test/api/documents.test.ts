@@ -195,7 +195,7 @@ describe('descriptions', () => {
   });
 
   it('explain pods to kubectl', () => {
-    expect(descriptionOf('v1.Pod')).toContain('Containers');
+    expect(descriptionOf('v1.Pod')).toContain('A group of containers');
     expect(descriptionOf('v1.PodSpec.containers')).toContain('runs');
     expect(descriptionOf('apps/v1.Deployment.metadata')).toBe(descriptionOf('v1.Pod.metadata'));
   });

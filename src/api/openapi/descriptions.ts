@@ -1,245 +1,248 @@
 import { must } from '../../base/assert.ts';
 
 /**
- * What types and fields are for, in a sentence each: `kubectl explain` shows it. A line without indentation names a type, those
- * below it its fields; `*` has what means the same in every type.
+ * The descriptions that `kubectl explain` shows. An unindented line describes a type, and the indented lines
+ * below it describe its fields. The fields under `*` apply to every type that does not override them.
  */
 const text = `
 *
   apiVersion APIVersion defines the API group and version that this object is written in, such as v1 or apps/v1.
   kind The kind of the object, in CamelCase.
   metadata Standard object's metadata: the name, labels, annotations, owners and other fields common to all kinds.
-  items The objects.
-  spec What is wanted.
-  status What is the case, as last seen.
-  conditions What is true of it now, and since when.
-  observedGeneration The generation of the object that this status is about.
+  items The items in the list.
+  spec The desired state of the object.
+  status The most recently observed state of the object.
+  conditions The latest observations of the object's state, each with the time of its last transition.
+  observedGeneration The metadata.generation that this status was computed from.
   lastTransitionTime When the condition last changed from one status to another.
-meta/v1.ObjectMeta What every object has, whatever its kind.
-  name Unique among objects of its kind in the namespace. It cannot be changed.
-  generateName What a name begins with that the server completes.
-  namespace Where names are unique. Empty for kinds of the whole cluster.
-  uid Tells this object from all others of its name, before and after it.
-  resourceVersion Changes with every write. Send it back to write only if nobody else has.
-  generation Counts the changes of what is wanted.
+meta/v1.ObjectMeta The metadata that every persisted object has.
+  name The name of the object, unique among objects of its kind in the namespace. Cannot be updated.
+  generateName A prefix from which the server generates a unique name if name is not set.
+  namespace The namespace within which the name is unique. Empty for cluster-scoped objects. Cannot be updated.
+  uid A server-generated identifier that distinguishes this object from earlier and later objects with the same name. Read-only.
+  resourceVersion An opaque version that changes with every write. An update that includes it fails with a conflict if the object has changed since.
+  generation A sequence number that increases when the desired state changes. Read-only.
   creationTimestamp CreationTimestamp is a timestamp that the API server sets when it creates the object. Read-only.
-  deletionTimestamp When it is to be gone. Set by a DELETE that has to wait.
-  deletionGracePeriodSeconds How long it has to end.
-  labels Keys and values that selectors choose by.
-  annotations Keys and values for tools and people, which nothing selects by.
-  ownerReferences Objects that it belongs to: when all are gone, it goes too.
-  finalizers Who has work to do before it may be gone.
-  managedFields Who set which fields.
-meta/v1.ListMeta What every list has.
-  resourceVersion The version of the whole list: watch from here on.
-  continue Ask for the next page with it; empty on the last.
-  remainingItemCount How many objects follow this page, if that is known.
-meta/v1.OwnerReference An object that another belongs to.
-  controller Whether it is the one that manages the object.
-  blockOwnerDeletion Whether a deletion in the foreground waits for the object.
-meta/v1.LabelSelector Chooses objects by their labels; all of it must hold.
-  matchLabels Labels with these values.
-  matchExpressions Labels that are, or are not, among some values, or there at all.
-meta/v1.Status What became of a request.
-  status Success or Failure.
-  message A sentence for people.
-  reason The kind of failure, for programs.
-  details What the failure is about.
-  code The status code of HTTP.
-v1.Pod Containers that run together on one node and share its address.
-v1.PodSpec What a pod runs, where, and how.
-  containers What runs, all at once.
-  initContainers What runs first, one after the other, each to its end.
-  ephemeralContainers What was added to a running pod to look into it.
-  volumes What containers may mount.
-  restartPolicy Whether containers that end are started again: Always, OnFailure or Never.
-  terminationGracePeriodSeconds How long containers have between the request to end and being killed.
-  activeDeadlineSeconds How long the pod may run at most.
-  nodeName The node that it runs on. Set by the scheduler.
-  nodeSelector Labels that its node must have.
-  serviceAccountName Whose token its containers have.
-  hostNetwork Whether it has the node's own network instead of an address of its own.
-  hostname Its own name for itself.
-  affinity Which nodes, and which pods beside it, it prefers or must have.
-  tolerations Taints of nodes that do not keep it away.
-  topologySpreadConstraints How evenly pods like it are spread over zones or nodes.
-  schedulerName Who chooses its node.
-  priorityClassName The class that says how important it is.
-  priority How important it is: more important ones may take its place.
-  securityContext Users, groups and rights for all its containers.
-  imagePullSecrets Secrets for the registries of its images.
-  dnsPolicy Where its containers look up names.
-  dnsConfig More name servers and search domains.
-  hostAliases More lines of /etc/hosts.
-  readinessGates More conditions that must hold before it counts as ready.
-  runtimeClassName The class of container runtime that runs it.
-v1.PodStatus What became of a pod.
-  phase Pending, Running, Succeeded, Failed or Unknown.
-  podIP Its address.
-  podIPs Its addresses, one for each family.
-  hostIP The address of its node.
-  startTime When its node took it.
-  containerStatuses The state of each container.
-  qosClass How well its resources are guaranteed.
-  reason A word for why it is so.
-  message A sentence for why it is so.
-v1.Container One program in a pod, with its image and what it may use.
-  name Its name in the pod.
-  image The image that it runs.
-  imagePullPolicy When the image is fetched: Always, IfNotPresent or Never.
-  command The program; the image's own if absent.
-  args Its arguments; the image's own if absent.
-  workingDir Where it starts.
-  env Environment variables.
-  envFrom ConfigMaps and Secrets of which every key is a variable.
-  ports Ports that it listens on. For information: others can be reached, too.
-  resources What it is promised, and may use at most.
-  volumeMounts Where volumes of the pod are in its file system.
-  livenessProbe How to see that it works; it is started again if not.
-  readinessProbe How to see that it can serve; services leave it out if not.
-  startupProbe How to see that it has started; the other probes wait for that.
-  lifecycle What is done after its start and before its end.
-  securityContext Its user and rights.
-  stdin Whether it has a standard input.
-  tty Whether that is a terminal.
-v1.ContainerPort A port of a container.
-  containerPort Its number in the container.
-  hostPort The port of the node that leads to it.
-  protocol TCP, UDP or SCTP.
-v1.EnvVar An environment variable.
-  value Its value; $(NAME) stands for another variable.
-  valueFrom Where its value comes from.
-v1.Probe How to ask a container whether it is well.
-  httpGet By a request that is answered with 200 to 399.
-  tcpSocket By a connection.
-  exec By a program in the container that ends with 0.
-  grpc By the health service of gRPC.
-  initialDelaySeconds Time after its start before it is asked.
-  periodSeconds Time between two questions.
-  timeoutSeconds Time to answer.
-  successThreshold Good answers in a row until it counts as well.
-  failureThreshold Bad answers in a row until it does not.
-v1.ResourceRequirements What a container uses of its node.
-  requests What it is promised; the scheduler counts it.
-  limits What it may use at most.
-v1.Volume A folder or file that containers of a pod can mount.
-v1.VolumeMount Where a container finds a volume.
-  mountPath The path in the container.
-  subPath A path in the volume instead of its root.
-  readOnly Whether it cannot write there.
-v1.Service One address for a changing set of pods.
-v1.ServiceSpec Which pods a service stands for, and how it is reached.
-  selector Labels of the pods. Without it somebody else says where the service leads.
-  ports Its ports, and those of the pods.
-  type ClusterIP, NodePort, LoadBalancer or ExternalName.
-  clusterIP Its address in the cluster; None for one that has none of its own.
-  externalIPs More addresses at which nodes take traffic for it.
-  externalName The name that it is another name for.
-  sessionAffinity ClientIP keeps a client with its pod; None does not.
-v1.ServicePort One port of a service.
-  port The service's port.
-  targetPort The pods' port, by number or name.
-  nodePort The port on every node.
-v1.ConfigMap Settings as keys and values, for pods to read.
-  data Values that are text.
-  binaryData Values that are not, in Base64.
-  immutable Whether it can only be deleted from now on.
-v1.Secret Passwords, keys and the like, for pods to read.
-  data Values in Base64.
-  stringData Values as text, for writing; they become part of data.
-  type What sort of secret it is; each has keys that it must have.
-  immutable Whether it can only be deleted from now on.
-v1.Namespace A part of the cluster with names of its own.
-v1.Node A machine that runs pods.
-v1.NodeSpec What is wanted of a node.
-  unschedulable Whether it takes no new pods.
-  taints What keeps pods away that do not tolerate it.
-  podCIDR The addresses of its pods.
-  providerID What the provider of the machine calls it.
-v1.NodeStatus What a node has and how it is.
-  capacity All that it has.
-  allocatable What it has for pods.
-  addresses Where it is reached.
-  nodeInfo Its system and versions.
-  images Images that are there already.
-v1.Event Something that happened to an object. Gone after an hour.
-v1.ServiceAccount Who pods are when they ask the API.
-v1.PersistentVolume Storage of the cluster that lasts longer than a pod.
-v1.PersistentVolumeClaim A request for storage, and what it was given.
-v1.ReplicationController Keeps a number of equal pods running. Deployments do it better.
-v1.Endpoints Where a service leads. EndpointSlices have taken its place.
-v1.ResourceQuota How much a namespace may have in all.
-v1.LimitRange What one pod, container or claim of a namespace may have, and has by default.
-v1.PodTemplateSpec What pods are made from.
-apps/v1.Deployment Keeps equal pods running and replaces them step by step when they are to change.
-apps/v1.DeploymentSpec How many pods of which sort there should be.
-  replicas How many.
-  selector Labels that tell its pods. It cannot be changed.
-  template What the pods are made from.
-  strategy How old pods make way for new ones.
-  minReadySeconds How long a pod must be ready before it counts.
-  revisionHistoryLimit Old versions that can be gone back to.
-  progressDeadlineSeconds How long a change may make no progress before it has failed.
-  paused Whether changes wait.
-apps/v1.ReplicaSet Keeps a number of equal pods running. Deployments make them.
-apps/v1.StatefulSet Keeps pods running that each have a name and storage of their own.
-apps/v1.DaemonSet Keeps one pod running on every node, or on every chosen one.
-apps/v1.ControllerRevision One version of what a controller makes.
-batch/v1.Job Runs pods until enough of them have succeeded.
-batch/v1.JobSpec What a job runs, and when it is done.
-  completions How many pods must succeed.
-  parallelism How many run at once.
-  backoffLimit Failures before the job has failed.
-  activeDeadlineSeconds How long it may take at most.
-  ttlSecondsAfterFinished How long it is kept afterwards.
-  template What the pods are made from.
-batch/v1.CronJob Makes a job again and again.
-batch/v1.CronJobSpec When jobs are made, and from what.
-  schedule When, in the five fields of cron.
-  timeZone Where that time is; the controller's if absent.
-  concurrencyPolicy What happens when the last one still runs: Allow, Forbid or Replace.
-  suspend Whether it rests.
-  jobTemplate What the jobs are made from.
-networking.k8s.io/v1.Ingress Leads requests from outside to services, by host and path.
-networking.k8s.io/v1.NetworkPolicy Who may talk to some pods, and to whom they may.
-rbac.authorization.k8s.io/v1.Role What may be done in a namespace.
-rbac.authorization.k8s.io/v1.ClusterRole What may be done in the whole cluster.
-rbac.authorization.k8s.io/v1.RoleBinding Who has a role in a namespace.
-rbac.authorization.k8s.io/v1.ClusterRoleBinding Who has a role in the whole cluster.
-rbac.authorization.k8s.io/v1.PolicyRule Verbs on resources or paths that are allowed.
-  verbs What may be done: get, list, watch, create, update, patch, delete, or * for all.
-  apiGroups Groups of the resources; "" is that of pods and services.
-  resources Plurals of the kinds, with /SUBRESOURCE for a part of them.
-  resourceNames Only objects with these names.
-  nonResourceURLs Paths that are no resources.
-storage.k8s.io/v1.StorageClass A sort of storage, and who makes it.
-coordination.k8s.io/v1.Lease Who holds something, and since when he has not been heard of.
-discovery.k8s.io/v1.EndpointSlice Some of the addresses that a service leads to.
-policy/v1.PodDisruptionBudget How many pods of a sort may be taken down on purpose at once.
-autoscaling/v2.HorizontalPodAutoscaler Changes the number of pods as their load changes.
-scheduling.k8s.io/v1.PriorityClass A name for how important pods are.
-apiextensions.k8s.io/v1.CustomResourceDefinition A kind of one's own, and what its objects look like.
+  deletionTimestamp The time after which the object is removed, once its finalizers are empty. Set by the server on graceful deletion. Read-only.
+  deletionGracePeriodSeconds Seconds that the object has to terminate gracefully. Set together with deletionTimestamp. Read-only.
+  labels Key-value pairs that organize objects and that label selectors match on.
+  annotations Key-value pairs in which tools and users store arbitrary metadata. Selectors cannot match on them.
+  ownerReferences The objects that own this object. It is garbage collected when all of its owners have been deleted.
+  finalizers Identifiers of components that must clean up before the object is removed. Deletion completes when the list is empty.
+  managedFields Records which field manager owns which fields, for server-side apply.
+meta/v1.ListMeta The metadata that every list has.
+  resourceVersion The version at which the list was read. Start a watch from it to receive later changes.
+  continue An opaque token that requests the next page of the list. Empty on the last page.
+  remainingItemCount The number of items after this page, if the server knows it.
+meta/v1.OwnerReference Identifies an owner of an object. The owner must be in the same namespace or cluster-scoped.
+  controller If true, the owner is the controller that manages the object.
+  blockOwnerDeletion If true, foreground deletion of the owner waits until this object has been deleted.
+meta/v1.LabelSelector A query over labels. An object matches if it satisfies both matchLabels and matchExpressions.
+  matchLabels Labels that an object must have, with exactly these values.
+  matchExpressions Requirements that must all hold. Each has a key, values and an operator: In, NotIn, Exists or DoesNotExist.
+meta/v1.Status The result of a request that returns no other object.
+  status The outcome of the request: Success or Failure.
+  message A human-readable description of the outcome.
+  reason A machine-readable reason for the failure.
+  details Additional data about the failure, such as the object and fields concerned.
+  code The HTTP status code of the response.
+v1.Pod A group of containers that run together on one node and share a network namespace.
+v1.PodSpec The desired state of a pod: its containers, volumes and scheduling constraints.
+  containers The containers that the pod runs. There must be at least one, and none can be added or removed later.
+  initContainers Containers that run in order before the regular containers start. Each must succeed first, unless its restartPolicy is Always (a sidecar).
+  ephemeralContainers Containers added to a running pod for debugging, through the ephemeralcontainers subresource.
+  volumes Volumes that the containers of the pod can mount.
+  restartPolicy When to restart a container that has exited: Always, OnFailure or Never. Defaults to Always.
+  terminationGracePeriodSeconds Seconds that the pod has to terminate gracefully before its processes are killed. Defaults to 30.
+  activeDeadlineSeconds Seconds after its start time at which the pod is marked as failed and its containers are killed.
+  nodeName The node that the pod is bound to. Usually set by the scheduler.
+  nodeSelector Labels that a node must have for the pod to be scheduled onto it.
+  serviceAccountName The name of the ServiceAccount that the pod runs as.
+  hostNetwork If true, the pod uses the network namespace of its node. Defaults to false.
+  hostname The hostname of the pod. Defaults to the name of the pod.
+  affinity Scheduling constraints of the pod: node affinity, pod affinity and pod anti-affinity.
+  tolerations Tolerations of the pod. A toleration allows scheduling onto a node with a matching taint.
+  topologySpreadConstraints Constraints on how a group of pods is spread across topology domains such as zones or nodes.
+  schedulerName The name of the scheduler that places the pod. Defaults to default-scheduler.
+  priorityClassName The name of the PriorityClass that determines the priority of the pod.
+  priority The priority of the pod, which admission sets from priorityClassName. Pods with a higher value can preempt it.
+  securityContext Pod-level security settings, such as user and group IDs. The securityContext of a container takes precedence.
+  imagePullSecrets Secrets in the same namespace that hold registry credentials for pulling the images of the pod.
+  dnsPolicy How the pod resolves DNS names: ClusterFirst, ClusterFirstWithHostNet, Default or None. Defaults to ClusterFirst.
+  dnsConfig Name servers, search domains and resolver options to merge into the configuration that dnsPolicy generates.
+  hostAliases Entries to add to the /etc/hosts file of the pod.
+  readinessGates Additional pod conditions that must be True before the pod is ready.
+  runtimeClassName The name of the RuntimeClass that selects the container runtime configuration for the pod.
+v1.PodStatus The most recently observed state of a pod.
+  phase The stage of the pod's lifecycle: Pending, Running, Succeeded, Failed or Unknown.
+  podIP The IP address of the pod. Empty until one is allocated.
+  podIPs The IP addresses of the pod, at most one per IP family. The first equals podIP.
+  hostIP The IP address of the node that the pod is assigned to.
+  startTime The time at which the kubelet accepted the pod, before it pulled any images.
+  containerStatuses The status of each regular container in the pod.
+  qosClass The quality of service class, derived from requests and limits: Guaranteed, Burstable or BestEffort.
+  reason A brief CamelCase reason for the state of the pod, such as Evicted.
+  message A human-readable explanation of the state of the pod.
+v1.Container A single application container in a pod.
+  name The name of the container, a DNS label that is unique within the pod. Cannot be updated.
+  image The name of the container image.
+  imagePullPolicy When to pull the image: Always, IfNotPresent or Never. Defaults to Always for the tag latest, and to IfNotPresent otherwise.
+  command The entrypoint, which is not run in a shell. Defaults to the ENTRYPOINT of the image.
+  args Arguments to the entrypoint. Defaults to the CMD of the image.
+  workingDir The working directory of the container. Defaults to that of the image.
+  env Environment variables to set in the container.
+  envFrom ConfigMaps and Secrets whose keys all become environment variables. Variables in env take precedence.
+  ports Ports that the container exposes. A port that is not listed here is still reachable.
+  resources The compute resources that the container requests, and its limits.
+  volumeMounts Pod volumes to mount into the file system of the container.
+  livenessProbe A periodic health check. The container is restarted if it fails.
+  readinessProbe A periodic readiness check. The pod is removed from Service endpoints while it fails.
+  startupProbe A check that the container has started. No other probe runs until it succeeds, and the container is restarted if it fails.
+  lifecycle Hooks that run after the container starts and before it is stopped.
+  securityContext Security settings of the container, such as its user and capabilities. They override those of the pod.
+  stdin If true, the container has an open standard input. Defaults to false.
+  tty If true, the container is allocated a terminal. Requires stdin. Defaults to false.
+v1.ContainerPort A network port of a container.
+  containerPort The port number on the IP address of the pod, from 1 to 65535.
+  hostPort The port number on the node that is forwarded to containerPort.
+  protocol The protocol of the port: TCP, UDP or SCTP. Defaults to TCP.
+v1.EnvVar An environment variable of a container.
+  value The value of the variable. $(NAME) expands to the value of a previously defined variable.
+  valueFrom The source of the value, such as a Secret key or a pod field. Cannot be combined with value.
+v1.Probe A health check that the kubelet performs on a container.
+  httpGet Probes with an HTTP GET request. A status code from 200 to 399 is a success.
+  tcpSocket Probes by opening a TCP connection.
+  exec Probes by running a command in the container. Exit code 0 is a success.
+  grpc Probes with the gRPC health checking protocol.
+  initialDelaySeconds Seconds to wait after the container starts before the first probe.
+  periodSeconds Seconds between probes. Defaults to 10.
+  timeoutSeconds Seconds after which a probe times out. Defaults to 1.
+  successThreshold Consecutive successes needed for the probe to pass after it has failed. Defaults to 1.
+  failureThreshold Consecutive failures after which the probe has failed. Defaults to 3.
+v1.ResourceRequirements Requests and limits for compute resources.
+  requests The minimum amount of each resource. The scheduler uses requests to choose a node.
+  limits The maximum amount of each resource that may be used.
+v1.Volume A named volume that the containers of a pod can mount.
+v1.VolumeMount A mount of a volume in a container.
+  mountPath The path in the container at which the volume is mounted.
+  subPath The path within the volume to mount. Defaults to the root of the volume.
+  readOnly If true, the volume is mounted read-only. Defaults to false.
+v1.Service A stable name and virtual IP address for a set of pods.
+v1.ServiceSpec The desired state of a Service: the pods that it selects and how it is exposed.
+  selector Routes traffic to pods with these labels. If empty, the endpoints must be managed externally.
+  ports The ports that the Service exposes.
+  type How the Service is exposed: ClusterIP, NodePort, LoadBalancer or ExternalName. Defaults to ClusterIP.
+  clusterIP The virtual IP address of the Service, allocated automatically if empty. None creates a headless Service.
+  externalIPs Additional IP addresses on which nodes accept traffic for the Service. Kubernetes does not manage them.
+  externalName The DNS name that is returned as a CNAME record for the Service. Requires the type ExternalName.
+  sessionAffinity ClientIP routes all connections from one client address to the same pod. Defaults to None.
+v1.ServicePort A port that a Service exposes.
+  port The port number on the Service.
+  targetPort The number or name of the port on the selected pods. Defaults to the value of port.
+  nodePort The port on every node for a Service of type NodePort or LoadBalancer. Allocated automatically if not set.
+v1.ConfigMap Configuration data for pods, stored as key-value pairs.
+  data Configuration values that are UTF-8 text.
+  binaryData Binary configuration values, encoded in base64. The keys must not overlap with those of data.
+  immutable If true, the data cannot be updated. The metadata can still be changed.
+v1.Secret Sensitive data for pods, such as passwords, tokens and keys.
+  data The secret values, encoded in base64.
+  stringData Secret values as plain text. Write-only: they are merged into data and never returned.
+  type The type of the Secret, which determines the keys that it must contain. Defaults to Opaque.
+  immutable If true, the data cannot be updated. The metadata can still be changed.
+v1.Namespace A scope for the names of objects.
+v1.Node A worker machine that runs pods.
+v1.NodeSpec The desired state of a node.
+  unschedulable If true, no new pods are scheduled onto the node. Defaults to false.
+  taints Taints of the node. A taint repels pods that have no matching toleration.
+  podCIDR The CIDR from which pods on the node are assigned IP addresses.
+  providerID The identifier that the cloud provider assigned to the machine.
+v1.NodeStatus The most recently observed state of a node.
+  capacity The total resources of the node.
+  allocatable The resources of the node that are available for scheduling pods. Defaults to capacity.
+  addresses The addresses at which the node is reachable.
+  nodeInfo Identifiers of the node, and the versions of its operating system, container runtime and kubelet.
+  images The container images that are present on the node.
+v1.Event A report of something that happened to an object. Events are deleted after one hour by default.
+v1.ServiceAccount An identity with which processes in pods authenticate to the API server.
+v1.PersistentVolume A storage resource of the cluster whose lifecycle is independent of any pod.
+v1.PersistentVolumeClaim A request for storage, which is bound to a matching PersistentVolume.
+v1.ReplicationController Keeps a specified number of pod replicas running. Prefer a Deployment.
+v1.Endpoints The addresses that implement a Service. Deprecated in favor of EndpointSlice.
+v1.ResourceQuota Limits the total resource consumption of a namespace.
+v1.LimitRange Sets minimum, maximum and default resources for each pod, container or claim in a namespace.
+v1.PodTemplateSpec The metadata and spec of the pods that are created from a template.
+apps/v1.Deployment Manages ReplicaSets to run a number of identical pods and to roll out updates to them.
+apps/v1.DeploymentSpec The desired state of a Deployment.
+  replicas The desired number of pods. Defaults to 1.
+  selector A label selector for the pods of the Deployment. Must match the labels of the template. Cannot be updated.
+  template The template from which pods are created.
+  strategy How old pods are replaced by new ones: RollingUpdate or Recreate.
+  minReadySeconds Seconds for which a new pod must be ready before it is considered available. Defaults to 0.
+  revisionHistoryLimit The number of old ReplicaSets to retain for rollback. Defaults to 10.
+  progressDeadlineSeconds Seconds without progress after which a rollout is reported as failed. Defaults to 600.
+  paused If true, changes to the template do not start a rollout.
+apps/v1.ReplicaSet Keeps a specified number of pod replicas running. Usually managed by a Deployment.
+apps/v1.StatefulSet Manages a set of pods that each have a stable network identity and their own storage.
+apps/v1.DaemonSet Runs one copy of a pod on every eligible node.
+apps/v1.ControllerRevision An immutable snapshot of state, which StatefulSets and DaemonSets use for updates and rollbacks.
+batch/v1.Job Runs pods until a specified number of them have succeeded.
+batch/v1.JobSpec The desired state of a Job: the pods that it runs and when it is complete.
+  completions The number of pods that must succeed. If not set, the success of any pod completes the Job once all pods have exited.
+  parallelism The maximum number of pods that run at the same time. Defaults to 1.
+  backoffLimit The number of retries before the Job is marked as failed. Defaults to 6, unless backoffLimitPerIndex is set.
+  activeDeadlineSeconds Seconds after its start time at which the Job is terminated and marked as failed.
+  ttlSecondsAfterFinished Seconds after which a finished Job is deleted. If not set, the Job is not deleted automatically.
+  template The template from which pods are created.
+batch/v1.CronJob Creates Jobs on a recurring schedule.
+batch/v1.CronJobSpec The desired state of a CronJob: its schedule and the Job to create.
+  schedule The schedule, in cron format.
+  timeZone The IANA time zone in which the schedule is interpreted. Defaults to the time zone of the controller.
+  concurrencyPolicy What to do if the previous Job is still running: Allow, Forbid or Replace. Defaults to Allow.
+  suspend If true, no new Jobs are created. Running Jobs are not affected. Defaults to false.
+  jobTemplate The template from which Jobs are created.
+networking.k8s.io/v1.Ingress Rules that route external HTTP requests to Services by host and path.
+networking.k8s.io/v1.NetworkPolicy Specifies the ingress and egress traffic that is allowed for a set of pods.
+rbac.authorization.k8s.io/v1.Role A set of permissions within a namespace, which a RoleBinding can grant.
+rbac.authorization.k8s.io/v1.ClusterRole A cluster-scoped set of permissions, which a RoleBinding or ClusterRoleBinding can grant.
+rbac.authorization.k8s.io/v1.RoleBinding Grants a Role or ClusterRole to users, groups or service accounts within a namespace.
+rbac.authorization.k8s.io/v1.ClusterRoleBinding Grants a ClusterRole to users, groups or service accounts across the cluster.
+rbac.authorization.k8s.io/v1.PolicyRule Allows a set of verbs on resources or non-resource URLs.
+  verbs The allowed verbs, such as get, list, watch, create, update, patch and delete. * means all verbs.
+  apiGroups The API groups of the resources. "" is the core group, and * means all groups.
+  resources The plural names of the resources, or RESOURCE/SUBRESOURCE for a subresource. * means all resources.
+  resourceNames Restricts the rule to objects with these names. If empty, all names are allowed.
+  nonResourceURLs URL paths that are not resources, such as /healthz. They apply only through a ClusterRoleBinding.
+storage.k8s.io/v1.StorageClass A class of storage, with the provisioner and parameters that create its PersistentVolumes.
+coordination.k8s.io/v1.Lease A lock that its holder must renew periodically. Used for leader election and node heartbeats.
+discovery.k8s.io/v1.EndpointSlice A subset of the endpoints that implement a Service.
+policy/v1.PodDisruptionBudget Limits how many pods of a set can be unavailable at the same time because of voluntary evictions.
+autoscaling/v2.HorizontalPodAutoscaler Scales the replica count of a workload automatically, based on metrics.
+scheduling.k8s.io/v1.PriorityClass Maps a priority class name to an integer pod priority.
+apiextensions.k8s.io/v1.CustomResourceDefinition Adds a custom resource to the API, and defines its versions and schemas.
 `;
 
-const descriptions = read();
+const descriptions = parseDescriptions();
 
-/** The sentence for `v1.Pod` or `v1.Pod.spec`; undefined when there is none. */
+/** Returns the description of a type (`v1.Pod`) or a field (`v1.Pod.spec`), if it has one. */
 export function descriptionOf(path: string): string | undefined {
   return descriptions.get(path) ?? descriptions.get(path.slice(path.lastIndexOf('.')));
 }
 
-/** All that have a sentence. `.NAME`: a field of that name in any type. */
+/** Returns every path that has a description. `.NAME` stands for a field of that name in any type. */
 export function describedPaths(): readonly string[] {
   return [...descriptions.keys()];
 }
 
-function read(): ReadonlyMap<string, string> {
+function parseDescriptions(): ReadonlyMap<string, string> {
   const found = new Map<string, string>();
   let type = '';
   for (const line of text.trim().split('\n')) {
-    const [, indent, name, sentence] = must(/^( *)(\S+) ?(.*)$/.exec(line), () => `no description: ${line}`);
+    const [, indent, name, description] = must(
+      /^( *)(\S+) ?(.*)$/.exec(line),
+      () => `invalid description line: ${line}`,
+    );
     if (indent === '') type = name === '*' ? '' : name!;
-    if (sentence !== '') found.set(indent === '' ? type : `${type}.${name}`, sentence!);
+    if (description !== '') found.set(indent === '' ? type : `${type}.${name}`, description!);
   }
   return found;
 }
