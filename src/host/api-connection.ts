@@ -9,30 +9,35 @@ import type { Platform } from '../platform/platform.ts';
 import { readKubeconfig, type KubeconfigContext } from './files/kubeconfig-file.ts';
 import { usage } from './options.ts';
 
-/** What Kubernetes puts into every pod, for programs that run in the cluster they serve. */
+/** Where Kubernetes mounts the service account credentials in a pod. */
 const serviceAccountFolder = '/var/run/secrets/kubernetes.io/serviceaccount';
-/** Its token is replaced long before it ends. */
+/** How long the token is cached. The kubelet replaces the file long before the token expires. */
 const tokenMillisMax = 60_000;
 
 export interface ApiConnection {
   readonly platform: Platform;
   readonly client: ApiClient;
-  /** Who vouches for the API server, in PEM; '' where nobody is named. */
+  /** CA bundle that verifies the API server, in PEM. Empty if none is configured. */
   readonly ca: string;
 }
 
 export interface ConnectionOptions {
-  /** For messages: the flag that `kubeconfig` comes from. */
+  /** Name of the flag that supplied `kubeconfig`, for error messages. */
   readonly flag: string;
-  /** Empty: as a pod of the cluster. */
+  /** Path of the kubeconfig. If empty, the in-cluster configuration is used. */
   readonly kubeconfig: string;
-  /** Instead of the server that the kubeconfig names. */
+  /** Overrides the server address in the kubeconfig. */
   readonly master?: string;
   readonly userAgent: string;
   readonly logger: Logger;
 }
 
-/** A client of the cluster that a kubeconfig names, and a Platform that shows that user's certificate. @throws UserError */
+/**
+ * Creates an API client for the kubeconfig's cluster, and a Platform that presents the user's client
+ * certificate.
+ *
+ * @throws UserError
+ */
 export function connect(options: ConnectionOptions): ApiConnection {
   const { flag, kubeconfig, master = '', userAgent, logger } = options;
   const context = kubeconfig === '' ? inCluster(flag, master) : readKubeconfig(flag, kubeconfig);
@@ -69,7 +74,10 @@ function inCluster(flag: string, master: string): KubeconfigContext {
   };
 }
 
-/** Reads the file again now and then; '' where there is none. */
+/**
+ * Returns a getter that rereads the pod's token file periodically. The getter returns '' if the file is
+ * missing.
+ */
 function podToken(): () => string {
   const path = `${serviceAccountFolder}/token`;
   let token = '';

@@ -4,7 +4,7 @@ import type { Http, HttpHandler, HttpResponse } from '../platform/http.ts';
 import type { Platform } from '../platform/platform.ts';
 import { usage } from './options.ts';
 
-/** What pages of other origins may do: kube-apiserver's own. */
+/** The CORS response headers, with the same values as kube-apiserver. */
 const permissions = {
   'access-control-allow-methods': 'POST, GET, OPTIONS, PUT, DELETE, PATCH',
   'access-control-allow-headers':
@@ -13,7 +13,12 @@ const permissions = {
   'access-control-allow-credentials': 'true',
 } as const;
 
-/** Lets browsers hand on what is served to pages whose origin one of the expressions finds something in (CORS). @throws UserError */
+/**
+ * Returns a Platform whose HTTP servers allow CORS requests from origins that match one of the regular
+ * expressions. The expressions are not anchored.
+ *
+ * @throws UserError
+ */
 export function withCors(platform: Platform, origins: readonly string[]): Platform {
   if (origins.length === 0) return platform;
   const allowed = origins.map(expressionOf);
@@ -23,7 +28,7 @@ export function withCors(platform: Platform, origins: readonly string[]): Platfo
       const { origin } = request.headers;
       if (origin === undefined || !allowed.some((one) => one.matcher(origin).find())) return handle(request);
       const headers = { ...permissions, 'access-control-allow-origin': origin };
-      // A browser asks beforehand, and shows nothing of who is asking.
+      // A preflight request carries no credentials, so it must not reach the handler.
       const response: HttpResponse =
         request.method === 'OPTIONS'
           ? { status: 204, headers: {}, body: new Uint8Array(0) }

@@ -3,7 +3,7 @@ import { count, duration, list, text, toggle } from './flag.ts';
 const byItself = 'drydock chooses this by itself';
 const logsText = 'log lines are text on standard error';
 
-/** Of every component of Kubernetes. */
+/** Logging and metrics flags that all Kubernetes components share. */
 export const monitoring = [
   count('v', '0', 'more log lines from 4 on'),
   text('vmodule', undefined, 'the same by file', { moot: byItself }),
@@ -26,7 +26,7 @@ export const monitoring = [
 
 const noLimit = 'requests are limited by number, not by rate';
 
-/** These and the following are those of the scheduler and the controller manager. */
+/** API client flags. The scheduler and the controller manager share this group and the following ones. */
 export const requests = [
   count('kube-api-burst', undefined, 'requests at once', { moot: noLimit }),
   text('kube-api-qps', undefined, 'requests per second', { moot: noLimit }),

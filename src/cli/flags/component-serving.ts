@@ -35,7 +35,12 @@ const reviews = (group: string, kind: string): ResourceRef<Review> => ({
 const tokenReviews = reviews('authentication', 'TokenReview');
 const accessReviews = reviews('authorization', 'SubjectAccessReview');
 
-/** Health for everybody, and `pages` for whom the API server lets read them; undefined for port 0. @throws UserError */
+/**
+ * Serves the health endpoints and `pages` over HTTPS. The API server authenticates and authorizes every
+ * request outside --authorization-always-allow-paths. Returns undefined if --secure-port is 0.
+ *
+ * @throws UserError
+ */
 export async function serveComponentPages(
   component: string,
   { platform, client }: Pick<ApiConnection, 'platform' | 'client'>,
@@ -93,7 +98,10 @@ async function selfSigned(
   return keepSelfSigned({ cert: `${path}.crt`, key: `${path}.key` }, request);
 }
 
-/** Who may read what is not open to all, the API server knows. undefined: this one may. */
+/**
+ * Delegates authentication and authorization to the API server. Returns the HTTP status with which to reject
+ * the request, or undefined if it is allowed.
+ */
 async function refusalOf(
   client: ApiClient,
   path: string,

@@ -36,7 +36,10 @@ const nodes = [
   duration('node-startup-grace-period', '1m', 'the same for one that has never reported'),
 ] as const;
 
-/** Of the flags of kube-controller-manager 1.36 those that kubeadm passes, and a few more (flag.ts says what each can be). */
+/**
+ * The flags of kube-controller-manager 1.36 that kubeadm passes, and a few others. flag.ts describes the
+ * levels of support.
+ */
 export const flagGroups = [
   { title: 'Configuration:', flags: configuration },
   { title: 'Keys:', flags: keys },

@@ -16,7 +16,7 @@ import type { ApiServerFlags } from './flag-table.ts';
 const fileFlag = 'admission-control-config-file';
 const secondsMax = 2 ** 31 - 1;
 
-/** Which plugins there are, and what they are told. @throws UserError */
+/** Reads which admission plugins are enabled, and their configuration. @throws UserError */
 export function readAdmission(flags: ApiServerFlags): AdmissionOptions {
   return {
     ...pluginsOf(flags),
@@ -57,7 +57,10 @@ function toleratedSeconds(
   return integerOption(`--${flag}`, String(flags[flag]), 0, secondsMax);
 }
 
-/** Of an AdmissionConfiguration. Other plugins have nothing to be told: whoever tells them something counts on what is not there. */
+/**
+ * Reads the PodSecurity settings from an AdmissionConfiguration file. No other plugin is configurable, so an
+ * entry for one is rejected instead of being ignored.
+ */
 function readPodSecurity(path: string | undefined): PodSecurityOptions | undefined {
   if (path === undefined) return undefined;
   const file = readYaml(path);
@@ -69,7 +72,7 @@ function readPodSecurity(path: string | undefined): PodSecurityOptions | undefin
     if (name !== 'PodSecurity')
       throw usage(`--${fileFlag}: ${name} cannot be configured here, only PodSecurity`);
     const place = textOf(plugin['path']);
-    // Beside the file that names it.
+    // A relative path is resolved against the directory of the AdmissionConfiguration file.
     found = podSecurityOf(
       place === '' ? mapOf(plugin['configuration']) : readYaml(resolve(dirname(path), place)),
     );

@@ -16,10 +16,18 @@ import type { ApiServerFlags } from './flag-table.ts';
 type WebhookFlag =
   Extract<FlagName, `audit-webhook-${string}`> extends `audit-webhook-${infer Name}` ? Name : never;
 
-/** As kube-apiserver, which leaves it to its logger. */
+/**
+ * Rotation size when --audit-log-maxsize is 0. kube-apiserver inherits this default from its log rotation
+ * library.
+ */
 const defaultMegabytes = 100;
 
-/** What is written down of requests, and where to. As in kube-apiserver that takes a policy, and somebody who hears of it. @throws UserError */
+/**
+ * Reads the audit flags. As in kube-apiserver, auditing requires both a policy and at least one backend (log
+ * or webhook).
+ *
+ * @throws UserError
+ */
 export function readAudit(flags: ApiServerFlags): Pick<ApiServerOptions, 'audit'> {
   const [policyFile, path, webhook] = (
     ['audit-policy-file', 'audit-log-path', 'audit-webhook-config-file'] as const
@@ -54,7 +62,7 @@ function readPolicy(path: string): AuditPolicy {
 function logWriter(path: string, flags: ApiServerFlags): (line: string) => void {
   if (path === '-') return (line) => void process.stdout.write(`${line}\n`);
   const fail = (error: Error): never => {
-    // Who cannot account for what is done must not go on doing it.
+    // Fail closed: the server must not keep serving requests that it cannot audit.
     throw new UserError(`--audit-log-path: cannot write ${path}: ${error.message}`, { cause: error });
   };
   const log = new RotatingFile(path, rotationOf(flags), fail);

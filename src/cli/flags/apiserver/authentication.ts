@@ -24,7 +24,8 @@ const oidcFlags = [
 ] as const;
 
 /**
- * Others who say whom tokens belong to (OpenID issuers and a webhook), and who needs none. `ownIssuers`: whose tokens service accounts have.
+ * Reads the options for external token authenticators (OpenID Connect and the token webhook) and for
+ * anonymous requests. `serviceAccountIssuers` are the issuers of this server's own tokens.
  *
  * @throws UserError
  */
@@ -75,7 +76,8 @@ function issuerOf(flags: ApiServerFlags): OpenIdIssuer {
   const unknown = listValue(flags['oidc-signing-algs']).find((name) => !algorithms.test(name));
   if (unknown !== undefined) throw usage(`--oidc-signing-algs: ${unknown} is no algorithm of public keys`);
   const claim = textOf('oidc-username-claim');
-  // Names of one issuer must not be those of another; addresses belong to their owners everywhere.
+  // The default prefix keeps user names of different issuers distinct. Email addresses are globally unique
+  // already.
   const prefix = textOf('oidc-username-prefix') || (claim === 'email' ? '-' : `${url}#`);
   const groups = textOf('oidc-groups-claim');
   return {

@@ -9,7 +9,7 @@ import type { ApiServerFlags } from './flag-table.ts';
 
 const configFlag = 'authorization-webhook-config-file';
 
-/** Who judges requests, as the flags `--authorization-…` say it. @throws UserError */
+/** Reads the authorizers from the `--authorization-*` flags. @throws UserError */
 export function readAuthorization(flags: ApiServerFlags): Pick<ApiServerOptions, 'authorizationWebhook'> & {
   readonly authorizationMode: readonly AuthorizationMode[];
 } {

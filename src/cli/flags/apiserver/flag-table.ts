@@ -4,7 +4,7 @@ import { monitoring } from '../component-flag-table.ts';
 import { count, duration, list, text, toggle } from '../flag.ts';
 import type { FlagValues } from '../flag-set.ts';
 
-/** What is meant to work and does not yet. Each use is a promise. */
+/** Reason for flags that drydock intends to support but does not yet. */
 const notYet = 'not built yet';
 const byItself = 'drydock chooses this by itself';
 const noElections = 'who leads is decided without the API server';
@@ -300,7 +300,9 @@ const tracing = [
   text('tracing-config-file', undefined, 'where to send traces', { moot: noTracing }),
 ] as const;
 
-/** The flags of kube-apiserver 1.36 (flag.ts says what each can be); `data-dir` is drydock's own. */
+/**
+ * The flags of kube-apiserver 1.36, plus drydock's own `data-dir`. flag.ts describes the levels of support.
+ */
 export const flagGroups = [
   { title: 'Serving:', flags: serving },
   { title: 'Store:', flags: etcd },

@@ -6,11 +6,15 @@ import { listValue, switchValue } from '../flag-set.ts';
 import { usage } from '../../../host/options.ts';
 import type { ApiServerFlags } from './flag-table.ts';
 
-/** All that is served is stable. */
+/** These selectors cover every served API, because all served APIs are stable. */
 const everything: ReadonlySet<string> = new Set(['api/all', 'api/ga']);
 const nothing: ReadonlySet<string> = new Set(['api/alpha', 'api/beta', 'api/legacy']);
 
-/** Which versions of groups `--runtime-config` leaves out. @throws UserError for those that there are not, or that cannot be left out */
+/**
+ * Returns the group versions that `--runtime-config` disables.
+ *
+ * @throws UserError if a group version is unknown or cannot be disabled
+ */
 export function readServedApis(flags: ApiServerFlags): Pick<ApiServerOptions, 'switchedOff'> {
   const known = new Set([...builtinResources.map(apiVersionOf), 'metrics.k8s.io/v1beta1']);
   const switchedOff = new Set<string>();

@@ -14,17 +14,20 @@ import type { ApiServerFlags } from './flag-table.ts';
 
 const keysPrefix = '/registry';
 
-/** The store behind an API server: somebody else's, or its own. */
+/** The store behind an API server: an external etcd or an embedded member. */
 export interface ServedStore {
   readonly client: EtcdClient;
-  /** Resolves with the reason when it cannot go on; a store of others is waited for instead. */
+  /**
+   * Resolves with the cause if the embedded store fails. Never resolves for an external store, which is
+   * retried.
+   */
   readonly failed: Promise<string>;
   stop(): Promise<void>;
 }
 
 export async function openStore(platform: Platform, flags: ApiServerFlags): Promise<ServedStore> {
   const store = await openWholeStore(platform, flags);
-  // As kube-apiserver reads it: with a slash in front, and none behind.
+  // Normalize the prefix as kube-apiserver does: one leading slash and no trailing slash.
   const prefix = `/${String(flags['etcd-prefix']).replace(/^\/+|\/+$/g, '')}`;
   if (prefix === keysPrefix) return store;
   if (prefix === '/') throw usage('--etcd-prefix: it needs a name');
@@ -45,7 +48,10 @@ async function openWholeStore(platform: Platform, flags: ApiServerFlags): Promis
   return { client, failed: new Promise(() => {}), stop: async () => client.close() };
 }
 
-/** One member on a thread of its own, in `dataDirectory` or in a folder that is removed at the end. */
+/**
+ * Starts a single member on a worker thread. Without `dataDirectory`, it uses a temporary directory that
+ * `stop` removes.
+ */
 async function startOwnStore(
   platform: Platform,
   dataDirectory: string | boolean | undefined,

@@ -15,10 +15,10 @@ import {
 import { usage } from '../../../host/options.ts';
 import type { ApiServerFlags } from './flag-table.ts';
 
-/** A year, as kube-apiserver's own certificates. */
+/** One year, like the self-signed certificates of kube-apiserver. */
 const selfSignedDays = 365;
 
-/** What the server shows to its clients, and asks of them. */
+/** Reads the serving certificate and the client CA, and generates either if its flags are unset. */
 export async function readServingTls(
   flags: ApiServerFlags,
   addresses: readonly string[],
@@ -41,7 +41,7 @@ export async function readServingTls(
   return { cert, key, ca, clientCertificates: 'asked', policy: servingPolicy(flags) };
 }
 
-/** What the server shows to kubelets, and asks of them. Without an authority it takes any certificate. */
+/** Reads the TLS settings for connections to kubelets. Without a CA, any kubelet certificate is accepted. */
 export function readKubeletTls(flags: ApiServerFlags): TlsMaterial {
   const ca = readOptional(flags, 'kubelet-certificate-authority');
   return {
@@ -52,7 +52,7 @@ export function readKubeletTls(flags: ApiServerFlags): TlsMaterial {
   };
 }
 
-/** What the server shows to its store, and asks of it. */
+/** Reads the TLS settings for connections to etcd. */
 export function readStoreTls(flags: ApiServerFlags): TlsMaterial {
   const material = {
     ca: readOptional(flags, 'etcd-cafile'),
@@ -66,7 +66,10 @@ export function readStoreTls(flags: ApiServerFlags): TlsMaterial {
   return material;
 }
 
-/** What the server shows to those that it passes requests on to; undefined = nothing. */
+/**
+ * Reads the client certificate for proxied requests to aggregated API servers. Returns undefined if none is
+ * set.
+ */
 export function readProxyClient(flags: ApiServerFlags): { cert: string; key: string } | undefined {
   const client = {
     cert: readOptional(flags, 'proxy-client-cert-file'),
@@ -77,7 +80,7 @@ export function readProxyClient(flags: ApiServerFlags): { cert: string; key: str
   return client;
 }
 
-/** The proxies that may name users in headers. */
+/** Reads the settings for front proxies, which pass the user's identity in request headers. */
 export function readRequestHeader(flags: ApiServerFlags): Pick<ApiServerOptions, 'requestHeader'> {
   const ca = readOptional(flags, 'requestheader-client-ca-file');
   if (ca === '') return {};
@@ -94,7 +97,9 @@ export function readRequestHeader(flags: ApiServerFlags): Pick<ApiServerOptions,
   };
 }
 
-/** Pods reach the server by these names. */
+/**
+ * Returns the hosts for the serving certificate, including the DNS names that pods use for the API server.
+ */
 function serviceNames(addresses: readonly string[]): readonly string[] {
   const service = ['kubernetes', 'kubernetes.default', 'kubernetes.default.svc'];
   return [...certificateHosts(addresses), ...service];
@@ -103,7 +108,7 @@ function serviceNames(addresses: readonly string[]): readonly string[] {
 function servingPolicy(flags: ApiServerFlags): TlsPolicy {
   const suites = listValue(flags['tls-cipher-suites']);
   return {
-    // Node's OpenSSL has nothing older than 1.2.
+    // Node's OpenSSL does not support versions older than 1.2.
     minVersion: flags['tls-min-version'] === 'VersionTLS13' ? 'TLSv1.3' : 'TLSv1.2',
     ...(suites.length > 0 && { ciphers: ciphersOf('tls-cipher-suites', suites) }),
   };

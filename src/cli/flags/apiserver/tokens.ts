@@ -11,7 +11,10 @@ import type { ApiServerFlags } from './flag-table.ts';
 
 const defaultIssuer = 'https://kubernetes.default.svc.cluster.local';
 
-/** Who service accounts are, as the flags `--service-account-…` and `--api-audiences` say it. @throws UserError */
+/**
+ * Reads the service account token settings from `--service-account-*` and `--api-audiences`. @throws
+ * UserError
+ */
 export async function readServiceAccounts(flags: ApiServerFlags): Promise<ServiceAccountOptions> {
   const signingFile = flags['service-account-signing-key-file'];
   const path = signingFile === undefined ? join(String(flags['cert-dir']), 'sa.key') : String(signingFile);
@@ -36,7 +39,7 @@ export async function readServiceAccounts(flags: ApiServerFlags): Promise<Servic
   };
 }
 
-/** The users of `--token-auth-file`. @throws UserError */
+/** Reads the static tokens of `--token-auth-file`. @throws UserError */
 export function readTokenTable(flags: ApiServerFlags): Pick<ApiServerOptions, 'tokenAuthFile'> {
   const path = flags['token-auth-file']?.toString();
   if (path === undefined) return {};

@@ -6,7 +6,7 @@ import type { ApiServerFlags } from './flag-table.ts';
 
 const secondsMax = 2 ** 31 - 1;
 
-/** What flags say about times, names and ports that a server has defaults for. @throws UserError */
+/** Reads the flags that override the server's default timeouts, host names and ports. @throws UserError */
 export function readTuning(
   flags: ApiServerFlags,
 ): Pick<

@@ -325,7 +325,10 @@ const unsafe = [
   toggle('unsafe-no-fsync', false, 'never wait for the disk: a power loss loses acknowledged writes'),
 ] as const;
 
-/** The flags of etcd 3.6, in the order and the groups of its help. Names that begin with `experimental-` are those of 3.5. */
+/**
+ * The flags of etcd 3.6, ordered and grouped as in its help. Names that start with `experimental-` come from
+ * 3.5.
+ */
 export const flagGroups = [
   { title: 'Member:', flags: member },
   { title: 'Clustering:', flags: clustering },
@@ -340,7 +343,7 @@ export const flagGroups = [
 
 export type FlagName = (typeof flagGroups)[number]['flags'][number]['name'];
 
-/** What etcd's features are here: a flag, or what is always so. */
+/** Maps each feature gate of etcd to the equivalent flag, or to its fixed value in drydock. */
 export const featureGates: Readonly<
   Record<string, { readonly flag: FlagName } | { readonly always: boolean }>
 > = {

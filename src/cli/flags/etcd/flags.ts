@@ -10,14 +10,14 @@ import { featureGates, flagGroups, type FlagName } from './flag-table.ts';
 import { durationMillis, FlagSet, switchValue, type FlagValues, type GivenFlags } from '../flag-set.ts';
 import { usage, integerOption } from '../../../host/options.ts';
 
-/** The values of flags as given, by name. */
+/** Flag values by name. */
 export type EtcdFlags = FlagValues<FlagName>;
 
 const flagSet = new FlagSet<FlagName>(flagGroups, variableOf);
 
 /**
- * Adds every flag to `command`, in the groups of etcd's help. Every one can also be given as an environment variable:
- * `--initial-cluster` as ETCD_INITIAL_CLUSTER.
+ * Adds all flags to `command`, grouped as in etcd's help. Each flag can also be set by an environment
+ * variable, such as ETCD_INITIAL_CLUSTER for `--initial-cluster`.
  */
 export function addEtcdFlags(command: Command): void {
   const file = new Option('--config-file <path>', 'read all flags from a YAML file, and from nowhere else');
@@ -25,7 +25,10 @@ export function addEtcdFlags(command: Command): void {
   flagSet.addTo(command);
 }
 
-/** Go's flags may begin with one dash: `-name a` is `--name a`. Only flags of this list are changed, and no values of others. */
+/**
+ * Rewrites Go-style flags with one dash (`-name a`) to two dashes. Only known flag names are rewritten, so
+ * that values that start with a dash are preserved.
+ */
 export function withDoubleDashes(args: readonly string[]): string[] {
   return args.map((arg) => {
     const name = /^-([a-z][a-z0-9-]+)(?:=|$)/.exec(arg)?.[1];
@@ -36,10 +39,10 @@ export function withDoubleDashes(args: readonly string[]): string[] {
 }
 
 /**
- * What was given, on the command line, in the environment or in the file that these name, under the flags' present names.
- * `warn` hears of each flag that was given and changes nothing.
+ * Reads the flags from the command line and the environment, or from `--config-file`, and resolves aliases.
+ * Calls `warn` for each flag that is set but has no effect.
  *
- * @throws UserError for what makes no sense, or cannot be had here
+ * @throws UserError if a flag is invalid or unsupported
  */
 export function readEtcdFlags(command: Command, warn: (warning: string) => void = () => {}): EtcdFlags {
   const file = command.getOptionValue('configFile') as string | undefined;
@@ -53,7 +56,7 @@ export function readEtcdFlags(command: Command, warn: (warning: string) => void 
   return flagSet.values(given, warn);
 }
 
-/** A misspelt one would otherwise be no more than not there. */
+/** Returns the ETCD_* variables that match no flag, so that a typo is not silently ignored. */
 function unknownVariables(): readonly string[] {
   const known = new Set([...flagSet.names, 'config-file'].map(variableOf));
   return Object.keys(process.env).filter((name) => name.startsWith('ETCD_') && !known.has(name));
@@ -63,14 +66,14 @@ function variableOf(flag: string): string {
   return `ETCD_${flag.toUpperCase().replaceAll('-', '_')}`;
 }
 
-/** etcd's names of sections, and what the names in them are as flags. */
+/** Sections of etcd's configuration file. Each function maps a key in the section to its flag name. */
 const sections: Readonly<Record<string, (name: string) => string>> = {
   'client-transport-security': (name) =>
     ({ 'crl-file': 'client-crl-file', 'allowed-hostname': 'client-cert-allowed-hostname' })[name] ?? name,
   'peer-transport-security': (name) => `peer-${name.startsWith('allowed-') ? `cert-${name}` : name}`,
 };
 
-/** etcd's configuration file: flags by name, and two sections. */
+/** Reads etcd's configuration file, which has flags as top-level keys and two TLS sections. */
 function givenIn(path: string): GivenFlags<FlagName> {
   let text: string;
   try {
@@ -78,7 +81,7 @@ function givenIn(path: string): GivenFlags<FlagName> {
   } catch (error) {
     throw new UserError(`--config-file: cannot read ${path}: ${(error as Error).message}`, { cause: error });
   }
-  // Few have such a file, and everyone waits for what is loaded at a start.
+  // Load the parser lazily: few members use a configuration file, and a static import would slow every start.
   const { parseDocument } = createRequire(import.meta.url)('yaml') as typeof import('yaml');
   const document = parseDocument(text);
   const [problem] = document.errors;
@@ -99,12 +102,12 @@ function givenIn(path: string): GivenFlags<FlagName> {
 
 function take(given: GivenFlags<FlagName>, path: string, name: string, value: unknown): void {
   if (value === null || value === '') return;
-  // In every file that was copied from etcd's example.
+  // Ignore the v2 proxy settings, which every file copied from etcd's sample contains.
   if (name === 'proxy' ? value === 'off' : name.startsWith('proxy-')) return;
   const flag = flagSet.find(name);
   if (flag === undefined) throw usage(`${path}: ${name} is no flag of etcd 3.6`);
   const shown = Array.isArray(value) ? value.join(',') : value;
-  // A duration of Go's without a unit: nanoseconds.
+  // A Go duration without a unit is in nanoseconds.
   const text = flag.kind === 'duration' && typeof shown === 'number' ? `${shown / 1e6}ms` : String(shown);
   if (flag.choices?.includes(text) === false) {
     throw usage(`${path}: ${name} is ${text}, and can be ${flag.choices.join(' or ')}`);
@@ -112,7 +115,7 @@ function take(given: GivenFlags<FlagName>, path: string, name: string, value: un
   given.set(flag.name, text);
 }
 
-/** `InitialCorruptCheck=true,…` as flags. */
+/** Converts feature gates such as `InitialCorruptCheck=true` to the equivalent flags. */
 function gated(text: string): readonly (readonly [FlagName, string])[] {
   return text.split(',').flatMap((part) => {
     const [name = '', value = ''] = part.split('=').map((each) => each.trim());
@@ -126,13 +129,13 @@ function gated(text: string): readonly (readonly [FlagName, string])[] {
 }
 
 export interface EtcdUrl {
-  /** As given, without a slash at its end. */
+  /** The URL as given, without a trailing slash. */
   readonly text: string;
   readonly secure: boolean;
   readonly address: Address;
 }
 
-/** `http://host:port,https://…` */
+/** Parses a comma-separated list of http or https URLs. */
 export function readUrls(flag: string, text: string): readonly EtcdUrl[] {
   return text
     .split(',')
@@ -154,7 +157,9 @@ function readUrl(flag: string, text: string): EtcdUrl {
   };
 }
 
-/** `a=http://…,a=http://…,b=http://…`: the first members and their URLs, in the order given. */
+/**
+ * Parses `a=http://...,a=http://...,b=http://...` into the initial members and their URLs, preserving order.
+ */
 export function readInitialCluster(text: string): ReadonlyMap<string, readonly EtcdUrl[]> {
   const members = new Map<string, EtcdUrl[]>();
   for (const part of text.split(',')) {
@@ -167,7 +172,7 @@ export function readInitialCluster(text: string): ReadonlyMap<string, readonly E
   return members;
 }
 
-/** undefined: no automatic compaction. */
+/** Parses the auto compaction flags. Returns undefined if auto compaction is disabled. */
 export function readAutoCompaction(mode: string, retention: string): AutoCompaction | undefined {
   if (mode === 'revision') {
     const retentionRevisions = integerOption(
@@ -178,7 +183,7 @@ export function readAutoCompaction(mode: string, retention: string): AutoCompact
     );
     return retentionRevisions === 0 ? undefined : { mode, retentionRevisions };
   }
-  // A bare number counts hours.
+  // A number without a unit means hours.
   const retentionMillis = /^\d+$/.test(retention)
     ? Number(retention) * 3_600_000
     : durationMillis('auto-compaction-retention', retention);

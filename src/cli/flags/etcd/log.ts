@@ -6,7 +6,7 @@ import { UserError } from '../../../base/user-error.ts';
 import type { EtcdFlags } from './flags.ts';
 import { usage } from '../../../host/options.ts';
 
-/** The logger that `--log-outputs`, `--log-level` and `--log-format` ask for. */
+/** Creates the logger that `--log-outputs`, `--log-level` and `--log-format` describe. */
 export function createLogger(flags: EtcdFlags): Logger {
   const outputs = String(flags['log-outputs'])
     .split(',')
