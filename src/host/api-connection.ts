@@ -44,7 +44,8 @@ export function connect(options: ConnectionOptions): ApiConnection {
   const server = master === '' ? context.server : master;
   const [, scheme, name = '', port] =
     /^(?:(https?):\/\/)?(\[[^\]]+\]|[^/:]+)(?::(\d+))?\/?$/.exec(server) ?? [];
-  if (name === '') throw usage(`--${flag}: ${server || 'no server'} is no address like https://HOST:PORT`);
+  if (name === '')
+    throw usage(`invalid --${flag}: server address "${server}" is not of the form https://HOST:PORT`);
   const isSecure = scheme !== 'http';
   const platform = createOsPlatform({
     hostname: hostname(),
@@ -64,7 +65,7 @@ function inCluster(flag: string, master: string): KubeconfigContext {
   const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port = '443' } = process.env;
   const ca = `${serviceAccountFolder}/ca.crt`;
   const isPod = host !== '' && existsSync(ca);
-  if (!isPod && master === '') throw usage(`--${flag} is missing: which cluster?`);
+  if (!isPod && master === '') throw usage(`--${flag} is required when running outside a cluster`);
   return {
     server: `https://${host.includes(':') ? `[${host}]` : host}:${port}`,
     ca: isPod ? readFileSync(ca, 'utf8') : '',

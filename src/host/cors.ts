@@ -48,6 +48,8 @@ function expressionOf(text: string): RE2JS {
     return RE2JS.compile(text);
   } catch (error) {
     if (!(error instanceof RE2JSSyntaxException)) throw error;
-    throw usage(`--cors-allowed-origins: ${text} is no regular expression: ${error.message}`);
+    throw usage(
+      `invalid --cors-allowed-origins: "${text}" is not a valid regular expression: ${error.message}`,
+    );
   }
 }

@@ -1,97 +1,152 @@
 import { count, duration, list, text, toggle } from './flag.ts';
 
-const byItself = 'drydock chooses this by itself';
-const logsText = 'log lines are text on standard error';
+const byItself = 'this setting is not configurable in drydock';
+const logsText = 'logs are always written unbuffered to standard error';
 
 /** Logging and metrics flags that all Kubernetes components share. */
 export const monitoring = [
-  count('v', '0', 'more log lines from 4 on'),
-  text('vmodule', undefined, 'the same by file', { moot: byItself }),
-  text('logging-format', 'text', 'form of log lines', { choices: ['text', 'json'] }),
-  duration('log-flush-frequency', undefined, 'time between flushes', { moot: 'lines are written at once' }),
-  text('log-json-info-buffer-size', undefined, 'a buffer for them', { moot: logsText }),
-  toggle('log-json-split-stream', false, 'errors elsewhere', { moot: logsText }),
-  text('log-text-info-buffer-size', undefined, 'a buffer for them', { moot: logsText }),
-  toggle('log-text-split-stream', false, 'errors elsewhere', { moot: logsText }),
-  toggle('profiling', true, 'serve Go’s profiles', {
-    moot: 'start Node with --cpu-prof or --inspect',
+  count('v', '0', 'log verbosity; 4 and above enable debug logs'),
+  text('vmodule', undefined, 'per-file log verbosity', { moot: byItself }),
+  text('logging-format', 'text', 'log format', { choices: ['text', 'json'] }),
+  duration('log-flush-frequency', undefined, 'maximum interval between log flushes', {
+    moot: 'logs are written unbuffered',
+  }),
+  text('log-json-info-buffer-size', undefined, 'buffer size for JSON info logs', { moot: logsText }),
+  toggle('log-json-split-stream', false, 'write JSON info logs to standard output', { moot: logsText }),
+  text('log-text-info-buffer-size', undefined, 'buffer size for text info logs', { moot: logsText }),
+  toggle('log-text-split-stream', false, 'write text info logs to standard output', { moot: logsText }),
+  toggle('profiling', true, 'serve Go profiles at /debug/pprof', {
+    moot: 'Go profiles are not available; start Node with --cpu-prof or --inspect',
     unless: 'false',
   }),
-  toggle('contention-profiling', false, 'and those of locks', { moot: 'there are none' }),
-  list('allow-metric-labels', undefined, 'values of labels that are shown', { moot: byItself }),
-  text('allow-metric-labels-manifest', undefined, 'the same as a file', { moot: byItself }),
-  list('disabled-metrics', undefined, 'metrics that are not shown', { moot: byItself }),
-  text('show-hidden-metrics-for-version', undefined, 'metrics of an older version', { moot: byItself }),
+  toggle('contention-profiling', false, 'enable lock contention profiling', {
+    moot: 'Go profiles are not available',
+  }),
+  list('allow-metric-labels', undefined, 'allowed values of metric labels', { moot: byItself }),
+  text('allow-metric-labels-manifest', undefined, 'file with the allowed values of metric labels', {
+    moot: byItself,
+  }),
+  list('disabled-metrics', undefined, 'metrics to disable', { moot: byItself }),
+  text('show-hidden-metrics-for-version', undefined, 'previous version whose hidden metrics are shown', {
+    moot: byItself,
+  }),
 ] as const;
 
-const noLimit = 'requests are limited by number, not by rate';
+const noLimit = 'the client limits concurrent requests instead of the request rate';
 
 /** API client flags. The scheduler and the controller manager share this group and the following ones. */
 export const requests = [
-  count('kube-api-burst', undefined, 'requests at once', { moot: noLimit }),
-  text('kube-api-qps', undefined, 'requests per second', { moot: noLimit }),
-  text('kube-api-content-type', undefined, 'form of requests', { moot: byItself }),
+  count('kube-api-burst', undefined, 'maximum burst of API requests', { moot: noLimit }),
+  text('kube-api-qps', undefined, 'maximum API requests per second', { moot: noLimit }),
+  text('kube-api-content-type', undefined, 'content type of API requests', { moot: byItself }),
 ] as const;
 
 export const leaderElectionOf = (component: string) =>
   [
-    toggle('leader-elect', true, 'work only while holding a lease, so that others can stand by'),
+    toggle(
+      'leader-elect',
+      true,
+      'acquire a leader lease before doing any work, so that other replicas can stand by',
+    ),
     duration(
       'leader-elect-lease-duration',
       '15s',
-      'after which others take over from a leader that is silent',
+      'time that other candidates wait after the last renewal before taking over the lease',
     ),
-    duration('leader-elect-renew-deadline', '10s', 'after which a leader that cannot renew gives up'),
-    duration('leader-elect-retry-period', '2s', 'time between attempts'),
-    text('leader-elect-resource-lock', 'leases', 'kind of the lock', { choices: ['leases'] }),
-    text('leader-elect-resource-name', component, 'name of the lease'),
-    text('leader-elect-resource-namespace', 'kube-system', 'its namespace'),
+    duration(
+      'leader-elect-renew-deadline',
+      '10s',
+      'time after which a leader that cannot renew its lease stops leading; must be less than the lease duration',
+    ),
+    duration('leader-elect-retry-period', '2s', 'interval between attempts to acquire or renew the lease'),
+    text('leader-elect-resource-lock', 'leases', 'type of the lock object', { choices: ['leases'] }),
+    text('leader-elect-resource-name', component, 'name of the Lease object'),
+    text('leader-elect-resource-namespace', 'kube-system', 'namespace of the Lease object'),
   ] as const;
 
 export const servingOf = (component: string, port: number) =>
   [
-    text('bind-address', '0.0.0.0', 'where /healthz, /livez, /readyz and /metrics are served'),
-    count('secure-port', String(port), 'at which port, with TLS; 0: nowhere'),
-    text('cert-dir', undefined, `where ${component}.crt and .key are, and are made if not`),
-    text('tls-cert-file', undefined, 'the certificate to serve with'),
-    text('tls-private-key-file', undefined, 'its key'),
-    list('tls-cipher-suites', undefined, 'Go’s names of the suites of TLS 1.2', { moot: byItself }),
-    text('tls-min-version', undefined, 'oldest version of TLS', { moot: byItself }),
-    list('tls-curve-preferences', undefined, 'curves of the key exchange', { moot: byItself }),
-    text('tls-sni-cert-key', undefined, 'more certificates, by the host that is asked for', {
-      refused: 'there is one certificate: put all hosts into it',
+    text('bind-address', '0.0.0.0', 'IP address on which to serve /healthz, /livez, /readyz and /metrics'),
+    count('secure-port', String(port), 'port on which to serve HTTPS; 0 disables serving'),
+    text(
+      'cert-dir',
+      undefined,
+      `directory of ${component}.crt and .key, which are generated if missing; if unset, a self-signed certificate is kept in memory`,
+    ),
+    text('tls-cert-file', undefined, 'serving certificate file; if unset, a self-signed certificate is used'),
+    text('tls-private-key-file', undefined, 'private key file for --tls-cert-file'),
+    list('tls-cipher-suites', undefined, 'allowed TLS 1.2 cipher suites, by their Go names', {
+      moot: byItself,
     }),
-    toggle('disable-http2-serving', false, 'speak HTTP/1.1 only', { moot: 'always so here' }),
-    count('http2-max-streams-per-connection', undefined, 'most requests at once', { moot: byItself }),
-    toggle('permit-address-sharing', false, 'SO_REUSEADDR', { moot: 'always so here' }),
+    text('tls-min-version', undefined, 'minimum TLS version', { moot: byItself }),
+    list('tls-curve-preferences', undefined, 'preferred curves for key exchange', { moot: byItself }),
+    text('tls-sni-cert-key', undefined, 'additional serving certificates, selected by SNI', {
+      refused: 'SNI is not supported; list all host names in one certificate',
+    }),
+    toggle('disable-http2-serving', false, 'disable HTTP/2 and serve only HTTP/1.1', {
+      moot: 'only HTTP/1.1 is served',
+    }),
+    count(
+      'http2-max-streams-per-connection',
+      undefined,
+      'maximum number of concurrent streams per HTTP/2 connection',
+      { moot: byItself },
+    ),
+    toggle('permit-address-sharing', false, 'SO_REUSEADDR', { moot: 'SO_REUSEADDR is always set' }),
     toggle('permit-port-sharing', false, 'SO_REUSEPORT', {
-      refused: 'two processes on one port would answer for each other',
+      refused:
+        'port sharing is not supported, because each process would receive requests meant for the other',
       unless: 'false',
     }),
   ] as const;
 
 export const access = [
-  text('client-ca-file', undefined, 'who signs the certificates of those who may read /metrics'),
-  text('authentication-kubeconfig', undefined, 'the API server that knows whose tokens are', {
-    moot: 'the one of --kubeconfig is asked',
+  text(
+    'client-ca-file',
+    undefined,
+    'CA file used to authenticate client certificates, such as those of /metrics scrapers',
+  ),
+  text(
+    'authentication-kubeconfig',
+    undefined,
+    'kubeconfig file of the API server that authenticates tokens',
+    {
+      moot: 'the API server in --kubeconfig is used',
+    },
+  ),
+  toggle('authentication-skip-lookup', false, 'do not look up the client CA in the cluster', {
+    moot: 'the client CA is never looked up in the cluster',
   }),
-  toggle('authentication-skip-lookup', false, 'look for no --client-ca-file in the cluster', {
-    moot: 'always so here',
+  duration('authentication-token-webhook-cache-ttl', undefined, 'how long token reviews are cached', {
+    moot: 'reviews are not cached',
   }),
-  duration('authentication-token-webhook-cache-ttl', undefined, 'how long its answers count', {
-    moot: 'it is asked each time',
+  toggle('authentication-tolerate-lookup-failure', true, 'continue if the lookup of the client CA fails', {
+    moot: 'the client CA is never looked up in the cluster',
   }),
-  toggle('authentication-tolerate-lookup-failure', true, 'go on without it', { moot: 'always so here' }),
-  list('authorization-always-allow-paths', '/healthz,/readyz,/livez', 'what anybody may read'),
-  text('authorization-kubeconfig', undefined, 'the API server that knows who may read the rest', {
-    moot: 'the one of --kubeconfig is asked',
+  list(
+    'authorization-always-allow-paths',
+    '/healthz,/readyz,/livez',
+    'HTTP paths that are served without authentication or authorization',
+  ),
+  text('authorization-kubeconfig', undefined, 'kubeconfig file of the API server that authorizes requests', {
+    moot: 'the API server in --kubeconfig is used',
   }),
-  duration('authorization-webhook-cache-authorized-ttl', undefined, 'how long a yes counts', {
-    moot: 'it is asked each time',
-  }),
-  duration('authorization-webhook-cache-unauthorized-ttl', undefined, 'how long a no counts', {
-    moot: 'it is asked each time',
-  }),
+  duration(
+    'authorization-webhook-cache-authorized-ttl',
+    undefined,
+    'how long "allowed" responses are cached',
+    {
+      moot: 'reviews are not cached',
+    },
+  ),
+  duration(
+    'authorization-webhook-cache-unauthorized-ttl',
+    undefined,
+    'how long "denied" responses are cached',
+    {
+      moot: 'reviews are not cached',
+    },
+  ),
   ...(
     [
       'requestheader-allowed-names',
@@ -101,7 +156,11 @@ export const access = [
       'requestheader-uid-headers',
       'requestheader-username-headers',
     ] as const
-  ).map((name) => list(name, undefined, 'proxies that name users', { moot: 'no proxy is believed' })),
+  ).map((name) =>
+    list(name, undefined, 'front proxy authentication setting', {
+      moot: 'front proxy authentication is not supported',
+    }),
+  ),
 ] as const;
 
 export type ElectionFlag = ReturnType<typeof leaderElectionOf>[number]['name'];

@@ -65,7 +65,9 @@ export async function serveComponentPages(
     return await platform.network.http.serve({ host, port }, page, { tls });
   } catch (error) {
     if (!(error instanceof NetworkError)) throw error;
-    throw new UserError(`${error.message}: choose another --secure-port, or 0 for none`, { cause: error });
+    throw new UserError(`${error.message}: choose another --secure-port, or 0 to disable serving`, {
+      cause: error,
+    });
   }
 }
 
@@ -74,7 +76,7 @@ async function readTls(component: string, flags: FlagValues<ServingFlag>, host: 
   const ca = read('client-ca-file');
   const given = { cert: read('tls-cert-file'), key: read('tls-private-key-file') };
   if ((given.cert === '') !== (given.key === ''))
-    throw usage('--tls-cert-file and --tls-private-key-file go together');
+    throw usage('--tls-cert-file and --tls-private-key-file must be specified together');
   const { cert, key } = given.cert === '' ? await selfSigned(component, flags, host) : given;
   checkTlsParts([
     ['tls-private-key-file', { cert, key }],

@@ -2,38 +2,66 @@ import { access, leaderElectionOf, monitoring, requests, servingOf } from './com
 import { duration, list, text, toggle } from './flag.ts';
 
 const configuration = [
-  text('kubeconfig', undefined, 'the API server, and who this manager is there; without it as a pod'),
-  text('master', undefined, 'another API server than the kubeconfig names'),
+  text(
+    'kubeconfig',
+    undefined,
+    "kubeconfig file with the API server's address and credentials; if unset, the in-cluster configuration is used",
+  ),
+  text('master', undefined, 'address of the API server; overrides the kubeconfig'),
   list(
     'controllers',
     '*',
-    'which run: * for those that Kubernetes has too, NAME for one more, -NAME for one less',
+    'controllers to run: * enables those that Kubernetes also has, NAME enables one and -NAME disables one',
   ),
-  toggle('use-service-account-credentials', false, 'each controller acts as its own service account'),
+  toggle('use-service-account-credentials', false, 'use a separate service account for each controller'),
   ...requests,
-  text('cluster-name', undefined, 'a prefix of names in a cloud', { moot: 'no cloud is asked' }),
-  text('flex-volume-plugin-dir', undefined, 'drivers of volumes', { moot: 'only CSI volumes are attached' }),
-  list('feature-gates', undefined, 'NAME=true|false,… of Kubernetes’ features', {
-    moot: 'each feature is as in kube-controller-manager 1.36 by default',
+  text('cluster-name', undefined, 'instance prefix of the cluster in a cloud', {
+    moot: 'cloud providers are not supported',
+  }),
+  text('flex-volume-plugin-dir', undefined, 'directory of FlexVolume plugins', {
+    moot: 'only CSI volumes are attached',
+  }),
+  list('feature-gates', undefined, 'feature gates, as NAME=true|false pairs', {
+    moot: 'every feature gate has its kube-controller-manager 1.36 default',
   }),
 ] as const;
 
 const keys = [
-  text('root-ca-file', undefined, 'who signed the API server’s certificate; default as in the kubeconfig'),
-  text('service-account-private-key-file', undefined, 'signs the tokens in Secrets'),
-  text('cluster-signing-cert-file', undefined, 'the authority that answers requests for certificates'),
-  text('cluster-signing-key-file', undefined, 'its key: RSA or ECDSA'),
+  text(
+    'root-ca-file',
+    undefined,
+    "CA bundle that is published to pods for verifying the API server (default: the kubeconfig's CA)",
+  ),
+  text(
+    'service-account-private-key-file',
+    undefined,
+    'private key file that signs the tokens in service account Secrets',
+  ),
+  text('cluster-signing-cert-file', undefined, 'CA certificate file used to sign CertificateSigningRequests'),
+  text(
+    'cluster-signing-key-file',
+    undefined,
+    'RSA or ECDSA private key file for --cluster-signing-cert-file',
+  ),
 ] as const;
 
 const nodes = [
-  toggle('allocate-node-cidrs', false, 'give each node a part of --cluster-cidr'),
-  list('cluster-cidr', undefined, 'the addresses of all pods; one block of each family'),
-  list('service-cluster-ip-range', undefined, 'addresses that no node gets', {
-    moot: 'keep it outside of --cluster-cidr',
+  toggle('allocate-node-cidrs', false, 'allocate a pod CIDR to each node from --cluster-cidr'),
+  list('cluster-cidr', undefined, 'CIDR of all pods in the cluster; give one per IP family for dual stack'),
+  list('service-cluster-ip-range', undefined, 'CIDR of Services, excluded from node allocation', {
+    moot: 'choose a Service range that does not overlap --cluster-cidr',
   }),
-  duration('node-monitor-period', '5s', 'how often heartbeats are judged'),
-  duration('node-monitor-grace-period', '50s', 'after which a silent node is Unknown'),
-  duration('node-startup-grace-period', '1m', 'the same for one that has never reported'),
+  duration('node-monitor-period', '5s', 'interval between checks of node heartbeats'),
+  duration(
+    'node-monitor-grace-period',
+    '50s',
+    "time without a heartbeat after which a node's status becomes Unknown",
+  ),
+  duration(
+    'node-startup-grace-period',
+    '1m',
+    'time that a new node has to report its first status before it becomes Unknown',
+  ),
 ] as const;
 
 /**
@@ -46,7 +74,7 @@ export const flagGroups = [
   { title: 'Nodes:', flags: nodes },
   { title: 'Leader election:', flags: leaderElectionOf('kube-controller-manager') },
   { title: 'Serving:', flags: servingOf('kube-controller-manager', 10_257) },
-  { title: 'Who may read:', flags: access },
+  { title: 'Authentication and authorization:', flags: access },
   { title: 'Logs and metrics:', flags: monitoring },
 ] as const;
 

@@ -46,7 +46,7 @@ function pluginNames(
 ): readonly string[] {
   const names = listValue(flags[flag]);
   const unknown = names.find((name) => !admissionPlugins.some((plugin) => plugin.name === name));
-  if (unknown !== undefined) throw usage(`--${flag}: there is no plugin ${unknown}`);
+  if (unknown !== undefined) throw usage(`invalid --${flag}: unknown admission plugin "${unknown}"`);
   return names;
 }
 
@@ -65,12 +65,14 @@ function readPodSecurity(path: string | undefined): PodSecurityOptions | undefin
   if (path === undefined) return undefined;
   const file = readYaml(path);
   if (file['kind'] !== 'AdmissionConfiguration')
-    throw usage(`--${fileFlag}: ${path} is no AdmissionConfiguration of apiserver.config.k8s.io/v1`);
+    throw usage(
+      `invalid --${fileFlag}: ${path} is not an AdmissionConfiguration of apiserver.config.k8s.io/v1`,
+    );
   let found: PodSecurityOptions | undefined;
   for (const plugin of listOf(file['plugins']).map(mapOf)) {
     const name = textOf(plugin['name']);
     if (name !== 'PodSecurity')
-      throw usage(`--${fileFlag}: ${name} cannot be configured here, only PodSecurity`);
+      throw usage(`invalid --${fileFlag}: plugin ${name} is not configurable; only PodSecurity is`);
     const place = textOf(plugin['path']);
     // A relative path is resolved against the directory of the AdmissionConfiguration file.
     found = podSecurityOf(
@@ -82,9 +84,9 @@ function readPodSecurity(path: string | undefined): PodSecurityOptions | undefin
 
 function podSecurityOf(configuration: JsonMap): PodSecurityOptions {
   if (configuration['kind'] !== 'PodSecurityConfiguration')
-    throw usage(`--${fileFlag}: what PodSecurity is told is no PodSecurityConfiguration`);
+    throw usage(`invalid --${fileFlag}: the PodSecurity plugin requires a PodSecurityConfiguration`);
   const defaults = defaultPolicyOf(mapOf(configuration['defaults']));
-  if (!defaults.ok) throw usage(`--${fileFlag}: PodSecurity's default ${defaults.error}`);
+  if (!defaults.ok) throw usage(`invalid --${fileFlag}: PodSecurity defaults: ${defaults.error}`);
   const exemptions = mapOf(configuration['exemptions']);
   const names = (of: string): readonly string[] => listOf(exemptions[of]).map(textOf);
   return {
@@ -103,7 +105,7 @@ function readYaml(path: string): JsonMap {
     const value: unknown = parse(text);
     if (isMap(value)) return value;
   } catch (error) {
-    throw usage(`--${fileFlag}: ${path} is no YAML: ${(error as Error).message}`);
+    throw usage(`invalid --${fileFlag}: ${path} is not valid YAML: ${(error as Error).message}`);
   }
-  throw usage(`--${fileFlag}: ${path} is no object in YAML`);
+  throw usage(`invalid --${fileFlag}: ${path} does not contain a YAML mapping`);
 }

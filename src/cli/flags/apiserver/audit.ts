@@ -55,7 +55,7 @@ function readPolicy(path: string): AuditPolicy {
     return new AuditPolicy(parse(readTextFile('audit-policy-file', path)));
   } catch (error) {
     if (error instanceof UserError) throw error;
-    throw new UserError(`--audit-policy-file: ${path}: ${(error as Error).message}`, { cause: error });
+    throw new UserError(`invalid --audit-policy-file ${path}: ${(error as Error).message}`, { cause: error });
   }
 }
 
@@ -63,7 +63,7 @@ function logWriter(path: string, flags: ApiServerFlags): (line: string) => void 
   if (path === '-') return (line) => void process.stdout.write(`${line}\n`);
   const fail = (error: Error): never => {
     // Fail closed: the server must not keep serving requests that it cannot audit.
-    throw new UserError(`--audit-log-path: cannot write ${path}: ${error.message}`, { cause: error });
+    throw new UserError(`failed to write --audit-log-path ${path}: ${error.message}`, { cause: error });
   };
   const log = new RotatingFile(path, rotationOf(flags), fail);
   return (line) => log.write(`${line}\n`);
@@ -75,7 +75,8 @@ function webhookOf(path: string, flags: ApiServerFlags): AuditWebhookOptions {
     integerOption(`--audit-webhook-${flag}`, text(flag), 1, 2 ** 31);
   const millis = (flag: WebhookFlag): number => durationMillis(`audit-webhook-${flag}`, text(flag));
   const perSecond = Number(text('batch-throttle-qps'));
-  if (!(perSecond > 0)) throw usage('--audit-webhook-batch-throttle-qps: it is a number above 0');
+  if (!(perSecond > 0))
+    throw usage('invalid --audit-webhook-batch-throttle-qps: expected a number greater than 0');
   return {
     ...readWebhook('audit-webhook-config-file', path),
     mode: text('mode') as AuditWebhookOptions['mode'],

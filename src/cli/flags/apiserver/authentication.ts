@@ -36,7 +36,9 @@ export function readOthersTokens(
   const byFlag = flags['anonymous-auth'] !== false;
   const { issuers, anonymousAuth = byFlag } = configurationOf(flags, ownIssuers);
   if (!byFlag && anonymousAuth !== false)
-    throw usage('--anonymous-auth=false, but --authentication-config admits the anonymous');
+    throw usage(
+      '--anonymous-auth=false conflicts with --authentication-config, which enables anonymous requests',
+    );
   const webhook = flags['authentication-token-webhook-config-file']?.toString();
   return {
     anonymousAuth,
@@ -58,12 +60,14 @@ function configurationOf(flags: ApiServerFlags, ownIssuers: readonly string[]): 
   const path = flags['authentication-config']?.toString();
   const given = oidcFlags.filter((flag) => flags[flag] !== undefined);
   if (path === undefined) return { issuers: given.length === 0 ? [] : [issuerOf(flags)] };
-  if (given.length > 0) throw usage('--authentication-config and --oidc-… cannot be used together');
+  if (given.length > 0) throw usage('--authentication-config and the --oidc-* flags are mutually exclusive');
   const text = readTextFile('authentication-config', path);
   try {
     return readAuthenticationConfiguration(parse(text), ownIssuers);
   } catch (error) {
-    throw new UserError(`--authentication-config: ${path}: ${(error as Error).message}`, { cause: error });
+    throw new UserError(`invalid --authentication-config ${path}: ${(error as Error).message}`, {
+      cause: error,
+    });
   }
 }
 
@@ -71,10 +75,12 @@ function issuerOf(flags: ApiServerFlags): OpenIdIssuer {
   const textOf = (flag: (typeof oidcFlags)[number] | 'oidc-username-claim'): string =>
     flags[flag]?.toString() ?? '';
   const [url, client, ca] = [textOf('oidc-issuer-url'), textOf('oidc-client-id'), textOf('oidc-ca-file')];
-  if (url === '' || client === '') throw usage('--oidc-issuer-url and --oidc-client-id go together');
-  if (!url.startsWith('https://')) throw usage(`--oidc-issuer-url ${url}: it takes an https URL`);
+  if (url === '' || client === '')
+    throw usage('--oidc-issuer-url and --oidc-client-id must be specified together');
+  if (!url.startsWith('https://')) throw usage(`invalid --oidc-issuer-url "${url}": expected an https URL`);
   const unknown = listValue(flags['oidc-signing-algs']).find((name) => !algorithms.test(name));
-  if (unknown !== undefined) throw usage(`--oidc-signing-algs: ${unknown} is no algorithm of public keys`);
+  if (unknown !== undefined)
+    throw usage(`invalid --oidc-signing-algs: "${unknown}" is not a supported asymmetric signing algorithm`);
   const claim = textOf('oidc-username-claim');
   // The default prefix keeps user names of different issuers distinct. Email addresses are globally unique
   // already.
@@ -96,6 +102,6 @@ function issuerOf(flags: ApiServerFlags): OpenIdIssuer {
 
 function claimPair(text: string): readonly [string, string] {
   const [, claim, value] = /^([^=]+)=(.*)$/.exec(text) ?? [];
-  if (claim === undefined) throw usage(`--oidc-required-claim ${text}: it takes KEY=VALUE`);
+  if (claim === undefined) throw usage(`invalid --oidc-required-claim "${text}": expected KEY=VALUE`);
   return [claim, value!];
 }

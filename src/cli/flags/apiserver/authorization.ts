@@ -15,14 +15,15 @@ export function readAuthorization(flags: ApiServerFlags): Pick<ApiServerOptions,
 } {
   const given = listValue(flags['authorization-mode']);
   const unknown = given.find((mode) => !isAuthorizationMode(mode));
-  if (unknown !== undefined) throw usage(`--authorization-mode: there is no mode ${unknown}`);
+  if (unknown !== undefined) throw usage(`invalid --authorization-mode: unknown mode "${unknown}"`);
   const twice = given.find((mode, i) => given.indexOf(mode) < i);
-  if (twice !== undefined) throw usage(`--authorization-mode: ${twice} is there more than once`);
+  if (twice !== undefined)
+    throw usage(`invalid --authorization-mode: mode "${twice}" is specified more than once`);
   const authorizationMode =
     given.length === 0 ? (['AlwaysAllow'] as const) : given.filter(isAuthorizationMode);
   const config = flags[configFlag]?.toString();
   if ((config !== undefined) !== given.includes('Webhook')) {
-    throw usage(`--authorization-mode Webhook and --${configFlag} go together`);
+    throw usage(`--authorization-mode Webhook and --${configFlag} must be specified together`);
   }
   return {
     authorizationMode,

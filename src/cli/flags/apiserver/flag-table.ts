@@ -5,299 +5,602 @@ import { count, duration, list, text, toggle } from '../flag.ts';
 import type { FlagValues } from '../flag-set.ts';
 
 /** Reason for flags that drydock intends to support but does not yet. */
-const notYet = 'not built yet';
-const byItself = 'drydock chooses this by itself';
-const noElections = 'who leads is decided without the API server';
-const noPeers = 'all servers of a cluster serve the same APIs';
-const noTracing = 'there is no distributed tracing';
-const batchesBySelf = 'audit events are written as they come';
-const oneVersion = 'one version of the API is served, the one that --version tells';
+const notYet = 'not implemented yet';
+const byItself = 'this setting is not configurable in drydock';
+const noElections = 'coordinated leader election is not supported';
+const noPeers = 'all servers of a cluster serve the same APIs, so requests are never proxied to a peer';
+const noTracing = 'distributed tracing is not supported';
+const batchesBySelf = 'audit log events are written immediately, without batching';
+const oneVersion = 'only the API version that --version prints is served';
 
 const generic = [
-  text('advertise-address', undefined, 'the address that other members of the cluster reach this server at'),
-  list('cors-allowed-origins', undefined, 'origins whose pages may ask, as regular expressions'),
-  text('external-hostname', undefined, 'the host in URLs that are told to others'),
-  list('feature-gates', undefined, 'NAME=true|false,… of Kubernetes’ features', {
-    moot: 'each feature is as a 1.36 server has it by default',
+  text(
+    'advertise-address',
+    undefined,
+    'IP address at which other cluster members reach this server (default: --bind-address or, if that is a wildcard, the first external IPv4 address)',
+  ),
+  list(
+    'cors-allowed-origins',
+    undefined,
+    'origins allowed for CORS, as regular expressions; if unset, CORS is disabled',
+  ),
+  text('external-hostname', undefined, 'host name used in URLs generated for external clients'),
+  list('feature-gates', undefined, 'feature gates, as NAME=true|false pairs', {
+    moot: 'every feature gate has its Kubernetes 1.36 default',
   }),
-  text('goaway-chance', undefined, 'the share of requests after which an HTTP/2 connection is closed', {
-    moot: notYet,
-    unless: '0',
+  text(
+    'goaway-chance',
+    undefined,
+    'probability that a request makes the server close its HTTP/2 connection',
+    {
+      moot: notYet,
+      unless: '0',
+    },
+  ),
+  duration('livez-grace-period', undefined, 'time allowed for startup before /livez fails', {
+    moot: '/livez succeeds as soon as the server is serving',
   }),
-  duration('livez-grace-period', undefined, 'time to start before /livez fails', {
-    moot: 'a server is alive as soon as it answers',
-  }),
-  count('max-mutating-requests-inflight', '40', 'with max-requests-inflight: most requests at once'),
-  count('max-requests-inflight', '80', 'the other part of that sum'),
-  count('min-request-timeout', '1800', 'seconds that a watch lasts at least'),
-  duration('request-timeout', '1m', 'time that any other request may take'),
-  duration('shutdown-delay-duration', '0s', 'time to go on serving after the signal to stop'),
-  toggle('shutdown-send-retry-after', false, 'refuse new requests politely while stopping', {
+  count(
+    'max-mutating-requests-inflight',
+    '40',
+    "added to --max-requests-inflight to give the server's total concurrency limit",
+  ),
+  count(
+    'max-requests-inflight',
+    '80',
+    "added to --max-mutating-requests-inflight to give the server's total concurrency limit",
+  ),
+  count(
+    'min-request-timeout',
+    '1800',
+    'minimum number of seconds that a watch stays open before the server times it out',
+  ),
+  duration('request-timeout', '1m', 'timeout for requests other than watches'),
+  duration(
+    'shutdown-delay-duration',
+    '0s',
+    'time to keep serving after a termination signal, while /readyz reports failure',
+  ),
+  toggle('shutdown-send-retry-after', false, 'reject new requests with 429 and Retry-After during shutdown', {
     moot: byItself,
   }),
-  duration('shutdown-watch-termination-grace-period', undefined, 'time for watches to end', {
-    moot: byItself,
-  }),
-  list('strict-transport-security-directives', undefined, 'the HSTS header'),
-  list('emulated-version', undefined, 'behave as an older version', { moot: oneVersion }),
-  list('min-compatibility-version', undefined, 'the oldest version to work with', { moot: oneVersion }),
-  toggle('emulation-forward-compatible', false, 'newer APIs in an older version', { moot: oneVersion }),
-  toggle('runtime-config-emulation-forward-compatible', false, 'the same for --runtime-config', {
+  duration(
+    'shutdown-watch-termination-grace-period',
+    undefined,
+    'time to wait for watches to drain during shutdown',
+    {
+      moot: byItself,
+    },
+  ),
+  list(
+    'strict-transport-security-directives',
+    undefined,
+    'directives of the Strict-Transport-Security (HSTS) header; if unset, the header is not sent',
+  ),
+  list('emulated-version', undefined, 'older Kubernetes version to emulate', { moot: oneVersion }),
+  list('min-compatibility-version', undefined, 'oldest Kubernetes version to remain compatible with', {
     moot: oneVersion,
   }),
+  toggle('emulation-forward-compatible', false, 'enable APIs that are newer than the emulated version', {
+    moot: oneVersion,
+  }),
+  toggle(
+    'runtime-config-emulation-forward-compatible',
+    false,
+    'let --runtime-config enable APIs that are newer than the emulated version',
+    {
+      moot: oneVersion,
+    },
+  ),
 ] as const;
 
 const etcd = [
-  list('etcd-servers', undefined, 'the store: http://HOST:PORT,…; without it one of its own in --data-dir'),
-  text('etcd-cafile', undefined, 'who signs the store’s certificates'),
-  text('etcd-certfile', undefined, 'the certificate to show to the store'),
-  text('etcd-keyfile', undefined, 'its key'),
-  text('etcd-prefix', '/registry', 'what all keys in the store begin with'),
-  text('data-dir', undefined, 'drydock’s own: the folder of the store when there are no --etcd-servers'),
-  list('etcd-servers-overrides', undefined, 'other stores for some resources', {
-    refused: 'all resources are in one store',
+  list(
+    'etcd-servers',
+    undefined,
+    'etcd endpoints, as http(s)://HOST:PORT; if unset, an embedded store runs in --data-dir',
+  ),
+  text('etcd-cafile', undefined, 'CA file used to verify the etcd servers'),
+  text('etcd-certfile', undefined, 'client certificate file presented to etcd'),
+  text('etcd-keyfile', undefined, 'private key file for --etcd-certfile'),
+  text('etcd-prefix', '/registry', 'prefix of all keys in etcd'),
+  text(
+    'data-dir',
+    undefined,
+    'data directory of the embedded store, used without --etcd-servers; if unset, a temporary directory is used (drydock only)',
+  ),
+  list('etcd-servers-overrides', undefined, 'per-resource etcd endpoints', {
+    refused: 'all resources are kept in one store',
   }),
-  text('storage-backend', 'etcd3', 'kind of store', { choices: ['etcd3'] }),
-  text('storage-media-type', 'application/json', 'form of the objects in the store; both are read', {
-    choices: ['application/json', 'application/vnd.kubernetes.protobuf'],
-  }),
-  duration('etcd-compaction-interval', '5m', 'time between compactions; 0: somebody else does it'),
-  duration('etcd-count-metric-poll-period', undefined, 'time between counts of objects', { moot: byItself }),
-  duration('etcd-db-metric-poll-interval', undefined, 'time between looks at its size', { moot: byItself }),
-  duration('etcd-healthcheck-timeout', undefined, 'time for the store to answer /healthz', {
+  text('storage-backend', 'etcd3', 'storage backend', { choices: ['etcd3'] }),
+  text(
+    'storage-media-type',
+    'application/json',
+    'encoding of objects written to the store; both encodings can be read',
+    {
+      choices: ['application/json', 'application/vnd.kubernetes.protobuf'],
+    },
+  ),
+  duration(
+    'etcd-compaction-interval',
+    '5m',
+    'interval between compactions of the store; 0 disables compaction by this server',
+  ),
+  duration('etcd-count-metric-poll-period', undefined, 'interval between polls of the object counts', {
     moot: byItself,
   }),
-  duration('etcd-readycheck-timeout', undefined, 'time for the store to answer /readyz', { moot: byItself }),
-  duration('event-ttl', '1h', 'how long events are kept'),
-  count('lease-reuse-duration-seconds', undefined, 'how long one lease takes more events', {
+  duration('etcd-db-metric-poll-interval', undefined, 'interval between polls of the database size', {
     moot: byItself,
   }),
-  count('delete-collection-workers', undefined, 'deletions of a collection at once', { moot: byItself }),
-  toggle('enable-garbage-collector', true, 'let the garbage collector finish deletions', {
-    moot: 'it always does',
+  duration('etcd-healthcheck-timeout', undefined, 'timeout of the etcd check in /healthz', {
+    moot: byItself,
+  }),
+  duration('etcd-readycheck-timeout', undefined, 'timeout of the etcd check in /readyz', { moot: byItself }),
+  duration('event-ttl', '1h', 'how long events are retained'),
+  count('lease-reuse-duration-seconds', undefined, 'number of seconds for which an etcd lease is reused', {
+    moot: byItself,
+  }),
+  count('delete-collection-workers', undefined, 'number of workers for a DeleteCollection request', {
+    moot: byItself,
+  }),
+  toggle('enable-garbage-collector', true, 'enable the garbage collector', {
+    moot: 'garbage collection is always enabled',
     unless: 'true',
   }),
-  text('encryption-provider-config', undefined, 'how secrets are encrypted in the store', {
-    refused: 'objects are not encrypted in the store: encrypt its disk',
+  text('encryption-provider-config', undefined, 'configuration file for encryption at rest', {
+    refused: "encryption at rest is not supported; encrypt the store's disk instead",
   }),
-  toggle('encryption-provider-config-automatic-reload', false, 'read that file again', {
-    moot: 'there is no such file',
-  }),
-  duration('storage-initialization-timeout', undefined, 'time for the store to be there at the start', {
-    moot: 'the server waits for its store, and says so at /readyz',
-  }),
-  toggle('watch-cache', true, 'serve lists and watches from memory', {
-    moot: 'always so here',
+  toggle(
+    'encryption-provider-config-automatic-reload',
+    false,
+    'reload the encryption configuration when it changes',
+    {
+      moot: 'encryption at rest is not supported',
+    },
+  ),
+  duration(
+    'storage-initialization-timeout',
+    undefined,
+    'time to wait for storage initialization at startup',
+    {
+      moot: 'the server waits for its store indefinitely and reports this at /readyz',
+    },
+  ),
+  toggle('watch-cache', true, 'serve lists and watches from the watch cache', {
+    moot: 'the watch cache is always enabled',
     unless: 'true',
   }),
-  list('watch-cache-sizes', undefined, 'events kept per resource', { moot: byItself }),
-  count('default-watch-cache-size', undefined, 'events kept by default', { moot: byItself }),
+  list('watch-cache-sizes', undefined, 'watch cache size per resource', { moot: byItself }),
+  count('default-watch-cache-size', undefined, 'default watch cache size', { moot: byItself }),
 ] as const;
 
 const serving = [
-  text('bind-address', '0.0.0.0', 'the address to listen on'),
-  count('secure-port', '6443', 'the port to listen on, with TLS'),
-  text('tls-cert-file', undefined, 'the certificate to serve with, followed by those that it needs'),
-  text('tls-private-key-file', undefined, 'its key'),
-  text('cert-dir', '/var/run/kubernetes', 'where apiserver.crt and apiserver.key are, and are made if not'),
-  list('tls-cipher-suites', undefined, 'Go’s names of the suites of TLS 1.2'),
-  text('tls-min-version', 'VersionTLS12', 'oldest version of TLS', {
+  text('bind-address', '0.0.0.0', 'IP address to listen on'),
+  count('secure-port', '6443', 'port on which to serve HTTPS'),
+  text(
+    'tls-cert-file',
+    undefined,
+    'serving certificate file, followed by any intermediate certificates; if unset, a self-signed certificate in --cert-dir is used',
+  ),
+  text('tls-private-key-file', undefined, 'private key file for --tls-cert-file'),
+  text(
+    'cert-dir',
+    '/var/run/kubernetes',
+    'directory of apiserver.crt and apiserver.key, which are generated if missing',
+  ),
+  list('tls-cipher-suites', undefined, 'allowed TLS 1.2 cipher suites, by their Go names'),
+  text('tls-min-version', 'VersionTLS12', 'minimum TLS version; versions below 1.2 are treated as 1.2', {
     choices: ['VersionTLS10', 'VersionTLS11', 'VersionTLS12', 'VersionTLS13'],
   }),
-  list('tls-curve-preferences', undefined, 'curves of the key exchange', { moot: byItself }),
-  text('tls-sni-cert-key', undefined, 'more certificates, by the host that is asked for', { moot: notYet }),
-  toggle('disable-http2-serving', false, 'speak HTTP/1.1 only'),
-  count('http2-max-streams-per-connection', undefined, 'most requests at once on one connection'),
-  toggle('permit-address-sharing', false, 'SO_REUSEADDR', { moot: 'always so here' }),
+  list('tls-curve-preferences', undefined, 'preferred curves for key exchange', { moot: byItself }),
+  text('tls-sni-cert-key', undefined, 'additional serving certificates, selected by SNI', { moot: notYet }),
+  toggle('disable-http2-serving', false, 'disable HTTP/2 and serve only HTTP/1.1'),
+  count(
+    'http2-max-streams-per-connection',
+    undefined,
+    'maximum number of concurrent streams per HTTP/2 connection (default: 250)',
+  ),
+  toggle('permit-address-sharing', false, 'SO_REUSEADDR', { moot: 'SO_REUSEADDR is always set' }),
   toggle('permit-port-sharing', false, 'SO_REUSEPORT', { refused: notYet, unless: 'false' }),
-  text('debug-socket-path', undefined, 'a socket for profiles', { moot: 'there are no profiles of Go here' }),
+  text('debug-socket-path', undefined, 'Unix socket on which to serve profiles', {
+    moot: 'Go profiles are not available',
+  }),
 ] as const;
 
 const authentication = [
   toggle(
     'anonymous-auth',
     true,
-    'serve who shows nothing as system:anonymous; never where AlwaysAllow judges',
+    'allow requests without credentials as system:anonymous; forced off if the authorizers include AlwaysAllow',
   ),
-  list('api-audiences', undefined, 'who tokens are for'),
-  text('authentication-config', undefined, 'OpenID issuers, and who may come without a name, as a file'),
-  duration('authentication-token-webhook-cache-ttl', '2m', 'how long its answers count'),
-  text('authentication-token-webhook-config-file', undefined, 'who else knows whose tokens are'),
-  text('authentication-token-webhook-version', 'v1beta1', 'version of the question', {
-    choices: ['v1beta1', 'v1'],
-  }),
+  list(
+    'api-audiences',
+    undefined,
+    'audiences of the API server; a token must be bound to at least one of them',
+  ),
+  text(
+    'authentication-config',
+    undefined,
+    'AuthenticationConfiguration file, which configures JWT issuers and anonymous access; excludes the --oidc-* flags',
+  ),
+  duration(
+    'authentication-token-webhook-cache-ttl',
+    '2m',
+    'how long responses of the token webhook are cached',
+  ),
+  text(
+    'authentication-token-webhook-config-file',
+    undefined,
+    'kubeconfig file of a webhook that authenticates bearer tokens',
+  ),
+  text(
+    'authentication-token-webhook-version',
+    'v1beta1',
+    'API version of the TokenReview sent to the webhook',
+    {
+      choices: ['v1beta1', 'v1'],
+    },
+  ),
   text(
     'client-ca-file',
     undefined,
-    'who signs the certificates of users; without it an authority of the server’s own, and admin.kubeconfig, in --cert-dir',
+    'CA file used to authenticate client certificates; if unset, a CA and admin.kubeconfig are generated in --cert-dir',
   ),
-  toggle('enable-bootstrap-token-auth', false, 'take the tokens of nodes that join'),
+  toggle('enable-bootstrap-token-auth', false, 'authenticate the bootstrap tokens that joining nodes use'),
   text(
     'oidc-ca-file',
     undefined,
-    'who signs the issuer’s certificate; without it those whom the system trusts',
+    "CA file used to verify the OpenID issuer; if unset, the system's root CAs are used",
   ),
-  text('oidc-client-id', undefined, 'who its tokens are for'),
-  text('oidc-groups-claim', undefined, 'the claim that names groups'),
-  text('oidc-groups-prefix', undefined, 'what their names begin with'),
-  text('oidc-issuer-url', undefined, 'an OpenID issuer whose tokens count'),
-  list('oidc-required-claim', undefined, 'KEY=VALUE: a claim that must be there'),
-  list('oidc-signing-algs', 'RS256', 'algorithms of its tokens'),
-  text('oidc-username-claim', 'sub', 'the claim that names the user'),
+  text(
+    'oidc-client-id',
+    undefined,
+    'OpenID client ID, which ID tokens must have as their audience; required with --oidc-issuer-url',
+  ),
+  text('oidc-groups-claim', undefined, "claim that contains the user's groups"),
+  text('oidc-groups-prefix', undefined, 'prefix added to OpenID group names'),
+  text('oidc-issuer-url', undefined, 'https URL of the OpenID issuer whose ID tokens are accepted'),
+  list('oidc-required-claim', undefined, 'KEY=VALUE claim that every ID token must contain; repeatable'),
+  list('oidc-signing-algs', 'RS256', 'allowed asymmetric signing algorithms for ID tokens'),
+  text('oidc-username-claim', 'sub', 'claim to use as the user name'),
   text(
     'oidc-username-prefix',
     undefined,
-    'what that name begins with; -: nothing; without it the issuer’s URL and #, but for the claim email',
+    'prefix added to OpenID user names, or - for none (default: the issuer URL and #, or none for the email claim)',
   ),
   list(
     'requestheader-allowed-names',
     undefined,
-    'names of proxies that may name users; none: all with such a certificate',
+    'common names of the front proxies that may set user headers; if unset, any certificate signed by --requestheader-client-ca-file may',
   ),
   text(
     'requestheader-client-ca-file',
     undefined,
-    'who signs the certificates of proxies that name users in headers',
+    'CA file used to verify front proxies before their user headers are trusted',
   ),
-  list('requestheader-extra-headers-prefix', undefined, 'headers for more about a user'),
-  list('requestheader-group-headers', undefined, 'headers that name groups'),
-  list('requestheader-uid-headers', undefined, 'headers that tell a user’s id'),
-  list('requestheader-username-headers', undefined, 'headers that name a user'),
-  toggle('service-account-extend-token-expiration', true, 'let the tokens of pods live longer'),
-  list('service-account-issuer', undefined, 'who issues service accounts’ tokens'),
-  text('service-account-jwks-uri', undefined, 'where the keys for them are'),
-  list('service-account-key-file', undefined, 'keys that their signatures are checked with'),
-  toggle('service-account-lookup', true, 'refuse tokens of accounts that are gone', {
-    moot: 'tokens always end with what they are bound to',
+  list(
+    'requestheader-extra-headers-prefix',
+    undefined,
+    'prefixes of request headers that carry extra user attributes, such as X-Remote-Extra-',
+  ),
+  list(
+    'requestheader-group-headers',
+    undefined,
+    "request headers that carry the user's groups, such as X-Remote-Group",
+  ),
+  list(
+    'requestheader-uid-headers',
+    undefined,
+    "request headers that carry the user's UID, such as X-Remote-Uid",
+  ),
+  list(
+    'requestheader-username-headers',
+    undefined,
+    'request headers that carry the user name, such as X-Remote-User',
+  ),
+  toggle(
+    'service-account-extend-token-expiration',
+    true,
+    'extend tokens mounted into pods to one year, for clients that never reload them',
+  ),
+  list(
+    'service-account-issuer',
+    undefined,
+    'issuers of service account tokens; the first issues new tokens and all are accepted (default: https://kubernetes.default.svc.cluster.local)',
+  ),
+  text(
+    'service-account-jwks-uri',
+    undefined,
+    "JWKS URI published in the OpenID discovery document (default: this server's own)",
+  ),
+  list('service-account-key-file', undefined, 'PEM files with the keys that verify service account tokens'),
+  toggle('service-account-lookup', true, 'reject tokens of deleted service accounts', {
+    moot: 'a token is always invalidated when the object it is bound to is deleted',
     unless: 'true',
   }),
-  duration('service-account-max-token-expiration', undefined, 'longest life of a token'),
-  text('service-account-signing-key-file', undefined, 'the key that signs tokens'),
-  text('service-account-signing-endpoint', undefined, 'a socket that signs tokens', { refused: notYet }),
-  text('token-auth-file', undefined, 'a table of tokens and users'),
+  duration('service-account-max-token-expiration', undefined, 'maximum lifetime of a service account token'),
+  text(
+    'service-account-signing-key-file',
+    undefined,
+    'private key file that signs service account tokens (default: sa.key in --cert-dir, generated if missing)',
+  ),
+  text('service-account-signing-endpoint', undefined, 'socket of an external token signer', {
+    refused: notYet,
+  }),
+  text('token-auth-file', undefined, 'CSV file of static bearer tokens and their users'),
 ] as const;
 
 const authorization = [
   list(
     'authorization-mode',
     undefined,
-    'who judges, in this order: Node, RBAC, Webhook, AlwaysAllow, AlwaysDeny; without it all who show who they are may do everything',
+    'ordered list of authorizers: Node, RBAC, Webhook, AlwaysAllow, AlwaysDeny; if unset, all authenticated requests are allowed',
   ),
-  text('authorization-config', undefined, 'the same as a file', { refused: notYet }),
-  text('authorization-policy-file', undefined, 'the rules of ABAC', { refused: notYet }),
-  duration('authorization-webhook-cache-authorized-ttl', '5m', 'how long a yes counts'),
-  duration('authorization-webhook-cache-unauthorized-ttl', '30s', 'how long a no counts'),
-  text('authorization-webhook-config-file', undefined, 'who else judges, in the mode Webhook'),
-  text('authorization-webhook-version', 'v1beta1', 'version of the question', { choices: ['v1beta1', 'v1'] }),
+  text('authorization-config', undefined, 'AuthorizationConfiguration file', { refused: notYet }),
+  text('authorization-policy-file', undefined, 'ABAC policy file', { refused: notYet }),
+  duration(
+    'authorization-webhook-cache-authorized-ttl',
+    '5m',
+    'how long "allowed" responses of the authorization webhook are cached',
+  ),
+  duration(
+    'authorization-webhook-cache-unauthorized-ttl',
+    '30s',
+    'how long "denied" responses of the authorization webhook are cached',
+  ),
+  text(
+    'authorization-webhook-config-file',
+    undefined,
+    'kubeconfig file of the authorization webhook, for --authorization-mode Webhook',
+  ),
+  text(
+    'authorization-webhook-version',
+    'v1beta1',
+    'API version of the SubjectAccessReview sent to the webhook',
+    { choices: ['v1beta1', 'v1'] },
+  ),
 ] as const;
 
 const admission = [
-  list('enable-admission-plugins', undefined, 'more plugins than there are by default'),
-  list('disable-admission-plugins', undefined, 'fewer'),
-  list('admission-control', undefined, 'all of them; the old way'),
-  text('admission-control-config-file', undefined, 'what plugins are told: a file for PodSecurity'),
-  count('default-not-ready-toleration-seconds', '300', 'how long pods stay on a node that is not ready'),
-  count('default-unreachable-toleration-seconds', '300', 'how long on one that is not heard of'),
+  list('enable-admission-plugins', undefined, 'admission plugins to enable in addition to the defaults'),
+  list(
+    'disable-admission-plugins',
+    undefined,
+    'admission plugins to disable, even if they are enabled by default',
+  ),
+  list(
+    'admission-control',
+    undefined,
+    'complete list of admission plugins to enable (deprecated: use --enable-admission-plugins and --disable-admission-plugins)',
+  ),
+  text(
+    'admission-control-config-file',
+    undefined,
+    'AdmissionConfiguration file; only the PodSecurity plugin is configurable',
+  ),
+  count(
+    'default-not-ready-toleration-seconds',
+    '300',
+    'tolerationSeconds of the not-ready:NoExecute toleration added to pods that have none',
+  ),
+  count(
+    'default-unreachable-toleration-seconds',
+    '300',
+    'tolerationSeconds of the unreachable:NoExecute toleration added to pods that have none',
+  ),
 ] as const;
 
 const audit = [
-  text('audit-policy-file', undefined, 'what is recorded'),
-  text('audit-log-path', undefined, 'where to; -: standard output'),
-  text('audit-log-format', 'json', 'form of the lines', {
+  text('audit-policy-file', undefined, 'audit policy file, which selects the events to record'),
+  text('audit-log-path', undefined, 'file to write audit events to; - means standard output'),
+  text('audit-log-format', 'json', 'format of the audit log', {
     choices: ['json', 'legacy'],
     moot: notYet,
     unless: 'json',
   }),
-  text('audit-log-mode', undefined, 'whether requests wait for it', { moot: batchesBySelf }),
-  text('audit-log-version', 'audit.k8s.io/v1', 'version of the events', { choices: ['audit.k8s.io/v1'] }),
-  count('audit-log-maxage', '0', 'days that old files are kept; 0: for ever'),
-  count('audit-log-maxbackup', '0', 'most old files; 0: all'),
-  count('audit-log-maxsize', '0', 'megabytes of a file, after which the next begins; 0: 100'),
-  toggle('audit-log-compress', false, 'compress old files'),
-  text('audit-webhook-config-file', undefined, 'who else is told: a kubeconfig'),
-  text('audit-webhook-mode', 'batch', 'whether requests wait for that', { choices: auditModes }),
-  text('audit-webhook-version', 'audit.k8s.io/v1', 'version of the events', { choices: ['audit.k8s.io/v1'] }),
-  duration('audit-webhook-initial-backoff', '10s', 'time before it is tried again'),
-  count('audit-log-batch-buffer-size', undefined, 'events that wait', { moot: batchesBySelf }),
-  count('audit-log-batch-max-size', undefined, 'events at once', { moot: batchesBySelf }),
-  duration('audit-log-batch-max-wait', undefined, 'how long they wait', { moot: batchesBySelf }),
-  count('audit-log-batch-throttle-burst', undefined, 'batches at once', { moot: batchesBySelf }),
-  toggle('audit-log-batch-throttle-enable', false, 'limit them', { moot: batchesBySelf }),
-  text('audit-log-batch-throttle-qps', undefined, 'batches per second', { moot: batchesBySelf }),
-  toggle('audit-log-truncate-enabled', false, 'shorten long events'),
-  count('audit-log-truncate-max-batch-size', '10485760', 'bytes of a batch', { moot: batchesBySelf }),
-  count('audit-log-truncate-max-event-size', '102400', 'bytes of an event'),
-  count('audit-webhook-batch-buffer-size', '10000', 'events that wait; more are lost'),
-  count('audit-webhook-batch-max-size', '400', 'events at once'),
-  duration('audit-webhook-batch-max-wait', '30s', 'how long they wait'),
-  count('audit-webhook-batch-throttle-burst', '15', 'batches at once'),
-  toggle('audit-webhook-batch-throttle-enable', true, 'limit them'),
-  text('audit-webhook-batch-throttle-qps', '10', 'batches per second'),
-  toggle('audit-webhook-truncate-enabled', false, 'shorten long events'),
-  count('audit-webhook-truncate-max-batch-size', '10485760', 'bytes of a batch'),
-  count('audit-webhook-truncate-max-event-size', '102400', 'bytes of an event'),
+  text('audit-log-mode', undefined, 'whether requests block on the audit log', { moot: batchesBySelf }),
+  text('audit-log-version', 'audit.k8s.io/v1', 'API version of events written to the audit log', {
+    choices: ['audit.k8s.io/v1'],
+  }),
+  count('audit-log-maxage', '0', 'number of days to retain rotated audit logs; 0 means no limit'),
+  count('audit-log-maxbackup', '0', 'maximum number of rotated audit logs to retain; 0 means no limit'),
+  count('audit-log-maxsize', '0', 'size in megabytes at which the audit log is rotated; 0 means 100'),
+  toggle('audit-log-compress', false, 'compress rotated audit logs with gzip'),
+  text('audit-webhook-config-file', undefined, 'kubeconfig file of a webhook that receives audit events'),
+  text(
+    'audit-webhook-mode',
+    'batch',
+    'how events are sent to the webhook: batch buffers them, and the blocking modes make each request wait',
+    { choices: auditModes },
+  ),
+  text('audit-webhook-version', 'audit.k8s.io/v1', 'API version of events sent to the audit webhook', {
+    choices: ['audit.k8s.io/v1'],
+  }),
+  duration(
+    'audit-webhook-initial-backoff',
+    '10s',
+    'time to wait before the first retry of a failed webhook request',
+  ),
+  count('audit-log-batch-buffer-size', undefined, 'number of events buffered before batching', {
+    moot: batchesBySelf,
+  }),
+  count('audit-log-batch-max-size', undefined, 'maximum number of events in a batch', {
+    moot: batchesBySelf,
+  }),
+  duration('audit-log-batch-max-wait', undefined, 'time to wait before writing an incomplete batch', {
+    moot: batchesBySelf,
+  }),
+  count('audit-log-batch-throttle-burst', undefined, 'maximum burst of batches', { moot: batchesBySelf }),
+  toggle('audit-log-batch-throttle-enable', false, 'enable throttling of batches', { moot: batchesBySelf }),
+  text('audit-log-batch-throttle-qps', undefined, 'maximum average number of batches per second', {
+    moot: batchesBySelf,
+  }),
+  toggle('audit-log-truncate-enabled', false, 'truncate oversized events in the audit log'),
+  count('audit-log-truncate-max-batch-size', '10485760', 'maximum size of a batch in bytes', {
+    moot: batchesBySelf,
+  }),
+  count(
+    'audit-log-truncate-max-event-size',
+    '102400',
+    'maximum size of an audit log event in bytes, with --audit-log-truncate-enabled',
+  ),
+  count(
+    'audit-webhook-batch-buffer-size',
+    '10000',
+    'number of events buffered for the webhook; further events are dropped',
+  ),
+  count('audit-webhook-batch-max-size', '400', 'maximum number of events in a webhook batch'),
+  duration(
+    'audit-webhook-batch-max-wait',
+    '30s',
+    'time to wait before sending an incomplete batch to the webhook',
+  ),
+  count(
+    'audit-webhook-batch-throttle-burst',
+    '15',
+    'maximum burst of webhook batches when throttling is enabled',
+  ),
+  toggle('audit-webhook-batch-throttle-enable', true, 'throttle the batches sent to the webhook'),
+  text(
+    'audit-webhook-batch-throttle-qps',
+    '10',
+    'maximum average number of webhook batches per second when throttling is enabled',
+  ),
+  toggle(
+    'audit-webhook-truncate-enabled',
+    false,
+    'truncate oversized events and split oversized batches for the webhook',
+  ),
+  count(
+    'audit-webhook-truncate-max-batch-size',
+    '10485760',
+    'maximum size of a webhook batch in bytes, with --audit-webhook-truncate-enabled',
+  ),
+  count(
+    'audit-webhook-truncate-max-event-size',
+    '102400',
+    'maximum size of a webhook event in bytes, with --audit-webhook-truncate-enabled',
+  ),
 ] as const;
 
 const features = [
-  list('runtime-config', undefined, 'GROUP/VERSION=true|false,…: which APIs are served'),
-  toggle('allow-privileged', false, 'let pods be privileged'),
-  toggle('enable-priority-and-fairness', true, 'let requests queue by priority', {
-    moot: 'they always do',
+  list(
+    'runtime-config',
+    undefined,
+    'enable or disable API group versions, as GROUP/VERSION=true|false pairs',
+  ),
+  toggle('allow-privileged', false, 'allow privileged containers'),
+  toggle('enable-priority-and-fairness', true, 'enable API Priority and Fairness', {
+    moot: 'API Priority and Fairness is always enabled',
     unless: 'true',
   }),
-  toggle('enable-aggregator-routing', false, 'reach other API servers by their endpoints', {
-    moot: 'they always are',
+  toggle(
+    'enable-aggregator-routing',
+    false,
+    'route requests for aggregated APIs to endpoint IPs instead of the cluster IP',
+    {
+      moot: 'requests are always routed to endpoint IPs',
+      unless: 'true',
+    },
+  ),
+  toggle('aggregator-reject-forwarding-redirect', true, 'reject redirects from aggregated API servers', {
+    moot: 'redirects are always rejected',
     unless: 'true',
   }),
-  toggle('aggregator-reject-forwarding-redirect', true, 'refuse their redirects', {
-    moot: 'they always are refused',
-    unless: 'true',
+  text('egress-selector-config-file', undefined, 'egress selector configuration file', { refused: notYet }),
+  text(
+    'endpoint-reconciler-type',
+    'lease',
+    'reconciler that maintains the endpoints of the `kubernetes` Service',
+    {
+      choices: ['lease', 'master-count', 'none'],
+    },
+  ),
+  count(
+    'apiserver-count',
+    '1',
+    'number of API servers in the cluster, for --endpoint-reconciler-type master-count',
+  ),
+  count('identity-lease-duration-seconds', undefined, "duration of this server's identity lease in seconds", {
+    moot: byItself,
   }),
-  text('egress-selector-config-file', undefined, 'proxies on the way to nodes', { refused: notYet }),
-  text('endpoint-reconciler-type', 'lease', 'who keeps the endpoints of the service `kubernetes`', {
-    choices: ['lease', 'master-count', 'none'],
-  }),
-  count('apiserver-count', '1', 'servers, for master-count'),
-  count('identity-lease-duration-seconds', undefined, 'life of this server’s lease', { moot: byItself }),
-  count('identity-lease-renew-interval-seconds', undefined, 'time between renewals', { moot: byItself }),
-  duration('coordinated-leadership-lease-duration', undefined, 'of coordinated elections', {
+  count(
+    'identity-lease-renew-interval-seconds',
+    undefined,
+    'interval in seconds between renewals of the identity lease',
+    { moot: byItself },
+  ),
+  duration(
+    'coordinated-leadership-lease-duration',
+    undefined,
+    'lease duration for coordinated leader election',
+    {
+      moot: noElections,
+    },
+  ),
+  duration(
+    'coordinated-leadership-renew-deadline',
+    undefined,
+    'renew deadline for coordinated leader election',
+    {
+      moot: noElections,
+    },
+  ),
+  duration('coordinated-leadership-retry-period', undefined, 'retry period for coordinated leader election', {
     moot: noElections,
   }),
-  duration('coordinated-leadership-renew-deadline', undefined, 'of coordinated elections', {
-    moot: noElections,
+  text('peer-advertise-ip', undefined, 'IP address at which peer API servers reach this server', {
+    moot: noPeers,
   }),
-  duration('coordinated-leadership-retry-period', undefined, 'of coordinated elections', {
-    moot: noElections,
+  text('peer-advertise-port', undefined, 'port at which peer API servers reach this server', {
+    moot: noPeers,
   }),
-  text('peer-advertise-ip', undefined, 'where other API servers reach this one', { moot: noPeers }),
-  text('peer-advertise-port', undefined, 'and at which port', { moot: noPeers }),
-  text('peer-ca-file', undefined, 'who signs their certificates', { moot: noPeers }),
-  text('proxy-client-cert-file', undefined, 'the certificate to show to other API servers'),
-  text('proxy-client-key-file', undefined, 'its key'),
-  count('max-connection-bytes-per-sec', undefined, 'bytes per second of a long connection', { moot: notYet }),
+  text('peer-ca-file', undefined, 'CA file used to verify peer API servers', { moot: noPeers }),
+  text('proxy-client-cert-file', undefined, 'client certificate file presented to aggregated API servers'),
+  text('proxy-client-key-file', undefined, 'private key file for --proxy-client-cert-file'),
+  count(
+    'max-connection-bytes-per-sec',
+    undefined,
+    'bandwidth limit in bytes per second for a long-running connection',
+    { moot: notYet },
+  ),
 ] as const;
 
 const nodes = [
   text(
     'kubelet-certificate-authority',
     undefined,
-    'who signs the certificates of kubelets; without it none is checked',
+    'CA file used to verify kubelet serving certificates; if unset, they are not verified',
   ),
-  text('kubelet-client-certificate', undefined, 'the certificate to show to kubelets'),
-  text('kubelet-client-key', undefined, 'its key'),
-  count('kubelet-port', undefined, 'their port', { moot: 'nodes say it themselves' }),
-  list('kubelet-preferred-address-types', addressTypesDefault.join(','), 'which address of a node to use'),
-  duration('kubelet-timeout', undefined, 'time for a kubelet to begin its answer'),
+  text('kubelet-client-certificate', undefined, 'client certificate file presented to kubelets'),
+  text('kubelet-client-key', undefined, 'private key file for --kubelet-client-certificate'),
+  count('kubelet-port', undefined, 'kubelet port', {
+    moot: 'each node reports its kubelet port in its status',
+  }),
+  list(
+    'kubelet-preferred-address-types',
+    addressTypesDefault.join(','),
+    'node address types to use for kubelet connections, in order of preference',
+  ),
+  duration('kubelet-timeout', undefined, 'time to wait for a kubelet to start responding'),
 ] as const;
 
 const services = [
-  list('service-cluster-ip-range', '10.0.0.0/24', 'the addresses of services'),
-  text('service-node-port-range', '30000-32767', 'the ports of services on nodes'),
-  count('kubernetes-service-node-port', '0', 'the port of the service `kubernetes` on nodes; 0: none'),
+  list(
+    'service-cluster-ip-range',
+    '10.0.0.0/24',
+    'CIDR from which Service cluster IPs are allocated; give one per IP family for dual stack',
+  ),
+  text('service-node-port-range', '30000-32767', 'inclusive port range reserved for NodePort Services'),
+  count(
+    'kubernetes-service-node-port',
+    '0',
+    'node port of the `kubernetes` Service; 0 makes it a ClusterIP Service',
+  ),
 ] as const;
 
 const tracing = [
-  text('tracing-config-file', undefined, 'where to send traces', { moot: noTracing }),
+  text('tracing-config-file', undefined, 'tracing configuration file', { moot: noTracing }),
 ] as const;
 
 /**

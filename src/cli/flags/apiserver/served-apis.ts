@@ -24,10 +24,13 @@ export function readServedApis(flags: ApiServerFlags): Pick<ApiServerOptions, 's
     const place = key === 'api/v1' ? 'v1' : key;
     if (nothing.has(place) || (everything.has(place) && isOn)) continue;
     if (!everything.has(place) && !known.has(place))
-      throw usage(`--runtime-config: ${key} is not served: there are ${[...known].toSorted().join(', ')}`);
+      throw usage(
+        `invalid --runtime-config: unknown API "${key}"; expected one of ${[...known].toSorted().join(', ')}`,
+      );
     if (isOn) switchedOff.delete(place);
     else if (optionalGroups.has(place.split('/', 1)[0]!)) switchedOff.add(place);
-    else throw usage(`--runtime-config: the server itself needs ${key}`);
+    else
+      throw usage(`invalid --runtime-config: ${key} cannot be disabled because the API server depends on it`);
   }
   return { switchedOff };
 }

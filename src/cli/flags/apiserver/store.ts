@@ -30,16 +30,16 @@ export async function openStore(platform: Platform, flags: ApiServerFlags): Prom
   // Normalize the prefix as kube-apiserver does: one leading slash and no trailing slash.
   const prefix = `/${String(flags['etcd-prefix']).replace(/^\/+|\/+$/g, '')}`;
   if (prefix === keysPrefix) return store;
-  if (prefix === '/') throw usage('--etcd-prefix: it needs a name');
+  if (prefix === '/') throw usage('invalid --etcd-prefix: the prefix must not be empty');
   return { ...store, client: withMovedKeys(store.client, keysPrefix, prefix) };
 }
 
 async function openWholeStore(platform: Platform, flags: ApiServerFlags): Promise<ServedStore> {
   const urls = readUrls('etcd-servers', String(flags['etcd-servers'] ?? ''));
   if (urls.length === 0) return startOwnStore(platform, flags['data-dir']);
-  if (flags['data-dir'] !== undefined) throw usage('--data-dir and --etcd-servers exclude each other');
+  if (flags['data-dir'] !== undefined) throw usage('--data-dir and --etcd-servers are mutually exclusive');
   if (urls.some(({ secure }) => secure !== urls[0]!.secure)) {
-    throw usage('--etcd-servers mixes http and https: choose one');
+    throw usage('invalid --etcd-servers: all URLs must use the same scheme, http or https');
   }
   const client = new GrpcEtcdClient(platform, {
     endpoints: urls.map(({ address }) => address),
@@ -61,8 +61,9 @@ async function startOwnStore(
     dataDirectory === undefined ? mkdtempSync(join(tmpdir(), 'drydock-apiserver-')) : undefined;
   const directory = temporary ?? resolve(String(dataDirectory));
   if (temporary === undefined)
-    logger.info('no --etcd-servers: the store is in the data directory', { directory });
-  else logger.warn('no --etcd-servers and no --data-dir: all is forgotten at the end', { directory });
+    logger.info('--etcd-servers is not set, using an embedded store', { directory });
+  else
+    logger.warn('neither --etcd-servers nor --data-dir is set, all data will be lost on exit', { directory });
   const name = 'apiserver';
   const peerAddress = { host: '127.0.0.1', port: 0 };
   const store = await startStoreWorker({

@@ -117,7 +117,9 @@ function servingPolicy(flags: ApiServerFlags): TlsPolicy {
 function readRequired(flags: ApiServerFlags, flag: 'tls-cert-file' | 'tls-private-key-file'): string {
   const text = readOptional(flags, flag);
   if (text === '')
-    throw usage(`--tls-cert-file and --tls-private-key-file go together: --${flag} is missing`);
+    throw usage(
+      `--tls-cert-file and --tls-private-key-file must be specified together: --${flag} is missing`,
+    );
   return text;
 }
 

@@ -47,6 +47,6 @@ export function readTokenTable(flags: ApiServerFlags): Pick<ApiServerOptions, 't
   try {
     return { tokenAuthFile: parseTokenTable(text) };
   } catch (error) {
-    throw new UserError(`--token-auth-file: ${path}: ${(error as Error).message}`, { cause: error });
+    throw new UserError(`invalid --token-auth-file ${path}: ${(error as Error).message}`, { cause: error });
   }
 }

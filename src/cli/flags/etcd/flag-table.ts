@@ -1,328 +1,461 @@
 import { count, duration, text, toggle } from '../flag.ts';
 
-const noDiscovery = 'there is no discovery: name all first members in --initial-cluster';
-const noTracing = 'there is no distributed tracing: --metrics extensive tells how long calls take';
-const noRotation = 'log files are appended to and never renamed here: let logrotate do it, with copytruncate';
-const pages = 'pages are kept by LMDB, which has no such setting';
+const noDiscovery = 'discovery is not supported; list all initial members in --initial-cluster';
+const noTracing = 'distributed tracing is not supported; use --metrics extensive for request latencies';
+const noRotation = 'log rotation is not supported; use logrotate with copytruncate';
+const pages = 'the backend is LMDB, which has no such setting';
 
 const member = [
-  text('name', 'default', "this member's name"),
-  text('data-dir', undefined, 'its data directory (default NAME.etcd)'),
-  text('wal-dir', undefined, 'a directory of its own for the log', {
+  text('name', 'default', 'human-readable name of this member'),
+  text('data-dir', undefined, 'path to the data directory (default: NAME.etcd)'),
+  text('wal-dir', undefined, 'path to a dedicated WAL directory', {
     refused:
-      'log and data are one directory, locked as one: mount a disk at DATA-DIR/wal, or make that a symbolic link',
+      'the WAL must be inside the data directory, which is locked as a whole; mount a disk at DATA-DIR/wal or make it a symbolic link',
   }),
-  count('snapshot-count', '10000', 'entries between two truncations of the log'),
-  count('snapshot-catchup-entries', '5000', 'entries kept behind that for slow followers', {
-    also: 'experimental-snapshot-catchup-entries',
+  count('snapshot-count', '10000', 'number of committed entries between truncations of the Raft log'),
+  count(
+    'snapshot-catchup-entries',
+    '5000',
+    'number of entries retained after a truncation, so that slow followers can catch up',
+    {
+      also: 'experimental-snapshot-catchup-entries',
+    },
+  ),
+  count('heartbeat-interval', '100', 'interval between heartbeats in milliseconds'),
+  count(
+    'election-timeout',
+    '1000',
+    'time in milliseconds without a leader before an election starts; at least five heartbeat intervals',
+  ),
+  toggle('initial-election-tick-advance', true, 'fast-forward election ticks at startup', {
+    moot: 'a single member becomes leader immediately, and others wait at most one election timeout',
   }),
-  count('heartbeat-interval', '100', 'milliseconds between heartbeats'),
-  count('election-timeout', '1000', 'milliseconds without a leader until an election'),
-  toggle('initial-election-tick-advance', true, 'hurry the first election', {
-    moot: 'a member that is alone leads at once, and others wait no longer than one election timeout',
-  }),
-  text('listen-peer-urls', 'http://localhost:2380', 'where other members reach it'),
+  text('listen-peer-urls', 'http://localhost:2380', 'comma-separated URLs to listen on for peer traffic'),
   text(
     'listen-client-urls',
     'http://localhost:2379',
-    'where clients are served: gRPC, JSON gateway, /health, /metrics',
+    'comma-separated URLs to listen on for client traffic: gRPC, the JSON gateway, /health and /metrics',
   ),
   text(
     'listen-client-http-urls',
     undefined,
-    'addresses for HTTP alone, which leave only gRPC to --listen-client-urls',
+    'comma-separated URLs to listen on for client HTTP traffic; if set, --listen-client-urls serves only gRPC',
   ),
-  count('max-snapshots', undefined, 'snapshot files to keep', {
-    moot: 'there are no snapshot files: the backend is the snapshot',
+  count('max-snapshots', undefined, 'maximum number of snapshot files to retain', {
+    moot: 'there are no snapshot files, because the backend serves as the snapshot',
   }),
-  count('max-wals', undefined, 'log files to keep', {
-    moot: 'the log keeps what it needs and removes the rest',
+  count('max-wals', undefined, 'maximum number of WAL files to retain', {
+    moot: 'WAL files are removed as soon as they are no longer needed',
   }),
-  count('quota-backend-bytes', '0', 'most live data in bytes (0: 2 GiB; -1: no limit)'),
-  text('backend-bbolt-freelist-type', undefined, 'form of the list of free pages', { moot: pages }),
+  count(
+    'quota-backend-bytes',
+    '0',
+    'maximum size of the live data in bytes; 0 means 2 GiB and -1 means no limit',
+  ),
+  text('backend-bbolt-freelist-type', undefined, 'type of the bbolt freelist', { moot: pages }),
   duration(
     'backend-batch-interval',
     undefined,
-    'longest time until what is committed is on its way to the backend',
+    'maximum time before applied changes are committed to the backend (default: 100ms)',
   ),
-  count('backend-batch-limit', undefined, 'operations that end a batch of the backend', {
-    moot: 'a batch ends by its bytes and by --backend-batch-interval',
+  count('backend-batch-limit', undefined, 'maximum number of operations in a backend batch', {
+    moot: 'a batch is bounded by its size in bytes and by --backend-batch-interval',
   }),
-  count('max-txn-ops', '128', 'most operations in a transaction'),
-  count('max-request-bytes', '1572864', 'largest request of a client'),
-  count('max-concurrent-streams', '4096', 'most streams of one client connection; no more than 4096'),
-  toggle('enable-grpc-gateway', true, 'serve the JSON gateway below /v3/'),
-  duration('grpc-keepalive-min-time', '5s', 'least time between pings of a client'),
-  duration('grpc-keepalive-interval', '2h', 'time between pings of the server; 0: none'),
-  duration('grpc-keepalive-timeout', '20s', 'how long a ping may go unanswered'),
-  toggle('socket-reuse-port', false, 'let several processes listen on one port', {
-    refused: 'two members on one port would get each other’s clients: give each its own',
+  count('max-txn-ops', '128', 'maximum number of operations in a transaction'),
+  count('max-request-bytes', '1572864', 'maximum size of a client request in bytes'),
+  count(
+    'max-concurrent-streams',
+    '4096',
+    'maximum number of concurrent streams per client connection; capped at 4096',
+  ),
+  toggle('enable-grpc-gateway', true, 'serve the JSON gateway under /v3/'),
+  duration('grpc-keepalive-min-time', '5s', 'minimum interval that a client must wait between pings'),
+  duration('grpc-keepalive-interval', '2h', "interval between the server's keepalive pings; 0 disables them"),
+  duration('grpc-keepalive-timeout', '20s', 'time to wait for a ping response before closing the connection'),
+  toggle('socket-reuse-port', false, 'set SO_REUSEPORT on listeners', {
+    refused:
+      "port sharing is not supported, because members would receive each other's clients; give each member its own port",
     unless: 'false',
   }),
-  toggle('socket-reuse-address', false, 'listen on a port of a process that has just ended', {
-    moot: 'always so here',
+  toggle('socket-reuse-address', false, 'set SO_REUSEADDR on listeners', {
+    moot: 'SO_REUSEADDR is always set',
     unless: 'true',
   }),
-  duration('raft-read-timeout', undefined, 'silence that ends a link between members', {
-    moot: 'links between members are pinged every 1.5 s, and end after three pings without an answer',
+  duration('raft-read-timeout', undefined, 'read timeout of peer connections', {
+    moot: 'peer connections are pinged every 1.5 s and closed after three unanswered pings',
   }),
-  duration('raft-write-timeout', undefined, 'time that a write to another member may take', {
-    moot: 'links between members are pinged every 1.5 s, and end after three pings without an answer',
+  duration('raft-write-timeout', undefined, 'write timeout of peer connections', {
+    moot: 'peer connections are pinged every 1.5 s and closed after three unanswered pings',
   }),
-  text('local-address', undefined, 'address that other members are dialled from', {
-    refused: 'the system chooses it: set a route to the other members with that source',
+  text('local-address', undefined, 'source address of outgoing peer connections', {
+    refused:
+      'the operating system selects the source address; add a route to the peers with that source instead',
   }),
 ] as const;
 
 const clustering = [
-  text('initial-advertise-peer-urls', 'http://localhost:2380', 'where other members are told to find it'),
-  text('initial-cluster', undefined, 'NAME=URL,… of the first members (default: this one alone)'),
+  text(
+    'initial-advertise-peer-urls',
+    'http://localhost:2380',
+    'comma-separated peer URLs of this member, advertised to the rest of the cluster',
+  ),
+  text(
+    'initial-cluster',
+    undefined,
+    'initial members for bootstrapping, as NAME=URL,... (default: only this member)',
+  ),
   text(
     'initial-cluster-state',
     'new',
-    '`existing` to join as a member that `etcdctl member add` has announced',
+    '`new` to bootstrap a cluster, or `existing` to join one after `etcdctl member add`',
     {
       choices: ['new', 'existing'],
     },
   ),
-  text('initial-cluster-token', 'etcd-cluster', 'tells clusters apart that are made of the same names'),
-  text('advertise-client-urls', 'http://localhost:2379', 'where clients are told to find it'),
+  text(
+    'initial-cluster-token',
+    'etcd-cluster',
+    'token that distinguishes this cluster from others with the same members during bootstrap',
+  ),
+  text(
+    'advertise-client-urls',
+    'http://localhost:2379',
+    'comma-separated client URLs of this member, advertised to clients',
+  ),
   text('discovery', undefined, 'URL of a discovery service', { refused: noDiscovery }),
-  text('discovery-token', undefined, 'token of a cluster at a discovery service', { refused: noDiscovery }),
-  text('discovery-endpoints', undefined, 'endpoints of a discovery service', { refused: noDiscovery }),
-  duration('discovery-dial-timeout', undefined, 'of a discovery service', { refused: noDiscovery }),
-  duration('discovery-request-timeout', undefined, 'of a discovery service', { refused: noDiscovery }),
-  duration('discovery-keepalive-time', undefined, 'of a discovery service', { refused: noDiscovery }),
-  duration('discovery-keepalive-timeout', undefined, 'of a discovery service', { refused: noDiscovery }),
-  toggle('discovery-insecure-transport', true, 'of a discovery service', { refused: noDiscovery }),
-  toggle('discovery-insecure-skip-tls-verify', false, 'of a discovery service', { refused: noDiscovery }),
-  text('discovery-cert', undefined, 'of a discovery service', { refused: noDiscovery }),
-  text('discovery-key', undefined, 'of a discovery service', { refused: noDiscovery }),
-  text('discovery-cacert', undefined, 'of a discovery service', { refused: noDiscovery }),
-  text('discovery-user', undefined, 'of a discovery service', { refused: noDiscovery }),
-  text('discovery-password', undefined, 'of a discovery service', { refused: noDiscovery }),
-  text('discovery-fallback', undefined, 'of a discovery service', { moot: noDiscovery }),
-  text('discovery-proxy', undefined, 'of a discovery service', { refused: noDiscovery }),
-  text('discovery-srv', undefined, 'DNS domain whose SRV records name the members', { refused: noDiscovery }),
-  text('discovery-srv-name', undefined, 'suffix of the names of SRV records', { refused: noDiscovery }),
-  toggle('strict-reconfig-check', true, 'refuse changes of membership that would lose the quorum'),
-  toggle('pre-vote', true, 'ask before an election', {
-    refused: 'it is always on: without it a member that comes back from a partition would unseat the leader',
+  text('discovery-token', undefined, 'cluster token at the discovery service', { refused: noDiscovery }),
+  text('discovery-endpoints', undefined, 'endpoints of the discovery service', { refused: noDiscovery }),
+  duration('discovery-dial-timeout', undefined, 'dial timeout for the discovery service', {
+    refused: noDiscovery,
+  }),
+  duration('discovery-request-timeout', undefined, 'request timeout for the discovery service', {
+    refused: noDiscovery,
+  }),
+  duration('discovery-keepalive-time', undefined, 'keepalive interval for the discovery service', {
+    refused: noDiscovery,
+  }),
+  duration('discovery-keepalive-timeout', undefined, 'keepalive timeout for the discovery service', {
+    refused: noDiscovery,
+  }),
+  toggle('discovery-insecure-transport', true, 'connect to the discovery service without TLS', {
+    refused: noDiscovery,
+  }),
+  toggle(
+    'discovery-insecure-skip-tls-verify',
+    false,
+    "skip verification of the discovery service's certificate",
+    { refused: noDiscovery },
+  ),
+  text('discovery-cert', undefined, 'client certificate file for the discovery service', {
+    refused: noDiscovery,
+  }),
+  text('discovery-key', undefined, 'client key file for the discovery service', { refused: noDiscovery }),
+  text('discovery-cacert', undefined, 'CA file for the discovery service', { refused: noDiscovery }),
+  text('discovery-user', undefined, 'user name for the discovery service', { refused: noDiscovery }),
+  text('discovery-password', undefined, 'password for the discovery service', { refused: noDiscovery }),
+  text('discovery-fallback', undefined, 'behavior when discovery fails', { moot: noDiscovery }),
+  text('discovery-proxy', undefined, 'HTTP proxy for the discovery service', { refused: noDiscovery }),
+  text('discovery-srv', undefined, 'DNS domain whose SRV records list the members', { refused: noDiscovery }),
+  text('discovery-srv-name', undefined, 'suffix of the SRV record names', { refused: noDiscovery }),
+  toggle('strict-reconfig-check', true, 'reject membership changes that would cause a loss of quorum'),
+  toggle('pre-vote', true, 'enable the Raft pre-vote phase', {
+    refused:
+      'pre-vote is always enabled, so that a member returning from a partition cannot disrupt the leader',
     unless: 'true',
   }),
   text(
     'auto-compaction-retention',
     '0',
-    'how much history is kept: 5m, 1h (a bare number: hours), or revisions; 0: all of it',
+    'history to retain: a duration such as 5m or a number of hours in periodic mode, or a number of revisions in revision mode; 0 disables auto compaction',
   ),
-  text('auto-compaction-mode', 'periodic', 'what the retention counts: time or revisions', {
-    choices: ['periodic', 'revision'],
+  text(
+    'auto-compaction-mode',
+    'periodic',
+    'whether --auto-compaction-retention is a duration or a number of revisions',
+    {
+      choices: ['periodic', 'revision'],
+    },
+  ),
+  text('v2-deprecation', undefined, 'deprecation stage of the v2 store', {
+    moot: 'the v2 store is not implemented',
   }),
-  text('v2-deprecation', undefined, 'what becomes of the v2 store', { moot: 'there is no v2 store' }),
-  count('max-learners', '1', 'most learners in the cluster', { also: 'experimental-max-learners' }),
+  count('max-learners', '1', 'maximum number of learners in the cluster', {
+    also: 'experimental-max-learners',
+  }),
 ] as const;
 
 const security = [
-  text('cert-file', undefined, 'certificate shown to clients'),
-  text('key-file', undefined, 'its private key'),
-  toggle('client-cert-auth', false, 'refuse clients without a certificate'),
-  text('client-cert-file', undefined, 'certificate that the gateway shows to the member', {
-    moot: 'the gateway is in the member and needs no connection to it',
+  text('cert-file', undefined, 'TLS certificate file presented to clients'),
+  text('key-file', undefined, 'private key file for --cert-file'),
+  toggle('client-cert-auth', false, 'require clients to present a certificate signed by --trusted-ca-file'),
+  text('client-cert-file', undefined, 'client certificate file that the gateway presents to the member', {
+    moot: 'the gateway runs inside the member and does not connect to it',
   }),
-  text('client-key-file', undefined, 'its private key', {
-    moot: 'the gateway is in the member and needs no connection to it',
+  text('client-key-file', undefined, 'private key file for --client-cert-file', {
+    moot: 'the gateway runs inside the member and does not connect to it',
   }),
-  text('client-crl-file', undefined, 'certificates of clients that count no more'),
+  text('client-crl-file', undefined, 'certificate revocation list for client certificates'),
   text(
     'client-cert-allowed-hostname',
     undefined,
-    'host names, one of which a client’s certificate must be for',
+    'comma-separated host names; a client certificate must be valid for one of them',
   ),
-  text('trusted-ca-file', undefined, 'authority that client certificates are checked by'),
-  toggle('auto-tls', false, 'make a certificate for clients where there is none'),
-  text('peer-cert-file', undefined, 'certificate shown to other members'),
-  text('peer-key-file', undefined, 'its private key'),
+  text('trusted-ca-file', undefined, 'CA file used to verify client certificates'),
+  toggle(
+    'auto-tls',
+    false,
+    'generate a self-signed certificate for client connections if --cert-file is unset',
+  ),
+  text('peer-cert-file', undefined, 'TLS certificate file presented to peers'),
+  text('peer-key-file', undefined, 'private key file for --peer-cert-file'),
   toggle(
     'peer-client-cert-auth',
     false,
-    'refuse members without a certificate (always so with an authority)',
+    'require peers to present a certificate; always enabled with --peer-trusted-ca-file',
   ),
   text(
     'peer-client-cert-file',
     undefined,
-    'certificate shown to members that are dialled (default: --peer-cert-file)',
+    'certificate file for outgoing peer connections (default: --peer-cert-file)',
     {
-      refused: 'a member shows one certificate, dialling or dialled: let --peer-cert-file be good for both',
+      refused:
+        'a member uses one certificate for incoming and outgoing peer connections; make --peer-cert-file valid for both',
     },
   ),
-  text('peer-client-key-file', undefined, 'its private key', {
-    refused: 'a member shows one certificate, dialling or dialled: let --peer-key-file be good for both',
+  text('peer-client-key-file', undefined, 'private key file for --peer-client-cert-file', {
+    refused:
+      'a member uses one certificate for incoming and outgoing peer connections; use --peer-key-file for both',
   }),
-  text('peer-trusted-ca-file', undefined, "authority that other members' certificates are checked by"),
-  text('peer-cert-allowed-cn', undefined, 'common names, one of which the certificate of a member must have'),
+  text('peer-trusted-ca-file', undefined, 'CA file used to verify peer certificates'),
+  text(
+    'peer-cert-allowed-cn',
+    undefined,
+    'comma-separated common names; a peer certificate must have one of them',
+  ),
   text(
     'peer-cert-allowed-hostname',
     undefined,
-    'host names, one of which the certificate of a member must be for',
+    'comma-separated host names; a peer certificate must be valid for one of them',
   ),
-  toggle('peer-auto-tls', false, 'encrypt between members by certificates that nobody checks'),
+  toggle(
+    'peer-auto-tls',
+    false,
+    'encrypt peer traffic with generated self-signed certificates, which are not verified',
+  ),
   count(
     'self-signed-cert-validity',
     '1',
-    'years that certificates of --auto-tls and --peer-auto-tls are good for',
+    'validity in years of the certificates generated by --auto-tls and --peer-auto-tls',
   ),
-  text('peer-crl-file', undefined, 'certificates of members that count no more'),
-  text('cipher-suites', undefined, "suites of TLS 1.2 by Go's names (default: Node's choice)"),
-  text('cors', '*', 'origins that browsers may ask from; *: all'),
-  text('host-whitelist', '*', 'host names by which the member may be asked over plain HTTP; *: any'),
-  text('tls-min-version', 'TLS1.2', 'oldest version of TLS', { choices: ['TLS1.2', 'TLS1.3'] }),
-  text('tls-max-version', undefined, 'newest version of TLS', { choices: ['TLS1.2', 'TLS1.3'] }),
+  text('peer-crl-file', undefined, 'certificate revocation list for peer certificates'),
+  text(
+    'cipher-suites',
+    undefined,
+    "comma-separated TLS 1.2 cipher suites, by their Go names (default: Node's defaults)",
+  ),
+  text('cors', '*', 'comma-separated origins allowed for CORS; * allows all'),
+  text(
+    'host-whitelist',
+    '*',
+    'comma-separated host names accepted in requests over plain HTTP; * accepts all',
+  ),
+  text('tls-min-version', 'TLS1.2', 'minimum TLS version', { choices: ['TLS1.2', 'TLS1.3'] }),
+  text('tls-max-version', undefined, 'maximum TLS version (default: the newest supported)', {
+    choices: ['TLS1.2', 'TLS1.3'],
+  }),
   toggle(
     'peer-skip-client-san-verification',
     true,
-    'not to hold a member’s address against its certificate',
+    "skip checking a peer's address against its certificate",
     {
       also: 'experimental-peer-skip-client-san-verification',
       refused:
-        'addresses are not held against certificates: name who may be a member by --peer-cert-allowed-cn',
+        'peer addresses are never checked against certificates; restrict peers with --peer-cert-allowed-cn',
       unless: 'true',
     },
   ),
 ] as const;
 
 const auth = [
-  text('auth-token', 'simple', '`simple`, or `jwt,pub-key=FILE,priv-key=FILE,sign-method=RS256,ttl=5m`'),
-  count('bcrypt-cost', '10', 'cost of hashing a password, 4 to 31'),
-  count('auth-token-ttl', '300', 'seconds that a simple token lives without use'),
+  text(
+    'auth-token',
+    'simple',
+    'type and options of authentication tokens: `simple`, or `jwt,pub-key=FILE,priv-key=FILE,sign-method=RS256,ttl=5m`',
+  ),
+  count('bcrypt-cost', '10', 'bcrypt cost for hashing passwords, from 4 to 31'),
+  count('auth-token-ttl', '300', 'number of seconds after which an unused simple token expires'),
 ] as const;
 
 const monitoring = [
-  toggle('enable-pprof', false, "serve Go's profiles", {
-    moot: 'there are no profiles of Go here: start Node with --cpu-prof or --inspect',
+  toggle('enable-pprof', false, 'serve Go profiles at /debug/pprof', {
+    moot: 'Go profiles are not available; start Node with --cpu-prof or --inspect',
     unless: 'false',
   }),
-  text('metrics', 'basic', '`extensive`: also how long each method takes', {
-    choices: ['basic', 'extensive'],
-  }),
+  text(
+    'metrics',
+    'basic',
+    'level of detail of the metrics; `extensive` adds latency histograms per gRPC method',
+    {
+      choices: ['basic', 'extensive'],
+    },
+  ),
   text(
     'listen-metrics-urls',
     undefined,
-    "more addresses for /metrics and /health; https with the clients' certificate",
+    'additional comma-separated URLs for /metrics and /health; https URLs use --cert-file',
   ),
 ] as const;
 
 const logging = [
-  text('logger', 'zap', 'etcd’s logger', { choices: ['zap'] }),
-  text('log-outputs', 'default', '`stderr` (default), `stdout` or files, by commas'),
-  text('log-level', 'info', 'least level of log lines', {
+  text('logger', 'zap', 'logging library; accepted for compatibility with etcd', { choices: ['zap'] }),
+  text(
+    'log-outputs',
+    'default',
+    'comma-separated log destinations: `stderr`, `stdout` or file paths; `default` means stderr',
+  ),
+  text('log-level', 'info', 'minimum level of log messages', {
     choices: ['debug', 'info', 'warn', 'error', 'panic', 'fatal'],
   }),
-  text('log-format', 'json', 'form of log lines', { choices: ['json', 'console'] }),
-  toggle('enable-log-rotation', false, 'rotate the log file', { refused: noRotation, unless: 'false' }),
-  text('log-rotation-config-json', undefined, 'how', { refused: noRotation }),
+  text('log-format', 'json', 'log format', { choices: ['json', 'console'] }),
+  toggle('enable-log-rotation', false, 'enable log rotation', { refused: noRotation, unless: 'false' }),
+  text('log-rotation-config-json', undefined, 'log rotation settings as JSON', { refused: noRotation }),
 ] as const;
 
 const tracing = [
-  toggle('enable-distributed-tracing', false, 'send traces', {
+  toggle('enable-distributed-tracing', false, 'enable distributed tracing', {
     also: 'experimental-enable-distributed-tracing',
     refused: noTracing,
     unless: 'false',
   }),
-  text('distributed-tracing-address', undefined, 'of the collector', {
+  text('distributed-tracing-address', undefined, 'address of the trace collector', {
     also: 'experimental-distributed-tracing-address',
     moot: noTracing,
   }),
-  text('distributed-tracing-service-name', undefined, 'of this service', {
+  text('distributed-tracing-service-name', undefined, 'service name in traces', {
     also: 'experimental-distributed-tracing-service-name',
     moot: noTracing,
   }),
-  text('distributed-tracing-instance-id', undefined, 'of this member', {
+  text('distributed-tracing-instance-id', undefined, 'instance ID in traces', {
     also: 'experimental-distributed-tracing-instance-id',
     moot: noTracing,
   }),
-  count('distributed-tracing-sampling-rate', undefined, 'of a million', {
+  count('distributed-tracing-sampling-rate', undefined, 'number of spans sampled per million', {
     also: 'experimental-distributed-tracing-sampling-rate',
     moot: noTracing,
   }),
 ] as const;
 
 const features = [
-  text('feature-gates', undefined, 'NAME=true|false,… of etcd 3.6’s features'),
-  toggle('initial-corrupt-check', true, 'compare hashes with the other members before serving', {
-    also: 'experimental-initial-corrupt-check',
-  }),
-  duration('corrupt-check-time', '5m', 'time between comparisons of hashes; 0: none', {
+  text('feature-gates', undefined, 'feature gates of etcd 3.6, as NAME=true|false,...'),
+  toggle(
+    'initial-corrupt-check',
+    true,
+    'check for data corruption by comparing hashes with peers before serving',
+    {
+      also: 'experimental-initial-corrupt-check',
+    },
+  ),
+  duration('corrupt-check-time', '5m', 'interval between corruption checks; 0 disables them', {
     also: 'experimental-corrupt-check-time',
   }),
-  toggle('compact-hash-check-enabled', true, 'compare the hashes of compactions', {
+  toggle('compact-hash-check-enabled', true, 'periodically compare compaction hashes', {
     also: 'experimental-compact-hash-check-enabled',
-    moot: '--corrupt-check-time compares more, and as often as it says',
+    moot: 'the check that --corrupt-check-time schedules already covers this',
   }),
-  duration('compact-hash-check-time', undefined, 'time between those', {
+  duration('compact-hash-check-time', undefined, 'interval between comparisons of compaction hashes', {
     also: 'experimental-compact-hash-check-time',
-    moot: '--corrupt-check-time compares more, and as often as it says',
+    moot: 'the check that --corrupt-check-time schedules already covers this',
   }),
   toggle(
     'experimental-enable-lease-checkpoint',
     true,
-    'keep what remains of a lease over a change of leaders',
+    'preserve the remaining TTL of leases across leader changes',
     {
-      moot: 'always so here',
+      moot: 'lease checkpoints are always enabled',
       unless: 'true',
     },
   ),
-  toggle('experimental-enable-lease-checkpoint-persist', true, 'keep it over restarts', {
-    moot: 'always so here',
-    unless: 'true',
-  }),
-  count('compaction-batch-limit', undefined, 'revisions that a compaction removes at once', {
+  toggle(
+    'experimental-enable-lease-checkpoint-persist',
+    true,
+    'preserve the remaining TTL of leases across restarts',
+    {
+      moot: 'lease checkpoints are always persisted',
+      unless: 'true',
+    },
+  ),
+  count('compaction-batch-limit', undefined, 'maximum number of revisions deleted in one compaction batch', {
     also: 'experimental-compaction-batch-limit',
-    moot: 'a compaction makes way for other work by itself',
+    moot: 'compaction yields to other work automatically',
   }),
-  duration('compaction-sleep-interval', undefined, 'pauses of a compaction', {
+  duration('compaction-sleep-interval', undefined, 'pause between compaction batches', {
     also: 'experimental-compaction-sleep-interval',
-    moot: 'a compaction makes way for other work by itself',
+    moot: 'compaction yields to other work automatically',
   }),
-  duration('watch-progress-notify-interval', '10m', 'time between progress notifications of idle watches', {
-    also: 'experimental-watch-progress-notify-interval',
-  }),
-  duration('downgrade-check-time', undefined, 'time between looks at a downgrade', {
+  duration(
+    'watch-progress-notify-interval',
+    '10m',
+    'interval between progress notifications on idle watches',
+    {
+      also: 'experimental-watch-progress-notify-interval',
+    },
+  ),
+  duration('downgrade-check-time', undefined, 'interval between checks of the downgrade status', {
     also: 'experimental-downgrade-check-time',
-    moot: 'a downgrade is told of by the log',
+    moot: 'members learn of a downgrade from the Raft log',
   }),
-  toggle('memory-mlock', false, 'keep pages in RAM', {
+  toggle('memory-mlock', false, "lock the backend's pages in memory", {
     also: 'experimental-memory-mlock',
-    refused: 'Node cannot lock pages: let the machine have no swap',
+    refused: 'Node cannot lock memory; disable swap on the host instead',
     unless: 'false',
   }),
   duration(
     'warning-apply-duration',
     '100ms',
-    'time to apply a change, beyond which it counts as slow in the metrics',
+    'time to apply an entry above which the metrics count it as slow',
     {
       also: 'experimental-warning-apply-duration',
     },
   ),
-  duration('warning-unary-request-duration', undefined, 'time of a call that is worth a warning', {
-    also: 'experimental-warning-unary-request-duration',
-    moot: '--metrics extensive tells how long calls take',
-  }),
-  toggle('experimental-txn-mode-write-with-shared-buffer', true, 'how transactions read in etcd', {
-    moot: 'transactions read what was written, without a buffer between',
-  }),
-  count('bootstrap-defrag-threshold-megabytes', undefined, 'defragment at the start', {
-    also: 'experimental-bootstrap-defrag-threshold-megabytes',
-    moot: 'freed pages are used again: there is nothing to defragment',
-  }),
-  toggle('experimental-stop-grpc-service-on-defrag', false, 'refuse clients during a defragmentation', {
-    moot: 'a defragmentation stops nobody here',
+  duration(
+    'warning-unary-request-duration',
+    undefined,
+    'duration of a unary request above which a warning is logged',
+    {
+      also: 'experimental-warning-unary-request-duration',
+      moot: 'use --metrics extensive for request latencies',
+    },
+  ),
+  toggle(
+    'experimental-txn-mode-write-with-shared-buffer',
+    true,
+    'let write transactions use a shared read buffer',
+    {
+      moot: 'transactions read written data directly, without a buffer',
+    },
+  ),
+  count(
+    'bootstrap-defrag-threshold-megabytes',
+    undefined,
+    'reclaimable megabytes that trigger defragmentation at startup',
+    {
+      also: 'experimental-bootstrap-defrag-threshold-megabytes',
+      moot: 'freed pages are reused, so there is nothing to defragment',
+    },
+  ),
+  toggle('experimental-stop-grpc-service-on-defrag', false, 'stop serving clients during defragmentation', {
+    moot: 'defragmentation never blocks clients',
     unless: 'false',
   }),
 ] as const;
 
 const unsafe = [
-  toggle('force-new-cluster', false, 'go on alone with the data of a cluster whose quorum is lost for ever'),
-  toggle('unsafe-no-fsync', false, 'never wait for the disk: a power loss loses acknowledged writes'),
+  toggle(
+    'force-new-cluster',
+    false,
+    "force a new one-member cluster from this member's data, after quorum is permanently lost",
+  ),
+  toggle('unsafe-no-fsync', false, 'disable fsync; a power failure then loses acknowledged writes'),
 ] as const;
 
 /**

@@ -20,7 +20,10 @@ const flagSet = new FlagSet<FlagName>(flagGroups, variableOf);
  * variable, such as ETCD_INITIAL_CLUSTER for `--initial-cluster`.
  */
 export function addEtcdFlags(command: Command): void {
-  const file = new Option('--config-file <path>', 'read all flags from a YAML file, and from nowhere else');
+  const file = new Option(
+    '--config-file <path>',
+    'YAML configuration file; if set, all other flags and environment variables are ignored',
+  );
   command.addOption(file.env('ETCD_CONFIG_FILE').helpGroup('Options:'));
   flagSet.addTo(command);
 }
@@ -48,7 +51,7 @@ export function readEtcdFlags(command: Command, warn: (warning: string) => void 
   const file = command.getOptionValue('configFile') as string | undefined;
   const given = file === undefined ? flagSet.givenTo(command) : givenIn(file);
   if (file !== undefined && flagSet.givenTo(command).size > 0) {
-    warn(`--config-file ${file} says everything: other flags and the environment do not count`);
+    warn(`--config-file ${file} is set, ignoring other flags and environment variables`);
   }
   for (const name of unknownVariables()) warn(`unrecognized environment variable: ${name}`);
   const gates = given.get('feature-gates');
@@ -79,7 +82,9 @@ function givenIn(path: string): GivenFlags<FlagName> {
   try {
     text = readFileSync(path, 'utf8');
   } catch (error) {
-    throw new UserError(`--config-file: cannot read ${path}: ${(error as Error).message}`, { cause: error });
+    throw new UserError(`failed to read --config-file ${path}: ${(error as Error).message}`, {
+      cause: error,
+    });
   }
   // Load the parser lazily: few members use a configuration file, and a static import would slow every start.
   const { parseDocument } = createRequire(import.meta.url)('yaml') as typeof import('yaml');
@@ -88,7 +93,7 @@ function givenIn(path: string): GivenFlags<FlagName> {
   if (problem !== undefined) throw usage(`${path}: ${problem.message.split('\n')[0]}`);
   const content: unknown = document.toJS() ?? {};
   if (typeof content !== 'object' || content === null || Array.isArray(content))
-    throw usage(`${path} is no table of flags`);
+    throw usage(`invalid --config-file ${path}: expected a mapping of flag names to values`);
   const given: GivenFlags<FlagName> = new Map();
   for (const [name, value] of Object.entries(content)) {
     const rename = sections[name];
@@ -105,12 +110,12 @@ function take(given: GivenFlags<FlagName>, path: string, name: string, value: un
   // Ignore the v2 proxy settings, which every file copied from etcd's sample contains.
   if (name === 'proxy' ? value === 'off' : name.startsWith('proxy-')) return;
   const flag = flagSet.find(name);
-  if (flag === undefined) throw usage(`${path}: ${name} is no flag of etcd 3.6`);
+  if (flag === undefined) throw usage(`invalid --config-file ${path}: "${name}" is not a flag of etcd 3.6`);
   const shown = Array.isArray(value) ? value.join(',') : value;
   // A Go duration without a unit is in nanoseconds.
   const text = flag.kind === 'duration' && typeof shown === 'number' ? `${shown / 1e6}ms` : String(shown);
   if (flag.choices?.includes(text) === false) {
-    throw usage(`${path}: ${name} is ${text}, and can be ${flag.choices.join(' or ')}`);
+    throw usage(`invalid --config-file ${path}: ${name} is "${text}", expected ${flag.choices.join(' or ')}`);
   }
   given.set(flag.name, text);
 }
@@ -123,7 +128,8 @@ function gated(text: string): readonly (readonly [FlagName, string])[] {
     if (gate === undefined) throw usage(`--feature-gates: unrecognized feature gate: ${name}`);
     const wanted = switchValue(`feature-gates ${name}`, value);
     if ('flag' in gate) return [[gate.flag, String(wanted)] as const];
-    if (wanted !== gate.always) throw usage(`--feature-gates: ${name} is always ${String(gate.always)} here`);
+    if (wanted !== gate.always)
+      throw usage(`invalid --feature-gates: ${name} is always ${String(gate.always)} in drydock`);
     return [];
   });
 }
@@ -148,7 +154,7 @@ function readUrl(flag: string, text: string): EtcdUrl {
   const found = /^(https?):\/\/(?:\[([0-9a-fA-F:.]+)\]|([^/:[\]]+)):(\d{1,5})\/?$/.exec(text);
   const port = Number(found?.[4]);
   if (found === null || port > 65_535) {
-    throw usage(`--${flag} ${text} is no URL of the form http://HOST:PORT or https://HOST:PORT`);
+    throw usage(`invalid --${flag} "${text}": expected http://HOST:PORT or https://HOST:PORT`);
   }
   return {
     text: text.replace(/\/$/, ''),
@@ -164,7 +170,7 @@ export function readInitialCluster(text: string): ReadonlyMap<string, readonly E
   const members = new Map<string, EtcdUrl[]>();
   for (const part of text.split(',')) {
     const at = part.indexOf('=');
-    if (at <= 0) throw usage(`--initial-cluster ${text}: "${part}" is not of the form NAME=URL`);
+    if (at <= 0) throw usage(`invalid --initial-cluster "${text}": "${part}" is not of the form NAME=URL`);
     const name = part.slice(0, at).trim();
     const url = readUrl('initial-cluster', part.slice(at + 1).trim());
     members.set(name, [...(members.get(name) ?? []), url]);

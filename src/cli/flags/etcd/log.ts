@@ -13,7 +13,7 @@ export function createLogger(flags: EtcdFlags): Logger {
     .map((output) => output.trim())
     .filter((output) => output !== '');
   if (outputs.length > 1 && outputs.includes('default')) {
-    throw usage('--log-outputs: "default" stands alone: it is stderr');
+    throw usage('invalid --log-outputs: "default" means stderr and cannot be combined with other outputs');
   }
   const writers = outputs.map(writerOf);
   return new ConsoleLogger({
@@ -33,13 +33,13 @@ function writerOf(output: string): (line: string) => void {
     case 'stdout':
       return (line) => void process.stdout.write(line);
     case 'systemd/journal':
-      throw usage('--log-outputs systemd/journal: systemd reads stderr anyway: use that');
+      throw usage('--log-outputs systemd/journal is not supported: use stderr, which systemd captures');
     default: {
       let file: number;
       try {
         file = openSync(output, 'a', 0o600);
       } catch (error) {
-        throw new UserError(`--log-outputs: cannot open ${output}: ${(error as Error).message}`, {
+        throw new UserError(`failed to open --log-outputs ${output}: ${(error as Error).message}`, {
           cause: error,
         });
       }
