@@ -7,11 +7,11 @@ import { anyType, recordTypes } from './dns-message.ts';
 import type { DnsAnswer, DnsRecord } from './dns-message.ts';
 
 export interface ClusterZoneOptions {
-  /** `cluster.local`. */
+  /** The cluster domain, such as `cluster.local`. */
   readonly domain: string;
   readonly services: Lister<Service>;
   readonly slices: Lister<EndpointSlice>;
-  /** Where a ClusterIP is reached. Default: there. */
+  /** Maps a ClusterIP to the address at which this node reaches it. Defaults to the identity. */
   readonly serviceAddress?: (clusterIP: string) => string;
   /**
    * The address of the DNS server itself. `kube-dns.kube-system` resolves to it unless that Service exists.
@@ -19,25 +19,26 @@ export interface ClusterZoneOptions {
   readonly serverAddress?: string;
 }
 
-/** Where an answer goes on: at a name outside of the cluster. */
+/** A CNAME result, whose target the caller must resolve. */
 export interface Alias {
   readonly alias: DnsRecord & { readonly type: 'CNAME' };
 }
 
 /**
- * The names of Services and their pods, as Kubernetes' DNS specification 1.1 has them. Nothing is kept for a name: each question is
- * answered from the caches of Services and EndpointSlices.
+ * The DNS names of Services and their pods, according to the Kubernetes DNS specification 1.1. Responses are
+ * not cached: each query is resolved from the Service and EndpointSlice caches.
  *
- *   SERVICE.NAMESPACE.svc.DOMAIN               its ClusterIPs; without one its ready endpoints, also as SRV (peers find each other so)
- *   HOSTNAME.SERVICE.NAMESPACE.svc.DOMAIN      an endpoint of a Service without a ClusterIP
- *   _PORT._PROTOCOL.SERVICE.NAMESPACE.svc.…    SRV: port and name of where it is served
- *   10-244-1-7.NAMESPACE.pod.DOMAIN            the address in it
- *   kube-dns.kube-system.svc.DOMAIN            this server, for programs that take their resolver by name
+ * - `SERVICE.NAMESPACE.svc.DOMAIN`: the ClusterIPs. For a headless Service, its ready endpoints, also as SRV
+ *   records for peer discovery.
+ * - `HOSTNAME.SERVICE.NAMESPACE.svc.DOMAIN`: one endpoint of a headless Service.
+ * - `_PORT._PROTOCOL.SERVICE.NAMESPACE.svc.DOMAIN`: SRV records for a named port.
+ * - `10-244-1-7.NAMESPACE.pod.DOMAIN`: the address encoded in the name.
+ * - `kube-dns.kube-system.svc.DOMAIN`: this server, for programs that configure their resolver by name.
  */
 export class ClusterZone {
   readonly #options: ClusterZoneOptions;
   #slicesOf: { readonly from: readonly EndpointSlice[]; readonly groups: ReturnType<typeof groupByService> };
-  /** An answer with SRV records looks at them once for each of its targets. */
+  /** Memoizes the endpoints of a Service's slices, because an SRV response reads them once per target. */
   readonly #endpoints = new WeakMap<readonly EndpointSlice[], readonly NamedEndpoint[]>();
   #reverse: { readonly from: readonly unknown[]; readonly names: ReadonlyMap<string, string> };
 
@@ -47,7 +48,7 @@ export class ClusterZone {
     this.#reverse = { from: [], names: new Map() };
   }
 
-  /** Undefined when the name is none of the cluster's. `name` in any case. */
+  /** Resolves a name, ignoring case. Returns undefined if the name is outside the cluster's zone. */
   answer(name: string, type: number): DnsAnswer | Alias | undefined {
     const { domain } = this.#options;
     const lower = name.toLowerCase();
@@ -82,7 +83,10 @@ export class ClusterZone {
     return additional.length > 0 ? { ...answer, additional } : answer;
   }
 
-  /** Undefined: there is no such name. Empty: there are only longer ones. */
+  /**
+   * Returns the records of a name, given its labels from right to left. Undefined means that the name does
+   * not exist, and an empty list that only names below it have records.
+   */
   #records([kind, namespace, ...rest]: readonly string[], name: string): readonly DnsRecord[] | undefined {
     if (kind === undefined) return [];
     if (kind === 'dns-version' && namespace === undefined) return [{ type: 'TXT', name, data: '1.1.0' }];
@@ -124,7 +128,10 @@ export class ClusterZone {
       : served.map(({ port }) => ({ type: 'SRV', name, port, target: own, weight: 100 }));
   }
 
-  /** `inner` from the right: `_tcp`, then `_http`; or the name of an endpoint. */
+  /**
+   * `inner` holds the labels before the Service's name, from right to left: `_tcp` and `_http`, or an
+   * endpoint's name.
+   */
   #headlessRecords(
     service: Service,
     own: string,
@@ -133,7 +140,7 @@ export class ClusterZone {
   ): readonly DnsRecord[] | undefined {
     const endpoints = this.#endpointsOf(service);
     const [first] = inner;
-    // §2.4.1: without a ready endpoint there is no such name.
+    // §2.4.1: a headless Service without ready endpoints is NXDOMAIN.
     if (endpoints.length === 0) return undefined;
     if (first !== undefined && !first.startsWith('_')) {
       const named = inner.length === 1 ? endpoints.filter((endpoint) => endpoint.label === first) : [];
@@ -163,7 +170,7 @@ export class ClusterZone {
     return endpoints;
   }
 
-  /** The name of an address: of a Service, or of an endpoint of a Service without one. */
+  /** Returns the reverse name of a ClusterIP or of a headless Service's endpoint. */
   #nameOf(address: string): string | undefined {
     const { domain, services, slices, serviceAddress = (ip) => ip } = this.#options;
     const from = [services.list(), slices.list()];
@@ -202,7 +209,10 @@ function answered(type: number, zone: string, records: readonly DnsRecord[]): Dn
   return { code: 'NOERROR', answers, zone };
 }
 
-/** `inner` from the right: `_tcp`, `_http`. A shorter one stands for all that begin so. */
+/**
+ * Reports whether labels such as `_tcp`, `_http` (right to left) match a port. A shorter list matches as a
+ * prefix.
+ */
 function isPort([protocol, port, ...more]: readonly string[], name = '', wanted = 'TCP'): boolean {
   if (protocol === undefined) return true;
   if (protocol !== `_${wanted.toLowerCase()}` || more.length > 0) return false;
@@ -224,7 +234,7 @@ function isReady({ conditions }: Endpoint): boolean {
   return conditions?.ready !== false;
 }
 
-/** Of an endpoint without a hostname. */
+/** Returns the DNS label of an endpoint that has no hostname. */
 function labelOf(ip: string): string {
   return ip.replaceAll(/[.:]/g, '-');
 }

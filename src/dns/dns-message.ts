@@ -1,17 +1,19 @@
 import { decodeUtf8, encodeUtf8 } from '../base/bytes.ts';
 import { ipOf } from '../api/formats/ip.ts';
 
-/** Types of records by their number on the wire (RFC 1035, 2782, 3596). */
+/** The wire numbers of record types (RFC 1035, 2782, 3596). */
 export const recordTypes = { A: 1, NS: 2, CNAME: 5, SOA: 6, PTR: 12, TXT: 16, AAAA: 28, SRV: 33 } as const;
 
-/** Of a query: every type. */
+/** The query type ANY. */
 export const anyType = 255;
 const optType = 41;
 const internet = 1;
-/** What everybody takes by UDP; more is taken by those who say so (EDNS, RFC 6891). */
+/**
+ * The UDP message size that every client accepts. A client can advertise a larger one with EDNS (RFC 6891).
+ */
 const udpBytesDefault = 512;
 const udpBytesMax = 1232;
-/** On the wire (RFC 1035 §2.3.4). */
+/** The maximum length of a name on the wire (RFC 1035 §2.3.4). */
 const nameBytesMax = 255;
 
 export type DnsRecord =
@@ -27,12 +29,12 @@ export type DnsRecord =
 
 export interface DnsQuery {
   readonly id: number;
-  /** As it was asked, without the last dot. */
+  /** The name as the client sent it, without the trailing dot. */
   readonly name: string;
-  /** A number of `recordTypes`, or another. */
+  /** The query type, which need not be one of `recordTypes`. */
   readonly type: number;
   readonly isRecursionDesired: boolean;
-  /** The longest answer that the client takes by UDP. */
+  /** The largest response that the client accepts over UDP. */
   readonly udpBytesMax: number;
   readonly hasOptions: boolean;
 }
@@ -40,15 +42,15 @@ export interface DnsQuery {
 export interface DnsAnswer {
   readonly code: 'NOERROR' | 'SERVFAIL' | 'NXDOMAIN' | 'NOTIMP' | 'REFUSED';
   readonly answers: readonly DnsRecord[];
-  /** Addresses of what the answers name. Left out when there is no room. */
+  /** Address records for the targets of the answers. They are omitted if they do not fit. */
   readonly additional?: readonly DnsRecord[];
-  /** Whose word the answer is: its SOA says how long a "no" holds. */
+  /** The zone for which the response is authoritative. Its SOA record sets the TTL of negative responses. */
   readonly zone?: string;
 }
 
 const codes = { NOERROR: 0, SERVFAIL: 2, NXDOMAIN: 3, NOTIMP: 4, REFUSED: 5 } as const;
 
-/** Undefined when it is no query with one question. */
+/** Parses a query. Returns undefined unless the message is a standard query with exactly one question. */
 export function readQuery(bytes: Uint8Array): DnsQuery | undefined {
   if (bytes.length < 12) return undefined;
   const view = viewOf(bytes);
@@ -58,7 +60,7 @@ export function readQuery(bytes: Uint8Array): DnsQuery | undefined {
   const question = readName(bytes, 12);
   if (question === undefined || question.end + 4 > bytes.length) return undefined;
   if (view.getUint16(question.end + 2) !== internet) return undefined;
-  // An OPT record follows the question: a root name, its type, and in the class's place the size.
+  // An OPT record may follow the question: the root name, its type, and the UDP size in the class field.
   const at = question.end + 4;
   const hasOptions = view.getUint16(10) > 0 && at + 11 <= bytes.length && view.getUint16(at + 1) === optType;
   const asked = hasOptions ? view.getUint16(at + 3) : udpBytesDefault;
@@ -72,7 +74,7 @@ export function readQuery(bytes: Uint8Array): DnsQuery | undefined {
   };
 }
 
-/** A question of one's own. */
+/** Encodes a recursive query. */
 export function writeQuery(id: number, name: string, type: number): Uint8Array {
   const writer = new MessageWriter();
   writer.shorts(id, 0x0100, 1, 0, 0, 0);
@@ -81,7 +83,10 @@ export function writeQuery(id: number, name: string, type: number): Uint8Array {
   return writer.bytes;
 }
 
-/** An answer of at most `bytesMax`; one that is longer is cut, and says so: the client asks again by TCP. */
+/**
+ * Encodes a response of at most `bytesMax` bytes. If it does not fit, the TC flag is set so that the client
+ * retries over TCP.
+ */
 export function writeAnswer(
   query: DnsQuery,
   answer: DnsAnswer,
@@ -118,7 +123,7 @@ export function writeAnswer(
   return write([], [], true);
 }
 
-/** Addresses and aliases in somebody's answer; undefined when it cannot be read. */
+/** Parses the A, AAAA and CNAME records of a response. Returns undefined if it is malformed. */
 export function readAddresses(bytes: Uint8Array): readonly DnsRecord[] | undefined {
   if (bytes.length < 12) return undefined;
   const view = viewOf(bytes);
@@ -157,7 +162,7 @@ function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** A name, and where what follows it begins. Parts may be written elsewhere, always before. */
+/** Parses a possibly compressed name, and returns it with the offset that follows it. */
 function readName(bytes: Uint8Array, start: number): { name: string; end: number } | undefined {
   const labels: string[] = [];
   let at = start;
@@ -170,7 +175,7 @@ function readName(bytes: Uint8Array, start: number): { name: string; end: number
     if (length >= 0xc0) {
       const target = ((length & 0x3f) << 8) | (bytes[at + 1] ?? 0);
       end ??= at + 2;
-      // Each step goes further back: it ends.
+      // Each pointer must lead further back than the last, which guarantees termination.
       if (target >= before) return undefined;
       at = before = target;
     } else {
@@ -185,7 +190,7 @@ function readName(bytes: Uint8Array, start: number): { name: string; end: number
 
 class MessageWriter {
   readonly #octets: number[] = [];
-  /** Where names begin that were written. */
+  /** The offsets of the names written so far, for compression. */
   readonly #names = new Map<string, number>();
 
   get bytes(): Uint8Array {
@@ -243,12 +248,12 @@ class MessageWriter {
       }
       case 'SRV':
         this.shorts(0, record.weight, record.port);
-        // RFC 2782 forbids compression here, and c-ares refuses the whole answer for it.
+        // RFC 2782 forbids compression here, and c-ares rejects a response that uses it.
         return this.name(record.target, 'whole');
       case 'SOA':
         this.name(`ns.dns.${record.name}`);
         this.name(`hostmaster.${record.name}`);
-        // Serial, refresh, retry, expire, and how long a "no" holds.
+        // Serial, refresh, retry, expire and the TTL of negative responses.
         for (const value of [1, 7200, 1800, 86_400, ttlSeconds]) this.shorts(value >> 16, value & 0xffff);
     }
   }

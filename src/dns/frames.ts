@@ -1,11 +1,11 @@
 import { concatBytes } from '../base/bytes.ts';
 
-/** A message as TCP carries it: after its length (RFC 1035 §4.2.2). */
+/** Prefixes a message with its length, for TCP (RFC 1035 §4.2.2). */
 export function framed(message: Uint8Array): Uint8Array {
   return concatBytes([Uint8Array.of(message.length >> 8, message.length & 0xff), message]);
 }
 
-/** Finds messages in a stream. Keeps at most one that is not whole: 64 KiB. */
+/** Splits a TCP stream into messages. It buffers at most one incomplete message, of up to 64 KiB. */
 export class FrameReader {
   #rest: Uint8Array = new Uint8Array(0);
 

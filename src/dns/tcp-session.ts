@@ -2,22 +2,22 @@ import type { Clock, Timer } from '../platform/clock.ts';
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
 import { FrameReader, framed } from './frames.ts';
 
-/** Without an answer for so long a connection is closed (RFC 7766 §6.2.3). */
+/** A connection is closed after this long without a response (RFC 7766 §6.2.3). */
 const idleMillisMax = 10_000;
 
-/** One client's connection. Its questions are answered one after the other, and no more is read meanwhile. */
+/** Serves one TCP connection. Queries are handled one at a time, and reading pauses in the meantime. */
 export class TcpSession implements StreamEvents {
   readonly #clock: Clock;
   readonly #stream: ByteStream;
   readonly #answer: (query: Uint8Array) => Promise<Uint8Array | undefined>;
   readonly #reader = new FrameReader();
-  /** Those of one read. */
+  /** Unhandled queries from the last read. */
   readonly #queries: Uint8Array[] = [];
   #idle: Timer | undefined;
   #state: 'reading' | 'answering' | 'writing' | 'closed' = 'reading';
   #hasEnded = false;
 
-  /** `answer` gives undefined for what is no query. */
+  /** `resolve` returns undefined for an invalid query, which closes the connection. */
   constructor(
     clock: Clock,
     stream: ByteStream,

@@ -67,7 +67,7 @@ export function hostPrefixOf(address: IpAddress): IpPrefix {
   return `${address}/${isIpv6(address) ? 128 : 32}` as IpPrefix;
 }
 
-/** Whether every address of `inner` is in `outer`. */
+/** Reports whether every address of `inner` is in `outer`. */
 export function prefixContains(outer: IpPrefix, inner: IpPrefix): boolean {
   return outer === inner || isSmallerCidr(parseCidr(inner)!, parseCidr(outer)!);
 }

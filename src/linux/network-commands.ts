@@ -1,13 +1,13 @@
 /**
- * linux/: the commands with which a Linux host's network is changed: `ip`, `nft`, `conntrack`.
+ * Runs the commands that configure a Linux host's network: `ip`, `nft` and `conntrack`.
  *
- * Boundary: starts programs through platform.processes and knows nothing of Kubernetes. The simulator has none of these programs:
- * what runs there uses nothing from here.
+ * This directory starts programs through platform.processes and knows nothing about Kubernetes. The simulator
+ * does not have these programs, so simulated components do not use it.
  *
- * Invariants
- *   N1  A script is one transaction (`nft -f -`): all of it or nothing.
- *   N2  What a command says when it fails reaches the caller, in its own words.
- *   N3  Scripts and arguments are built from literals and parsed values. No value contains a line break.
+ * Invariants:
+ * - N1: An nftables script is applied as one atomic transaction (`nft -f -`).
+ * - N2: The caller receives a failed command's own error output.
+ * - N3: Scripts and arguments are built from literals and parsed values. No value contains a line break.
  */
 
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../base/bytes.ts';
@@ -17,14 +17,14 @@ import { cmd, joinLines, singleLine } from './command-text.ts';
 import type { CommandText, CommandValue } from './command-text.ts';
 import type { AbsolutePath } from './command-values.ts';
 
-/** Where the host's own tools are looked for. */
+/** The PATH on which the host's tools are found. */
 export const searchPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
-/** Of a failed command's own words. */
+/** How much of a failed command's stderr goes into the error message. */
 const complaintLengthMax = 600;
-/** Of one answer: a table with tens of thousands of rules. */
+/** The limit on one command's output, large enough to list a table with tens of thousands of rules. */
 const outputBytesMax = 256 * 1024 * 1024;
 
-/** Which Debian package a program comes from. */
+/** The Debian package that provides each program. */
 const packages: Readonly<Record<string, string>> = {
   ip: 'iproute2',
   nft: 'nftables',
@@ -32,10 +32,10 @@ const packages: Readonly<Record<string, string>> = {
   nsenter: 'util-linux',
 };
 
-/** A network command that ended with a failure. */
+/** A network command exited with an error. */
 export class NetworkCommandError extends Error {
   override readonly name = 'NetworkCommandError';
-  /** What it wrote to standard error. */
+  /** The command's standard error. */
   readonly complaint: string;
 
   constructor(command: readonly string[], complaint: string) {
@@ -45,13 +45,13 @@ export class NetworkCommandError extends Error {
 }
 
 export interface NetworkCommandsOptions {
-  /** The network namespace to work in, as nsenter takes it. Default: this process's own. */
+  /** The path of the network namespace to run commands in. Defaults to this process's namespace. */
   readonly namespacePath?: string;
 }
 
 /**
- * The network of one namespace, changed by commands. Every method rejects with a NetworkCommandError when the command fails, and with
- * a ProcessError that names the package when it is not installed.
+ * Runs network commands in one namespace. Every method rejects with a NetworkCommandError if the command
+ * fails, and with a ProcessError that names the package if the program is not installed.
  */
 export class NetworkCommands {
   readonly namespacePath: string | undefined;
@@ -62,23 +62,23 @@ export class NetworkCommands {
     this.namespacePath = options.namespacePath;
   }
 
-  /** The same host's, in another namespace. */
+  /** Returns an instance that runs its commands in another namespace. */
   inNamespace(namespacePath: AbsolutePath): NetworkCommands {
     return new NetworkCommands(this.#platform, { namespacePath });
   }
 
-  /** Runs lines of `ip`, one after the other, until one fails. */
+  /** Runs a batch of `ip` commands in order, stopping at the first failure. */
   async ip(lines: readonly CommandText[]): Promise<void> {
     await this.run(['ip', cmd`-batch`, cmd`-`], joinLines(lines));
   }
 
-  /** What `ip -json` answers. Empty when it answers nothing. */
+  /** Runs `ip -json` and returns the parsed output, or an empty list if there is none. */
   async ipJson(...words: readonly CommandValue[]): Promise<readonly unknown[]> {
     const text = await this.run(['ip', cmd`-json`, ...words]);
     return text.trim() === '' ? [] : (JSON.parse(text) as readonly unknown[]);
   }
 
-  /** Applies a script of nftables as one transaction. */
+  /** Applies an nftables script as one transaction. */
   async nft(script: CommandText): Promise<void> {
     await this.run(['nft', cmd`-f`, cmd`-`], script);
   }

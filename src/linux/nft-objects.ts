@@ -1,22 +1,25 @@
 import { cmd, joinLines } from './command-text.ts';
 import type { CommandText } from './command-text.ts';
 
-/** What one rule or policy is in nftables. Names carry the table: `ip kube-proxy services`. */
+/**
+ * The nftables objects that implement one proxy rule or policy. Names include the table, as in `ip kube-proxy
+ * services`.
+ */
 export interface NftObjects {
-  /** Declarations by name. */
+  /** Set declarations, by set name. */
   readonly sets: ReadonlyMap<CommandText, CommandText>;
-  /** Rules by name, in order. */
+  /** The ordered rules of each chain, by chain name. */
   readonly chains: ReadonlyMap<CommandText, readonly CommandText[]>;
-  /** Values (empty in a set) by `NAME { KEY`, of this rule alone. */
+  /** The elements that only this rule owns, keyed by `NAME { KEY`. The value is empty for a set element. */
   readonly elements: ReadonlyMap<CommandText, CommandText>;
-  /** Elements of sets that other rules may have, too. */
+  /** Set elements that other rules may also need. */
   readonly shared: readonly CommandText[];
 }
 
-/** For objects that no rule has. */
+/** The state before a rule is added or after it is removed. */
 export const noObjects: NftObjects = { sets: new Map(), chains: new Map(), elements: new Map(), shared: [] };
 
-/** The lines of a change, in an order in which each finds what it names. */
+/** Collects the commands of one transaction, ordered so that every object exists before it is referenced. */
 export class ScriptLines {
   readonly #declared: CommandText[] = [];
   readonly #filled: CommandText[] = [];
@@ -24,7 +27,7 @@ export class ScriptLines {
   readonly added: CommandText[] = [];
   readonly last: CommandText[] = [];
 
-  /** Returns the chains that nothing leads to after it. */
+  /** Adds the commands that turn `before` into `after`. Returns the chains that are no longer referenced. */
   change(before: NftObjects, after: NftObjects): readonly CommandText[] {
     for (const [name, declaration] of after.sets) {
       if (before.sets.get(name) === declaration) continue;

@@ -8,24 +8,24 @@ import type { NetworkCommands } from './network-commands.ts';
 
 export interface NftWriterOptions {
   readonly commands: NetworkCommands;
-  /** What the tables are for, as the log says it: `Services`. */
+  /** The name of the tables' purpose in logs, such as `Services`. */
   readonly subject: string;
-  /** The script that writes everything, in place of whatever was there. */
+  /** Returns the script that replaces the tables completely. */
   readonly whole: () => CommandText;
-  /** How often everything is written anew, in case that somebody else has changed it. Default one hour. */
+  /** How often the tables are rewritten, in case another program has changed them. Defaults to one hour. */
   readonly resyncMillis?: number;
-  /** The wait after everything was refused. Default 30 000, kube-proxy's. */
+  /** The delay after a failed full sync. Defaults to 30 s, as in kube-proxy. */
   readonly retryMillis?: number;
 }
 
 /**
- * Keeps tables of nftables as somebody wants them: changes one after the other, everything at the start, after a failure and once an
- * hour. Nobody sees half of a change.
+ * Keeps nftables tables in the desired state. It applies incremental changes in order, and performs a full
+ * sync at startup, after a failure and periodically. Every change is atomic.
  */
 export class NftWriter {
   readonly #platform: Platform;
   readonly #options: Required<NftWriterOptions>;
-  /** One transaction at a time. */
+  /** Serializes transactions. */
   #working: Promise<void> = Promise.resolve();
   #isWhole = false;
   #next: Timer | undefined;
@@ -36,13 +36,16 @@ export class NftWriter {
     this.#options = { resyncMillis: 3_600_000, retryMillis: 30_000, ...options };
   }
 
-  /** Applies a change to what was applied before. What the kernel refuses is logged and tried again: it does not reject. */
+  /**
+   * Applies an incremental change. If the kernel rejects it, the error is logged and the change is retried,
+   * so this does not reject.
+   */
   write(script: CommandText): Promise<void> {
     this.#working = this.#working.then(() => this.#apply(script));
     return this.#working;
   }
 
-  /** The tables stay. */
+  /** Stops syncing and leaves the tables in place. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#next?.cancel();
@@ -69,7 +72,8 @@ export class NftWriter {
         problem: error.message,
         retryMillis: wasWhole ? 0 : retryMillis,
       });
-      // What failed as a change may be right as a whole: somebody else may have touched the table.
+      // Another program may have changed the table, so a full sync can succeed where the incremental change
+      // failed.
       if (wasWhole) await this.#apply(cmd``);
       else this.#rewriteIn(retryMillis);
     }

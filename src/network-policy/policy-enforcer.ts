@@ -1,14 +1,17 @@
 /**
- * network-policy/: keeps NetworkPolicies on one node: what none of a pod's policies allows does not reach it, or does not leave it.
+ * Enforces NetworkPolicies on one node: a selected pod can send and receive only the traffic that one of its
+ * policies allows.
  *
- * Boundary: reads NetworkPolicies, Pods and Namespaces through client/, and writes the table `network-policy` of nftables.
+ * The enforcer reads NetworkPolicies, Pods and Namespaces through client/, and writes the nftables table
+ * `network-policy`.
  *
- * Invariants
- *   E1  The table is a function of the caches (`policyObjects`), not of events.
- *   E2  Before all caches have synced nothing is written: a restart never opens what was closed.
- *   E3  The node itself always reaches its pods: the kubelet's probes are no business of a policy. Answers follow what was let through.
- *   E4  A pod is held to its policies from the moment when the API knows its address.
- *   E5  An invalid peer or port allows nothing, and its policy still isolates the selected pods.
+ * Invariants:
+ * - E1: The table is a function of the caches (`policyObjects`), not of events.
+ * - E2: Nothing is written until all caches have synced, so a restart never allows traffic that was blocked.
+ * - E3: The node can always reach its pods, so policies do not affect the kubelet's probes. Replies to
+ *   allowed traffic are allowed.
+ * - E4: A pod's policies apply from the time that its address appears in the API.
+ * - E5: An invalid peer or port allows nothing, and its policy still isolates the selected pods.
  */
 
 import type { ApiObject } from '../api/types/meta.ts';
@@ -28,7 +31,7 @@ import type { SkippedValue } from '../linux/skipped-values.ts';
 import type { Platform } from '../platform/platform.ts';
 import { policyObjects, tableName } from './policy-rules.ts';
 
-/** Changes within this time are written together. */
+/** Changes within this interval are batched into one sync. */
 const minSyncMillis = 100;
 /** The delay before a sync that threw is retried. The previous rules stay in force. */
 const retryMillis = 5_000;
@@ -48,7 +51,10 @@ export class PolicyEnforcer {
     this.#options = options;
   }
 
-  /** Runs until `signal` aborts. The table stays: what is closed is closed while an agent starts again. */
+  /**
+   * Runs until `signal` aborts. The table stays in place, so policies are still enforced while the agent
+   * restarts.
+   */
   async run(signal: AbortSignal): Promise<void> {
     const informers = new Informers(this.#options.client, this.#platform);
     const [policyInformer, podInformer, namespaceInformer] = [
@@ -104,7 +110,7 @@ export class PolicyEnforcer {
   }
 }
 
-/** The table as it was written last. */
+/** Tracks the last written table and applies changes to it incrementally. */
 export class PolicyTable {
   readonly #writer: NftWriter;
   #objects: NftObjects = noObjects;
@@ -127,7 +133,7 @@ export class PolicyTable {
     const script = lines.text();
     this.#objects = objects;
     await this.#writer.write(script);
-    // In a transaction of its own: older kernels hold on to a chain until what led to it is gone.
+    // Use a separate transaction, because older kernels cannot delete a chain until its references are gone.
     await this.#writer.write(joinLines(abandoned.map((chain) => cmd`delete chain ${chain}`)));
   }
 
@@ -136,7 +142,10 @@ export class PolicyTable {
   }
 }
 
-/** What goes from pod to pod must be let out and let in: an accept ends only the chain of its own hook. */
+/**
+ * Returns the table without policies. Pod-to-pod traffic must pass both egress and ingress, so each has its
+ * own base chain: an accept ends only the current one.
+ */
 function skeletonOf(table: CommandText, address: CommandText): CommandText {
   return cmd`add table ${table} ${tableName}
 delete table ${table} ${tableName}
@@ -179,7 +188,7 @@ function labelsOf({ metadata }: ApiObject): unknown {
   return metadata.labels;
 }
 
-/** Pods tell of themselves often; this is what policies ask. */
+/** Returns the pod fields that affect policies, so that other status updates do not trigger a sync. */
 function placeOf(
   pod: Parameters<typeof labelsOf>[0] & { readonly spec?: unknown; readonly status?: PodPlace },
 ): unknown {

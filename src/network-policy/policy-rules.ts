@@ -21,17 +21,20 @@ import { skipInto } from '../linux/skipped-values.ts';
 import type { Skip, SkippedValue } from '../linux/skipped-values.ts';
 
 export const tableName = cmd`network-policy`;
-/** A policy with a longer name is known by its uid: for one chain's name of more than 255 characters nft refuses the whole table. */
+/**
+ * Policies with longer names are identified by UID, because nft rejects the whole table if a chain name
+ * exceeds 255 characters.
+ */
 const nameLengthMax = 128;
 
 export interface PolicyWorld {
   readonly policies: readonly NetworkPolicy[];
-  /** Of the whole cluster: they are whom policies let in. */
+  /** All pods in the cluster, because any of them can be a peer. */
   readonly pods: readonly Pod[];
   readonly namespaces: readonly Namespace[];
 }
 
-/** A pod that has an address of its own. Those on the host's network have the node's: no policy is about them. */
+/** A pod with its own addresses. Host-network pods share the node's, so policies do not apply to them. */
 interface NetworkedPod {
   readonly pod: Pod;
   readonly ips: readonly IpAddress[];
@@ -41,19 +44,23 @@ type Direction = 'ingress' | 'egress';
 
 const directionKeywords = { ingress: cmd`ingress`, egress: cmd`egress` };
 
-/** One rule of a policy as matches: each of `whom` is let to each of `where`. */
+/** One policy rule as nftables matches. Every combination of a peer match and a port match is allowed. */
 interface Allowance {
   readonly whom: readonly CommandText[];
   readonly where: readonly CommandText[];
 }
 
-/** With more pairs the ports get a chain of their own: a policy of some kilobytes would make millions of rules. */
+/**
+ * Above this many peer and port combinations, the ports get their own chain. Otherwise a policy of a few
+ * kilobytes could produce millions of rules.
+ */
 const pairsMax = 64;
 
 /**
- * What the policies are in nftables on one node. A policy is a chain that accepts what it allows; a pod that is selected is a chain that
- * asks each of its policies and drops what none has accepted; a map leads from a pod's address to its chain. A pod that no policy selects
- * is in no map. Invalid values are left out and appended to `skipped`.
+ * Translates the policies into nftables objects for one node. Each policy becomes a chain that accepts what
+ * it allows. Each selected pod gets a chain that jumps to its policies and then drops, and a map leads from
+ * the pod's address to that chain. Pods that no policy selects are not in the map. Invalid values are left
+ * out and appended to `skipped`.
  */
 export function policyObjects(
   world: PolicyWorld,
@@ -133,7 +140,7 @@ function allowances(
             ),
             ...peers.flatMap(({ ipBlock }) => blockMatch(side, family, ipBlock, skip)),
           ];
-    // The name of a port is that of whoever listens: the selected pods, or those that are spoken to.
+    // A named port is resolved on the destination: the selected pods for ingress, and the peers for egress.
     const listeners = direction === 'ingress' ? selected : peers.length === 0 ? index.all : pods;
     const where =
       ports.length === 0 ? [cmd``] : ports.flatMap((port) => portMatch(port, family, listeners, skip));
@@ -203,7 +210,7 @@ function portMatch(
   return matchOf(cmd`${family.table} daddr . ${keyword} dport`, places);
 }
 
-/** Pods by namespace, and namespaces by their labels. */
+/** Looks up pods by namespace and labels. */
 class PeerIndex {
   readonly all: readonly NetworkedPod[];
   readonly #byNamespace = new Map<string, NetworkedPod[]>();
@@ -248,7 +255,10 @@ class PeerIndex {
   }
 }
 
-/** Without types a policy is about what comes in, and about what goes out if it has rules for that. */
+/**
+ * Reports whether the policy restricts a direction. Without `policyTypes`, it restricts ingress, and also
+ * egress if it has egress rules.
+ */
 function isAbout({ spec }: NetworkPolicy, direction: Direction): boolean {
   const types = spec?.policyTypes ?? ['Ingress', ...((spec?.egress ?? []).length > 0 ? ['Egress'] : [])];
   return types.includes(direction === 'ingress' ? 'Ingress' : 'Egress');

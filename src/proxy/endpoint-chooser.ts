@@ -1,16 +1,16 @@
 import type { ProxyEndpoint, ProxyRule } from './proxy-table.ts';
 
-/** Clients remembered per rule; beyond it the one not seen for longest is forgotten. */
+/** The maximum number of clients remembered per rule. Beyond it, the least recently seen is evicted. */
 const clientsMax = 10_000;
 
 /**
- * Which endpoints a new connection tries, in order: round robin over the rule's endpoints, or the client's
- * own endpoint first if the rule has affinity.
+ * Orders the endpoints that a new connection tries. It uses round robin, but with session affinity the
+ * client's previous endpoint comes first.
  */
 export class EndpointChooser {
   #rule: ProxyRule;
   #next = 0;
-  /** Least recently seen first. */
+  /** Each client's endpoint, least recently seen client first. */
   readonly #clients = new Map<string, { readonly endpoint: string; readonly seenAtMillis: number }>();
 
   constructor(rule: ProxyRule) {
@@ -26,7 +26,7 @@ export class EndpointChooser {
     if (rule.affinitySeconds === undefined) this.#clients.clear();
   }
 
-  /** At most `attemptsMax`; empty when the service has no endpoints. */
+  /** Returns up to `attemptsMax` endpoints to try, or none if the Service has none. */
   choose(client: string, nowMillis: number, attemptsMax: number): ProxyEndpoint[] {
     const { endpoints, affinitySeconds } = this.#rule;
     if (endpoints.length === 0) return [];
@@ -40,7 +40,7 @@ export class EndpointChooser {
     return order.slice(0, attemptsMax);
   }
 
-  /** The endpoint that took the client's connection: the next one goes there too if the rule has affinity. */
+  /** Records the endpoint that accepted a client's connection, if the rule has session affinity. */
   remember(client: string, endpoint: ProxyEndpoint, nowMillis: number): void {
     if (this.#rule.affinitySeconds === undefined) return;
     this.#clients.delete(client);

@@ -4,24 +4,25 @@ import { isIpv6, parseIpAddress, parsePort } from '../linux/command-values.ts';
 import type { Skip } from '../linux/skipped-values.ts';
 import type { ProxyEndpoint } from './proxy-table.ts';
 
-/** Where a proxy is. */
+/** The topology of the node that the proxy runs on. */
 export interface ProxyPlace {
   readonly nodeName: string;
   /** The node's label `topology.kubernetes.io/zone`. */
   readonly zone?: string;
 }
 
-/** The endpoints of one service port, by who may use them. Each in order, without doubles. */
+/** The endpoints of one Service port, by traffic policy. Each list is sorted and has no duplicates. */
 export interface SelectedEndpoints {
-  /** For whoever may use all of them: those meant for this place, if there are any. */
+  /** The endpoints for the policy Cluster, narrowed by topology hints if any match this node. */
   readonly cluster: readonly ProxyEndpoint[];
-  /** Those on this node. */
+  /** The endpoints on this node, for the policy Local. */
   readonly local: readonly ProxyEndpoint[];
 }
 
 /**
- * Ready endpoints; if there are none, those that still serve while they terminate (kube-proxy's fallback, so that a rolling restart of
- * one replica loses no connection). A slice's port belongs to the service port of the same name.
+ * Selects the ready endpoints of a Service port. If there are none, it falls back to terminating endpoints
+ * that are still serving, as kube-proxy does, so that a rolling restart of a single replica loses no
+ * connections. Slice ports match Service ports by name.
  */
 export function selectEndpoints(
   portName: string,
@@ -33,7 +34,7 @@ export function selectEndpoints(
   const candidates = slices.flatMap((slice) => candidatesOf(slice, portName, protocol, skip));
   const isHere = ({ endpoint }: Candidate): boolean => endpoint.nodeName === place.nodeName;
   const choose = (from: readonly Candidate[], near: (ready: Candidate[]) => Candidate[]): ProxyEndpoint[] => {
-    // An absent condition means yes, but for `terminating`.
+    // An absent `ready` condition counts as true.
     const ready = from.filter(({ endpoint }) => endpoint.conditions?.ready !== false);
     const chosen =
       ready.length > 0
@@ -57,7 +58,7 @@ interface Candidate extends Pick<ProxyEndpoint, 'ip' | 'port'> {
   readonly endpoint: Endpoint;
 }
 
-/** The endpoints of a slice that serve the port and have a valid address of the slice's family. */
+/** Returns the endpoints of a slice that serve the port and have a valid address of the slice's family. */
 function candidatesOf(
   slice: EndpointSlice,
   portName: string,
@@ -80,8 +81,8 @@ function candidatesOf(
 }
 
 /**
- * Those that the hints mean for this node, else for its zone. Hints count only when every endpoint has them: while they are being
- * written, a few nodes would else crowd a few endpoints.
+ * Returns the endpoints hinted for this node, or else for its zone, or else all. Hints apply only if every
+ * endpoint has them, because partly written hints would overload a few endpoints.
  */
 function nearest(ready: Candidate[], { nodeName, zone }: ProxyPlace): Candidate[] {
   const meant = (names: (endpoint: Endpoint) => readonly string[], own: string | undefined): Candidate[] => {

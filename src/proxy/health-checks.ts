@@ -5,14 +5,14 @@ import { NetworkError } from '../platform/errors.ts';
 import type { Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
 
-/** What a load balancer asks a node: does it have endpoints of a Service with externalTrafficPolicy Local? */
+/** The data for a load balancer's health check of a Service with externalTrafficPolicy Local. */
 export interface HealthCheck {
   readonly namespace: string;
   readonly name: string;
   readonly localEndpoints: number;
 }
 
-/** By healthCheckNodePort. */
+/** Returns the health checks to serve, by healthCheckNodePort. */
 export function healthChecksOf(
   services: readonly Service[],
   slices: readonly EndpointSlice[],
@@ -32,13 +32,16 @@ export function healthChecksOf(
   );
 }
 
-/** An HTTP server on the port of each check: 200 when there are endpoints on this node, else 503. */
+/**
+ * Runs an HTTP server on each health check's port. It returns 200 if the Service has endpoints on this node,
+ * and 503 otherwise.
+ */
 export class HealthCheckServers {
   readonly #platform: Platform;
   readonly #host: string;
   readonly #listeners = new Map<number, Listener>();
   #checks: ReadonlyMap<number, HealthCheck> = new Map();
-  /** Ports that could not be had: said once. */
+  /** Ports that could not be bound, so that each failure is logged once. */
   readonly #missed = new Set<number>();
 
   constructor(platform: Platform, host: string) {
@@ -46,7 +49,7 @@ export class HealthCheckServers {
     this.#host = host;
   }
 
-  /** A port that cannot be had is tried again with the next change. */
+  /** Starts and stops servers to match `checks`. A port that cannot be bound is retried on the next call. */
   async apply(checks: ReadonlyMap<number, HealthCheck>): Promise<void> {
     this.#checks = checks;
     for (const [port, listener] of this.#listeners) {

@@ -13,9 +13,11 @@ import { staleUdpFlows } from './udp-flows.ts';
 export type NftablesBackendOptions = NftablesPlace & Omit<NftWriterOptions, 'subject' | 'whole'>;
 
 /**
- * The proxy in the kernel: the table `kube-proxy` of nftables, for IPv4 and IPv6. A change is one transaction with what is different.
+ * Implements Services in the kernel, with the nftables table `kube-proxy` for IPv4 and IPv6. Each change is
+ * one incremental transaction.
  *
- * The tables stay when the proxy ends, as kube-proxy's do: Services work on while an agent starts again.
+ * As with kube-proxy, the tables remain after the proxy exits, so Services keep working while the agent
+ * restarts.
  */
 export class NftablesBackend implements ProxyBackend {
   readonly #platform: Platform;
@@ -58,7 +60,7 @@ export class NftablesBackend implements ProxyBackend {
           });
           return;
         }
-        // Also how it says that there were none.
+        // conntrack also exits with an error if no flow matched.
         if (!(error instanceof NetworkCommandError)) throw error;
       }
     }

@@ -9,9 +9,10 @@ import type { ProxyEndpoint, ProxyRule } from './proxy-table.ts';
 export const tableName = cmd`kube-proxy`;
 
 /**
- * A chain for each port of a service, one rule for each endpoint: the first of three is taken by one in three packets, the second by
- * half of the others. No map for the choice: nft reads every map of the table before each change, and five thousand services have as
- * many.
+ * Translates a rule into nftables objects. Each Service port gets a chain with one rule per endpoint: of
+ * three endpoints, the first is chosen with probability 1/3 and the second with 1/2 of the remainder. A map
+ * is not used for the choice, because nft reads every map in the table before each change, which is slow with
+ * thousands of Services.
  */
 export function nftObjectsOf(rule: ProxyRule, podCidrs: readonly IpPrefix[]): NftObjects {
   const { clusterIP, port, endpoints, affinitySeconds, isElsewhere, entrance } = rule;
@@ -45,7 +46,10 @@ export function nftObjectsOf(rule: ProxyRule, podCidrs: readonly IpPrefix[]): Nf
       ),
     ];
   };
-  /** From an address and port, or a port of the node (no address), to a chain; without one to what becomes of it instead. */
+  /**
+   * Maps an address and port, or a node port if `from` is undefined, to `chain`. Without a chain, the verdict
+   * is `otherwise`.
+   */
   const lead = (
     from: IpAddress | undefined,
     at: Port,
@@ -77,7 +81,7 @@ export function nftObjectsOf(rule: ProxyRule, podCidrs: readonly IpPrefix[]): Nf
             ...(pods.length > 0 ? [cmd`${table} saddr ${setOf(pods)} goto ${cluster}`] : []),
             cmd`fib saddr type local jump mark-for-masquerade`,
             cmd`fib saddr type local goto ${cluster}`,
-            // A balancer sends nothing here; others shall try another node.
+            // Load balancers avoid this node. Drop other clients' packets, so that they try another node.
             ...(localEndpoints.length > 0 ? choose(localEndpoints) : [cmd`drop`]),
           ],
     );
@@ -99,7 +103,7 @@ export function nftObjectsOf(rule: ProxyRule, podCidrs: readonly IpPrefix[]): Nf
 
 const refuse = cmd`goto refuse`;
 
-/** One block as it is, several as a set. */
+/** Formats one CIDR as itself and several as an anonymous set. */
 function setOf(cidrs: readonly IpPrefix[]): CommandText {
   const prefixes = outermostPrefixes(cidrs);
   return prefixes.length === 1 ? cmd`${prefixes[0]!}` : cmd`{ ${joinValues(prefixes, ', ')} }`;

@@ -6,22 +6,27 @@ import { familyOf, nftFamilies } from '../linux/nft-family.ts';
 import type { NftFamily } from '../linux/nft-family.ts';
 import { tableName } from './nftables-rules.ts';
 
-/** Bit 14 of a packet's mark: it leaves with the node's address. Kubernetes' own choice. */
+/** The packet mark (bit 14) that requests masquerading, the same as in Kubernetes. */
 const mark = cmd`0x4000`;
 
 export interface NftablesPlace {
-  /** Blocks of this node's pods. What comes to a ClusterIP from elsewhere leaves with the node's address, so that answers come back here. */
+  /**
+   * This node's pod CIDRs. Traffic to a ClusterIP from other sources is masqueraded, so that replies return
+   * through this node.
+   */
   readonly podCidrs: readonly IpPrefix[];
-  /** Blocks of ClusterIPs: what is nobody's is dropped. */
+  /** The Service CIDRs. Traffic to an unallocated ClusterIP is dropped. */
   readonly serviceCidrs: readonly IpPrefix[];
 }
 
 /**
- * The tables without any service, in place of those that were there. Services are found by one look into a map, however many there are.
+ * Returns the script that replaces the tables with ones that have no Services. A packet finds its Service
+ * with one map lookup, however many there are.
  *
- *   before routing    firewalls → services (address and port known: to an endpoint)
- *   after routing     no endpoints: refused; an unknown port of a ClusterIP: refused; an unknown ClusterIP: dropped
- *   on the way out    what must come back through here gets the node's address
+ * - Before routing: source ranges are checked, then a known address and port are translated to an endpoint.
+ * - After routing: a Service without endpoints or an unknown port of a ClusterIP is rejected, and an unknown
+ *   ClusterIP is dropped.
+ * - In postrouting: traffic whose replies must return through this node is masqueraded.
  */
 export function skeletonScript(place: NftablesPlace): CommandText {
   return joinScripts(nftFamilies.map((family) => familyScript(family, place)));

@@ -8,15 +8,18 @@ import type { NftablesPlace } from './nftables-skeleton.ts';
 import type { ProxyRule, ProxyTableChange } from './proxy-table.ts';
 
 /**
- * The proxy's rules as nftables has them, and the scripts that take it from one state to the next. Pure: whoever calls it applies the
- * script, and begins anew when that fails.
+ * Models the proxy's nftables state and generates the scripts that update it. It performs no I/O: the caller
+ * applies each script, and does a full sync if that fails.
  */
 export class NftablesTable {
   readonly #place: NftablesPlace;
   readonly #rules = new Map<string, { readonly rule: ProxyRule; readonly objects: NftObjects }>();
-  /** How many rules have each shared element. */
+  /** The number of rules that need each shared element. */
   readonly #shared = new Map<CommandText, number>();
-  /** Chains that nothing leads to any more. Older kernels (before 6.2) let go of them only after a moment. */
+  /**
+   * Unreferenced chains, which are deleted with the next change because kernels before 6.2 release them with
+   * a delay.
+   */
   #abandoned = new Set<CommandText>();
 
   constructor(place: NftablesPlace) {
@@ -27,7 +30,7 @@ export class NftablesTable {
     return this.#rules.get(key)?.rule;
   }
 
-  /** The whole table, in place of whatever was there. */
+  /** Returns the script that replaces the whole table. */
   script(): CommandText {
     this.#abandoned.clear();
     const lines = new ScriptLines();
@@ -36,7 +39,7 @@ export class NftablesTable {
     return joinScripts([skeletonScript(this.#place), lines.text()]);
   }
 
-  /** Takes a change in, and returns the script that makes it. */
+  /** Updates the model and returns the script that applies the change. */
   change({ set, removed }: ProxyTableChange): CommandText {
     // Rendered before any state changes, so that an exception leaves the table as it was.
     const rendered = set.map((rule) => [rule, nftObjectsOf(rule, this.#place.podCidrs)] as const);

@@ -1,12 +1,12 @@
 import type { ProxyTableChange } from './proxy-table.ts';
 
-/** Makes a table real on one node. */
+/** Applies a proxy table to one node's network. */
 export interface ProxyBackend {
   /**
-   * Applies a change to what was applied before; calls come one at a time. A rule that cannot be made real
-   * now (its address is taken) is the backend's to try again: it does not reject.
+   * Applies an incremental change. Calls are never concurrent. If a rule cannot be applied now, for example
+   * because its address is in use, the backend retries it instead of rejecting.
    */
   apply(change: ProxyTableChange): Promise<void>;
-  /** Takes everything down. */
+  /** Stops the backend and releases its resources. */
   close(): Promise<void>;
 }
