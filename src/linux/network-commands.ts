@@ -113,7 +113,7 @@ export class NetworkCommands {
     const complaint = decodeUtf8(concatBytes(complaints));
     if (exitCode !== 0) throw new NetworkCommandError(command, complaint || `exit code ${exitCode}`);
     if (outputBytes > outputBytesMax) {
-      throw new NetworkCommandError(command, `it wrote more than ${outputBytesMax} bytes`);
+      throw new NetworkCommandError(command, `output exceeds ${outputBytesMax} bytes`);
     }
     return decodeUtf8(concatBytes(output));
   }

@@ -67,7 +67,7 @@ export class NftWriter {
         this.#rewriteIn(retryMillis);
         return;
       }
-      this.#platform.logger.warn('nftables refused a change: everything will be written anew', {
+      this.#platform.logger.warn('nftables rejected a change, rewriting the tables', {
         subject,
         problem: error.message,
         retryMillis: wasWhole ? 0 : retryMillis,

@@ -65,7 +65,7 @@ export class HealthCheckServers {
         if (!(error instanceof NetworkError)) throw error;
         if (this.#missed.has(port)) continue;
         this.#missed.add(port);
-        this.#platform.logger.warn('load balancers cannot ask for a Service’s health', {
+        this.#platform.logger.warn('failed to bind health check node port', {
           service: `${namespace}/${name}`,
           problem: error.message,
         });

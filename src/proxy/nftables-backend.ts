@@ -55,7 +55,7 @@ export class NftablesBackend implements ProxyBackend {
       } catch (error) {
         if (error instanceof ProcessError) {
           this.#hasConntrack = false;
-          this.#platform.logger.warn('UDP clients may keep an endpoint that is gone', {
+          this.#platform.logger.warn('failed to run conntrack, UDP flows may keep using removed endpoints', {
             problem: error.message,
           });
           return;
