@@ -1,8 +1,8 @@
 import { UserError } from '../base/user-error.ts';
 
-/** The value of a flag that takes a whole number. @throws UserError naming the flag and its range */
+/** Parses the value of an integer flag. @throws UserError naming the flag and its valid range */
 export function integerOption(flag: string, text: string, least: number, most: number): number {
-  // Only digits: Number() alone would take '', 0x3 and 1e0.
+  // Require digits, because Number() also accepts '', 0x3 and 1e0.
   const value = /^-?\d+$/.test(text) ? Number(text) : Number.NaN;
   if (!Number.isInteger(value) || value < least || value > most) {
     const shown = text === '' ? '""' : text;

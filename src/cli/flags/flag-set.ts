@@ -5,7 +5,7 @@ import { usage } from '../../host/options.ts';
 import { readTextFile } from '../../host/pki/tls-files.ts';
 
 export interface FlagGroup<Name extends string> {
-  /** Its title in the help. */
+  /** Heading of the group in the help. */
   readonly title: string;
   readonly flags: readonly Flag<Name>[];
 }
@@ -13,14 +13,14 @@ export interface FlagGroup<Name extends string> {
 export type FlagValues<Name extends string> = Readonly<Record<Name, string | boolean | undefined>>;
 export type GivenFlags<Name extends string> = Map<Name, string | boolean>;
 
-/** The flags that a command has from another program, with that program's names, values and habits. */
+/** The flags that a command shares with an upstream program, with the same names, defaults and syntax. */
 export class FlagSet<Name extends string> {
   readonly #groups: readonly FlagGroup<Name>[];
   readonly #flags: readonly Flag<Name>[];
   readonly #byName: ReadonlyMap<string, Flag<Name>>;
   readonly #variableOf: ((name: string) => string) | undefined;
 
-  /** `variableOf`: the environment variable that stands for a flag. */
+  /** `variableOf` maps a flag name to the environment variable that also sets it. */
   constructor(groups: readonly FlagGroup<Name>[], variableOf?: (name: string) => string) {
     this.#groups = groups;
     this.#flags = groups.flatMap(({ flags }) => flags);
@@ -33,7 +33,7 @@ export class FlagSet<Name extends string> {
     this.#variableOf = variableOf;
   }
 
-  /** All names, former ones too. */
+  /** All flag names, including aliases. */
   get names(): readonly string[] {
     return [...this.#byName.keys()];
   }
@@ -65,12 +65,12 @@ export class FlagSet<Name extends string> {
       });
     }
     if (name === flag.name && flag.default !== undefined) option.default(flag.default);
-    // What changes nothing here is understood, and not offered.
+    // Aliases and ignored or unsupported flags are parsed, but hidden from the help.
     if (name !== flag.name || flag.moot !== undefined || flag.refused !== undefined) option.hideHelp();
     return option;
   }
 
-  /** What was given on the command line or in the environment, under the flags' present names. */
+  /** Returns the flags set on the command line or in the environment, keyed by their canonical names. */
   givenTo(command: Command): GivenFlags<Name> {
     const given: GivenFlags<Name> = new Map();
     for (const { name, also } of this.#flags) {
@@ -84,9 +84,10 @@ export class FlagSet<Name extends string> {
   }
 
   /**
-   * All values, given or by default. `warn` hears of each flag that was given and changes nothing.
+   * Returns the value of every flag, with defaults applied. Calls `warn` for each flag that is set but has no
+   * effect.
    *
-   * @throws UserError for what makes no sense, or cannot be had here
+   * @throws UserError if a flag is invalid or unsupported
    */
   values(given: GivenFlags<Name>, warn: (warning: string) => void): FlagValues<Name> {
     const values: Record<string, string | boolean | undefined> = {};
@@ -118,7 +119,7 @@ export function switchValue(name: string, value: unknown): boolean {
   throw usage(`--${name} ${String(value)} is neither true nor false`);
 }
 
-/** The parts of a value that is a list by commas. */
+/** Splits a comma-separated value, dropping whitespace and empty items. */
 export function listValue(value: string | boolean | undefined): readonly string[] {
   return String(value ?? '')
     .split(',')
@@ -126,7 +127,7 @@ export function listValue(value: string | boolean | undefined): readonly string[
     .filter((part) => part !== '');
 }
 
-/** Go's notation: 10m, 1h30m, 500ms. */
+/** Parses a Go duration such as 10m, 1h30m or 500ms into milliseconds. */
 export function durationMillis(flag: string, text: string): number {
   const units: Readonly<Record<string, number>> = {
     ns: 1e-6,

@@ -1,12 +1,12 @@
 /**
- * The flags of a command that stands for another program: `drydock etcd` has etcd's, `drydock apiserver` kube-apiserver's.
- * Each is one of three:
+ * src/cli/flags defines flags and converts their values to component options. This file describes one flag of
+ * a command that replaces an upstream program, such as `drydock etcd` or `drydock apiserver`.
  *
- *   - it works;
- *   - `moot`: there is nothing here that it could change. It is taken, and said so in a warning when it was given;
- *   - `refused`: whoever gives it counts on something that is not there. It ends the start, with a reason and what to do instead.
+ * No upstream flag is silently dropped. Each has one of three levels of support:
  *
- * None is silently dropped.
+ * - supported: it works as it does upstream.
+ * - `ignored`: drydock has nothing for it to change. Setting it logs a warning.
+ * - `unsupported`: the user relies on a missing feature. Startup fails with the reason and an alternative.
  */
 export type FlagKind = 'text' | 'switch' | 'duration' | 'count' | 'list';
 
@@ -16,13 +16,15 @@ export interface Flag<Name extends string = string> {
   readonly help: string;
   readonly default?: string | boolean;
   readonly choices?: readonly string[];
-  /** A former name, still understood. */
+  /** A former name that is still accepted. */
   readonly also?: string;
-  /** Why it changes nothing. */
+  /** Why the flag has no effect. */
   readonly moot?: string;
-  /** Why it is not taken. */
+  /** Why the flag is rejected. */
   readonly refused?: string;
-  /** The values for which `moot` or `refused` is said; absent: all. A switch's are `true` and `false`. */
+  /**
+   * A value that is accepted silently despite `ignored` or `unsupported`. For a switch, 'true' or 'false'.
+   */
   readonly unless?: string;
 }
 
@@ -64,7 +66,7 @@ export function count<Name extends string>(
   return { name, kind: 'count', help, ...(byDefault !== undefined && { default: byDefault }), ...more };
 }
 
-/** Values by commas; given again it adds to them. */
+/** Defines a flag with comma-separated values. Repeating the flag appends to the list. */
 export function list<Name extends string>(
   name: Name,
   byDefault: string | undefined,

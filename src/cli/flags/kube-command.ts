@@ -9,7 +9,10 @@ import { runUntilSignal } from '../../host/component.ts';
 import type { FlagSet, FlagValues, GivenFlags } from './flag-set.ts';
 import { usage, integerOption } from '../../host/options.ts';
 
-/** Gives a command the habits of the component of Kubernetes that it stands for: its flags, their spellings, and `--version`. */
+/**
+ * Makes `command` behave like a Kubernetes component: adds its flags and `--version`, and calls `run` until a
+ * termination signal arrives.
+ */
 export function actAsComponent<Name extends string>(
   command: Command,
   flagSet: FlagSet<Name>,
@@ -22,21 +25,21 @@ export function actAsComponent<Name extends string>(
   addComponentFlags(command, flagSet);
 }
 
-/** The flags alone. */
+/** Adds the flags to `command`, and accepts their alternative spellings. */
 export function addComponentFlags<Name extends string>(command: Command, flagSet: FlagSet<Name>): void {
   flagSet.addTo(command);
   const parseOptions = command.parseOptions.bind(command);
   command.parseOptions = (args) => parseOptions(args.map(flagWithDashes));
 }
 
-/** Kubernetes' components take `--secure_port` for `--secure-port`, and `-v=4` for `--v=4`. */
+/** Kubernetes components accept `--secure_port` for `--secure-port`, and `-v=4` for `--v=4`. */
 function flagWithDashes(arg: string): string {
   const verbosity = /^-v(?:=?(\d+))?$/.exec(arg);
   if (verbosity !== null) return verbosity[1] === undefined ? '--v' : `--v=${verbosity[1]}`;
   return arg.replace(/^--[a-z][a-z0-9_-]*/, (name) => name.replaceAll('_', '-'));
 }
 
-/** @throws UserError */
+/** Creates the logger that `--v` and `--logging-format` describe. @throws UserError */
 export function componentLogger(flags: FlagValues<'v' | 'logging-format'>): Logger {
   return new ConsoleLogger({
     level: integerOption('--v', String(flags.v), 0, 100) >= 4 ? 'debug' : 'info',
@@ -44,7 +47,12 @@ export function componentLogger(flags: FlagValues<'v' | 'logging-format'>): Logg
   });
 }
 
-/** `millisOf` reads a flag, which stands for that field. @throws UserError */
+/**
+ * Reads and validates the leader election timing. `millisOf` returns the value of a flag, and also receives
+ * the name of the corresponding field.
+ *
+ * @throws UserError
+ */
 export function electionTiming(
   millisOf: (flag: ElectionFlag, field: keyof LeaderElectionTiming) => number,
 ): LeaderElectionTiming {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 
-/** The flags that shape a cluster, the same for `drydock up` and `drydock init`. */
+/** Adds the flags that define a local cluster. `drydock up` and `drydock init` share them. */
 export function addPlanOptions(command: Command): Command {
   return command
     .option('--data-dir <dir>', 'where everything is kept; a second start on it resumes', '.drydock')

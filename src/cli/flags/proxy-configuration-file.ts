@@ -9,7 +9,7 @@ import { usage } from '../../host/options.ts';
 const apiVersion = 'kubeproxy.config.k8s.io/v1alpha1';
 const kind = 'KubeProxyConfiguration';
 
-/** The fields that say the same as a flag. */
+/** Maps the fields of a KubeProxyConfiguration to their equivalent flags. */
 const flagOfField: Readonly<Record<string, FlagName>> = {
   'clientConnection.kubeconfig': 'kubeconfig',
   hostnameOverride: 'hostname-override',
@@ -21,7 +21,11 @@ const flagOfField: Readonly<Record<string, FlagName>> = {
   detectLocalMode: 'detect-local-mode',
 };
 
-/** What a KubeProxyConfiguration says, as flags, and the fields that change nothing here. @throws UserError, exit code 2 */
+/**
+ * Reads a KubeProxyConfiguration. Returns its settings as flags, and the fields that have no effect.
+ *
+ * @throws UserError with exit code 2
+ */
 export function readProxyConfiguration(path: string): {
   readonly flags: GivenFlags<FlagName>;
   readonly moot: readonly string[];
@@ -47,7 +51,7 @@ export function readProxyConfiguration(path: string): {
   return { flags, moot };
 }
 
-/** By path, without what only names the default: files that kubeadm writes name every field. */
+/** Flattens the fields to dotted paths. Zero values are omitted, because kubeadm writes out every field. */
 function saidIn(fields: JsonMap, prefix = ''): readonly (readonly [string, unknown])[] {
   return Object.entries(fields).flatMap(([name, value]) => {
     if (isMap(value)) return saidIn(value, `${prefix}${name}.`);

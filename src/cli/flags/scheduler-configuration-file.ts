@@ -15,7 +15,7 @@ import type { FlagName } from './scheduler-flag-table.ts';
 import { readTextFile } from '../../host/pki/tls-files.ts';
 import { usage } from '../../host/options.ts';
 
-/** What a command's flags ask for, the file that they name included. @throws UserError */
+/** Builds the scheduler configuration from `--config` or `--policy` and the other flags. @throws UserError */
 export function readSchedulerConfiguration(
   flags: FlagValues<FlagName>,
   given: GivenFlags<FlagName>,
@@ -24,7 +24,12 @@ export function readSchedulerConfiguration(
   return withFlags(readConfigurationOrPolicy(config, policy), flags, given);
 }
 
-/** A file, or the one profile `policy`, or kube-scheduler as it is by default. @throws UserError: `FILE: FIELD: what is wrong` */
+/**
+ * Builds the configuration from the file `config`, or else with one profile that uses `policy`. Without
+ * either, returns the defaults of kube-scheduler.
+ *
+ * @throws UserError with a message of the form `FILE: FIELD: problem`
+ */
 export function readConfigurationOrPolicy(
   config: string | undefined,
   policy: string | undefined,
@@ -57,7 +62,7 @@ function configured(source: string, value: unknown): SchedulerConfiguration {
   }
 }
 
-/** Files are read here: the scheduler itself knows texts only. */
+/** Inlines an extender's TLS files, because the scheduler accepts only PEM text and does not read files. */
 function withTlsFiles(extender: ExtenderConfiguration, folder: string): ExtenderConfiguration {
   const { tlsConfig } = extender;
   if (tlsConfig === undefined) return extender;
@@ -72,7 +77,7 @@ function withTlsFiles(extender: ExtenderConfiguration, folder: string): Extender
   return { ...extender, tlsConfig: { ...tlsConfig, ...known } };
 }
 
-/** Flags that were given win over the file (options.go: ApplyLeaderElectionTo). */
+/** Overrides the file with the flags that were set explicitly (options.go: ApplyLeaderElectionTo). */
 function withFlags(
   configuration: SchedulerConfiguration,
   flags: FlagValues<FlagName>,

@@ -38,7 +38,7 @@ const decisions = [
   count('recording-maxsize', '1000', 'megabytes of that file; then it ends'),
 ] as const;
 
-/** The flags of kube-scheduler 1.36 (flag.ts says what each can be), and a few of drydock's own. */
+/** The flags of kube-scheduler 1.36, plus a few of drydock's own. flag.ts describes the levels of support. */
 export const flagGroups = [
   { title: 'Configuration:', flags: configuration },
   { title: 'Decisions:', flags: decisions },

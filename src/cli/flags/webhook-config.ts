@@ -2,7 +2,10 @@ import type { Webhook } from '../../apiserver/webhook.ts';
 import { readKubeconfig } from '../../host/files/kubeconfig-file.ts';
 import { usage } from '../../host/options.ts';
 
-/** Reads a kubeconfig whose cluster is a webhook, and whose user is this server. @throws UserError */
+/**
+ * Reads a webhook kubeconfig: the cluster entry is the webhook, and the user entry is this server. @throws
+ * UserError
+ */
 export function readWebhook(flag: string, path: string): Webhook {
   const { server: url, ca, token, client } = readKubeconfig(flag, path);
   if (!url.startsWith('https://')) throw usage(`--${flag}: ${path} names no server by https`);

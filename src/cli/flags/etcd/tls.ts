@@ -16,7 +16,7 @@ import {
 
 const daysPerYear = 365;
 
-/** What a member shows to clients, and asks of them. */
+/** Reads the TLS settings for client connections. */
 export async function readClientTls(
   flags: EtcdFlags,
   dataDirectory: string,
@@ -45,7 +45,7 @@ export async function readClientTls(
   return material;
 }
 
-/** What members show each other, and ask of each other. */
+/** Reads the TLS settings for peer connections, which apply in both directions. */
 export async function readPeerTls(
   flags: EtcdFlags,
   dataDirectory: string,
@@ -73,7 +73,7 @@ export async function readPeerTls(
     }
     return { ...(await selfSigned(flags, join(dataDirectory, 'fixtures', 'peer'), hosts)), ca: '', policy };
   }
-  // Members always check each other: without an authority every one of them would be refused.
+  // Peers always verify each other, so without a CA every peer would be rejected.
   if (flags['peer-trusted-ca-file'] === undefined) {
     throw usage('https between members needs --peer-trusted-ca-file');
   }
@@ -87,7 +87,7 @@ export async function readPeerTls(
   return material;
 }
 
-/** @throws UserError naming the flag whose file is no good */
+/** Validates the certificate, key, CA and CRL. @throws UserError naming the flag whose file is invalid */
 function checkMaterial({ ca, cert, key, policy }: TlsMaterial, side: '' | 'peer-'): void {
   const crl = policy?.crl;
   checkTlsParts([
@@ -98,7 +98,7 @@ function checkMaterial({ ca, cert, key, policy }: TlsMaterial, side: '' | 'peer-
   ]);
 }
 
-/** The hosts that a certificate of one's own is for. */
+/** Returns the hosts that a self-signed certificate must cover. */
 export function hostsOf(urls: readonly EtcdUrl[]): readonly string[] {
   return certificateHosts(urls.map(({ address }) => address.host));
 }
@@ -142,7 +142,7 @@ function selfSigned(
   return keepSelfSigned(paths, { organizations: ['etcd'], hosts, days: years * daysPerYear });
 }
 
-/** undefined: everybody. */
+/** Parses an allow-list. Returns undefined if it is empty, which allows every name. */
 function names(value: string | boolean | undefined): readonly string[] | undefined {
   const found = listValue(value);
   return found.length === 0 ? undefined : found;
