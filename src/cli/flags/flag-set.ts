@@ -105,7 +105,9 @@ export class FlagSet<Name extends string> {
 
 function helpOf({ help, moot, refused }: Flag): string {
   const why = refused ?? moot;
-  return why === undefined ? help : `${help} (${refused === undefined ? 'no effect' : 'not taken'}: ${why})`;
+  return why === undefined
+    ? help
+    : `${help} (${refused === undefined ? 'no effect' : 'unsupported'}: ${why})`;
 }
 
 function camelCase(name: string): string {
@@ -116,7 +118,7 @@ export function switchValue(name: string, value: unknown): boolean {
   if (value === undefined || typeof value === 'boolean') return value === true;
   if (value === 'true' || value === '1') return true;
   if (value === 'false' || value === '0') return false;
-  throw usage(`--${name} ${String(value)} is neither true nor false`);
+  throw usage(`invalid --${name} "${String(value)}": expected true or false`);
 }
 
 /** Splits a comma-separated value, dropping whitespace and empty items. */
@@ -144,7 +146,7 @@ export function durationMillis(flag: string, text: string): number {
     const part = /^(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h)/.exec(rest);
     if (part === null) {
       if (/^0+$/.test(text)) return 0;
-      throw usage(`--${flag} ${text} is no duration: write it like 500ms, 20s, 10m or 1h30m`);
+      throw usage(`invalid --${flag} "${text}": expected a duration such as 500ms, 20s, 10m or 1h30m`);
     }
     millis += Number(part[1]) * units[part[2]!]!;
     rest = rest.slice(part[0].length);

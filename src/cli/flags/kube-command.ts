@@ -18,7 +18,7 @@ export function actAsComponent<Name extends string>(
   flagSet: FlagSet<Name>,
   run: (given: GivenFlags<Name>, signal: AbortSignal) => Promise<void>,
 ): void {
-  command.addOption(new Option('--version', 'tell the version')).action(async () => {
+  command.addOption(new Option('--version', 'print the Kubernetes version and exit')).action(async () => {
     if (command.getOptionValue('version') === true) process.stdout.write(`Kubernetes ${defaultVersion}\n`);
     else await runUntilSignal((signal) => run(flagSet.givenTo(command), signal));
   });
@@ -62,7 +62,7 @@ export function electionTiming(
     retryPeriodMillis: millisOf('leader-elect-retry-period', 'retryPeriodMillis'),
   };
   if (timing.leaseDurationMillis <= timing.renewDeadlineMillis) {
-    throw usage('--leader-elect-lease-duration must be longer than --leader-elect-renew-deadline');
+    throw usage('--leader-elect-lease-duration must be greater than --leader-elect-renew-deadline');
   }
   return timing;
 }

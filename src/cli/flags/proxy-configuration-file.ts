@@ -35,10 +35,10 @@ export function readProxyConfiguration(path: string): {
     value = parse(readTextFile('config', path));
   } catch (error) {
     if (!(error instanceof YAMLParseError)) throw error;
-    throw usage(`${path} is no YAML: ${error.message.split('\n')[0]}`);
+    throw usage(`invalid --config: ${path} is not valid YAML: ${error.message.split('\n')[0]}`);
   }
   if (!isMap(value) || value['kind'] !== kind || value['apiVersion'] !== apiVersion)
-    throw usage(`${path} is no ${kind} of ${apiVersion}`);
+    throw usage(`invalid --config: ${path} is not a ${kind} of ${apiVersion}`);
   const { kind: _kind, apiVersion: _version, ...fields } = value;
   const flags: GivenFlags<FlagName> = new Map();
   const moot: string[] = [];

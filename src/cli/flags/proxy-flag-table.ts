@@ -1,25 +1,35 @@
 import { monitoring } from './component-flag-table.ts';
 import { count, duration, list, text, toggle } from './flag.ts';
 
-const nftablesOnly = 'Services are nftables’ here';
-const kernelChooses = 'the kernel’s own limits stay';
-const noLimit = 'requests are limited by number, not by rate: at most 64 are on their way';
+const nftablesOnly = 'Services are implemented with nftables';
+const kernelChooses = "the kernel's conntrack limits are left unchanged";
+const noLimit = 'the client limits concurrent requests to 64 instead of limiting the request rate';
 
 const configuration = [
-  text('config', undefined, 'a KubeProxyConfiguration; flags that are given win over it'),
-  text('kubeconfig', undefined, 'the API server, and who this proxy is there; without it as a pod'),
-  text('master', undefined, 'another API server than the kubeconfig names'),
-  text('hostname-override', undefined, 'the name of this node, if not that of the host'),
-  text('write-config-to', undefined, 'write the configuration, and end', {
-    refused: 'what a file leaves out is as in kube-proxy: there is nothing to write',
+  text('config', undefined, 'KubeProxyConfiguration file; flags override its values'),
+  text(
+    'kubeconfig',
+    undefined,
+    "kubeconfig file with the API server's address and credentials; if unset, the in-cluster configuration is used",
+  ),
+  text('master', undefined, 'address of the API server; overrides the kubeconfig'),
+  text('hostname-override', undefined, 'name of this node (default: the host name)'),
+  text('write-config-to', undefined, 'write the configuration to this file and exit', {
+    refused: 'not supported; omitted fields have the same defaults as in kube-proxy',
   }),
-  toggle('init-only', false, 'prepare the host, and end', { refused: 'nothing has to be prepared' }),
-  count('kube-api-burst', undefined, 'requests at once', { moot: noLimit }),
-  text('kube-api-qps', undefined, 'requests per second', { moot: noLimit }),
-  text('kube-api-content-type', undefined, 'form of requests', { moot: 'drydock chooses this by itself' }),
-  duration('config-sync-period', undefined, 'how often all is listed anew', { moot: 'it is watched' }),
-  list('feature-gates', undefined, 'NAME=true|false,… of Kubernetes’ features', {
-    moot: 'each feature is as in kube-proxy 1.36 by default',
+  toggle('init-only', false, 'initialize the host and exit', {
+    refused: 'not supported, because the host needs no initialization',
+  }),
+  count('kube-api-burst', undefined, 'maximum burst of API requests', { moot: noLimit }),
+  text('kube-api-qps', undefined, 'maximum API requests per second', { moot: noLimit }),
+  text('kube-api-content-type', undefined, 'content type of API requests', {
+    moot: 'this setting is not configurable in drydock',
+  }),
+  duration('config-sync-period', undefined, 'interval between full resyncs from the API server', {
+    moot: 'changes are received through watches',
+  }),
+  list('feature-gates', undefined, 'feature gates, as NAME=true|false pairs', {
+    moot: 'every feature gate has its kube-proxy 1.36 default',
   }),
 ] as const;
 
@@ -27,35 +37,59 @@ const routing = [
   text(
     'proxy-mode',
     undefined,
-    'nftables, in the kernel (root), or userspace, which relays TCP; by default what can be had',
+    'nftables (requires root) or userspace (relays TCP) (default: nftables if available, otherwise userspace)',
   ),
-  list('cluster-cidr', undefined, 'blocks of pods’ addresses: what comes from elsewhere gets the node’s'),
-  text('bind-address', '0.0.0.0', 'where load balancers ask for health, and userspace has ports of the node'),
-  toggle('cleanup', false, 'take away what a proxy has left in nftables, and end'),
-  toggle('masquerade-all', false, 'give the node’s address to all that goes to a Service', {
-    refused: 'only what needs it gets another address',
+  list(
+    'cluster-cidr',
+    undefined,
+    "CIDRs of the cluster's pods; Service traffic from other sources is masqueraded",
+  ),
+  text(
+    'bind-address',
+    '0.0.0.0',
+    'IP address for health check node ports and, in userspace mode, for all node ports',
+  ),
+  toggle('cleanup', false, "remove the proxy's nftables rules and exit"),
+  toggle('masquerade-all', false, 'masquerade all traffic to Services', {
+    refused: 'not supported; only traffic that requires it is masqueraded',
     unless: 'false',
   }),
-  list('nodeport-addresses', undefined, 'blocks of the node’s addresses that have node ports', {
-    refused: 'all have them but the loopback',
+  list('nodeport-addresses', undefined, 'CIDRs of the node addresses that accept node port traffic', {
+    refused: 'not supported; node ports are open on all addresses except loopback',
   }),
-  text('detect-local-mode', undefined, 'how pods of this node are told from others', {
+  text('detect-local-mode', undefined, 'how local pod traffic is detected', {
     choices: ['ClusterCIDR'],
   }),
-  count('iptables-masquerade-bit', undefined, 'bit of a packet’s mark', { moot: nftablesOnly }),
-  duration('iptables-min-sync-period', undefined, 'time between changes', { moot: nftablesOnly }),
-  duration('iptables-sync-period', undefined, 'how often all is written anew', { moot: nftablesOnly }),
-  text('ipvs-scheduler', undefined, 'how ipvs chooses', { moot: nftablesOnly }),
-  count('conntrack-max-per-core', undefined, 'connections that the kernel follows', { moot: kernelChooses }),
-  count('conntrack-min', undefined, 'the fewest of them', { moot: kernelChooses }),
-  count('oom-score-adj', undefined, 'who is killed first without memory', { moot: 'whoever starts it says' }),
+  count('iptables-masquerade-bit', undefined, 'bit of the packet mark used for masquerading', {
+    moot: nftablesOnly,
+  }),
+  duration('iptables-min-sync-period', undefined, 'minimum interval between rule updates', {
+    moot: nftablesOnly,
+  }),
+  duration('iptables-sync-period', undefined, 'interval between full rule resyncs', { moot: nftablesOnly }),
+  text('ipvs-scheduler', undefined, 'IPVS scheduling algorithm', { moot: nftablesOnly }),
+  count('conntrack-max-per-core', undefined, 'maximum number of tracked connections per CPU core', {
+    moot: kernelChooses,
+  }),
+  count('conntrack-min', undefined, 'minimum size of the conntrack table', { moot: kernelChooses }),
+  count('oom-score-adj', undefined, 'oom_score_adj of the process', {
+    moot: 'the value is inherited from the parent process',
+  }),
 ] as const;
 
 const serving = [
-  text('healthz-bind-address', '0.0.0.0:10256', 'where /healthz and /livez are served; empty: nowhere'),
-  text('metrics-bind-address', '127.0.0.1:10249', 'where /metrics and /proxyMode are; empty: nowhere'),
-  toggle('bind-address-hard-fail', false, 'end if one of these addresses cannot be had', {
-    moot: 'always so here',
+  text(
+    'healthz-bind-address',
+    '0.0.0.0:10256',
+    'HOST:PORT on which to serve /healthz and /livez; empty disables them',
+  ),
+  text(
+    'metrics-bind-address',
+    '127.0.0.1:10249',
+    'HOST:PORT on which to serve /metrics and /proxyMode; empty disables them',
+  ),
+  toggle('bind-address-hard-fail', false, 'exit if an address cannot be bound', {
+    moot: 'a failure to bind is always fatal',
   }),
 ] as const;
 

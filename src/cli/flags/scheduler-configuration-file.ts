@@ -39,13 +39,16 @@ export function readConfigurationOrPolicy(
     const profile = policy === undefined ? {} : { policy };
     return configured(`--policy ${policy}`, { ...type, profiles: [profile] });
   }
-  if (policy !== undefined) throw usage('--policy and --config: say `policy` in a profile of the file');
+  if (policy !== undefined)
+    throw usage(
+      '--policy and --config are mutually exclusive: set `policy` in a profile of the file instead',
+    );
   let value: unknown;
   try {
     value = parse(readTextFile('config', config));
   } catch (error) {
     if (!(error instanceof YAMLParseError)) throw error;
-    throw usage(`${config} is no YAML: ${error.message.split('\n')[0]}`);
+    throw usage(`invalid --config: ${config} is not valid YAML: ${error.message.split('\n')[0]}`);
   }
   const configuration = configured(config, value);
   const extenders = configuration.extenders.map((each) => withTlsFiles(each, dirname(resolve(config))));

@@ -2,40 +2,51 @@ import { access, leaderElectionOf, monitoring, requests, servingOf } from './com
 import { count, duration, list, text, toggle } from './flag.ts';
 
 const configuration = [
-  text('config', undefined, 'a KubeSchedulerConfiguration; it says the same as flags, and more'),
-  text('kubeconfig', undefined, 'the API server, and who this scheduler is there; without it as a pod'),
-  text('master', undefined, 'another API server than the kubeconfig names'),
+  text('config', undefined, 'KubeSchedulerConfiguration file; flags override its values'),
   text(
-    'policy',
+    'kubeconfig',
     undefined,
-    'drydock’s own: schedule by this policy, one of those that `drydock policy list` names',
+    "kubeconfig file with the API server's address and credentials; if unset, the in-cluster configuration is used",
   ),
-  text('write-config-to', undefined, 'write the configuration, and end', {
-    refused: 'what a file leaves out is as in kube-scheduler: there is nothing to write',
+  text('master', undefined, 'address of the API server; overrides the kubeconfig'),
+  text('policy', undefined, 'scheduling policy, one of those in `drydock policy list` (drydock only)'),
+  text('write-config-to', undefined, 'write the configuration to this file and exit', {
+    refused: 'not supported; omitted fields have the same defaults as in kube-scheduler',
   }),
   ...requests,
-  duration('pod-max-in-unschedulable-pods-duration', '5m', 'when a pod that nothing helped is tried anew', {
-    moot: 'it is tried after five minutes',
-    unless: '5m',
+  duration(
+    'pod-max-in-unschedulable-pods-duration',
+    '5m',
+    'maximum time before an unschedulable pod is retried',
+    {
+      moot: 'unschedulable pods are always retried after five minutes',
+      unless: '5m',
+    },
+  ),
+  list('feature-gates', undefined, 'feature gates, as NAME=true|false pairs', {
+    moot: 'every feature gate has its kube-scheduler 1.36 default',
   }),
-  list('feature-gates', undefined, 'NAME=true|false,… of Kubernetes’ features', {
-    moot: 'each feature is as in kube-scheduler 1.36 by default',
+  list('emulated-version', undefined, 'older Kubernetes version to emulate', {
+    moot: 'version emulation is not supported',
   }),
-  list('emulated-version', undefined, 'behave as an older version', { moot: 'there is one version' }),
-  toggle('emulation-forward-compatible', false, 'newer APIs in an older version', {
-    moot: 'there is one version',
+  toggle('emulation-forward-compatible', false, 'enable APIs that are newer than the emulated version', {
+    moot: 'version emulation is not supported',
   }),
 ] as const;
 
 const decisions = [
-  text('decision-log', undefined, 'drydock’s own: write every decision to this file, a JSON line for each'),
-  count('decision-log-maxsize', '100', 'megabytes of that file; one older file is kept'),
+  text('decision-log', undefined, 'file to log every scheduling decision to, as JSON lines (drydock only)'),
+  count(
+    'decision-log-maxsize',
+    '100',
+    'size in megabytes at which the decision log is rotated; one previous file is retained',
+  ),
   text(
     'recording',
     undefined,
-    'drydock’s own: write all that the scheduler hears to this file, so that `drydock bench again` can decide the same once more',
+    'file to record all scheduler inputs to, so that `drydock bench again` can replay the decisions (drydock only)',
   ),
-  count('recording-maxsize', '1000', 'megabytes of that file; then it ends'),
+  count('recording-maxsize', '1000', 'size in megabytes at which recording stops'),
 ] as const;
 
 /** The flags of kube-scheduler 1.36, plus a few of drydock's own. flag.ts describes the levels of support. */
@@ -44,7 +55,7 @@ export const flagGroups = [
   { title: 'Decisions:', flags: decisions },
   { title: 'Leader election:', flags: leaderElectionOf('kube-scheduler') },
   { title: 'Serving:', flags: servingOf('kube-scheduler', 10_259) },
-  { title: 'Who may read:', flags: access },
+  { title: 'Authentication and authorization:', flags: access },
   { title: 'Logs and metrics:', flags: monitoring },
 ] as const;
 

@@ -8,6 +8,7 @@ import { usage } from '../../host/options.ts';
  */
 export function readWebhook(flag: string, path: string): Webhook {
   const { server: url, ca, token, client } = readKubeconfig(flag, path);
-  if (!url.startsWith('https://')) throw usage(`--${flag}: ${path} names no server by https`);
+  if (!url.startsWith('https://'))
+    throw usage(`invalid --${flag}: the server in ${path} must be an https URL`);
   return { url, ca, token, ...(client.cert !== '' && { client }) };
 }

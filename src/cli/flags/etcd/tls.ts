@@ -25,12 +25,10 @@ export async function readClientTls(
   const allowedHosts = names(flags['client-cert-allowed-hostname']);
   const checked = flags['client-cert-auth'] === true;
   if (allowedHosts !== undefined && !checked) {
-    throw usage(
-      '--client-cert-allowed-hostname needs --client-cert-auth: nobody shows a certificate without',
-    );
+    throw usage('--client-cert-allowed-hostname requires --client-cert-auth');
   }
   if (checked && flags['trusted-ca-file'] === undefined)
-    throw usage('--client-cert-auth needs --trusted-ca-file');
+    throw usage('--client-cert-auth requires --trusted-ca-file');
   const policy = readPolicy(flags, 'client-crl-file', {
     ...(allowedHosts !== undefined && { allowedHosts }),
   });
@@ -54,7 +52,7 @@ export async function readPeerTls(
   const allowedHosts = names(flags['peer-cert-allowed-hostname']);
   const allowedNames = names(flags['peer-cert-allowed-cn']);
   if (allowedHosts !== undefined && allowedNames !== undefined) {
-    throw usage('--peer-cert-allowed-cn and --peer-cert-allowed-hostname exclude each other');
+    throw usage('--peer-cert-allowed-cn and --peer-cert-allowed-hostname are mutually exclusive');
   }
   const auto =
     flags['peer-auto-tls'] === true &&
@@ -68,14 +66,14 @@ export async function readPeerTls(
   if (auto) {
     if ((allowedHosts ?? allowedNames) !== undefined || flags['peer-client-cert-auth'] === true) {
       throw usage(
-        '--peer-auto-tls checks nobody: give certificates and --peer-trusted-ca-file to check members',
+        '--peer-auto-tls cannot verify peers: provide certificates and --peer-trusted-ca-file instead',
       );
     }
     return { ...(await selfSigned(flags, join(dataDirectory, 'fixtures', 'peer'), hosts)), ca: '', policy };
   }
   // Peers always verify each other, so without a CA every peer would be rejected.
   if (flags['peer-trusted-ca-file'] === undefined) {
-    throw usage('https between members needs --peer-trusted-ca-file');
+    throw usage('https peer URLs require --peer-trusted-ca-file');
   }
   const material: TlsMaterial = {
     cert: readFlag(flags, 'peer-cert-file'),
@@ -105,7 +103,7 @@ export function hostsOf(urls: readonly EtcdUrl[]): readonly string[] {
 
 function readFlag(flags: EtcdFlags, flag: keyof EtcdFlags): string {
   const path = flags[flag];
-  if (typeof path !== 'string') throw usage(`https needs --${flag}`);
+  if (typeof path !== 'string') throw usage(`https URLs require --${flag}`);
   return readTextFile(flag, path);
 }
 
@@ -117,10 +115,11 @@ function readPolicy(
   const version = (text: string): 'TLSv1.2' | 'TLSv1.3' => (text === 'TLS1.3' ? 'TLSv1.3' : 'TLSv1.2');
   const least = version(String(flags['tls-min-version']));
   const most = flags['tls-max-version'] === undefined ? undefined : version(String(flags['tls-max-version']));
-  if (most !== undefined && most < least) throw usage('--tls-min-version is above --tls-max-version');
+  if (most !== undefined && most < least)
+    throw usage('--tls-min-version must not be greater than --tls-max-version');
   const suites = listValue(flags['cipher-suites']);
   if (suites.length > 0 && least === 'TLSv1.3') {
-    throw usage('--cipher-suites are of TLS 1.2: they say nothing with --tls-min-version TLS1.3');
+    throw usage('--cipher-suites applies only to TLS 1.2 and cannot be used with --tls-min-version TLS1.3');
   }
   return {
     ...others,
