@@ -2,7 +2,7 @@ import { exponentialBounds, Metrics, type Histogram } from '../base/metrics.ts';
 import { addProcessMetrics, type ProcessFacts } from '../base/process-metrics.ts';
 import { addContainmentMetrics, noContainment, type Containment } from '../platform/containment.ts';
 
-/** GET /metrics of a proxy that is a process of its own, under kube-proxy's names (pkg/proxy/metrics). */
+/** The metrics of a standalone proxy process, under kube-proxy's names (pkg/proxy/metrics). */
 export class ProxyMetrics {
   readonly #metrics = new Metrics();
   readonly #durations: Histogram;
@@ -29,7 +29,7 @@ export class ProxyMetrics {
     );
   }
 
-  /** `wallMillis`: when it was. */
+  /** Records a successful sync that finished at `wallMillis`. */
   applied(ruleCount: number, tookMillis: number, wallMillis: number): void {
     this.#ruleCount = ruleCount;
     this.#durations.observe(tookMillis / 1000);

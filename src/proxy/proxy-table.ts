@@ -12,49 +12,55 @@ import type { ProxyPlace } from './endpoint-selection.ts';
 export interface ProxyEndpoint {
   readonly ip: IpAddress;
   readonly port: Port;
-  /** It is on the proxy's own node. */
+  /** Set if the endpoint is on the proxy's node. */
   readonly isLocal?: true;
 }
 
-/** One port of one service: what comes to `clusterIP:port` goes to one of the endpoints. */
+/** One port of one Service. Traffic to `clusterIP:port` goes to one of the endpoints. */
 export interface ProxyRule {
   /** `clusterIP:port/protocol`; unique in a table. */
   readonly key: string;
-  /** `namespace/name`, with `:port` if the port has a name. For people. */
+  /** `namespace/name`, followed by `:port` if the port is named. Used in logs. */
   readonly service: string;
   readonly clusterIP: IpAddress;
   readonly port: Port;
   readonly protocol: Protocol;
-  /** How long a client stays with its endpoint (sessionAffinity ClientIP). */
+  /** The timeout of ClientIP session affinity, if enabled. */
   readonly affinitySeconds?: number;
-  /** In order, without doubles. None: connections are refused. */
+  /** Sorted and without duplicates. If empty, connections are rejected. */
   readonly endpoints: readonly ProxyEndpoint[];
-  /** There are endpoints, but none that this node may use: connections are dropped, for a client may find another way. */
+  /**
+   * Set if the Service has endpoints, but the traffic policy excludes all of them on this node. Connections
+   * are then dropped instead of rejected, because the client may have another route.
+   */
   readonly isElsewhere?: true;
-  /** How it is reached from outside of the cluster; absent: not at all. */
+  /** How the port is reached from outside the cluster, if at all. */
   readonly entrance?: ProxyEntrance;
 }
 
-/** externalIPs, addresses of a load balancer, and a port of every node. */
+/** The node port, external IPs and load balancer addresses of a Service port. */
 export interface ProxyEntrance {
   readonly nodePort?: Port;
-  /** Of the family of the ClusterIP. */
+  /** The external addresses in the ClusterIP's family. */
   readonly ips: readonly IpAddress[];
-  /** Those of `ips` that only clients from these blocks may use (loadBalancerSourceRanges). */
+  /** The subset of `ips` that only clients in `sourceRanges` may use (loadBalancerSourceRanges). */
   readonly guarded?: { readonly ips: readonly IpAddress[]; readonly sourceRanges: readonly IpPrefix[] };
-  /** For everybody, or with `localEndpoints` for pods and the node itself. */
+  /** The endpoints for all clients or, if `localEndpoints` is set, only for pods and the node itself. */
   readonly endpoints: readonly ProxyEndpoint[];
-  /** externalTrafficPolicy Local: clients from outside get these alone, which see the client's own address. */
+  /**
+   * Set for externalTrafficPolicy Local. External clients reach only these endpoints, which see the original
+   * source address.
+   */
   readonly localEndpoints?: readonly ProxyEndpoint[];
 }
 
-/** In order of key. */
+/** The rules of one node, sorted by key. */
 export type ProxyTable = readonly ProxyRule[];
 
 export interface ProxyTableChange {
-  /** New rules, and rules that are different now. */
+  /** Added and changed rules. */
   readonly set: readonly ProxyRule[];
-  /** Keys. */
+  /** The keys of removed rules. */
   readonly removed: readonly string[];
 }
 
@@ -63,7 +69,7 @@ const affinitySecondsDefault = 10_800;
 /** The API's limit for the same field. */
 const affinitySecondsMax = 86_400;
 
-/** Rules that were built before, by the service's key: used again while service and slices are the same objects. */
+/** Caches rules by Service key. An entry is reused while the Service and its slices are the same objects. */
 export type BuiltRules = Map<
   string,
   { readonly from: readonly unknown[]; readonly rules: ProxyTable; readonly skipped: readonly SkippedValue[] }
@@ -97,7 +103,7 @@ export function buildProxyTable(
     names.add(name);
     for (const value of entry.skipped) skipped.push(value);
     for (const rule of entry.rules) {
-      // Two services never have one address; while a list is older than another it may look so.
+      // Two Services never share an address, but stale caches can make it appear so.
       if (!rules.has(rule.key)) rules.set(rule.key, rule);
     }
   }
@@ -185,7 +191,7 @@ function entranceOf(
 ): ProxyEntrance | undefined {
   const { externalIPs = [], loadBalancerSourceRanges = [], externalTrafficPolicy } = spec;
   const isOfFamily = (address: IpAddress | IpPrefix): boolean => isIpv6(address) === isIpv6(clusterIP);
-  // Traffic to a balancer of the mode Proxy goes through the balancer.
+  // With ipMode Proxy, traffic must pass through the load balancer, so its address is not intercepted.
   const ingress = (spec.type === 'LoadBalancer' ? (status?.loadBalancer?.ingress ?? []) : []).flatMap(
     ({ ip, ipMode }) => (ip === undefined || ipMode === 'Proxy' ? [] : [ip]),
   );

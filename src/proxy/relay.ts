@@ -2,12 +2,12 @@ import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
 
-/** What a client may send before its endpoint is found; more breaks the connection. */
+/** The most that a client may send before an endpoint is connected. More closes the connection. */
 const earlyBytesMax = 1024 * 1024;
 
 /**
- * One client connection, relayed to the first of `endpoints` that answers. Each side's end is passed on
- * alone (half close), and a slow reader on one side pauses the sender on the other.
+ * Relays one client connection to the first endpoint that accepts it. Half-closes are forwarded in each
+ * direction, and a slow reader on one side pauses the sender on the other.
  */
 export class Relay {
   readonly #platform: Platform;
@@ -18,7 +18,7 @@ export class Relay {
   #clientEnded = false;
   #closed = false;
 
-  /** Receiver of the client's stream. */
+  /** The handlers for the client's stream. */
   readonly clientEvents: StreamEvents = {
     data: (bytes) => this.#fromClient(bytes),
     drained: () => this.#upstream?.resume(),
@@ -28,7 +28,7 @@ export class Relay {
     },
     closed: (error) => {
       this.#closed = true;
-      // After an orderly end what is still queued for the endpoint must leave.
+      // After an orderly close, data still queued for the endpoint must be sent.
       if (error !== undefined || !this.#clientEnded) this.#upstream?.destroy();
     },
   };
@@ -38,7 +38,7 @@ export class Relay {
     this.#client = client;
   }
 
-  /** Connects to an endpoint, trying them in the given order. Returns the one that answered. */
+  /** Tries the endpoints in order and returns the one that accepted the connection. */
   async connect<Endpoint extends { readonly ip: string; readonly port: number }>(
     endpoints: readonly Endpoint[],
     connectTimeoutMillis: number,
@@ -85,13 +85,13 @@ export class Relay {
       if (!this.#upstream.write(bytes)) this.#client.pause();
       return;
     }
-    // Was on its way when the client was paused.
+    // These bytes were already in flight when the client was paused.
     this.#earlyBytes += bytes.length;
     if (this.#earlyBytes > earlyBytesMax) this.#client.destroy();
     else this.#early.push(bytes);
   }
 
-  /** Of one attempt; those of an attempt that failed are never called. */
+  /** Returns the handlers for one connection attempt. Those of a failed attempt are never called. */
   #upstreamEvents(): StreamEvents {
     return {
       data: (bytes) => {
@@ -100,7 +100,7 @@ export class Relay {
       drained: () => this.#client.resume(),
       ended: () => this.#client.end(),
       closed: (error) => {
-        // An orderly end was passed on by `ended`; what is still queued for the client must leave.
+        // `ended` has forwarded an orderly close, and data still queued for the client must be sent.
         if (error === undefined) this.#client.end();
         else this.#client.destroy();
       },

@@ -1,17 +1,18 @@
 /**
- * proxy/: makes Services work on one node: what connects to a ClusterIP reaches one of the service's
- * endpoints.
+ * The service proxy implements Services on one node, like kube-proxy: a connection to a ClusterIP reaches one
+ * of the Service's endpoints.
  *
- * Boundary: reads Services, EndpointSlices and its own Node through client/, writes nothing to the API, and reaches the
- * node's network only through a ProxyBackend.
+ * It reads Services, EndpointSlices and its own Node through client/, never writes to the API, and changes
+ * the node's network only through a ProxyBackend.
  *
- * Invariants
- *   X1  The table is a function of the cached Services and EndpointSlices (`buildProxyTable`), not of events.
- *   X2  Before both caches have synced nothing is applied: a restart never takes rules away for lack of news.
- *   X3  The backend is told differences, one call at a time, in order.
- *   X4  A service without endpoints refuses at once; it never hangs.
- *   X5  An API that does not answer leaves the last table in force.
- *   X6  An invalid value affects only its own Service, and a sync that throws is retried.
+ * Invariants:
+ * - X1: The table is a function of the cached Services and EndpointSlices (`buildProxyTable`), not of events.
+ * - X2: Nothing is applied until both caches have synced, so a restart never removes rules because of an
+ *   empty cache.
+ * - X3: The backend receives incremental changes in order, one call at a time.
+ * - X4: Connections to a Service without endpoints are rejected immediately instead of hanging.
+ * - X5: While the API server is unavailable, the last table stays in effect.
+ * - X6: An invalid value affects only its own Service, and a sync that throws is retried.
  */
 
 import type { ApiClient } from '../client/api-client.ts';
@@ -28,7 +29,7 @@ import type { ProxyBackend } from './proxy-backend.ts';
 import { buildProxyTable, diffProxyTables } from './proxy-table.ts';
 import type { BuiltRules, ProxyTable, ProxyTableChange } from './proxy-table.ts';
 
-/** Of nodes. */
+/** The node label that names its zone. */
 const zoneLabel = 'topology.kubernetes.io/zone';
 /** The delay before a sync that threw is retried. */
 const retryMillis = 5_000;
@@ -37,11 +38,14 @@ export interface ServiceProxyOptions {
   readonly client: ApiClient;
   readonly nodeName: string;
   readonly backend: ProxyBackend;
-  /** Changes within this time are applied together. Default 100; kube-proxy's minSyncPeriod is 1000. */
+  /**
+   * Changes within this interval are batched into one sync. Defaults to 100 ms (kube-proxy's minSyncPeriod is
+   * 1 s).
+   */
   readonly minSyncMillis?: number;
-  /** Whether endpoints near the node's zone are preferred where a Service asks for it: then the node's labels are watched. */
+  /** Enables zone hints for topology-aware routing, which requires watching the node's labels. */
   readonly usesTopology?: boolean;
-  /** Where load balancers ask whether this node has endpoints (healthCheckNodePort). Absent: nowhere. */
+  /** The address on which healthCheckNodePorts are served. If unset, they are not served. */
   readonly healthCheckHost?: string;
   readonly metrics?: ProxyMetrics;
 }
@@ -62,7 +66,10 @@ export class ServiceProxy {
     this.#behindSinceMillis = platform.clock.monotonicMillis();
   }
 
-  /** For how long there has been something that is not in force yet: from the start until the first table is. 0: all is. */
+  /**
+   * How long the oldest unapplied change has been waiting, or 0 if the proxy is in sync. Before the first
+   * sync, it is the time since startup.
+   */
   get behindMillis(): number {
     const since = this.#behindSinceMillis;
     return since === undefined ? 0 : Math.max(1, this.#platform.clock.monotonicMillis() - since);
@@ -125,7 +132,7 @@ export class ServiceProxy {
     try {
       await Promise.all(tasks);
     } finally {
-      // The first to fail takes the others with it.
+      // If one task fails, stop the others.
       onAbort();
       await Promise.allSettled(tasks);
       signal.removeEventListener('abort', onAbort);

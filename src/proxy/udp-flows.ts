@@ -3,12 +3,13 @@ import type { CommandValue } from '../linux/command-text.ts';
 import type { IpAddress } from '../linux/command-values.ts';
 import type { ProxyRule } from './proxy-table.ts';
 
-/** More are not looked for one by one: all that was ever led to an endpoint is forgotten. */
+/** Above this many individual deletions, all DNAT flows are deleted instead. */
 const searchesMax = 32;
 
 /**
- * Arguments of `conntrack --delete` for UDP flows that the kernel would go on sending where a service no longer is. It decides once per
- * flow, and a client that keeps asking keeps its flow alive: to an endpoint that is gone, or to none although there is one now.
+ * Returns the arguments of `conntrack --delete` for stale UDP flows. The kernel picks an endpoint once per
+ * flow, and a client that keeps sending keeps its flow alive. The flow could then go to a removed endpoint,
+ * or to none although one now exists.
  */
 export function staleUdpFlows(
   changes: readonly { readonly before: ProxyRule | undefined; readonly after: ProxyRule | undefined }[],
@@ -28,8 +29,8 @@ export function staleUdpFlows(
 }
 
 /**
- * Of outsiders who asked before an entrance was there. Only flows that were led nowhere are named: to an agent that was restarted every
- * entrance is new.
+ * Returns filters for flows from external clients that began before the address or node port was served. They
+ * match only untranslated flows, because every address looks new to a restarted agent.
  */
 function earlyFlows(
   before: ProxyRule | undefined,

@@ -10,23 +10,25 @@ import type { ProxyEndpoint, ProxyRule, ProxyTableChange } from './proxy-table.t
 import { Relay } from './relay.ts';
 
 export interface UserspaceBackendOptions {
-  /** Where this node listens for a ClusterIP: `mapServiceAddress`. */
+  /** Maps a ClusterIP to the address on which this node listens for it (see `mapServiceAddress`). */
   readonly serviceAddress: (clusterIP: string) => string;
-  /** Where it listens for ports of the node. Absent: it does not. */
+  /** The address on which node ports are served. If unset, they are not served. */
   readonly nodePortHost?: string;
-  /** The wait before an address that could not be had is tried again. Default 10 000. */
+  /** The delay before retrying a failed bind. Defaults to 10 s. */
   readonly bindRetryMillis?: number;
-  /** How long one endpoint may take to accept. Default 2000. */
+  /** The timeout for connecting to one endpoint. Defaults to 2 s. */
   readonly connectTimeoutMillis?: number;
-  /** Endpoints that one connection tries. Default 3. */
+  /** The number of endpoints that one connection tries. Defaults to 3. */
   readonly connectAttemptsMax?: number;
-  /** Open connections of one rule; more are closed at once. Default 4096. */
+  /**
+   * The maximum number of open connections per rule. Further ones are closed immediately. Defaults to 4096.
+   */
   readonly connectionsMax?: number;
 }
 
 /**
- * The proxy backend that needs no privileges: for each rule it listens on an address of its own and
- * relays every connection. Only TCP; the endpoint sees the node's address, not the client's.
+ * A proxy backend that needs no privileges. It listens on a separate address for each rule and relays every
+ * connection. It supports only TCP, and endpoints see the node's address instead of the client's.
  */
 export class UserspaceBackend implements ProxyBackend {
   readonly #platform: Platform;
@@ -72,7 +74,7 @@ export class UserspaceBackend implements ProxyBackend {
     for (const [key] of sortedEntries(this.#ports)) await this.#close(key);
   }
 
-  /** The node's port has an endpoint chooser of its own: who comes from outside may be led elsewhere. */
+  /** A node port has its own endpoint chooser, because external traffic may use different endpoints. */
   async #applyNodePort(rule: ProxyRule): Promise<void> {
     const { nodePortHost } = this.#options;
     const { nodePort, localEndpoints, endpoints = [] } = rule.entrance ?? {};
@@ -104,7 +106,7 @@ function nodePortKey(key: string): string {
   return `${key} from outside`;
 }
 
-/** One rule made real. */
+/** The listener and open connections of one rule. */
 class ServicePortal {
   readonly address: Address;
   readonly #platform: Platform;
@@ -122,7 +124,7 @@ class ServicePortal {
     this.#chooser = new EndpointChooser(rule);
   }
 
-  /** New connections follow the new rule; open ones stay where they are, as with kube-proxy. */
+  /** Applies a changed rule to new connections. As with kube-proxy, open connections are unaffected. */
   replace(rule: ProxyRule): void {
     this.#chooser.replace(rule);
   }
@@ -137,7 +139,8 @@ class ServicePortal {
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
       const { bindRetryMillis } = this.#options;
-      // On one machine the agents' nodes share an address, and whoever has the port serves all endpoints.
+      // Nodes on one machine share an address, so this is expected. The agent that binds the port serves all
+      // endpoints.
       const level =
         address.host === this.#options.nodePortHost && error.code === 'EADDRINUSE' ? 'debug' : 'warn';
       this.#platform.logger[level]('service address cannot be had, will try again', {

@@ -5,10 +5,13 @@ import { WebSocket } from './web-socket.ts';
 
 const internalError = 1011;
 
-/** Sends a chunk as messages; false asks to wait. */
+/** Sends a chunk as one or more messages. Returns false to apply backpressure. */
 export type SendChunk = (socket: WebSocket, chunk: Uint8Array) => boolean;
 
-/** An answer that carries `body` in a WebSocket, as browsers ask for watches and logs. `headers`: of webSocketHeaders. */
+/**
+ * Returns a response that streams `body` over a WebSocket, as browsers request for watches and logs.
+ * `headers` comes from `webSocketHeaders`.
+ */
 export function bodyInWebSocket(
   headers: HttpResponse['headers'],
   body: HttpResponse['body'],

@@ -10,8 +10,9 @@ export interface ChannelEvents extends Omit<WebSocketEvents, 'message'> {
 }
 
 /**
- * Numbered streams in one WebSocket, as in Kubernetes' `channel.k8s.io` protocols: the first byte of a message says which it is of. In those
- * that are called `base64` it is a digit, and the rest is text.
+ * Multiplexes numbered channels over one WebSocket, as in Kubernetes' `channel.k8s.io` protocols. The first
+ * byte of each message is its channel. In the `base64` variants, that byte is an ASCII digit and the rest is
+ * base64 text.
  */
 export class ChannelSocket {
   readonly socket: WebSocket;
@@ -33,7 +34,7 @@ export class ChannelSocket {
     }));
   }
 
-  /** False asks the writer to wait for `drained`. */
+  /** Sends a message. Returns false if the caller should wait for `drained`. */
   send(channel: number, bytes: Uint8Array): boolean {
     return this.#isBase64
       ? this.socket.sendText(Uint8Array.of(digitZero + channel), encodeUtf8(encodeBase64(bytes)))

@@ -9,27 +9,29 @@ const version = 3;
 const types = { synStream: 1, synReply: 2, rstStream: 3, ping: 6, goAway: 7 } as const;
 const finFlag = 1;
 const cancelStatus = 5;
-/** Frames may be 16 MiB; nobody whom we speak to sends such. */
+/** The protocol allows frames of 16 MiB, but Kubernetes peers never send any that large. */
 const frameBytesMax = 4 * 1024 * 1024;
 const streamsMax = 1_000;
 
 export interface SpdyStreamEvents {
   data(bytes: Uint8Array): void;
-  /** The other side will send no more. */
+  /** Called when the peer half-closes the stream. */
   ended(): void;
-  /** It was broken off, or the connection was. Not called after both sides have ended. */
+  /**
+   * Called when the stream is reset or the connection is lost. Not called after both sides have closed it.
+   */
   broken(): void;
 }
 
 export interface SpdyConnectionEvents {
-  /** The other side opened a stream. */
+  /** Called when the peer opens a stream. */
   opened(stream: SpdyStream): SpdyStreamEvents;
   drained(): void;
-  /** Called exactly once, last. */
+  /** Called exactly once, after all other events. */
   closed(): void;
 }
 
-/** One of the streams that share a connection. */
+/** One multiplexed stream of a SPDY connection. */
 export class SpdyStream {
   readonly headers: SpdyHeaders;
   readonly id: number;
@@ -41,17 +43,17 @@ export class SpdyStream {
     this.headers = headers;
   }
 
-  /** False asks the writer to wait for the connection's `drained`. */
+  /** Writes data. Returns false if the caller should wait for the connection's `drained`. */
   write(bytes: Uint8Array): boolean {
     return this.#connection.writeData(this.id, bytes, false);
   }
 
-  /** No more writes from this side. Idempotent. */
+  /** Half-closes the stream. Idempotent. */
   end(): void {
     this.#connection.writeData(this.id, emptyBytes, true);
   }
 
-  /** Breaks it off. Idempotent. */
+  /** Aborts the stream. Idempotent. */
   reset(): void {
     this.#connection.reset(this.id);
   }
@@ -63,7 +65,10 @@ interface StreamState {
   endedThere: boolean;
 }
 
-/** SPDY/3.1 as Kubernetes speaks it: without windows, a slow reader slows the whole connection. */
+/**
+ * A SPDY/3.1 connection as Kubernetes uses it. There are no flow-control windows, so a slow reader slows the
+ * whole connection.
+ */
 export class SpdyConnection implements StreamEvents {
   readonly #stream: ByteStream;
   readonly #events: SpdyConnectionEvents;
@@ -97,7 +102,10 @@ export class SpdyConnection implements StreamEvents {
     return new SpdyStream(this, id, headers);
   }
 
-  /** Lets what was written go out, and closes. It reads on: the other side's end is behind all that it has sent. */
+  /**
+   * Flushes pending writes and closes the connection. Reading resumes, because the peer's close arrives only
+   * after its remaining data.
+   */
   close(): void {
     this.#isClosing = true;
     this.#stream.end();
@@ -176,7 +184,7 @@ export class SpdyConnection implements StreamEvents {
     if (state.endedHere && state.endedThere) this.#streams.delete(id);
   }
 
-  /** False for what breaks the protocol. */
+  /** Handles a control frame. Returns false on a protocol error. */
   #takeControl(type: number, payload: Uint8Array, isLast: boolean): boolean {
     const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
     switch (type) {
@@ -184,7 +192,7 @@ export class SpdyConnection implements StreamEvents {
         if (payload.length < 10 || this.#streams.size >= streamsMax) return false;
         const id = view.getUint32(0) & 0x7fffffff;
         const headers = this.#headerReader.read(payload.subarray(10));
-        // A second stream of one id would take the place of the first, and nobody would count or end that.
+        // A duplicate ID would replace the first stream, which would then never be counted or closed.
         if (headers === undefined || this.#streams.has(id)) return false;
         const state: { endedHere: boolean; endedThere: boolean; events?: SpdyStreamEvents } = {
           endedHere: false,
@@ -197,7 +205,7 @@ export class SpdyConnection implements StreamEvents {
         return true;
       }
       case types.synReply:
-        // Their headers are not needed, but the compression goes on from them.
+        // The headers are unused, but must be decompressed because later headers depend on the zlib state.
         return payload.length >= 4 && this.#headerReader.read(payload.subarray(4)) !== undefined;
       case types.rstStream: {
         if (payload.length < 8) return false;
@@ -209,12 +217,12 @@ export class SpdyConnection implements StreamEvents {
       }
       case types.ping: {
         if (payload.length !== 4) return false;
-        // Ours are never sent: each that comes is a question.
+        // This side never sends pings, so every ping is a request.
         this.#unread.written(this.#writeControl(types.ping, 0, payload));
         return true;
       }
       default:
-        // Settings, windows, goodbyes: nothing here depends on them.
+        // Other frames, such as SETTINGS, WINDOW_UPDATE and GOAWAY, are ignored.
         return true;
     }
   }

@@ -3,14 +3,14 @@ import { Deflate, Inflate, Z_SYNC_FLUSH } from 'pako';
 import { assert } from '../base/assert.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../base/bytes.ts';
 
-/** Names in lower case. */
+/** Header names are lowercase. */
 export type SpdyHeaders = Readonly<Record<string, string>>;
 
 const headerBytesMax = 256 * 1024;
-/** One byte may stand for a thousand, and what has begun to be unpacked cannot be stopped. */
+/** Limits the input, because zlib can expand data a thousandfold and decompression cannot be interrupted. */
 const compressedBytesMax = 16 * 1024;
 
-/** Compresses the headers of one direction of a connection: all of them are one zlib stream. */
+/** Compresses the header blocks of one direction of a connection, which together form one zlib stream. */
 export class HeaderWriter {
   readonly #deflate = new Deflate({ dictionary: dictionary() });
   #chunks: Uint8Array[] = [];
@@ -29,7 +29,7 @@ export class HeaderWriter {
   }
 }
 
-/** The other end of it. */
+/** Decompresses the header blocks of one direction of a connection. */
 export class HeaderReader {
   readonly #inflate = new Inflate({ dictionary: dictionary() });
   #chunks: Uint8Array[] = [];
@@ -38,7 +38,7 @@ export class HeaderReader {
     this.#inflate.onData = (chunk) => void this.#chunks.push(chunk as Uint8Array);
   }
 
-  /** undefined: these are none. */
+  /** Parses one header block. Returns undefined if it is malformed or too large. */
   read(compressed: Uint8Array): SpdyHeaders | undefined {
     if (compressed.length > compressedBytesMax) return undefined;
     this.#inflate.push(compressed, Z_SYNC_FLUSH);
@@ -88,7 +88,7 @@ const phrases =
   'chunked,text/html,image/png,image/jpg,image/gif,application/xml,application/xhtml+xml,text/plain,text/javascript,' +
   'publicprivatemax-age=gzip,deflate,sdchcharset=utf-8charset=iso-8859-1,utf-,*,enq=0.';
 
-/** What both sides know before the first header (SPDY/3, section 2.6.10.1). */
+/** Returns the preset zlib dictionary (SPDY/3, section 2.6.10.1). */
 function dictionary(): Uint8Array {
   const parts = words.split(' ').map((word) => withLength(word.replace('_', ' ')));
   const bytes = concatBytes([...parts, encodeUtf8(phrases)]);

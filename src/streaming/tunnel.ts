@@ -1,6 +1,6 @@
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
 
-/** One end of a tunnel: what arrives here leaves at the other end. */
+/** The writable side of one of the tunnel's connections. */
 interface End {
   write(bytes: Uint8Array): boolean;
   end(): void;
@@ -10,14 +10,14 @@ interface End {
 }
 
 /**
- * Bytes between two connections, both ways, each as fast as the slower takes them. The first end waits until the second is there;
- * when one breaks, so does the other.
+ * Relays bytes between two connections in both directions, with backpressure. The first connection is paused
+ * until the second is attached. If either is aborted, so is the other.
  */
 export class Tunnel {
   readonly #ends: [End | undefined, End | undefined] = [undefined, undefined];
   #isBroken = false;
 
-  /** Takes the connection that is there first. */
+  /** Attaches the connection that is established first. */
   readonly first = (stream: ByteStream): StreamEvents => {
     stream.pause();
     return this.attach(0, stream);
@@ -30,7 +30,7 @@ export class Tunnel {
     return events;
   };
 
-  /** The same for ends that are no plain byte streams. */
+  /** Attaches either side. Use it directly for an end that is not a ByteStream. */
   attach(side: 0 | 1, end: End): StreamEvents {
     const other = (): End | undefined => this.#ends[1 - side];
     this.#ends[side] = end;
@@ -46,7 +46,7 @@ export class Tunnel {
       },
       closed: () => {
         this.#isBroken = true;
-        // What it has said to its end may still be on the way out.
+        // After an orderly close, the other side may still be flushing data, so do not destroy it.
         if (hasEnded) other()?.resume();
         else other()?.destroy();
       },

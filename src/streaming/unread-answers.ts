@@ -1,11 +1,12 @@
 import type { ByteStream } from '../platform/streams.ts';
 
-/** kubectl pings every five seconds: it may be stuck for half a day. */
+/** kubectl pings every five seconds, so this tolerates a stall of about half a day. */
 const unreadAnswersMax = 10_000;
 
 /**
- * Pings and new streams are answered at once, also when the connection is full: not to read them would hold up what comes behind.
- * So one who asks on and on, and never reads, loses the connection.
+ * Bounds the control replies that a peer has not read. Pings and new streams are acknowledged even when the
+ * write buffer is full, because pausing would block the data behind them. A peer that keeps sending them and
+ * never reads is disconnected.
  */
 export class UnreadAnswers {
   readonly #stream: ByteStream;
@@ -15,7 +16,7 @@ export class UnreadAnswers {
     this.#stream = stream;
   }
 
-  /** `hasRoom`: what writing the answer returned. */
+  /** Records a reply. `hasRoom` is the result of writing it. */
   written(hasRoom: boolean): void {
     if (!hasRoom && ++this.#count > unreadAnswersMax) this.#stream.destroy();
   }

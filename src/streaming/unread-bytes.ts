@@ -1,12 +1,15 @@
 import { emptyBytes } from '../base/bytes.ts';
 
-/** What has come of frames that are not whole yet. A long frame in many small pieces is copied a few times, not once for each. */
+/**
+ * Buffers incomplete frames. The buffer grows geometrically, so a long frame that arrives in many small
+ * pieces is copied only a few times.
+ */
 export class UnreadBytes {
   #unread = emptyBytes;
-  /** Free, and right behind them. */
+  /** The spare capacity after the unread bytes. */
   #roomBytes = 0;
 
-  /** They are never written over: parts of them may be handed on. */
+  /** The unread bytes. They are never overwritten, so callers may retain subarrays. */
   get bytes(): Uint8Array {
     return this.#unread;
   }
@@ -29,7 +32,7 @@ export class UnreadBytes {
     this.#unread.set(piece, before.length);
   }
 
-  /** The first `count` of them, which are read by that. */
+  /** Consumes and returns the first `count` bytes. */
   take(count: number): Uint8Array {
     const taken = this.#unread.subarray(0, count);
     this.#unread = count < this.#unread.length ? this.#unread.subarray(count) : emptyBytes;

@@ -7,19 +7,24 @@ import { UnreadAnswers } from './unread-answers.ts';
 import { UnreadBytes } from './unread-bytes.ts';
 
 /**
- * streaming/: what is spoken on connections that began as HTTP and were taken over: WebSocket (the server's side) and SPDY/3.1,
- * by which kubectl and kubelets carry terminals and forwarded ports.
+ * This directory implements the protocols of upgraded HTTP connections: the server side of WebSocket, and
+ * SPDY/3.1, which kubectl and kubelets use for exec, attach and port forwarding, and yamux.
  *
- * Boundary: framing over a ByteStream of the platform; what the streams mean is the affair of apiserver and kubelet.
+ * It provides only framing over a platform ByteStream. The API server and the kubelet give the streams their
+ * meaning.
  *
- * Invariants
- *   S1  Nothing is read that the other side of a relay cannot take yet: who is slow slows the sender.
- *   S2  What breaks the protocol ends the connection; no peer can make this side hold more than the named bounds.
+ * Invariants:
+ * - S1: Backpressure is propagated: a relay reads only what its other side can accept.
+ * - S2: A protocol error closes the connection, and a peer cannot make this side buffer more than the named
+ *   limits.
  */
 
 const acceptSuffix = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
 const messageBytesMax = 16 * 1024 * 1024;
-/** Of one message: the longest, in the pieces of 4 KiB that Go's clients make. */
+/**
+ * The maximum number of fragments per message: enough for the largest message in the 4 KiB fragments that Go
+ * clients send.
+ */
 const fragmentsMax = 4096;
 /** RFC 6455, section 5.5. */
 const pingBytesMax = 125;
@@ -32,14 +37,15 @@ const messageTooBig = 1009;
 
 type Headers = Readonly<Record<string, string>>;
 
-/** The protocols that a client names, in its order. */
+/** Returns the subprotocols that the client offers, in its order. */
 export function offeredProtocols(request: Headers): readonly string[] {
   return (request['sec-websocket-protocol'] ?? '').split(',').map((name) => name.trim());
 }
 
 /**
- * The headers of the 101 that opens a WebSocket, with the first protocol of ours that the client offers; '' is for one that names none.
- * undefined: it offers none of them, or wants no WebSocket.
+ * Negotiates a WebSocket upgrade. Returns the first of `protocols` that the client offers, with the headers
+ * of the 101 response. The protocol '' matches a client that offers none. Returns undefined if nothing
+ * matches or the request is not an upgrade.
  */
 export function webSocketHeaders(
   request: Headers,
@@ -62,14 +68,14 @@ export function webSocketHeaders(
 }
 
 export interface WebSocketEvents {
-  /** One whole message. */
+  /** Called with each complete message. */
   message(bytes: Uint8Array): void;
   drained(): void;
-  /** Called exactly once, last. */
+  /** Called exactly once, after all other events. */
   closed(): void;
 }
 
-/** The server's side of a WebSocket (RFC 6455). */
+/** The server side of a WebSocket (RFC 6455). */
 export class WebSocket implements StreamEvents {
   readonly #stream: ByteStream;
   readonly #events: WebSocketEvents;
@@ -84,23 +90,23 @@ export class WebSocket implements StreamEvents {
     this.#events = events(this);
   }
 
-  /** False asks the writer to wait for `drained`. */
+  /** Sends a binary message. Returns false if the caller should wait for `drained`. */
   send(...parts: readonly Uint8Array[]): boolean {
     return this.#isClosing || this.#write(opcodes.binary, concatBytes(parts));
   }
 
-  /** The same for UTF-8, as a text message. */
+  /** Like `send`, but sends UTF-8 bytes as a text message. */
   sendText(...parts: readonly Uint8Array[]): boolean {
     return this.#isClosing || this.#write(opcodes.text, concatBytes(parts));
   }
 
-  /** Says goodbye; what was sent before still arrives. */
+  /** Sends a close frame and closes the connection. Earlier messages are still delivered. */
   close(code: number = normalClosure): void {
     if (this.#isClosing) return;
     this.#write(opcodes.close, Uint8Array.of(code >> 8, code & 0xff));
     this.#isClosing = true;
     this.#stream.end();
-    // The client's end is behind all that it has sent.
+    // Keep reading, because the client's close arrives only after its remaining data.
     this.#stream.resume();
   }
 
@@ -131,7 +137,7 @@ export class WebSocket implements StreamEvents {
     this.#events.closed();
   }
 
-  /** Whether there was a whole one. */
+  /** Processes one frame. Returns false if none is complete or the socket is closing. */
   #readFrame(): boolean {
     const { bytes } = this.#received;
     if (bytes.length < 2) return false;
@@ -148,7 +154,7 @@ export class WebSocket implements StreamEvents {
       length = Number(view.getBigUint64(2));
       at = 10;
     }
-    // Clients always mask, and no extension was agreed on.
+    // Client frames must be masked, and the reserved bits must be 0 because no extension was negotiated.
     if ((second & 0x80) === 0 || (first & 0x70) !== 0) return this.#refuse(protocolError);
     if (length > messageBytesMax) return this.#refuse(messageTooBig);
     if (bytes.length < at + 4 + length) return false;

@@ -2,38 +2,38 @@ import { concatBytes, emptyBytes } from '../base/bytes.ts';
 import type { Identity } from '../platform/network.ts';
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
 
-/** What a side may send ahead on a stream before it hears how much the other takes. */
+/** The initial window of a stream, as the yamux specification defines it. */
 const firstWindowBytes = 262_144;
-/** What is taken here before it is read: 10 MB/s of a node that is 100 ms away. */
+/** The receive window. It allows 10 MB/s at a round-trip time of 100 ms. */
 const windowBytes = 1_048_576;
-/** The other side is told so when a stream begins. */
+/** The window increment that is sent when a stream opens. */
 export const moreWindowBytes: number = windowBytes - firstWindowBytes;
-/** Longer ones would make other streams wait. */
+/** Frames are limited so that one stream does not delay the others. */
 const frameBytesMax = 32_768;
 
-/** The session that a stream is of. */
+/** The session operations that a stream needs. */
 export interface YamuxSession {
   readonly remoteHost: string;
   readonly identity: Identity | undefined;
-  /** The stream has something to send. */
+  /** Schedules a stream that has data to send. */
   wake(stream: YamuxStream): void;
-  /** The other side may send so much more. */
+  /** Sends a window update that lets the peer send `bytes` more. */
   credit(stream: YamuxStream, bytes: number): void;
-  /** The stream is over; `isBroken`: the other side does not know it yet. */
+  /** Removes a closed stream. If `isBroken`, it also sends the peer a reset. */
   forget(stream: YamuxStream, isBroken: boolean): void;
 }
 
-/** The next frame of a stream: its payload, and whether it is the last. */
+/** The payload of a stream's next frame, and whether it carries FIN. */
 export interface YamuxData {
   readonly payload: Uint8Array;
   readonly isLast: boolean;
 }
 
-/** One of the byte streams that share a connection. */
+/** One multiplexed byte stream of a yamux session. */
 export class YamuxStream implements ByteStream {
   readonly id: number;
   readonly isWrittenOut = false;
-  /** Set as soon as it is known who listens. */
+  /** The stream's handlers, which are set right after it is opened or accepted. */
   events: StreamEvents | undefined;
   readonly #session: YamuxSession;
   #sendWindow = firstWindowBytes;
@@ -41,7 +41,7 @@ export class YamuxStream implements ByteStream {
   #isAwaited = false;
   #isEnding = false;
   #hasEnded = false;
-  /** Comes before its reader wants it; never more than the window. */
+  /** Received data that has not been delivered yet. It never exceeds the window. */
   #early: Uint8Array[] = [];
   #unreadBytes = 0;
   #readBytes = 0;
@@ -94,9 +94,9 @@ export class YamuxStream implements ByteStream {
     queueMicrotask(() => this.events?.closed());
   }
 
-  // ——— what the session asks and tells ———
+  // The following methods are called by the session.
 
-  /** undefined: there is nothing to send, or it may not be sent yet. */
+  /** Returns the next frame, or undefined if there is nothing to send or the window is exhausted. */
   next(): YamuxData | undefined {
     const payload = this.#take(Math.min(this.#sendWindow, frameBytesMax));
     const isLast = this.#isEnding && this.#queue.length === 0 && !this.#hasEnded;
@@ -109,7 +109,7 @@ export class YamuxStream implements ByteStream {
     return { payload, isLast };
   }
 
-  /** The session has room again, or the other side gave some: tells who waits for it. */
+  /** Called after a frame is sent. Notifies a waiting writer if the queue is now empty. */
   settled(): void {
     if (!this.#isAwaited || this.#queue.length > 0) return;
     this.#isAwaited = false;
@@ -121,7 +121,7 @@ export class YamuxStream implements ByteStream {
     if (this.#queue.length > 0) this.#session.wake(this);
   }
 
-  /** False: the other side sends more than it may. */
+  /** Handles received data. Returns false if the peer exceeded the window. */
   received(bytes: Uint8Array): boolean {
     if (this.#isClosed) return true;
     this.#unreadBytes += bytes.length;
@@ -136,7 +136,7 @@ export class YamuxStream implements ByteStream {
     this.#deliver();
   }
 
-  /** It was broken off there, or its connection was. */
+  /** Handles a reset by the peer or the loss of the connection. */
   broken(reason: string): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

@@ -10,21 +10,24 @@ import type { YamuxSession } from './yamux-stream.ts';
 const headBytes = 12;
 const types = { data: 0, window: 1, ping: 2, goAway: 3 } as const;
 const flags = { syn: 1, ack: 2, fin: 4, rst: 8 } as const;
-/** Streams at once on one connection. */
+/** The maximum number of concurrent streams per connection. */
 const streamsMax = 1_000;
-/** So often each side asks whether the other is there; one that says nothing for so long is not. Firewalls forget idle connections later. */
+/**
+ * The ping interval. A peer that sends nothing for a whole interval is considered dead. Firewalls keep idle
+ * connections for longer than this.
+ */
 const heartbeatMillis = 15_000;
 
 export interface YamuxEvents {
-  /** The other side opened a stream. */
+  /** Called when the peer opens a stream. */
   opened(stream: ByteStream): StreamEvents;
-  /** Called exactly once, last. */
+  /** Called exactly once, after all other events. */
   closed(reason: string): void;
 }
 
 /**
- * Many byte streams on one connection, each as fast as its own reader: yamux, as its specification has it
- * (https://github.com/hashicorp/yamux/blob/master/spec.md). Either side opens streams.
+ * Multiplexes byte streams over one connection with per-stream flow control, according to the yamux
+ * specification (https://github.com/hashicorp/yamux/blob/master/spec.md). Either side can open streams.
  */
 export class Yamux implements StreamEvents, YamuxSession {
   readonly remoteHost: string;
@@ -34,11 +37,11 @@ export class Yamux implements StreamEvents, YamuxSession {
   readonly #events: YamuxEvents;
   readonly #unread: UnreadAnswers;
   readonly #streams = new Map<number, YamuxStream>();
-  /** Those that have something to send, whose turn is next first. */
+  /** The streams that have data to send, in round-robin order. */
   readonly #line = new Set<YamuxStream>();
   readonly #head = new Uint8Array(headBytes);
   #headLength = 0;
-  /** What is still to come of a frame's data, and whose it is. */
+  /** The remaining payload length of the current frame, and the stream that it belongs to. */
   #payloadLeft = 0;
   #payloadOf: YamuxStream | undefined;
   #payloadFlags = 0;
@@ -59,7 +62,9 @@ export class Yamux implements StreamEvents, YamuxSession {
     this.#heartbeat = clock.setTimer(heartbeatMillis, () => this.#beat());
   }
 
-  /** @throws NetworkError ECONNRESET when the connection is gone or has no room */
+  /**
+   * Opens a stream. Throws a NetworkError (ECONNRESET) if the connection is closed or has too many streams.
+   */
   open(events: StreamEvents): ByteStream {
     if (this.#isClosed) throw new NetworkError('ECONNRESET', `the tunnel from ${this.remoteHost} is closed`);
     if (this.#streams.size >= streamsMax)
@@ -75,14 +80,14 @@ export class Yamux implements StreamEvents, YamuxSession {
     return stream;
   }
 
-  /** Breaks it and all its streams. Idempotent. */
+  /** Closes the connection, which aborts all its streams. Idempotent. */
   close(): void {
     if (this.#isClosed) return;
     this.#write(types.goAway, 0, 0, 0);
     this.#transport.end();
   }
 
-  // ——— what comes in ———
+  // Receiving.
 
   data(bytes: Uint8Array): void {
     this.#isHeard = true;
@@ -122,7 +127,7 @@ export class Yamux implements StreamEvents, YamuxSession {
     this.#events.closed(error);
   }
 
-  /** False for what breaks the protocol. */
+  /** Handles a frame header. Returns false on a protocol error. */
   #takeHead(): boolean {
     const view = new DataView(this.#head.buffer);
     const [version, type] = this.#head;
@@ -142,7 +147,7 @@ export class Yamux implements StreamEvents, YamuxSession {
     if (type === types.window) {
       if (length > 0) stream?.credited(length);
     } else if (length > 0) {
-      // Of a stream that is gone there may be more on its way.
+      // Data may still arrive for a stream that was removed. It is read and discarded.
       this.#payloadLeft = length;
       this.#payloadOf = stream;
       this.#payloadFlags = flag;
@@ -170,7 +175,7 @@ export class Yamux implements StreamEvents, YamuxSession {
     else if ((flag & flags.fin) !== 0) stream?.endedThere();
   }
 
-  // ——— what goes out ———
+  // Sending.
 
   wake(stream: YamuxStream): void {
     this.#line.add(stream);
@@ -187,7 +192,7 @@ export class Yamux implements StreamEvents, YamuxSession {
     if (isBroken) this.#write(types.window, flags.rst, stream.id, 0);
   }
 
-  /** A frame of each stream in line, round and round, as long as the connection takes them. */
+  /** Sends one frame per stream in round-robin order, until the connection's buffer is full. */
   #send(): void {
     for (const stream of this.#line) {
       if (this.#isFull || this.#isClosed) return;
