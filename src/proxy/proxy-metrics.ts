@@ -14,17 +14,17 @@ export class ProxyMetrics {
     addContainmentMetrics(this.#metrics, containment);
     this.#durations = this.#metrics.histogram(
       'kubeproxy_sync_proxy_rules_duration_seconds',
-      'Time until a change of Services or endpoints was in force.',
+      'Time taken to apply a change of Services or endpoints, in seconds.',
       exponentialBounds(0.001, 2, 15),
     );
     this.#metrics.gauge(
       'kubeproxy_sync_proxy_rules_last_timestamp_seconds',
-      'When the last change came into force.',
+      'The last time that proxy rules were successfully synced.',
       () => this.#lastSeconds,
     );
     this.#metrics.gauge(
       'drydock_proxy_rules',
-      'Ports of Services that are led to endpoints.',
+      'Number of Service ports in the proxy table.',
       () => this.#ruleCount,
     );
   }

@@ -56,7 +56,7 @@ export class Relay {
         return endpoint;
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
-        this.#platform.logger.debug('endpoint does not answer, trying the next one', {
+        this.#platform.logger.debug('failed to connect to endpoint, trying the next one', {
           endpoint: `${endpoint.ip}:${endpoint.port}`,
           code: error.code,
         });

@@ -62,7 +62,7 @@ export class UserspaceBackend implements ProxyBackend {
           port: rule.port,
         });
       } else {
-        this.#platform.logger.warn('the userspace proxy relays TCP only: this port is not served', {
+        this.#platform.logger.warn('userspace proxy supports only TCP, skipping service port', {
           service: rule.service,
           protocol: rule.protocol,
         });
@@ -143,7 +143,7 @@ class ServicePortal {
       // endpoints.
       const level =
         address.host === this.#options.nodePortHost && error.code === 'EADDRINUSE' ? 'debug' : 'warn';
-      this.#platform.logger[level]('service address cannot be had, will try again', {
+      this.#platform.logger[level]('failed to bind service address, retrying', {
         service: rule.service,
         address: `${address.host}:${address.port}`,
         code: error.code,
@@ -203,9 +203,9 @@ function remedyOf(error: NetworkError): string {
     case 'EACCES':
       return 'ports below 1024 need root or CAP_NET_BIND_SERVICE: run the agent with it, or use a higher service port';
     case 'EADDRINUSE':
-      return 'another process listens there: end it, or give this node another service block';
+      return 'another process is listening on the address: stop it, or give this node another service CIDR';
     case 'EADDRNOTAVAIL':
-      return 'the address is not of this machine: use a service block inside 127.0.0.0/8';
+      return 'the address does not belong to this machine: use a service CIDR inside 127.0.0.0/8';
     default:
       return error.message;
   }

@@ -92,6 +92,6 @@ const phrases =
 function dictionary(): Uint8Array {
   const parts = words.split(' ').map((word) => withLength(word.replace('_', ' ')));
   const bytes = concatBytes([...parts, encodeUtf8(phrases)]);
-  assert(bytes.length === 1423, 'the dictionary of SPDY/3 has its length');
+  assert(bytes.length === 1423, 'the SPDY/3 dictionary must have 1423 bytes');
   return bytes;
 }

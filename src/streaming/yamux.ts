@@ -120,7 +120,7 @@ export class Yamux implements StreamEvents, YamuxSession {
     this.#transport.end();
   }
 
-  closed(error = 'the other side closed it'): void {
+  closed(error = 'connection closed by the peer'): void {
     this.#isClosed = true;
     this.#heartbeat.cancel();
     for (const stream of this.#streams.values()) stream.broken(error);
@@ -171,7 +171,7 @@ export class Yamux implements StreamEvents, YamuxSession {
   }
 
   #flagged(stream: YamuxStream | undefined, flag: number): void {
-    if ((flag & flags.rst) !== 0) stream?.broken('the other side broke it off');
+    if ((flag & flags.rst) !== 0) stream?.broken('stream reset by the peer');
     else if ((flag & flags.fin) !== 0) stream?.endedThere();
   }
 
