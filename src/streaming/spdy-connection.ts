@@ -2,7 +2,7 @@ import { concatBytes, emptyBytes } from '../base/bytes.ts';
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
 import { HeaderReader, HeaderWriter } from './spdy-headers.ts';
 import type { SpdyHeaders } from './spdy-headers.ts';
-import { UnreadAnswers } from './unread-answers.ts';
+import { UnreadAnswers } from './unread-replies.ts';
 import { UnreadBytes } from './unread-bytes.ts';
 
 const version = 3;

@@ -3,7 +3,7 @@ import { sha1 } from '@noble/hashes/legacy.js';
 import { encodeBase64 } from '../base/base64.ts';
 import { concatBytes, encodeUtf8 } from '../base/bytes.ts';
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
-import { UnreadAnswers } from './unread-answers.ts';
+import { UnreadAnswers } from './unread-replies.ts';
 import { UnreadBytes } from './unread-bytes.ts';
 
 /**

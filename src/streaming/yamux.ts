@@ -3,7 +3,7 @@ import type { Clock, Timer } from '../platform/clock.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Identity } from '../platform/network.ts';
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
-import { UnreadAnswers } from './unread-answers.ts';
+import { UnreadAnswers } from './unread-replies.ts';
 import { moreWindowBytes, YamuxStream } from './yamux-stream.ts';
 import type { YamuxSession } from './yamux-stream.ts';
 
