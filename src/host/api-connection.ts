@@ -10,7 +10,7 @@ import { readKubeconfig, type KubeconfigContext } from './files/kubeconfig-file.
 import { usage } from './options.ts';
 
 /** Where Kubernetes mounts the service account credentials in a pod. */
-const serviceAccountFolder = '/var/run/secrets/kubernetes.io/serviceaccount';
+const serviceAccountDirectory = '/var/run/secrets/kubernetes.io/serviceaccount';
 /** How long the token is cached. The kubelet replaces the file long before the token expires. */
 const tokenMillisMax = 60_000;
 
@@ -40,7 +40,7 @@ export interface ConnectionOptions {
  */
 export function connect(options: ConnectionOptions): ApiConnection {
   const { flag, kubeconfig, master = '', userAgent, logger } = options;
-  const context = kubeconfig === '' ? inCluster(flag, master) : readKubeconfig(flag, kubeconfig);
+  const context = kubeconfig === '' ? inClusterContext(flag, master) : readKubeconfig(flag, kubeconfig);
   const server = master === '' ? context.server : master;
   const [, scheme, name = '', port] =
     /^(?:(https?):\/\/)?(\[[^\]]+\]|[^/:]+)(?::(\d+))?\/?$/.exec(server) ?? [];
@@ -56,14 +56,16 @@ export function connect(options: ConnectionOptions): ApiConnection {
     servers: [{ host: name.replaceAll(/[[\]]/g, ''), port: Number(port ?? (isSecure ? 443 : 80)) }],
     tls: isSecure ? 'mutual' : 'none',
     userAgent,
-    ...(kubeconfig === '' ? { token: podToken() } : context.token !== '' && { token: () => context.token }),
+    ...(kubeconfig === ''
+      ? { token: createPodTokenReader() }
+      : context.token !== '' && { token: () => context.token }),
   });
   return { platform, client, ca: context.ca };
 }
 
-function inCluster(flag: string, master: string): KubeconfigContext {
+function inClusterContext(flag: string, master: string): KubeconfigContext {
   const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port = '443' } = process.env;
-  const ca = `${serviceAccountFolder}/ca.crt`;
+  const ca = `${serviceAccountDirectory}/ca.crt`;
   const isPod = host !== '' && existsSync(ca);
   if (!isPod && master === '') throw usage(`--${flag} is required when running outside a cluster`);
   return {
@@ -79,8 +81,8 @@ function inCluster(flag: string, master: string): KubeconfigContext {
  * Returns a getter that rereads the pod's token file periodically. The getter returns '' if the file is
  * missing.
  */
-function podToken(): () => string {
-  const path = `${serviceAccountFolder}/token`;
+function createPodTokenReader(): () => string {
+  const path = `${serviceAccountDirectory}/token`;
   let token = '';
   let readAt = -Infinity;
   return () => {

@@ -5,7 +5,7 @@ import type { Platform } from '../platform/platform.ts';
 import { usage } from './options.ts';
 
 /** The CORS response headers, with the same values as kube-apiserver. */
-const permissions = {
+const corsHeaders = {
   'access-control-allow-methods': 'POST, GET, OPTIONS, PUT, DELETE, PATCH',
   'access-control-allow-headers':
     'Content-Type, Content-Length, Accept-Encoding, X-CSRF-Token, Authorization, X-Requested-With, If-Modified-Since',
@@ -21,13 +21,13 @@ const permissions = {
  */
 export function withCors(platform: Platform, origins: readonly string[]): Platform {
   if (origins.length === 0) return platform;
-  const allowed = origins.map(expressionOf);
-  const answer =
+  const allowed = origins.map(compileOrigin);
+  const wrap =
     (handle: HttpHandler): HttpHandler =>
     async (request) => {
       const { origin } = request.headers;
       if (origin === undefined || !allowed.some((one) => one.matcher(origin).find())) return handle(request);
-      const headers = { ...permissions, 'access-control-allow-origin': origin };
+      const headers = { ...corsHeaders, 'access-control-allow-origin': origin };
       // A preflight request carries no credentials, so it must not reach the handler.
       const response: HttpResponse =
         request.method === 'OPTIONS'
@@ -37,13 +37,13 @@ export function withCors(platform: Platform, origins: readonly string[]): Platfo
     };
   const { network } = platform;
   const http: Http = {
-    request: (...given) => network.http.request(...given),
-    serve: (address, handle, options) => network.http.serve(address, answer(handle), options),
+    request: (...args) => network.http.request(...args),
+    serve: (address, handle, options) => network.http.serve(address, wrap(handle), options),
   };
   return { ...platform, network: { ...network, http } };
 }
 
-function expressionOf(text: string): RE2JS {
+function compileOrigin(text: string): RE2JS {
   try {
     return RE2JS.compile(text);
   } catch (error) {

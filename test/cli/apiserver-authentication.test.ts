@@ -4,16 +4,16 @@ import { join } from 'node:path';
 
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { readOthersTokens } from '../../src/cli/flags/apiserver/authentication.ts';
+import { readAuthentication } from '../../src/cli/flags/apiserver/authentication.ts';
 import { flagGroups, type FlagName } from '../../src/cli/flags/apiserver/flag-table.ts';
 import { FlagSet } from '../../src/cli/flags/flag-set.ts';
 
-function read(given: Partial<Record<FlagName, string>>): ReturnType<typeof readOthersTokens> {
+function read(given: Partial<Record<FlagName, string>>): ReturnType<typeof readAuthentication> {
   const flags = new FlagSet<FlagName>(flagGroups).values(
     new Map(Object.entries(given) as [FlagName, string][]),
     (warning) => expect.fail(warning),
   );
-  return readOthersTokens(flags, ['https://own']);
+  return readAuthentication(flags, ['https://own']);
 }
 
 const issuer = { 'oidc-issuer-url': 'https://issuer', 'oidc-client-id': 'cluster' } as const;

@@ -19,7 +19,7 @@ import { processFacts } from '../../platform/os/process-facts.ts';
 import { flagGroups, type FlagName } from '../flags/apiserver/flag-table.ts';
 import { readAdmission } from '../flags/apiserver/admission.ts';
 import { administratorFile } from '../../host/pki/apiserver-administrator.ts';
-import { readOthersTokens } from '../flags/apiserver/authentication.ts';
+import { readAuthentication } from '../flags/apiserver/authentication.ts';
 import { readAuthorization } from '../flags/apiserver/authorization.ts';
 import { readAudit } from '../flags/apiserver/audit.ts';
 import { readServedApis } from '../flags/apiserver/served-apis.ts';
@@ -121,7 +121,7 @@ async function runApiServer(
   extendShutdown(delayMillis);
   const proxyClient = readProxyClient(flags);
   const serviceAccounts = await readServiceAccounts(flags);
-  const { anonymousAuth, ...othersTokens } = readOthersTokens(flags, serviceAccounts.issuers);
+  const { anonymousAuth, ...othersTokens } = readAuthentication(flags, serviceAccounts.issuers);
   const store = await openStore(platform, flags);
   const server = new ApiServer(platform, {
     etcd: store.client,

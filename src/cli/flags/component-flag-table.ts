@@ -1,20 +1,20 @@
 import { count, duration, list, text, toggle } from './flag.ts';
 
-const byItself = 'this setting is not configurable in drydock';
-const logsText = 'logs are always written unbuffered to standard error';
+const notConfigurable = 'this setting is not configurable in drydock';
+const unbufferedLogs = 'logs are always written unbuffered to standard error';
 
 /** Logging and metrics flags that all Kubernetes components share. */
-export const monitoring = [
+export const monitoringFlags = [
   count('v', '0', 'log verbosity; 4 and above enable debug logs'),
-  text('vmodule', undefined, 'per-file log verbosity', { moot: byItself }),
+  text('vmodule', undefined, 'per-file log verbosity', { moot: notConfigurable }),
   text('logging-format', 'text', 'log format', { choices: ['text', 'json'] }),
   duration('log-flush-frequency', undefined, 'maximum interval between log flushes', {
     moot: 'logs are written unbuffered',
   }),
-  text('log-json-info-buffer-size', undefined, 'buffer size for JSON info logs', { moot: logsText }),
-  toggle('log-json-split-stream', false, 'write JSON info logs to standard output', { moot: logsText }),
-  text('log-text-info-buffer-size', undefined, 'buffer size for text info logs', { moot: logsText }),
-  toggle('log-text-split-stream', false, 'write text info logs to standard output', { moot: logsText }),
+  text('log-json-info-buffer-size', undefined, 'buffer size for JSON info logs', { moot: unbufferedLogs }),
+  toggle('log-json-split-stream', false, 'write JSON info logs to standard output', { moot: unbufferedLogs }),
+  text('log-text-info-buffer-size', undefined, 'buffer size for text info logs', { moot: unbufferedLogs }),
+  toggle('log-text-split-stream', false, 'write text info logs to standard output', { moot: unbufferedLogs }),
   toggle('profiling', true, 'serve Go profiles at /debug/pprof', {
     moot: 'Go profiles are not available; start Node with --cpu-prof or --inspect',
     unless: 'false',
@@ -22,26 +22,26 @@ export const monitoring = [
   toggle('contention-profiling', false, 'enable lock contention profiling', {
     moot: 'Go profiles are not available',
   }),
-  list('allow-metric-labels', undefined, 'allowed values of metric labels', { moot: byItself }),
+  list('allow-metric-labels', undefined, 'allowed values of metric labels', { moot: notConfigurable }),
   text('allow-metric-labels-manifest', undefined, 'file with the allowed values of metric labels', {
-    moot: byItself,
+    moot: notConfigurable,
   }),
-  list('disabled-metrics', undefined, 'metrics to disable', { moot: byItself }),
+  list('disabled-metrics', undefined, 'metrics to disable', { moot: notConfigurable }),
   text('show-hidden-metrics-for-version', undefined, 'previous version whose hidden metrics are shown', {
-    moot: byItself,
+    moot: notConfigurable,
   }),
 ] as const;
 
-const noLimit = 'the client limits concurrent requests instead of the request rate';
+const noRateLimit = 'the client limits concurrent requests instead of the request rate';
 
 /** API client flags. The scheduler and the controller manager share this group and the following ones. */
-export const requests = [
-  count('kube-api-burst', undefined, 'maximum burst of API requests', { moot: noLimit }),
-  text('kube-api-qps', undefined, 'maximum API requests per second', { moot: noLimit }),
-  text('kube-api-content-type', undefined, 'content type of API requests', { moot: byItself }),
+export const apiClientFlags = [
+  count('kube-api-burst', undefined, 'maximum burst of API requests', { moot: noRateLimit }),
+  text('kube-api-qps', undefined, 'maximum API requests per second', { moot: noRateLimit }),
+  text('kube-api-content-type', undefined, 'content type of API requests', { moot: notConfigurable }),
 ] as const;
 
-export const leaderElectionOf = (component: string) =>
+export const leaderElectionFlags = (component: string) =>
   [
     toggle(
       'leader-elect',
@@ -64,7 +64,7 @@ export const leaderElectionOf = (component: string) =>
     text('leader-elect-resource-namespace', 'kube-system', 'namespace of the Lease object'),
   ] as const;
 
-export const servingOf = (component: string, port: number) =>
+export const servingFlags = (component: string, port: number) =>
   [
     text('bind-address', '0.0.0.0', 'IP address on which to serve /healthz, /livez, /readyz and /metrics'),
     count('secure-port', String(port), 'port on which to serve HTTPS; 0 disables serving'),
@@ -76,10 +76,10 @@ export const servingOf = (component: string, port: number) =>
     text('tls-cert-file', undefined, 'serving certificate file; if unset, a self-signed certificate is used'),
     text('tls-private-key-file', undefined, 'private key file for --tls-cert-file'),
     list('tls-cipher-suites', undefined, 'allowed TLS 1.2 cipher suites, by their Go names', {
-      moot: byItself,
+      moot: notConfigurable,
     }),
-    text('tls-min-version', undefined, 'minimum TLS version', { moot: byItself }),
-    list('tls-curve-preferences', undefined, 'preferred curves for key exchange', { moot: byItself }),
+    text('tls-min-version', undefined, 'minimum TLS version', { moot: notConfigurable }),
+    list('tls-curve-preferences', undefined, 'preferred curves for key exchange', { moot: notConfigurable }),
     text('tls-sni-cert-key', undefined, 'additional serving certificates, selected by SNI', {
       refused: 'SNI is not supported; list all host names in one certificate',
     }),
@@ -90,7 +90,7 @@ export const servingOf = (component: string, port: number) =>
       'http2-max-streams-per-connection',
       undefined,
       'maximum number of concurrent streams per HTTP/2 connection',
-      { moot: byItself },
+      { moot: notConfigurable },
     ),
     toggle('permit-address-sharing', false, 'SO_REUSEADDR', { moot: 'SO_REUSEADDR is always set' }),
     toggle('permit-port-sharing', false, 'SO_REUSEPORT', {
@@ -100,7 +100,7 @@ export const servingOf = (component: string, port: number) =>
     }),
   ] as const;
 
-export const access = [
+export const delegatedAuthFlags = [
   text(
     'client-ca-file',
     undefined,
@@ -163,5 +163,5 @@ export const access = [
   ),
 ] as const;
 
-export type ElectionFlag = ReturnType<typeof leaderElectionOf>[number]['name'];
-export type ServingFlag = (ReturnType<typeof servingOf> | typeof access)[number]['name'];
+export type ElectionFlag = ReturnType<typeof leaderElectionFlags>[number]['name'];
+export type ServingFlag = (ReturnType<typeof servingFlags> | typeof delegatedAuthFlags)[number]['name'];

@@ -49,15 +49,16 @@ export async function serveComponentPages(
 ): Promise<Listener | undefined> {
   const port = integerOption('--secure-port', String(flags['secure-port']), 0, 65_535);
   if (port === 0) return undefined;
-  const open = listValue(flags['authorization-always-allow-paths']);
+  const alwaysAllowed = listValue(flags['authorization-always-allow-paths']);
   const page = async ({ path, headers, identity }: HttpServerRequest): Promise<HttpResponse> => {
     const [name = ''] = path.split('?');
-    if (!open.includes(name)) {
-      const refusal = await refusalOf(client, name, headers['authorization'] ?? '', identity);
-      if (refusal !== undefined) return answer(refusal, refusal === 401 ? 'Unauthorized' : 'Forbidden');
+    if (!alwaysAllowed.includes(name)) {
+      const rejection = await authorizeRequest(client, name, headers['authorization'] ?? '', identity);
+      if (rejection !== undefined)
+        return textResponse(rejection, rejection === 401 ? 'Unauthorized' : 'Forbidden');
     }
-    if (['/healthz', '/livez', '/readyz'].includes(name)) return answer(200, 'ok');
-    return Object.hasOwn(pages, name) ? answer(200, pages[name]!()) : answer(404, 'not found');
+    if (['/healthz', '/livez', '/readyz'].includes(name)) return textResponse(200, 'ok');
+    return Object.hasOwn(pages, name) ? textResponse(200, pages[name]!()) : textResponse(404, 'not found');
   };
   const host = String(flags['bind-address']);
   const tls = await readTls(component, flags, host);
@@ -77,7 +78,7 @@ async function readTls(component: string, flags: FlagValues<ServingFlag>, host: 
   const given = { cert: read('tls-cert-file'), key: read('tls-private-key-file') };
   if ((given.cert === '') !== (given.key === ''))
     throw usage('--tls-cert-file and --tls-private-key-file must be specified together');
-  const { cert, key } = given.cert === '' ? await selfSigned(component, flags, host) : given;
+  const { cert, key } = given.cert === '' ? await loadSelfSigned(component, flags, host) : given;
   checkTlsParts([
     ['tls-private-key-file', { cert, key }],
     ['client-ca-file', ca === '' ? {} : { ca }],
@@ -85,7 +86,7 @@ async function readTls(component: string, flags: FlagValues<ServingFlag>, host: 
   return { cert, key, ca, clientCertificates: ca === '' ? 'none' : 'asked' } as const;
 }
 
-async function selfSigned(
+async function loadSelfSigned(
   component: string,
   flags: FlagValues<ServingFlag>,
   host: string,
@@ -104,26 +105,26 @@ async function selfSigned(
  * Delegates authentication and authorization to the API server. Returns the HTTP status with which to reject
  * the request, or undefined if it is allowed.
  */
-async function refusalOf(
+async function authorizeRequest(
   client: ApiClient,
   path: string,
   authorization: string,
   identity: Identity | undefined,
 ): Promise<401 | 403 | undefined> {
-  const ask = (ref: ResourceRef<Review>, spec: unknown): Promise<Review> =>
+  const review = (ref: ResourceRef<Review>, spec: unknown): Promise<Review> =>
     client.resource(ref).create({ apiVersion: `${ref.group}/v1`, kind: ref.kind, metadata: {}, spec });
   try {
     let user = identity;
     const [, token] = /^Bearer +(.+)$/i.exec(authorization) ?? [];
     if (user === undefined && token !== undefined) {
-      const { status } = await ask(tokenReviews, { token });
+      const { status } = await review(tokenReviews, { token });
       if (status?.authenticated === true) {
         user = { user: status.user?.username ?? '', groups: status.user?.groups ?? [] };
       }
     }
     if (user === undefined) return 401;
     const nonResourceAttributes = { path, verb: 'get' };
-    const { status } = await ask(accessReviews, { ...user, nonResourceAttributes });
+    const { status } = await review(accessReviews, { ...user, nonResourceAttributes });
     return status?.allowed === true ? undefined : 403;
   } catch (error) {
     if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
@@ -131,6 +132,6 @@ async function refusalOf(
   }
 }
 
-function answer(status: number, text: string): HttpResponse {
+function textResponse(status: number, text: string): HttpResponse {
   return { status, headers: { 'content-type': 'text/plain; charset=utf-8' }, body: encodeUtf8(`${text}\n`) };
 }

@@ -1,4 +1,10 @@
-import { access, leaderElectionOf, monitoring, requests, servingOf } from './component-flag-table.ts';
+import {
+  delegatedAuthFlags,
+  leaderElectionFlags,
+  monitoringFlags,
+  apiClientFlags,
+  servingFlags,
+} from './component-flag-table.ts';
 import { duration, list, text, toggle } from './flag.ts';
 
 const configuration = [
@@ -14,7 +20,7 @@ const configuration = [
     'controllers to run: * enables those that Kubernetes also has, NAME enables one and -NAME disables one',
   ),
   toggle('use-service-account-credentials', false, 'use a separate service account for each controller'),
-  ...requests,
+  ...apiClientFlags,
   text('cluster-name', undefined, 'instance prefix of the cluster in a cloud', {
     moot: 'cloud providers are not supported',
   }),
@@ -72,10 +78,10 @@ export const flagGroups = [
   { title: 'Configuration:', flags: configuration },
   { title: 'Keys:', flags: keys },
   { title: 'Nodes:', flags: nodes },
-  { title: 'Leader election:', flags: leaderElectionOf('kube-controller-manager') },
-  { title: 'Serving:', flags: servingOf('kube-controller-manager', 10_257) },
-  { title: 'Authentication and authorization:', flags: access },
-  { title: 'Logs and metrics:', flags: monitoring },
+  { title: 'Leader election:', flags: leaderElectionFlags('kube-controller-manager') },
+  { title: 'Serving:', flags: servingFlags('kube-controller-manager', 10_257) },
+  { title: 'Authentication and authorization:', flags: delegatedAuthFlags },
+  { title: 'Logs and metrics:', flags: monitoringFlags },
 ] as const;
 
 export type FlagName = (typeof flagGroups)[number]['flags'][number]['name'];

@@ -1,4 +1,4 @@
-import { monitoring } from './component-flag-table.ts';
+import { monitoringFlags } from './component-flag-table.ts';
 import { count, duration, list, text, toggle } from './flag.ts';
 
 const nftablesOnly = 'Services are implemented with nftables';
@@ -97,7 +97,7 @@ export const flagGroups = [
   { title: 'Configuration:', flags: configuration },
   { title: 'Routing:', flags: routing },
   { title: 'Serving:', flags: serving },
-  { title: 'Logs and metrics:', flags: monitoring },
+  { title: 'Logs and metrics:', flags: monitoringFlags },
 ] as const;
 
 export type FlagName = (typeof flagGroups)[number]['flags'][number]['name'];

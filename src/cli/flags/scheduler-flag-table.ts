@@ -1,4 +1,10 @@
-import { access, leaderElectionOf, monitoring, requests, servingOf } from './component-flag-table.ts';
+import {
+  delegatedAuthFlags,
+  leaderElectionFlags,
+  monitoringFlags,
+  apiClientFlags,
+  servingFlags,
+} from './component-flag-table.ts';
 import { count, duration, list, text, toggle } from './flag.ts';
 
 const configuration = [
@@ -13,7 +19,7 @@ const configuration = [
   text('write-config-to', undefined, 'write the configuration to this file and exit', {
     refused: 'not supported; omitted fields have the same defaults as in kube-scheduler',
   }),
-  ...requests,
+  ...apiClientFlags,
   duration(
     'pod-max-in-unschedulable-pods-duration',
     '5m',
@@ -53,10 +59,10 @@ const decisions = [
 export const flagGroups = [
   { title: 'Configuration:', flags: configuration },
   { title: 'Decisions:', flags: decisions },
-  { title: 'Leader election:', flags: leaderElectionOf('kube-scheduler') },
-  { title: 'Serving:', flags: servingOf('kube-scheduler', 10_259) },
-  { title: 'Authentication and authorization:', flags: access },
-  { title: 'Logs and metrics:', flags: monitoring },
+  { title: 'Leader election:', flags: leaderElectionFlags('kube-scheduler') },
+  { title: 'Serving:', flags: servingFlags('kube-scheduler', 10_259) },
+  { title: 'Authentication and authorization:', flags: delegatedAuthFlags },
+  { title: 'Logs and metrics:', flags: monitoringFlags },
 ] as const;
 
 export type FlagName = (typeof flagGroups)[number]['flags'][number]['name'];

@@ -19,7 +19,7 @@ const secondsMax = 2 ** 31 - 1;
 /** Reads which admission plugins are enabled, and their configuration. @throws UserError */
 export function readAdmission(flags: ApiServerFlags): AdmissionOptions {
   return {
-    ...pluginsOf(flags),
+    ...readPlugins(flags),
     toleratedSeconds: {
       notReady: toleratedSeconds(flags, 'default-not-ready-toleration-seconds'),
       unreachable: toleratedSeconds(flags, 'default-unreachable-toleration-seconds'),
@@ -28,19 +28,19 @@ export function readAdmission(flags: ApiServerFlags): AdmissionOptions {
   };
 }
 
-function pluginsOf(flags: ApiServerFlags): AdmissionOptions {
-  const all = pluginNames(flags, 'admission-control');
+function readPlugins(flags: ApiServerFlags): AdmissionOptions {
+  const all = readPluginNames(flags, 'admission-control');
   if (all.length > 0) {
     const others = admissionPlugins.map(({ name }) => name).filter((name) => !all.includes(name));
     return { enable: all, disable: others };
   }
   return {
-    enable: pluginNames(flags, 'enable-admission-plugins'),
+    enable: readPluginNames(flags, 'enable-admission-plugins'),
     disable: listValue(flags['disable-admission-plugins']),
   };
 }
 
-function pluginNames(
+function readPluginNames(
   flags: ApiServerFlags,
   flag: 'admission-control' | 'enable-admission-plugins',
 ): readonly string[] {
@@ -73,16 +73,16 @@ function readPodSecurity(path: string | undefined): PodSecurityOptions | undefin
     const name = textOf(plugin['name']);
     if (name !== 'PodSecurity')
       throw usage(`invalid --${fileFlag}: plugin ${name} is not configurable; only PodSecurity is`);
-    const place = textOf(plugin['path']);
+    const configPath = textOf(plugin['path']);
     // A relative path is resolved against the directory of the AdmissionConfiguration file.
-    found = podSecurityOf(
-      place === '' ? mapOf(plugin['configuration']) : readYaml(resolve(dirname(path), place)),
+    found = parsePodSecurity(
+      configPath === '' ? mapOf(plugin['configuration']) : readYaml(resolve(dirname(path), configPath)),
     );
   }
   return found;
 }
 
-function podSecurityOf(configuration: JsonMap): PodSecurityOptions {
+function parsePodSecurity(configuration: JsonMap): PodSecurityOptions {
   if (configuration['kind'] !== 'PodSecurityConfiguration')
     throw usage(`invalid --${fileFlag}: the PodSecurity plugin requires a PodSecurityConfiguration`);
   const defaults = defaultPolicyOf(mapOf(configuration['defaults']));

@@ -36,7 +36,7 @@ export function readAudit(flags: ApiServerFlags): Pick<ApiServerOptions, 'audit'
   return {
     audit: {
       policy: readPolicy(policyFile),
-      ...(path !== undefined && { write: logWriter(path, flags) }),
+      ...(path !== undefined && { write: openLogWriter(path, flags) }),
       ...(flags['audit-log-truncate-enabled'] === true && {
         writeBytesMax: integerOption(
           '--audit-log-truncate-max-event-size',
@@ -45,7 +45,7 @@ export function readAudit(flags: ApiServerFlags): Pick<ApiServerOptions, 'audit'
           2 ** 31,
         ),
       }),
-      ...(webhook !== undefined && { webhook: webhookOf(webhook, flags) }),
+      ...(webhook !== undefined && { webhook: readAuditWebhook(webhook, flags) }),
     },
   };
 }
@@ -59,17 +59,17 @@ function readPolicy(path: string): AuditPolicy {
   }
 }
 
-function logWriter(path: string, flags: ApiServerFlags): (line: string) => void {
+function openLogWriter(path: string, flags: ApiServerFlags): (line: string) => void {
   if (path === '-') return (line) => void process.stdout.write(`${line}\n`);
   const fail = (error: Error): never => {
     // Fail closed: the server must not keep serving requests that it cannot audit.
     throw new UserError(`failed to write --audit-log-path ${path}: ${error.message}`, { cause: error });
   };
-  const log = new RotatingFile(path, rotationOf(flags), fail);
+  const log = new RotatingFile(path, readRotation(flags), fail);
   return (line) => log.write(`${line}\n`);
 }
 
-function webhookOf(path: string, flags: ApiServerFlags): AuditWebhookOptions {
+function readAuditWebhook(path: string, flags: ApiServerFlags): AuditWebhookOptions {
   const text = (flag: WebhookFlag): string => String(flags[`audit-webhook-${flag}`]);
   const count = (flag: WebhookFlag): number =>
     integerOption(`--audit-webhook-${flag}`, text(flag), 1, 2 ** 31);
@@ -96,7 +96,7 @@ function webhookOf(path: string, flags: ApiServerFlags): AuditWebhookOptions {
   };
 }
 
-function rotationOf(flags: ApiServerFlags): Rotation {
+function readRotation(flags: ApiServerFlags): Rotation {
   const number = (flag: 'audit-log-maxsize' | 'audit-log-maxbackup' | 'audit-log-maxage'): number =>
     integerOption(`--${flag}`, String(flags[flag]), 0, 1_000_000);
   return {

@@ -29,12 +29,12 @@ const oidcFlags = [
  *
  * @throws UserError
  */
-export function readOthersTokens(
+export function readAuthentication(
   flags: ApiServerFlags,
-  ownIssuers: readonly string[],
+  serviceAccountIssuers: readonly string[],
 ): Pick<ApiServerOptions, 'openId' | 'tokenWebhook'> & Required<Pick<ApiServerOptions, 'anonymousAuth'>> {
   const byFlag = flags['anonymous-auth'] !== false;
-  const { issuers, anonymousAuth = byFlag } = configurationOf(flags, ownIssuers);
+  const { issuers, anonymousAuth = byFlag } = readConfiguration(flags, serviceAccountIssuers);
   if (!byFlag && anonymousAuth !== false)
     throw usage(
       '--anonymous-auth=false conflicts with --authentication-config, which enables anonymous requests',
@@ -56,14 +56,17 @@ export function readOthersTokens(
   };
 }
 
-function configurationOf(flags: ApiServerFlags, ownIssuers: readonly string[]): AuthenticationConfiguration {
+function readConfiguration(
+  flags: ApiServerFlags,
+  serviceAccountIssuers: readonly string[],
+): AuthenticationConfiguration {
   const path = flags['authentication-config']?.toString();
   const given = oidcFlags.filter((flag) => flags[flag] !== undefined);
-  if (path === undefined) return { issuers: given.length === 0 ? [] : [issuerOf(flags)] };
+  if (path === undefined) return { issuers: given.length === 0 ? [] : [readOidcIssuer(flags)] };
   if (given.length > 0) throw usage('--authentication-config and the --oidc-* flags are mutually exclusive');
   const text = readTextFile('authentication-config', path);
   try {
-    return readAuthenticationConfiguration(parse(text), ownIssuers);
+    return readAuthenticationConfiguration(parse(text), serviceAccountIssuers);
   } catch (error) {
     throw new UserError(`invalid --authentication-config ${path}: ${(error as Error).message}`, {
       cause: error,
@@ -71,7 +74,7 @@ function configurationOf(flags: ApiServerFlags, ownIssuers: readonly string[]): 
   }
 }
 
-function issuerOf(flags: ApiServerFlags): OpenIdIssuer {
+function readOidcIssuer(flags: ApiServerFlags): OpenIdIssuer {
   const textOf = (flag: (typeof oidcFlags)[number] | 'oidc-username-claim'): string =>
     flags[flag]?.toString() ?? '';
   const [url, client, ca] = [textOf('oidc-issuer-url'), textOf('oidc-client-id'), textOf('oidc-ca-file')];
@@ -93,14 +96,14 @@ function issuerOf(flags: ApiServerFlags): OpenIdIssuer {
     algorithms: listValue(flags['oidc-signing-algs']),
     username: { claim, prefix: prefix === '-' ? '' : prefix },
     ...(groups !== '' && { groups: { claim: groups, prefix: textOf('oidc-groups-prefix') } }),
-    requiredClaims: Object.fromEntries(listValue(flags['oidc-required-claim']).map(claimPair)),
+    requiredClaims: Object.fromEntries(listValue(flags['oidc-required-claim']).map(parseRequiredClaim)),
     extra: [],
     claimRules: [],
     userRules: [],
   };
 }
 
-function claimPair(text: string): readonly [string, string] {
+function parseRequiredClaim(text: string): readonly [string, string] {
   const [, claim, value] = /^([^=]+)=(.*)$/.exec(text) ?? [];
   if (claim === undefined) throw usage(`invalid --oidc-required-claim "${text}": expected KEY=VALUE`);
   return [claim, value!];

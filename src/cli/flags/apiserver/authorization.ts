@@ -16,9 +16,9 @@ export function readAuthorization(flags: ApiServerFlags): Pick<ApiServerOptions,
   const given = listValue(flags['authorization-mode']);
   const unknown = given.find((mode) => !isAuthorizationMode(mode));
   if (unknown !== undefined) throw usage(`invalid --authorization-mode: unknown mode "${unknown}"`);
-  const twice = given.find((mode, i) => given.indexOf(mode) < i);
-  if (twice !== undefined)
-    throw usage(`invalid --authorization-mode: mode "${twice}" is specified more than once`);
+  const duplicate = given.find((mode, i) => given.indexOf(mode) < i);
+  if (duplicate !== undefined)
+    throw usage(`invalid --authorization-mode: mode "${duplicate}" is specified more than once`);
   const authorizationMode =
     given.length === 0 ? (['AlwaysAllow'] as const) : given.filter(isAuthorizationMode);
   const config = flags[configFlag]?.toString();
@@ -27,11 +27,11 @@ export function readAuthorization(flags: ApiServerFlags): Pick<ApiServerOptions,
   }
   return {
     authorizationMode,
-    ...(config !== undefined && { authorizationWebhook: webhookOf(flags, config) }),
+    ...(config !== undefined && { authorizationWebhook: readAuthorizationWebhook(flags, config) }),
   };
 }
 
-function webhookOf(flags: ApiServerFlags, path: string): AuthorizationWebhook {
+function readAuthorizationWebhook(flags: ApiServerFlags, path: string): AuthorizationWebhook {
   const ttlOf = (flag: 'authorized' | 'unauthorized'): number => {
     const name = `authorization-webhook-cache-${flag}-ttl` as const;
     return durationMillis(name, String(flags[name]));

@@ -1,16 +1,16 @@
 import { addressTypesDefault } from '../../../apiserver/kubelets/kubelet-address.ts';
 import { auditModes } from '../../../apiserver/audit/audit-webhook.ts';
-import { monitoring } from '../component-flag-table.ts';
+import { monitoringFlags } from '../component-flag-table.ts';
 import { count, duration, list, text, toggle } from '../flag.ts';
 import type { FlagValues } from '../flag-set.ts';
 
 /** Reason for flags that drydock intends to support but does not yet. */
-const notYet = 'not implemented yet';
-const byItself = 'this setting is not configurable in drydock';
+const notImplemented = 'not implemented yet';
+const notConfigurable = 'this setting is not configurable in drydock';
 const noElections = 'coordinated leader election is not supported';
 const noPeers = 'all servers of a cluster serve the same APIs, so requests are never proxied to a peer';
 const noTracing = 'distributed tracing is not supported';
-const batchesBySelf = 'audit log events are written immediately, without batching';
+const noAuditBatching = 'audit log events are written immediately, without batching';
 const oneVersion = 'only the API version that --version prints is served';
 
 const generic = [
@@ -33,7 +33,7 @@ const generic = [
     undefined,
     'probability that a request makes the server close its HTTP/2 connection',
     {
-      moot: notYet,
+      moot: notImplemented,
       unless: '0',
     },
   ),
@@ -62,14 +62,14 @@ const generic = [
     'time to keep serving after a termination signal, while /readyz reports failure',
   ),
   toggle('shutdown-send-retry-after', false, 'reject new requests with 429 and Retry-After during shutdown', {
-    moot: byItself,
+    moot: notConfigurable,
   }),
   duration(
     'shutdown-watch-termination-grace-period',
     undefined,
     'time to wait for watches to drain during shutdown',
     {
-      moot: byItself,
+      moot: notConfigurable,
     },
   ),
   list(
@@ -127,21 +127,23 @@ const etcd = [
     'interval between compactions of the store; 0 disables compaction by this server',
   ),
   duration('etcd-count-metric-poll-period', undefined, 'interval between polls of the object counts', {
-    moot: byItself,
+    moot: notConfigurable,
   }),
   duration('etcd-db-metric-poll-interval', undefined, 'interval between polls of the database size', {
-    moot: byItself,
+    moot: notConfigurable,
   }),
   duration('etcd-healthcheck-timeout', undefined, 'timeout of the etcd check in /healthz', {
-    moot: byItself,
+    moot: notConfigurable,
   }),
-  duration('etcd-readycheck-timeout', undefined, 'timeout of the etcd check in /readyz', { moot: byItself }),
+  duration('etcd-readycheck-timeout', undefined, 'timeout of the etcd check in /readyz', {
+    moot: notConfigurable,
+  }),
   duration('event-ttl', '1h', 'how long events are retained'),
   count('lease-reuse-duration-seconds', undefined, 'number of seconds for which an etcd lease is reused', {
-    moot: byItself,
+    moot: notConfigurable,
   }),
   count('delete-collection-workers', undefined, 'number of workers for a DeleteCollection request', {
-    moot: byItself,
+    moot: notConfigurable,
   }),
   toggle('enable-garbage-collector', true, 'enable the garbage collector', {
     moot: 'garbage collection is always enabled',
@@ -170,8 +172,8 @@ const etcd = [
     moot: 'the watch cache is always enabled',
     unless: 'true',
   }),
-  list('watch-cache-sizes', undefined, 'watch cache size per resource', { moot: byItself }),
-  count('default-watch-cache-size', undefined, 'default watch cache size', { moot: byItself }),
+  list('watch-cache-sizes', undefined, 'watch cache size per resource', { moot: notConfigurable }),
+  count('default-watch-cache-size', undefined, 'default watch cache size', { moot: notConfigurable }),
 ] as const;
 
 const serving = [
@@ -192,8 +194,10 @@ const serving = [
   text('tls-min-version', 'VersionTLS12', 'minimum TLS version; versions below 1.2 are treated as 1.2', {
     choices: ['VersionTLS10', 'VersionTLS11', 'VersionTLS12', 'VersionTLS13'],
   }),
-  list('tls-curve-preferences', undefined, 'preferred curves for key exchange', { moot: byItself }),
-  text('tls-sni-cert-key', undefined, 'additional serving certificates, selected by SNI', { moot: notYet }),
+  list('tls-curve-preferences', undefined, 'preferred curves for key exchange', { moot: notConfigurable }),
+  text('tls-sni-cert-key', undefined, 'additional serving certificates, selected by SNI', {
+    moot: notImplemented,
+  }),
   toggle('disable-http2-serving', false, 'disable HTTP/2 and serve only HTTP/1.1'),
   count(
     'http2-max-streams-per-connection',
@@ -201,7 +205,7 @@ const serving = [
     'maximum number of concurrent streams per HTTP/2 connection (default: 250)',
   ),
   toggle('permit-address-sharing', false, 'SO_REUSEADDR', { moot: 'SO_REUSEADDR is always set' }),
-  toggle('permit-port-sharing', false, 'SO_REUSEPORT', { refused: notYet, unless: 'false' }),
+  toggle('permit-port-sharing', false, 'SO_REUSEPORT', { refused: notImplemented, unless: 'false' }),
   text('debug-socket-path', undefined, 'Unix socket on which to serve profiles', {
     moot: 'Go profiles are not available',
   }),
@@ -325,7 +329,7 @@ const authentication = [
     'private key file that signs service account tokens (default: sa.key in --cert-dir, generated if missing)',
   ),
   text('service-account-signing-endpoint', undefined, 'socket of an external token signer', {
-    refused: notYet,
+    refused: notImplemented,
   }),
   text('token-auth-file', undefined, 'CSV file of static bearer tokens and their users'),
 ] as const;
@@ -336,8 +340,8 @@ const authorization = [
     undefined,
     'ordered list of authorizers: Node, RBAC, Webhook, AlwaysAllow, AlwaysDeny; if unset, all authenticated requests are allowed',
   ),
-  text('authorization-config', undefined, 'AuthorizationConfiguration file', { refused: notYet }),
-  text('authorization-policy-file', undefined, 'ABAC policy file', { refused: notYet }),
+  text('authorization-config', undefined, 'AuthorizationConfiguration file', { refused: notImplemented }),
+  text('authorization-policy-file', undefined, 'ABAC policy file', { refused: notImplemented }),
   duration(
     'authorization-webhook-cache-authorized-ttl',
     '5m',
@@ -395,10 +399,10 @@ const audit = [
   text('audit-log-path', undefined, 'file to write audit events to; - means standard output'),
   text('audit-log-format', 'json', 'format of the audit log', {
     choices: ['json', 'legacy'],
-    moot: notYet,
+    moot: notImplemented,
     unless: 'json',
   }),
-  text('audit-log-mode', undefined, 'whether requests block on the audit log', { moot: batchesBySelf }),
+  text('audit-log-mode', undefined, 'whether requests block on the audit log', { moot: noAuditBatching }),
   text('audit-log-version', 'audit.k8s.io/v1', 'API version of events written to the audit log', {
     choices: ['audit.k8s.io/v1'],
   }),
@@ -422,22 +426,22 @@ const audit = [
     'time to wait before the first retry of a failed webhook request',
   ),
   count('audit-log-batch-buffer-size', undefined, 'number of events buffered before batching', {
-    moot: batchesBySelf,
+    moot: noAuditBatching,
   }),
   count('audit-log-batch-max-size', undefined, 'maximum number of events in a batch', {
-    moot: batchesBySelf,
+    moot: noAuditBatching,
   }),
   duration('audit-log-batch-max-wait', undefined, 'time to wait before writing an incomplete batch', {
-    moot: batchesBySelf,
+    moot: noAuditBatching,
   }),
-  count('audit-log-batch-throttle-burst', undefined, 'maximum burst of batches', { moot: batchesBySelf }),
-  toggle('audit-log-batch-throttle-enable', false, 'enable throttling of batches', { moot: batchesBySelf }),
+  count('audit-log-batch-throttle-burst', undefined, 'maximum burst of batches', { moot: noAuditBatching }),
+  toggle('audit-log-batch-throttle-enable', false, 'enable throttling of batches', { moot: noAuditBatching }),
   text('audit-log-batch-throttle-qps', undefined, 'maximum average number of batches per second', {
-    moot: batchesBySelf,
+    moot: noAuditBatching,
   }),
   toggle('audit-log-truncate-enabled', false, 'truncate oversized events in the audit log'),
   count('audit-log-truncate-max-batch-size', '10485760', 'maximum size of a batch in bytes', {
-    moot: batchesBySelf,
+    moot: noAuditBatching,
   }),
   count(
     'audit-log-truncate-max-event-size',
@@ -507,7 +511,9 @@ const features = [
     moot: 'redirects are always rejected',
     unless: 'true',
   }),
-  text('egress-selector-config-file', undefined, 'egress selector configuration file', { refused: notYet }),
+  text('egress-selector-config-file', undefined, 'egress selector configuration file', {
+    refused: notImplemented,
+  }),
   text(
     'endpoint-reconciler-type',
     'lease',
@@ -522,13 +528,13 @@ const features = [
     'number of API servers in the cluster, for --endpoint-reconciler-type master-count',
   ),
   count('identity-lease-duration-seconds', undefined, "duration of this server's identity lease in seconds", {
-    moot: byItself,
+    moot: notConfigurable,
   }),
   count(
     'identity-lease-renew-interval-seconds',
     undefined,
     'interval in seconds between renewals of the identity lease',
-    { moot: byItself },
+    { moot: notConfigurable },
   ),
   duration(
     'coordinated-leadership-lease-duration',
@@ -562,7 +568,7 @@ const features = [
     'max-connection-bytes-per-sec',
     undefined,
     'bandwidth limit in bytes per second for a long-running connection',
-    { moot: notYet },
+    { moot: notImplemented },
   ),
 ] as const;
 
@@ -617,7 +623,7 @@ export const flagGroups = [
   { title: 'APIs and peers:', flags: features },
   { title: 'Kubelets:', flags: nodes },
   { title: 'Services:', flags: services },
-  { title: 'Logs and metrics:', flags: [...monitoring, ...tracing] },
+  { title: 'Logs and metrics:', flags: [...monitoringFlags, ...tracing] },
 ] as const;
 
 export type FlagName = (typeof flagGroups)[number]['flags'][number]['name'];

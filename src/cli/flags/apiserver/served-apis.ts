@@ -7,8 +7,8 @@ import { usage } from '../../../host/options.ts';
 import type { ApiServerFlags } from './flag-table.ts';
 
 /** These selectors cover every served API, because all served APIs are stable. */
-const everything: ReadonlySet<string> = new Set(['api/all', 'api/ga']);
-const nothing: ReadonlySet<string> = new Set(['api/alpha', 'api/beta', 'api/legacy']);
+const allApiSelectors: ReadonlySet<string> = new Set(['api/all', 'api/ga']);
+const emptyApiSelectors: ReadonlySet<string> = new Set(['api/alpha', 'api/beta', 'api/legacy']);
 
 /**
  * Returns the group versions that `--runtime-config` disables.
@@ -21,14 +21,14 @@ export function readServedApis(flags: ApiServerFlags): Pick<ApiServerOptions, 's
   for (const entry of listValue(flags['runtime-config'])) {
     const [key = '', value = 'true'] = entry.split('=', 2);
     const isOn = switchValue('runtime-config', value);
-    const place = key === 'api/v1' ? 'v1' : key;
-    if (nothing.has(place) || (everything.has(place) && isOn)) continue;
-    if (!everything.has(place) && !known.has(place))
+    const groupVersion = key === 'api/v1' ? 'v1' : key;
+    if (emptyApiSelectors.has(groupVersion) || (allApiSelectors.has(groupVersion) && isOn)) continue;
+    if (!allApiSelectors.has(groupVersion) && !known.has(groupVersion))
       throw usage(
         `invalid --runtime-config: unknown API "${key}"; expected one of ${[...known].toSorted().join(', ')}`,
       );
-    if (isOn) switchedOff.delete(place);
-    else if (optionalGroups.has(place.split('/', 1)[0]!)) switchedOff.add(place);
+    if (isOn) switchedOff.delete(groupVersion);
+    else if (optionalGroups.has(groupVersion.split('/', 1)[0]!)) switchedOff.add(groupVersion);
     else
       throw usage(`invalid --runtime-config: ${key} cannot be disabled because the API server depends on it`);
   }

@@ -15,7 +15,7 @@ import type { ApiServerFlags } from './flag-table.ts';
 const keysPrefix = '/registry';
 
 /** The store behind an API server: an external etcd or an embedded member. */
-export interface ServedStore {
+export interface BackingStore {
   readonly client: EtcdClient;
   /**
    * Resolves with the cause if the embedded store fails. Never resolves for an external store, which is
@@ -25,8 +25,8 @@ export interface ServedStore {
   stop(): Promise<void>;
 }
 
-export async function openStore(platform: Platform, flags: ApiServerFlags): Promise<ServedStore> {
-  const store = await openWholeStore(platform, flags);
+export async function openStore(platform: Platform, flags: ApiServerFlags): Promise<BackingStore> {
+  const store = await openUnprefixedStore(platform, flags);
   // Normalize the prefix as kube-apiserver does: one leading slash and no trailing slash.
   const prefix = `/${String(flags['etcd-prefix']).replace(/^\/+|\/+$/g, '')}`;
   if (prefix === keysPrefix) return store;
@@ -34,9 +34,9 @@ export async function openStore(platform: Platform, flags: ApiServerFlags): Prom
   return { ...store, client: withMovedKeys(store.client, keysPrefix, prefix) };
 }
 
-async function openWholeStore(platform: Platform, flags: ApiServerFlags): Promise<ServedStore> {
+async function openUnprefixedStore(platform: Platform, flags: ApiServerFlags): Promise<BackingStore> {
   const urls = readUrls('etcd-servers', String(flags['etcd-servers'] ?? ''));
-  if (urls.length === 0) return startOwnStore(platform, flags['data-dir']);
+  if (urls.length === 0) return startEmbeddedStore(platform, flags['data-dir']);
   if (flags['data-dir'] !== undefined) throw usage('--data-dir and --etcd-servers are mutually exclusive');
   if (urls.some(({ secure }) => secure !== urls[0]!.secure)) {
     throw usage('invalid --etcd-servers: all URLs must use the same scheme, http or https');
@@ -52,10 +52,10 @@ async function openWholeStore(platform: Platform, flags: ApiServerFlags): Promis
  * Starts a single member on a worker thread. Without `dataDirectory`, it uses a temporary directory that
  * `stop` removes.
  */
-async function startOwnStore(
+async function startEmbeddedStore(
   platform: Platform,
   dataDirectory: string | boolean | undefined,
-): Promise<ServedStore> {
+): Promise<BackingStore> {
   const { logger } = platform;
   const temporary =
     dataDirectory === undefined ? mkdtempSync(join(tmpdir(), 'drydock-apiserver-')) : undefined;

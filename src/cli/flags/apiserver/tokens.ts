@@ -26,13 +26,14 @@ export async function readServiceAccounts(flags: ApiServerFlags): Promise<Servic
   const issuers = listValue(flags['service-account-issuer']);
   const audiences = listValue(flags['api-audiences']);
   const keysUri = flags['service-account-jwks-uri'];
-  const longest = flags['service-account-max-token-expiration'];
+  const maxExpiration = flags['service-account-max-token-expiration'];
   return {
     keys: await keyRingOf(path, privatePem, publicPems),
     issuers: issuers.length === 0 ? [defaultIssuer] : issuers,
     ...(audiences.length > 0 && { audiences }),
-    ...(longest !== undefined && {
-      maxExpirationSeconds: durationMillis('service-account-max-token-expiration', String(longest)) / 1000,
+    ...(maxExpiration !== undefined && {
+      maxExpirationSeconds:
+        durationMillis('service-account-max-token-expiration', String(maxExpiration)) / 1000,
     }),
     ...(keysUri !== undefined && { keysUri: String(keysUri) }),
     extendsExpiration: flags['service-account-extend-token-expiration'] !== false,

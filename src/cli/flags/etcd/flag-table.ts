@@ -3,7 +3,7 @@ import { count, duration, text, toggle } from '../flag.ts';
 const noDiscovery = 'discovery is not supported; list all initial members in --initial-cluster';
 const noTracing = 'distributed tracing is not supported; use --metrics extensive for request latencies';
 const noRotation = 'log rotation is not supported; use logrotate with copytruncate';
-const pages = 'the backend is LMDB, which has no such setting';
+const lmdbBackend = 'the backend is LMDB, which has no such setting';
 
 const member = [
   text('name', 'default', 'human-readable name of this member'),
@@ -52,7 +52,7 @@ const member = [
     '0',
     'maximum size of the live data in bytes; 0 means 2 GiB and -1 means no limit',
   ),
-  text('backend-bbolt-freelist-type', undefined, 'type of the bbolt freelist', { moot: pages }),
+  text('backend-bbolt-freelist-type', undefined, 'type of the bbolt freelist', { moot: lmdbBackend }),
   duration(
     'backend-batch-interval',
     undefined,

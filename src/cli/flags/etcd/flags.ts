@@ -49,13 +49,14 @@ export function withDoubleDashes(args: readonly string[]): string[] {
  */
 export function readEtcdFlags(command: Command, warn: (warning: string) => void = () => {}): EtcdFlags {
   const file = command.getOptionValue('configFile') as string | undefined;
-  const given = file === undefined ? flagSet.givenTo(command) : givenIn(file);
+  const given = file === undefined ? flagSet.givenTo(command) : readConfigFile(file);
   if (file !== undefined && flagSet.givenTo(command).size > 0) {
     warn(`--config-file ${file} is set, ignoring other flags and environment variables`);
   }
   for (const name of unknownVariables()) warn(`unrecognized environment variable: ${name}`);
   const gates = given.get('feature-gates');
-  if (gates !== undefined) for (const [name, value] of gated(String(gates))) given.set(name, value);
+  if (gates !== undefined)
+    for (const [name, value] of parseFeatureGates(String(gates))) given.set(name, value);
   return flagSet.values(given, warn);
 }
 
@@ -77,7 +78,7 @@ const sections: Readonly<Record<string, (name: string) => string>> = {
 };
 
 /** Reads etcd's configuration file, which has flags as top-level keys and two TLS sections. */
-function givenIn(path: string): GivenFlags<FlagName> {
+function readConfigFile(path: string): GivenFlags<FlagName> {
   let text: string;
   try {
     text = readFileSync(path, 'utf8');
@@ -97,23 +98,23 @@ function givenIn(path: string): GivenFlags<FlagName> {
   const given: GivenFlags<FlagName> = new Map();
   for (const [name, value] of Object.entries(content)) {
     const rename = sections[name];
-    if (rename === undefined) take(given, path, name, value);
+    if (rename === undefined) setFromFile(given, path, name, value);
     else
       for (const [inner, each] of Object.entries((value ?? {}) as object))
-        take(given, path, rename(inner), each);
+        setFromFile(given, path, rename(inner), each);
   }
   return given;
 }
 
-function take(given: GivenFlags<FlagName>, path: string, name: string, value: unknown): void {
+function setFromFile(given: GivenFlags<FlagName>, path: string, name: string, value: unknown): void {
   if (value === null || value === '') return;
   // Ignore the v2 proxy settings, which every file copied from etcd's sample contains.
   if (name === 'proxy' ? value === 'off' : name.startsWith('proxy-')) return;
   const flag = flagSet.find(name);
   if (flag === undefined) throw usage(`invalid --config-file ${path}: "${name}" is not a flag of etcd 3.6`);
-  const shown = Array.isArray(value) ? value.join(',') : value;
+  const joined = Array.isArray(value) ? value.join(',') : value;
   // A Go duration without a unit is in nanoseconds.
-  const text = flag.kind === 'duration' && typeof shown === 'number' ? `${shown / 1e6}ms` : String(shown);
+  const text = flag.kind === 'duration' && typeof joined === 'number' ? `${joined / 1e6}ms` : String(joined);
   if (flag.choices?.includes(text) === false) {
     throw usage(`invalid --config-file ${path}: ${name} is "${text}", expected ${flag.choices.join(' or ')}`);
   }
@@ -121,14 +122,14 @@ function take(given: GivenFlags<FlagName>, path: string, name: string, value: un
 }
 
 /** Converts feature gates such as `InitialCorruptCheck=true` to the equivalent flags. */
-function gated(text: string): readonly (readonly [FlagName, string])[] {
+function parseFeatureGates(text: string): readonly (readonly [FlagName, string])[] {
   return text.split(',').flatMap((part) => {
     const [name = '', value = ''] = part.split('=').map((each) => each.trim());
     const gate = featureGates[name];
     if (gate === undefined) throw usage(`--feature-gates: unrecognized feature gate: ${name}`);
-    const wanted = switchValue(`feature-gates ${name}`, value);
-    if ('flag' in gate) return [[gate.flag, String(wanted)] as const];
-    if (wanted !== gate.always)
+    const enabled = switchValue(`feature-gates ${name}`, value);
+    if ('flag' in gate) return [[gate.flag, String(enabled)] as const];
+    if (enabled !== gate.always)
       throw usage(`invalid --feature-gates: ${name} is always ${String(gate.always)} in drydock`);
     return [];
   });

@@ -15,7 +15,7 @@ export function createLogger(flags: EtcdFlags): Logger {
   if (outputs.length > 1 && outputs.includes('default')) {
     throw usage('invalid --log-outputs: "default" means stderr and cannot be combined with other outputs');
   }
-  const writers = outputs.map(writerOf);
+  const writers = outputs.map(openOutput);
   return new ConsoleLogger({
     level: logLevel(String(flags['log-level'])),
     format: flags['log-format'] === 'console' ? 'text' : 'json',
@@ -25,7 +25,7 @@ export function createLogger(flags: EtcdFlags): Logger {
   });
 }
 
-function writerOf(output: string): (line: string) => void {
+function openOutput(output: string): (line: string) => void {
   switch (output) {
     case 'default':
     case 'stderr':
