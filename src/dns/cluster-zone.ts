@@ -49,13 +49,15 @@ export class ClusterZone {
   }
 
   /** Resolves a name, ignoring case. Returns undefined if the name is outside the cluster's zone. */
-  answer(name: string, type: number): DnsAnswer | Alias | undefined {
+  resolve(name: string, type: number): DnsAnswer | Alias | undefined {
     const { domain } = this.#options;
     const lower = name.toLowerCase();
     const address = addressOfReverseName(lower);
     if (address !== undefined) {
       const target = this.#nameOf(address);
-      return target === undefined ? undefined : answered(type, name, [{ type: 'PTR', name, data: target }]);
+      return target === undefined
+        ? undefined
+        : buildAnswer(type, name, [{ type: 'PTR', name, data: target }]);
     }
     if (lower !== domain && !lower.endsWith(`.${domain}`)) return undefined;
     const labels = lower
@@ -66,7 +68,7 @@ export class ClusterZone {
     if (records === undefined) return { code: 'NXDOMAIN', answers: [], zone: domain };
     const [first] = records;
     if (first?.type === 'CNAME' && type !== recordTypes.CNAME) return { alias: { ...first, type: 'CNAME' } };
-    const answer = answered(type, domain, records);
+    const answer = buildAnswer(type, domain, records);
     const targets = new Set(
       answer.answers.flatMap((record) => (record.type === 'SRV' ? [record.target] : [])),
     );
@@ -113,19 +115,19 @@ export class ClusterZone {
   ): readonly DnsRecord[] | undefined {
     const { domain, serviceAddress = (ip) => ip } = this.#options;
     const { type, externalName = '', clusterIP = '', clusterIPs = [clusterIP], ports = [] } = service.spec;
-    const own = `${service.metadata.name}.${service.metadata.namespace}.svc.${domain}`;
+    const serviceDomain = `${service.metadata.name}.${service.metadata.namespace}.svc.${domain}`;
     if (type === 'ExternalName') {
       return inner.length === 0
         ? [{ type: 'CNAME', name, data: externalName.replace(/\.$/, '') }]
         : undefined;
     }
-    if (clusterIP === 'None') return this.#headlessRecords(service, own, inner, name);
+    if (clusterIP === 'None') return this.#headlessRecords(service, serviceDomain, inner, name);
     if (inner.length === 0) return clusterIPs.map((ip) => addressRecord(name, serviceAddress(ip)));
     const served = ports.filter((port) => isPort(inner, port.name, port.protocol));
     if (served.length === 0) return undefined;
     return inner.length === 1
       ? []
-      : served.map(({ port }) => ({ type: 'SRV', name, port, target: own, weight: 100 }));
+      : served.map(({ port }) => ({ type: 'SRV', name, port, target: serviceDomain, weight: 100 }));
   }
 
   /**
@@ -134,7 +136,7 @@ export class ClusterZone {
    */
   #headlessRecords(
     service: Service,
-    own: string,
+    serviceDomain: string,
     inner: readonly string[],
     name: string,
   ): readonly DnsRecord[] | undefined {
@@ -150,7 +152,8 @@ export class ClusterZone {
       ports
         .filter((port) => isPort(inner, port.name, port.protocol))
         .map(
-          ({ port = 0 }) => ({ type: 'SRV', name, port, target: `${label}.${own}`, weight: 100 }) as const,
+          ({ port = 0 }) =>
+            ({ type: 'SRV', name, port, target: `${label}.${serviceDomain}`, weight: 100 }) as const,
         ),
     );
     if (first === undefined) {
@@ -178,11 +181,12 @@ export class ClusterZone {
       const names = new Map<string, string>();
       for (const service of services.list()) {
         const { clusterIP = '', clusterIPs = [clusterIP], type } = service.spec;
-        const own = `${service.metadata.name}.${service.metadata.namespace}.svc.${domain}`;
+        const serviceDomain = `${service.metadata.name}.${service.metadata.namespace}.svc.${domain}`;
         if (type === 'ExternalName') continue;
         if (clusterIP === 'None') {
-          for (const { ip, label } of this.#endpointsOf(service)) names.set(canonical(ip), `${label}.${own}`);
-        } else for (const ip of clusterIPs) names.set(canonical(serviceAddress(ip)), own);
+          for (const { ip, label } of this.#endpointsOf(service))
+            names.set(canonical(ip), `${label}.${serviceDomain}`);
+        } else for (const ip of clusterIPs) names.set(canonical(serviceAddress(ip)), serviceDomain);
       }
       this.#reverse = { from, names };
     }
@@ -204,7 +208,7 @@ function readyEndpointsOf({ endpoints, ports }: EndpointSlice): readonly NamedEn
     );
 }
 
-function answered(type: number, zone: string, records: readonly DnsRecord[]): DnsAnswer {
+function buildAnswer(type: number, zone: string, records: readonly DnsRecord[]): DnsAnswer {
   const answers = records.filter((record) => type === anyType || recordTypes[record.type] === type);
   return { code: 'NOERROR', answers, zone };
 }
@@ -213,9 +217,9 @@ function answered(type: number, zone: string, records: readonly DnsRecord[]): Dn
  * Reports whether labels such as `_tcp`, `_http` (right to left) match a port. A shorter list matches as a
  * prefix.
  */
-function isPort([protocol, port, ...more]: readonly string[], name = '', wanted = 'TCP'): boolean {
+function isPort([protocol, port, ...more]: readonly string[], name = '', portProtocol = 'TCP'): boolean {
   if (protocol === undefined) return true;
-  if (protocol !== `_${wanted.toLowerCase()}` || more.length > 0) return false;
+  if (protocol !== `_${portProtocol.toLowerCase()}` || more.length > 0) return false;
   return port === undefined || port === `_${name}`;
 }
 

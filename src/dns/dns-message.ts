@@ -7,7 +7,7 @@ export const recordTypes = { A: 1, NS: 2, CNAME: 5, SOA: 6, PTR: 12, TXT: 16, AA
 /** The query type ANY. */
 export const anyType = 255;
 const optType = 41;
-const internet = 1;
+const classIn = 1;
 /**
  * The UDP message size that every client accepts. A client can advertise a larger one with EDNS (RFC 6891).
  */
@@ -59,17 +59,17 @@ export function readQuery(bytes: Uint8Array): DnsQuery | undefined {
   if (!isQuery || view.getUint16(4) !== 1) return undefined;
   const question = readName(bytes, 12);
   if (question === undefined || question.end + 4 > bytes.length) return undefined;
-  if (view.getUint16(question.end + 2) !== internet) return undefined;
+  if (view.getUint16(question.end + 2) !== classIn) return undefined;
   // An OPT record may follow the question: the root name, its type, and the UDP size in the class field.
   const at = question.end + 4;
   const hasOptions = view.getUint16(10) > 0 && at + 11 <= bytes.length && view.getUint16(at + 1) === optType;
-  const asked = hasOptions ? view.getUint16(at + 3) : udpBytesDefault;
+  const advertisedBytes = hasOptions ? view.getUint16(at + 3) : udpBytesDefault;
   return {
     id: view.getUint16(0),
     name: question.name,
     type: view.getUint16(question.end),
     isRecursionDesired: (flags & 0x0100) !== 0,
-    udpBytesMax: Math.min(Math.max(asked, udpBytesDefault), udpBytesMax),
+    udpBytesMax: Math.min(Math.max(advertisedBytes, udpBytesDefault), udpBytesMax),
     hasOptions,
   };
 }
@@ -79,7 +79,7 @@ export function writeQuery(id: number, name: string, type: number): Uint8Array {
   const writer = new MessageWriter();
   writer.shorts(id, 0x0100, 1, 0, 0, 0);
   writer.name(name);
-  writer.shorts(type, internet);
+  writer.shorts(type, classIn);
   return writer.bytes;
 }
 
@@ -96,19 +96,19 @@ export function writeAnswer(
   const { answers, additional = [], zone } = answer;
   const authority: readonly DnsRecord[] =
     answers.length === 0 && zone !== undefined ? [{ type: 'SOA', name: zone }] : [];
-  const write = (own: readonly DnsRecord[], more: readonly DnsRecord[], isCut: boolean): Uint8Array => {
+  const write = (own: readonly DnsRecord[], more: readonly DnsRecord[], isTruncated: boolean): Uint8Array => {
     const writer = new MessageWriter();
     const flags =
       0x8000 |
       (zone !== undefined ? 0x0400 : 0) |
-      (isCut ? 0x0200 : 0) |
+      (isTruncated ? 0x0200 : 0) |
       (query.isRecursionDesired ? 0x0100 : 0) |
       // Recursion is available.
       0x0080 |
       codes[answer.code];
     writer.shorts(query.id, flags, 1, own.length, authority.length, more.length + (query.hasOptions ? 1 : 0));
     writer.name(query.name);
-    writer.shorts(query.type, internet);
+    writer.shorts(query.type, classIn);
     for (const record of [...own, ...authority, ...more]) writer.record(record, ttlSeconds);
     if (query.hasOptions) {
       writer.octets(0);
@@ -220,7 +220,7 @@ class MessageWriter {
 
   record(record: DnsRecord, ttlSeconds: number): void {
     this.name(record.name);
-    this.shorts(recordTypes[record.type], internet, ttlSeconds >> 16, ttlSeconds & 0xffff, 0);
+    this.shorts(recordTypes[record.type], classIn, ttlSeconds >> 16, ttlSeconds & 0xffff, 0);
     const start = this.#octets.length;
     this.#data(record, ttlSeconds);
     const length = this.#octets.length - start;

@@ -98,7 +98,7 @@ export class DnsServer {
       const reply = (answer: DnsAnswer): Uint8Array =>
         writeAnswer(query, answer, ttlSeconds, transport === 'udp' ? query.udpBytesMax : undefined);
       failure = reply({ code: 'SERVFAIL', answers: [] });
-      const known = this.#options.zone.answer(query.name, query.type);
+      const known = this.#options.zone.resolve(query.name, query.type);
       if (known === undefined) return (await this.#upstream.ask(message, transport)) ?? failure;
       if (!this.#options.isReady()) return failure;
       if (!('alias' in known)) return reply(known);
@@ -114,7 +114,7 @@ export class DnsServer {
 
   /** The addresses of a name elsewhere: resolvers of programs do not ask for them themselves. */
   async #follow(name: string, { type }: DnsQuery): Promise<readonly DnsRecord[]> {
-    const known = this.#options.zone.answer(name, type);
+    const known = this.#options.zone.resolve(name, type);
     if (known !== undefined) return 'alias' in known ? [known.alias] : known.answers;
     const answer = await this.#upstream.ask(writeQuery(0, name, type), 'udp');
     return answer === undefined ? [] : (readAddresses(answer) ?? []);

@@ -9,7 +9,7 @@ const idleMillisMax = 10_000;
 export class TcpSession implements StreamEvents {
   readonly #clock: Clock;
   readonly #stream: ByteStream;
-  readonly #answer: (query: Uint8Array) => Promise<Uint8Array | undefined>;
+  readonly #resolve: (query: Uint8Array) => Promise<Uint8Array | undefined>;
   readonly #reader = new FrameReader();
   /** Unhandled queries from the last read. */
   readonly #queries: Uint8Array[] = [];
@@ -25,8 +25,8 @@ export class TcpSession implements StreamEvents {
   ) {
     this.#clock = clock;
     this.#stream = stream;
-    this.#answer = answer;
-    this.#prolong();
+    this.#resolve = answer;
+    this.#resetIdleTimer();
   }
 
   data(bytes: Uint8Array): void {
@@ -58,18 +58,18 @@ export class TcpSession implements StreamEvents {
     }
     this.#state = 'answering';
     this.#stream.pause();
-    void this.#answer(query).then((answer) => this.#send(answer));
+    void this.#resolve(query).then((answer) => this.#send(answer));
   }
 
   #send(answer: Uint8Array | undefined): void {
     if (this.#state === 'closed') return;
     if (answer === undefined) return this.#stream.destroy();
-    this.#prolong();
+    this.#resetIdleTimer();
     this.#state = 'writing';
     if (this.#stream.write(framed(answer))) this.#next();
   }
 
-  #prolong(): void {
+  #resetIdleTimer(): void {
     this.#idle?.cancel();
     this.#idle = this.#clock.setTimer(idleMillisMax, () => this.#stream.destroy());
   }

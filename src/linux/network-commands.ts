@@ -20,7 +20,7 @@ import type { AbsolutePath } from './command-values.ts';
 /** The PATH on which the host's tools are found. */
 export const searchPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 /** How much of a failed command's stderr goes into the error message. */
-const complaintLengthMax = 600;
+const stderrLengthMax = 600;
 /** The limit on one command's output, large enough to list a table with tens of thousands of rules. */
 const outputBytesMax = 256 * 1024 * 1024;
 
@@ -36,11 +36,11 @@ const packages: Readonly<Record<string, string>> = {
 export class NetworkCommandError extends Error {
   override readonly name = 'NetworkCommandError';
   /** The command's standard error. */
-  readonly complaint: string;
+  readonly stderr: string;
 
-  constructor(command: readonly string[], complaint: string) {
-    super(`\`${command.join(' ')}\` failed: ${complaint.slice(0, complaintLengthMax).trim()}`);
-    this.complaint = complaint;
+  constructor(command: readonly string[], stderr: string) {
+    super(`\`${command.join(' ')}\` failed: ${stderr.slice(0, stderrLengthMax).trim()}`);
+    this.stderr = stderr;
   }
 }
 
@@ -73,8 +73,8 @@ export class NetworkCommands {
   }
 
   /** Runs `ip -json` and returns the parsed output, or an empty list if there is none. */
-  async ipJson(...words: readonly CommandValue[]): Promise<readonly unknown[]> {
-    const text = await this.run(['ip', cmd`-json`, ...words]);
+  async ipJson(...args: readonly CommandValue[]): Promise<readonly unknown[]> {
+    const text = await this.run(['ip', cmd`-json`, ...args]);
     return text.trim() === '' ? [] : (JSON.parse(text) as readonly unknown[]);
   }
 
@@ -96,22 +96,22 @@ export class NetworkCommands {
 
   /** Runs a program until it exits and returns its standard output. */
   async run(
-    [program, ...words]: readonly ['ip' | 'nft' | 'conntrack' | 'sh', ...CommandValue[]],
+    [program, ...args]: readonly ['ip' | 'nft' | 'conntrack' | 'sh', ...CommandValue[]],
     input = cmd``,
   ): Promise<string> {
-    const command = [program, ...words.map(singleLine)] as const;
+    const command = [program, ...args.map(singleLine)] as const;
     const output: Uint8Array[] = [];
-    const complaints: Uint8Array[] = [];
+    const stderrChunks: Uint8Array[] = [];
     let outputBytes = 0;
     const child = await this.#start(command, (stream, bytes) => {
       outputBytes += bytes.length;
-      if (outputBytes <= outputBytesMax) (stream === 'stdout' ? output : complaints).push(bytes);
+      if (outputBytes <= outputBytesMax) (stream === 'stdout' ? output : stderrChunks).push(bytes);
     });
     if (input !== '') child.pipes?.write(encodeUtf8(input));
     child.pipes?.end();
     const { exitCode } = await child.exited;
-    const complaint = decodeUtf8(concatBytes(complaints));
-    if (exitCode !== 0) throw new NetworkCommandError(command, complaint || `exit code ${exitCode}`);
+    const stderr = decodeUtf8(concatBytes(stderrChunks));
+    if (exitCode !== 0) throw new NetworkCommandError(command, stderr || `exit code ${exitCode}`);
     if (outputBytes > outputBytesMax) {
       throw new NetworkCommandError(command, `output exceeds ${outputBytesMax} bytes`);
     }

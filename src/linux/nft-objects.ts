@@ -41,11 +41,12 @@ export class ScriptLines {
       else this.#filled.push(cmd`flush chain ${name}`);
       for (const rule of rules) this.#filled.push(cmd`add rule ${name} ${rule}`);
     }
-    for (const [place, verdict] of before.elements) {
-      if (after.elements.get(place) !== verdict) this.removed.push(cmd`delete element ${place} }`);
+    for (const [element, verdict] of before.elements) {
+      if (after.elements.get(element) !== verdict) this.removed.push(cmd`delete element ${element} }`);
     }
-    for (const [place, verdict] of after.elements) {
-      if (before.elements.get(place) !== verdict) this.added.push(cmd`add element ${place} : ${verdict} }`);
+    for (const [element, verdict] of after.elements) {
+      if (before.elements.get(element) !== verdict)
+        this.added.push(cmd`add element ${element} : ${verdict} }`);
     }
     const abandoned = [...before.chains.keys()].filter((name) => !after.chains.has(name));
     for (const name of abandoned) this.#filled.push(cmd`flush chain ${name}`);

@@ -11,7 +11,7 @@ export interface NftWriterOptions {
   /** The name of the tables' purpose in logs, such as `Services`. */
   readonly subject: string;
   /** Returns the script that replaces the tables completely. */
-  readonly whole: () => CommandText;
+  readonly fullScript: () => CommandText;
   /** How often the tables are rewritten, in case another program has changed them. Defaults to one hour. */
   readonly resyncMillis?: number;
   /** The delay after a failed full sync. Defaults to 30 s, as in kube-proxy. */
@@ -27,7 +27,7 @@ export class NftWriter {
   readonly #options: Required<NftWriterOptions>;
   /** Serializes transactions. */
   #working: Promise<void> = Promise.resolve();
-  #isWhole = false;
+  #isSynced = false;
   #next: Timer | undefined;
   #isClosed = false;
 
@@ -53,15 +53,15 @@ export class NftWriter {
   }
 
   async #apply(script: CommandText): Promise<void> {
-    const { commands, whole, subject, resyncMillis, retryMillis } = this.#options;
-    const wasWhole = this.#isWhole;
+    const { commands, fullScript, subject, resyncMillis, retryMillis } = this.#options;
+    const wasSynced = this.#isSynced;
     try {
-      if (!wasWhole) await commands.nft(whole());
+      if (!wasSynced) await commands.nft(fullScript());
       else if (script !== '') await commands.nft(script);
-      this.#isWhole = true;
-      if (!wasWhole) this.#rewriteIn(resyncMillis);
+      this.#isSynced = true;
+      if (!wasSynced) this.#rewriteIn(resyncMillis);
     } catch (error) {
-      this.#isWhole = false;
+      this.#isSynced = false;
       if (!(error instanceof NetworkCommandError) && !(error instanceof ProcessError)) {
         this.#platform.containment.contain('background-task', error, { task: 'nftables', subject });
         this.#rewriteIn(retryMillis);
@@ -70,11 +70,11 @@ export class NftWriter {
       this.#platform.logger.warn('nftables rejected a change, rewriting the tables', {
         subject,
         problem: error.message,
-        retryMillis: wasWhole ? 0 : retryMillis,
+        retryMillis: wasSynced ? 0 : retryMillis,
       });
       // Another program may have changed the table, so a full sync can succeed where the incremental change
       // failed.
-      if (wasWhole) await this.#apply(cmd``);
+      if (wasSynced) await this.#apply(cmd``);
       else this.#rewriteIn(retryMillis);
     }
   }
@@ -83,7 +83,7 @@ export class NftWriter {
     this.#next?.cancel();
     if (this.#isClosed) return;
     this.#next = this.#platform.clock.setTimer(delayMillis, () => {
-      this.#isWhole = false;
+      this.#isSynced = false;
       if (!this.#isClosed) void this.write(cmd``);
     });
   }

@@ -71,23 +71,23 @@ export class PolicyEnforcer {
     const handler = { added: changed, deleted: changed };
     policyInformer.addHandler({ ...handler, updated: changed });
     namespaceInformer.addHandler({ ...handler, updated: ifDifferent(labelsOf, changed) });
-    podInformer.addHandler({ ...handler, updated: ifDifferent(placeOf, changed) });
-    const sync = async (ended: AbortSignal): Promise<void> => {
-      ended.addEventListener('abort', () => wake(), { once: true });
-      if (!(await informers.waitForSync(ended))) return;
+    podInformer.addHandler({ ...handler, updated: ifDifferent(policyFieldsOf, changed) });
+    const sync = async (taskSignal: AbortSignal): Promise<void> => {
+      taskSignal.addEventListener('abort', () => wake(), { once: true });
+      if (!(await informers.waitForSync(taskSignal))) return;
       const table = new PolicyTable(this.#platform, this.#options.commands);
       const skippedLog = new SkippedValueLog(this.#platform.logger);
-      while (!ended.aborted) {
+      while (!taskSignal.aborted) {
         if (isDirty) {
           isDirty = false;
-          const world = {
+          const inputs = {
             policies: policyInformer.lister.list(),
             pods: podInformer.lister.list(),
             namespaces: namespaceInformer.lister.list(),
           };
           try {
             const skipped: SkippedValue[] = [];
-            await table.apply(policyObjects(world, this.#options.nodeName, skipped));
+            await table.apply(policyObjects(inputs, this.#options.nodeName, skipped));
             skippedLog.update(skipped);
           } catch (error) {
             this.#platform.containment.contain('background-task', error, {
@@ -95,18 +95,18 @@ export class PolicyEnforcer {
               retryMillis,
             });
             isDirty = true;
-            await this.#platform.clock.sleep(retryMillis, ended);
+            await this.#platform.clock.sleep(retryMillis, taskSignal);
           }
         } else {
           await new Promise<void>((resolve) => {
             wake = resolve;
           });
         }
-        await this.#platform.clock.sleep(minSyncMillis, ended);
+        await this.#platform.clock.sleep(minSyncMillis, taskSignal);
       }
       await table.close();
     };
-    await runTogether([(ended) => informers.run(ended), sync], signal);
+    await runTogether([(taskSignal) => informers.run(taskSignal), sync], signal);
   }
 }
 
@@ -116,15 +116,15 @@ export class PolicyTable {
   #objects: NftObjects = noObjects;
 
   constructor(platform: Platform, commands: NetworkCommands) {
-    const whole = (): CommandText => {
+    const fullScript = (): CommandText => {
       const lines = new ScriptLines();
       lines.change(noObjects, this.#objects);
       return joinScripts([
-        ...nftFamilies.map(({ table, address }) => skeletonOf(table, address)),
+        ...nftFamilies.map(({ table, address }) => baseTableScript(table, address)),
         lines.text(),
       ]);
     };
-    this.#writer = new NftWriter(platform, { commands, subject: 'NetworkPolicies', whole });
+    this.#writer = new NftWriter(platform, { commands, subject: 'NetworkPolicies', fullScript });
   }
 
   async apply(objects: NftObjects): Promise<void> {
@@ -146,7 +146,7 @@ export class PolicyTable {
  * Returns the table without policies. Pod-to-pod traffic must pass both egress and ingress, so each has its
  * own base chain: an accept ends only the current one.
  */
-function skeletonOf(table: CommandText, address: CommandText): CommandText {
+function baseTableScript(table: CommandText, address: CommandText): CommandText {
   return cmd`add table ${table} ${tableName}
 delete table ${table} ${tableName}
 table ${table} ${tableName} {
@@ -189,13 +189,13 @@ function labelsOf({ metadata }: ApiObject): unknown {
 }
 
 /** Returns the pod fields that affect policies, so that other status updates do not trigger a sync. */
-function placeOf(
-  pod: Parameters<typeof labelsOf>[0] & { readonly spec?: unknown; readonly status?: PodPlace },
+function policyFieldsOf(
+  pod: Parameters<typeof labelsOf>[0] & { readonly spec?: unknown; readonly status?: PodNetworkStatus },
 ): unknown {
   return [labelsOf(pod), pod.status?.podIP, pod.status?.podIPs, pod.status?.phase];
 }
 
-interface PodPlace {
+interface PodNetworkStatus {
   readonly podIP?: string;
   readonly podIPs?: unknown;
   readonly phase?: string;

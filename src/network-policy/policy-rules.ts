@@ -27,7 +27,7 @@ export const tableName = cmd`network-policy`;
  */
 const nameLengthMax = 128;
 
-export interface PolicyWorld {
+export interface PolicyInputs {
   readonly policies: readonly NetworkPolicy[];
   /** All pods in the cluster, because any of them can be a peer. */
   readonly pods: readonly Pod[];
@@ -63,14 +63,14 @@ const pairsMax = 64;
  * out and appended to `skipped`.
  */
 export function policyObjects(
-  world: PolicyWorld,
+  inputs: PolicyInputs,
   nodeName: string,
   skipped: SkippedValue[] = [],
 ): NftObjects {
   const chains = new Map<CommandText, readonly CommandText[]>();
   const elements = new Map<CommandText, CommandText>();
-  const index = new PeerIndex(world, skipped);
-  const policies = world.policies
+  const index = new PeerIndex(inputs, skipped);
+  const policies = inputs.policies
     .flatMap((policy) => {
       const { namespace, name, uid } = policy.metadata;
       const skip = skipInto(skipped, `NetworkPolicy ${namespace}/${name}`);
@@ -80,9 +80,9 @@ export function policyObjects(
     .toSorted((a, b) => compareStrings(a.id, b.id));
   for (const direction of ['ingress', 'egress'] as const) {
     const keyword = directionKeywords[direction];
-    const asked = new Map<IpAddress, CommandText[]>();
+    const chainsByIp = new Map<IpAddress, CommandText[]>();
     for (const { policy, id, skip } of policies) {
-      if (!isAbout(policy, direction)) continue;
+      if (!restricts(policy, direction)) continue;
       const selected = index
         .podsIn(policy.metadata.namespace ?? '', policy.spec?.podSelector ?? {})
         .filter(({ pod }) => pod.spec.nodeName === nodeName);
@@ -90,26 +90,26 @@ export function policyObjects(
       if (ips.length === 0) continue;
       const chain = cmd`${keyword}/${id}`;
       for (const family of nftFamilies) {
-        const own = ips.filter((ip) => isOf(family, ip));
+        const own = ips.filter((ip) => isOfFamily(family, ip));
         if (own.length === 0) continue;
         const rules = allowances(policy, direction, family, selected, index, skip).flatMap(
           ({ whom, where }, i) => {
             const accepts = where.map((port) => cmd`${port}accept`);
             if (whom.length * where.length <= pairsMax)
-              return whom.flatMap((who) => accepts.map((accept) => cmd`${who}${accept}`));
-            chains.set(place(family, cmd`${chain}/${i}`), accepts);
-            return whom.map((who) => cmd`${who}jump ${chain}/${i}`);
+              return whom.flatMap((peerMatch) => accepts.map((accept) => cmd`${peerMatch}${accept}`));
+            chains.set(qualifiedName(family, cmd`${chain}/${i}`), accepts);
+            return whom.map((peerMatch) => cmd`${peerMatch}jump ${chain}/${i}`);
           },
         );
-        chains.set(place(family, chain), rules);
+        chains.set(qualifiedName(family, chain), rules);
       }
-      for (const ip of ips) asked.set(ip, [...(asked.get(ip) ?? []), chain]);
+      for (const ip of ips) chainsByIp.set(ip, [...(chainsByIp.get(ip) ?? []), chain]);
     }
-    for (const [ip, own] of asked) {
+    for (const [ip, own] of chainsByIp) {
       const family = familyOf(ip);
       const chain = cmd`${keyword}-of/${addressInName(ip)}`;
-      chains.set(place(family, chain), [...own.map((each) => cmd`jump ${each}`), cmd`drop`]);
-      elements.set(cmd`${place(family, cmd`${keyword}-pods`)} { ${ip}`, cmd`goto ${chain}`);
+      chains.set(qualifiedName(family, chain), [...own.map((each) => cmd`jump ${each}`), cmd`drop`]);
+      elements.set(cmd`${qualifiedName(family, cmd`${keyword}-pods`)} { ${ip}`, cmd`goto ${chain}`);
     }
   }
   return { sets: new Map(), chains, elements, shared: [] };
@@ -136,7 +136,7 @@ function allowances(
         : [
             ...matchOf(
               side,
-              pods.flatMap(({ ips }) => ips).filter((ip) => isOf(family, ip)),
+              pods.flatMap(({ ips }) => ips).filter((ip) => isOfFamily(family, ip)),
             ),
             ...peers.flatMap(({ ipBlock }) => blockMatch(side, family, ipBlock, skip)),
           ];
@@ -161,11 +161,11 @@ function blockMatch(
 ): readonly CommandText[] {
   if (block === undefined) return [];
   const cidr = parseIpPrefix(block.cidr) ?? skip('ipBlock.cidr', block.cidr, 'not a CIDR');
-  if (cidr === undefined || !isOf(family, cidr)) return [];
+  if (cidr === undefined || !isOfFamily(family, cidr)) return [];
   const except: IpPrefix[] = [];
   for (const text of block.except ?? []) {
     const prefix = parseIpPrefix(text);
-    if (prefix === undefined || !isOf(family, prefix)) {
+    if (prefix === undefined || !isOfFamily(family, prefix)) {
       // Skipping only the exception would allow more than the policy does.
       skip('ipBlock.except', text, `not a CIDR of the family of ${cidr}, so the whole ipBlock is skipped`);
       return [];
@@ -195,7 +195,7 @@ function portMatch(
     }
     return [first === last ? cmd`${keyword} dport ${first} ` : cmd`${keyword} dport ${first}-${last} `];
   }
-  const places = listeners.flatMap(({ pod, ips }) =>
+  const destinations = listeners.flatMap(({ pod, ips }) =>
     pod.spec.containers
       .flatMap(({ ports = [] }) => ports)
       .filter((each) => each.name === port && (each.protocol ?? 'TCP') === protocol)
@@ -205,9 +205,9 @@ function portMatch(
           skip(`port ${port} of pod ${pod.metadata.name}`, containerPort, 'not a port') ??
           [],
       )
-      .flatMap((number) => ips.filter((ip) => isOf(family, ip)).map((ip) => cmd`${ip} . ${number}`)),
+      .flatMap((number) => ips.filter((ip) => isOfFamily(family, ip)).map((ip) => cmd`${ip} . ${number}`)),
   );
-  return matchOf(cmd`${family.table} daddr . ${keyword} dport`, places);
+  return matchOf(cmd`${family.table} daddr . ${keyword} dport`, destinations);
 }
 
 /** Looks up pods by namespace and labels. */
@@ -216,11 +216,11 @@ class PeerIndex {
   readonly #byNamespace = new Map<string, NetworkedPod[]>();
   readonly #namespaces: readonly Namespace[];
 
-  constructor({ pods, namespaces }: PolicyWorld, skipped: SkippedValue[]) {
+  constructor({ pods, namespaces }: PolicyInputs, skipped: SkippedValue[]) {
     this.all = pods.flatMap((pod) => {
       const { podIP, podIPs = podIP === undefined ? [] : [{ ip: podIP }], phase } = pod.status ?? {};
-      const isOver = phase === 'Succeeded' || phase === 'Failed';
-      if (pod.spec.hostNetwork === true || isOver || podIPs.length === 0) return [];
+      const isTerminal = phase === 'Succeeded' || phase === 'Failed';
+      if (pod.spec.hostNetwork === true || isTerminal || podIPs.length === 0) return [];
       const skip = skipInto(skipped, `Pod ${pod.metadata.namespace}/${pod.metadata.name}`);
       const ips = podIPs.flatMap(
         ({ ip }) => parseIpAddress(ip) ?? skip('podIPs', ip, 'not an IP address') ?? [],
@@ -259,7 +259,7 @@ class PeerIndex {
  * Reports whether the policy restricts a direction. Without `policyTypes`, it restricts ingress, and also
  * egress if it has egress rules.
  */
-function isAbout({ spec }: NetworkPolicy, direction: Direction): boolean {
+function restricts({ spec }: NetworkPolicy, direction: Direction): boolean {
   const types = spec?.policyTypes ?? ['Ingress', ...((spec?.egress ?? []).length > 0 ? ['Egress'] : [])];
   return types.includes(direction === 'ingress' ? 'Ingress' : 'Egress');
 }
@@ -272,10 +272,10 @@ function chainIdOf({ metadata }: NetworkPolicy): CommandText | undefined {
   return uid === undefined ? undefined : cmd`${uid}`;
 }
 
-function isOf(family: NftFamily, address: IpAddress | IpPrefix): boolean {
+function isOfFamily(family: NftFamily, address: IpAddress | IpPrefix): boolean {
   return familyOf(address) === family;
 }
 
-function place({ table }: NftFamily, name: CommandText): CommandText {
+function qualifiedName({ table }: NftFamily, name: CommandText): CommandText {
   return cmd`${table} ${tableName} ${name}`;
 }

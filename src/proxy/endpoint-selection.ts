@@ -5,7 +5,7 @@ import type { Skip } from '../linux/skipped-values.ts';
 import type { ProxyEndpoint } from './proxy-table.ts';
 
 /** The topology of the node that the proxy runs on. */
-export interface ProxyPlace {
+export interface NodeTopology {
   readonly nodeName: string;
   /** The node's label `topology.kubernetes.io/zone`. */
   readonly zone?: string;
@@ -28,11 +28,11 @@ export function selectEndpoints(
   portName: string,
   protocol: string,
   slices: readonly EndpointSlice[],
-  place: ProxyPlace,
+  topology: NodeTopology,
   skip: Skip = () => undefined,
 ): SelectedEndpoints {
   const candidates = slices.flatMap((slice) => candidatesOf(slice, portName, protocol, skip));
-  const isHere = ({ endpoint }: Candidate): boolean => endpoint.nodeName === place.nodeName;
+  const isOnThisNode = ({ endpoint }: Candidate): boolean => endpoint.nodeName === topology.nodeName;
   const choose = (from: readonly Candidate[], near: (ready: Candidate[]) => Candidate[]): ProxyEndpoint[] => {
     // An absent `ready` condition counts as true.
     const ready = from.filter(({ endpoint }) => endpoint.conditions?.ready !== false);
@@ -44,13 +44,13 @@ export function selectEndpoints(
           );
     const endpoints = chosen.map((candidate): readonly [string, ProxyEndpoint] => {
       const { ip, port } = candidate;
-      return [`${ip}:${port}`, { ip, port, ...(isHere(candidate) && { isLocal: true }) }];
+      return [`${ip}:${port}`, { ip, port, ...(isOnThisNode(candidate) && { isLocal: true }) }];
     });
     return [...new Map(endpoints)].toSorted((a, b) => compareStrings(a[0], b[0])).map(([, each]) => each);
   };
   return {
-    cluster: choose(candidates, (ready) => nearest(ready, place)),
-    local: choose(candidates.filter(isHere), (ready) => ready),
+    cluster: choose(candidates, (ready) => nearest(ready, topology)),
+    local: choose(candidates.filter(isOnThisNode), (ready) => ready),
   };
 }
 
@@ -84,13 +84,16 @@ function candidatesOf(
  * Returns the endpoints hinted for this node, or else for its zone, or else all. Hints apply only if every
  * endpoint has them, because partly written hints would overload a few endpoints.
  */
-function nearest(ready: Candidate[], { nodeName, zone }: ProxyPlace): Candidate[] {
-  const meant = (names: (endpoint: Endpoint) => readonly string[], own: string | undefined): Candidate[] => {
+function nearest(ready: Candidate[], { nodeName, zone }: NodeTopology): Candidate[] {
+  const hintedFor = (
+    names: (endpoint: Endpoint) => readonly string[],
+    own: string | undefined,
+  ): Candidate[] => {
     const isHinted = ready.every(({ endpoint }) => names(endpoint).length > 0);
     return isHinted && own !== undefined ? ready.filter(({ endpoint }) => names(endpoint).includes(own)) : [];
   };
-  const forNode = meant(({ hints }) => hints?.forNodes?.map(({ name }) => name) ?? [], nodeName);
+  const forNode = hintedFor(({ hints }) => hints?.forNodes?.map(({ name }) => name) ?? [], nodeName);
   if (forNode.length > 0) return forNode;
-  const forZone = meant(({ hints }) => hints?.forZones?.map(({ name }) => name) ?? [], zone);
+  const forZone = hintedFor(({ hints }) => hints?.forZones?.map(({ name }) => name) ?? [], zone);
   return forZone.length > 0 ? forZone : ready;
 }

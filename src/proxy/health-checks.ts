@@ -18,15 +18,15 @@ export function healthChecksOf(
   slices: readonly EndpointSlice[],
   nodeName: string,
 ): ReadonlyMap<number, HealthCheck> {
-  const asked = services.filter(({ spec }) => (spec.healthCheckNodePort ?? 0) !== 0);
-  if (asked.length === 0) return new Map();
+  const checked = services.filter(({ spec }) => (spec.healthCheckNodePort ?? 0) !== 0);
+  if (checked.length === 0) return new Map();
   const slicesByService = groupByService(slices);
   return new Map(
-    asked.map(({ metadata: { namespace = '', name }, spec }) => {
-      const here = (slicesByService.get(`${namespace}/${name}`) ?? [])
+    checked.map(({ metadata: { namespace = '', name }, spec }) => {
+      const local = (slicesByService.get(`${namespace}/${name}`) ?? [])
         .flatMap(({ endpoints }) => endpoints ?? [])
         .filter((endpoint) => endpoint.nodeName === nodeName && endpoint.conditions?.ready !== false);
-      const localEndpoints = new Set(here.map(({ addresses }) => addresses[0])).size;
+      const localEndpoints = new Set(local.map(({ addresses }) => addresses[0])).size;
       return [spec.healthCheckNodePort!, { namespace, name, localEndpoints }];
     }),
   );
@@ -42,7 +42,7 @@ export class HealthCheckServers {
   readonly #listeners = new Map<number, Listener>();
   #checks: ReadonlyMap<number, HealthCheck> = new Map();
   /** Ports that could not be bound, so that each failure is logged once. */
-  readonly #missed = new Set<number>();
+  readonly #failedPorts = new Set<number>();
 
   constructor(platform: Platform, host: string) {
     this.#platform = platform;
@@ -63,8 +63,8 @@ export class HealthCheckServers {
         this.#listeners.set(port, await this.#listen(port));
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
-        if (this.#missed.has(port)) continue;
-        this.#missed.add(port);
+        if (this.#failedPorts.has(port)) continue;
+        this.#failedPorts.add(port);
         this.#platform.logger.warn('failed to bind health check node port', {
           service: `${namespace}/${name}`,
           problem: error.message,
@@ -82,7 +82,7 @@ export class HealthCheckServers {
       { host: this.#host, port },
       () => {
         const { namespace = '', name = '', localEndpoints = 0 } = this.#checks.get(port) ?? {};
-        const answer = { service: { namespace, name }, localEndpoints, serviceProxyHealthy: true };
+        const status = { service: { namespace, name }, localEndpoints, serviceProxyHealthy: true };
         return Promise.resolve({
           status: localEndpoints > 0 ? 200 : 503,
           headers: {
@@ -90,7 +90,7 @@ export class HealthCheckServers {
             'x-content-type-options': 'nosniff',
             'x-load-balancing-endpoint-weight': String(localEndpoints),
           },
-          body: encodeUtf8(JSON.stringify(answer)),
+          body: encodeUtf8(JSON.stringify(status)),
         });
       },
       { tls: 'none' },

@@ -4,13 +4,13 @@ import { NftWriter } from '../linux/nft-writer.ts';
 import type { NftWriterOptions } from '../linux/nft-writer.ts';
 import { ProcessError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
-import type { NftablesPlace } from './nftables-skeleton.ts';
+import type { NftablesCidrs } from './nftables-skeleton.ts';
 import { NftablesTable } from './nftables-table.ts';
 import type { ProxyBackend } from './proxy-backend.ts';
 import type { ProxyTableChange } from './proxy-table.ts';
 import { staleUdpFlows } from './udp-flows.ts';
 
-export type NftablesBackendOptions = NftablesPlace & Omit<NftWriterOptions, 'subject' | 'whole'>;
+export type NftablesBackendOptions = NftablesCidrs & Omit<NftWriterOptions, 'subject' | 'whole'>;
 
 /**
  * Implements Services in the kernel, with the nftables table `kube-proxy` for IPv4 and IPv6. Each change is
@@ -33,7 +33,7 @@ export class NftablesBackend implements ProxyBackend {
     this.#writer = new NftWriter(platform, {
       ...options,
       subject: 'Services',
-      whole: () => this.#table.script(),
+      fullScript: () => this.#table.script(),
     });
   }
 
@@ -41,14 +41,14 @@ export class NftablesBackend implements ProxyBackend {
     const keys = [...change.removed, ...change.set.map(({ key }) => key)];
     const before = keys.map((key) => this.#table.rule(key));
     await this.#writer.write(this.#table.change(change));
-    await this.#forget(keys.map((key, i) => ({ before: before[i], after: this.#table.rule(key) })));
+    await this.#deleteStaleFlows(keys.map((key, i) => ({ before: before[i], after: this.#table.rule(key) })));
   }
 
   async close(): Promise<void> {
     await this.#writer.close();
   }
 
-  async #forget(changes: Parameters<typeof staleUdpFlows>[0]): Promise<void> {
+  async #deleteStaleFlows(changes: Parameters<typeof staleUdpFlows>[0]): Promise<void> {
     for (const search of this.#hasConntrack ? staleUdpFlows(changes) : []) {
       try {
         await this.#options.commands.run(['conntrack', cmd`--delete`, cmd`--proto`, cmd`udp`, ...search]);

@@ -50,7 +50,7 @@ export function nftObjectsOf(rule: ProxyRule, podCidrs: readonly IpPrefix[]): Nf
    * Maps an address and port, or a node port if `from` is undefined, to `chain`. Without a chain, the verdict
    * is `otherwise`.
    */
-  const lead = (
+  const route = (
     from: IpAddress | undefined,
     at: Port,
     chain: CommandText | undefined,
@@ -63,7 +63,7 @@ export function nftObjectsOf(rule: ProxyRule, podCidrs: readonly IpPrefix[]): Nf
 
   const service = endpoints.length > 0 ? cmd`service-${id}` : undefined;
   if (service !== undefined) chains.set(name(service), choose(endpoints));
-  lead(clusterIP, port, service, isElsewhere === true ? cmd`drop` : refuse);
+  route(clusterIP, port, service, isElsewhere === true ? cmd`drop` : rejectVerdict);
   if (entrance === undefined) return { sets, chains, elements, shared: [...shared] };
 
   const { localEndpoints, nodePort, ips, guarded } = entrance;
@@ -86,8 +86,8 @@ export function nftObjectsOf(rule: ProxyRule, podCidrs: readonly IpPrefix[]): Nf
           ],
     );
   }
-  if (nodePort !== undefined) lead(undefined, nodePort, external, refuse);
-  for (const ip of ips) lead(ip, port, external, refuse);
+  if (nodePort !== undefined) route(undefined, nodePort, external, rejectVerdict);
+  for (const ip of ips) route(ip, port, external, rejectVerdict);
   if (guarded !== undefined) {
     const { sourceRanges } = guarded;
     const firewall = cmd`firewall-${id}`;
@@ -101,7 +101,7 @@ export function nftObjectsOf(rule: ProxyRule, podCidrs: readonly IpPrefix[]): Nf
   return { sets, chains, elements, shared: [...shared] };
 }
 
-const refuse = cmd`goto refuse`;
+const rejectVerdict = cmd`goto refuse`;
 
 /** Formats one CIDR as itself and several as an anonymous set. */
 function setOf(cidrs: readonly IpPrefix[]): CommandText {

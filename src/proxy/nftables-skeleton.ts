@@ -9,7 +9,7 @@ import { tableName } from './nftables-rules.ts';
 /** The packet mark (bit 14) that requests masquerading, the same as in Kubernetes. */
 const mark = cmd`0x4000`;
 
-export interface NftablesPlace {
+export interface NftablesCidrs {
   /**
    * This node's pod CIDRs. Traffic to a ClusterIP from other sources is masqueraded, so that replies return
    * through this node.
@@ -28,17 +28,17 @@ export interface NftablesPlace {
  *   ClusterIP is dropped.
  * - In postrouting: traffic whose replies must return through this node is masqueraded.
  */
-export function skeletonScript(place: NftablesPlace): CommandText {
-  return joinScripts(nftFamilies.map((family) => familyScript(family, place)));
+export function skeletonScript(networks: NftablesCidrs): CommandText {
+  return joinScripts(nftFamilies.map((family) => familyScript(family, networks)));
 }
 
-function familyScript({ table, address, loopback }: NftFamily, place: NftablesPlace): CommandText {
+function familyScript({ table, address, loopback }: NftFamily, networks: NftablesCidrs): CommandText {
   const own = (cidrs: readonly IpPrefix[]): readonly IpPrefix[] =>
     outermostPrefixes(cidrs.filter((cidr) => familyOf(cidr).table === table));
-  const pods = own(place.podCidrs);
-  const services = own(place.serviceCidrs);
-  const place3 = cmd`${table} daddr . meta l4proto . th dport`;
-  const key3 = cmd`${address} . inet_proto . inet_service`;
+  const pods = own(networks.podCidrs);
+  const services = own(networks.serviceCidrs);
+  const destination = cmd`${table} daddr . meta l4proto . th dport`;
+  const destinationType = cmd`${address} . inet_proto . inet_service`;
   const toNode = cmd`fib daddr type local ${table} daddr != ${loopback}`;
   const masqueradeOutsiders =
     pods.length === 0
@@ -52,11 +52,11 @@ table ${table} ${tableName} {
   comment "Services, written by drydock";
   set cluster-ips { type ${address}; }
   set hairpins { type ${address} . ${address}; }
-  map services { type ${key3} : verdict; }
+  map services { type ${destinationType} : verdict; }
   map nodeports { type inet_proto . inet_service : verdict; }
-  map no-endpoint-services { type ${key3} : verdict; }
+  map no-endpoint-services { type ${destinationType} : verdict; }
   map no-endpoint-nodeports { type inet_proto . inet_service : verdict; }
-  map firewalls { type ${key3} : verdict; }
+  map firewalls { type ${destinationType} : verdict; }
 
   chain refuse {
     # An ICMP error that comes while the client is still sending is not heard by it before its second try, a second later.
@@ -66,11 +66,11 @@ table ${table} ${tableName} {
   chain mark-for-masquerade { meta mark set meta mark or ${mark}; }
   chain find-service {
     ${masqueradeOutsiders}
-    ${place3} vmap @services
+    ${destination} vmap @services
     ${toNode} meta l4proto . th dport vmap @nodeports
   }
   chain find-no-endpoints {
-    ${place3} vmap @no-endpoint-services
+    ${destination} vmap @no-endpoint-services
     ${toNode} meta l4proto . th dport vmap @no-endpoint-nodeports
   }
   chain find-unknown {
@@ -78,7 +78,7 @@ table ${table} ${tableName} {
     ${dropUnknown}
   }
 
-  chain filter-prerouting { type filter hook prerouting priority -110; ct state new ${place3} vmap @firewalls; }
+  chain filter-prerouting { type filter hook prerouting priority -110; ct state new ${destination} vmap @firewalls; }
   chain filter-input { type filter hook input priority -110; ct state new jump find-no-endpoints; }
   chain filter-forward { type filter hook forward priority -110; ct state new jump find-no-endpoints; }
   chain filter-output { type filter hook output priority -110; ct state new jump find-no-endpoints; }

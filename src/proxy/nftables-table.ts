@@ -4,7 +4,7 @@ import { noObjects, ScriptLines } from '../linux/nft-objects.ts';
 import type { NftObjects } from '../linux/nft-objects.ts';
 import { nftObjectsOf } from './nftables-rules.ts';
 import { skeletonScript } from './nftables-skeleton.ts';
-import type { NftablesPlace } from './nftables-skeleton.ts';
+import type { NftablesCidrs } from './nftables-skeleton.ts';
 import type { ProxyRule, ProxyTableChange } from './proxy-table.ts';
 
 /**
@@ -12,7 +12,7 @@ import type { ProxyRule, ProxyTableChange } from './proxy-table.ts';
  * applies each script, and does a full sync if that fails.
  */
 export class NftablesTable {
-  readonly #place: NftablesPlace;
+  readonly #cidrs: NftablesCidrs;
   readonly #rules = new Map<string, { readonly rule: ProxyRule; readonly objects: NftObjects }>();
   /** The number of rules that need each shared element. */
   readonly #shared = new Map<CommandText, number>();
@@ -22,8 +22,8 @@ export class NftablesTable {
    */
   #abandoned = new Set<CommandText>();
 
-  constructor(place: NftablesPlace) {
-    this.#place = place;
+  constructor(cidrs: NftablesCidrs) {
+    this.#cidrs = cidrs;
   }
 
   rule(key: string): ProxyRule | undefined {
@@ -36,13 +36,13 @@ export class NftablesTable {
     const lines = new ScriptLines();
     for (const { objects } of this.#rules.values()) lines.change(noObjects, objects);
     for (const element of this.#shared.keys()) lines.added.push(cmd`add element ${element} }`);
-    return joinScripts([skeletonScript(this.#place), lines.text()]);
+    return joinScripts([skeletonScript(this.#cidrs), lines.text()]);
   }
 
   /** Updates the model and returns the script that applies the change. */
   change({ set, removed }: ProxyTableChange): CommandText {
     // Rendered before any state changes, so that an exception leaves the table as it was.
-    const rendered = set.map((rule) => [rule, nftObjectsOf(rule, this.#place.podCidrs)] as const);
+    const rendered = set.map((rule) => [rule, nftObjectsOf(rule, this.#cidrs.podCidrs)] as const);
     const lines = new ScriptLines();
     for (const chain of this.#abandoned) lines.last.push(cmd`delete chain ${chain}`);
     const abandoned = new Set<CommandText>();

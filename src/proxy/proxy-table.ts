@@ -7,7 +7,7 @@ import { skipInto } from '../linux/skipped-values.ts';
 import type { Skip, SkippedValue } from '../linux/skipped-values.ts';
 import { withoutConflicts } from './address-conflicts.ts';
 import { selectEndpoints } from './endpoint-selection.ts';
-import type { ProxyPlace } from './endpoint-selection.ts';
+import type { NodeTopology } from './endpoint-selection.ts';
 
 export interface ProxyEndpoint {
   readonly ip: IpAddress;
@@ -82,7 +82,7 @@ export type BuiltRules = Map<
 export function buildProxyTable(
   services: readonly Service[],
   slices: readonly EndpointSlice[],
-  place: ProxyPlace = { nodeName: '' },
+  place: NodeTopology = { nodeName: '' },
   built: BuiltRules = new Map(),
   skipped: SkippedValue[] = [],
 ): ProxyTable {
@@ -132,7 +132,7 @@ function rulesOf(
   service: Service,
   name: string,
   slices: readonly EndpointSlice[],
-  place: ProxyPlace,
+  place: NodeTopology,
   skip: Skip,
 ): ProxyTable {
   const { clusterIP = '', type, ports = [] } = service.spec;
@@ -150,7 +150,7 @@ function ruleOf(
   clusterIP: IpAddress,
   servicePort: ServicePort,
   slices: readonly EndpointSlice[],
-  place: ProxyPlace,
+  place: NodeTopology,
   skip: Skip,
 ): ProxyRule | undefined {
   const protocol = parseProtocol(servicePort.protocol ?? 'TCP');

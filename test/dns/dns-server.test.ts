@@ -180,7 +180,7 @@ describe('a DNS server', () => {
     const zone = zoneWith();
     const answer = (name, type) => {
       if (name.startsWith('bug.')) throw new TypeError('injected');
-      return zone.answer(name, type);
+      return zone.resolve(name, type);
     };
     const contained = [];
     const { resolver } = await open(

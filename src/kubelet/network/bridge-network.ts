@@ -283,7 +283,7 @@ export class BridgeNetwork implements PodNetwork {
         if (!(error instanceof NetworkCommandError)) throw error;
         // Either another process took the address, or an interrupted earlier run left a partly configured
         // pod.
-        const isTaken = error.complaint.includes('File exists');
+        const isTaken = error.stderr.includes('File exists');
         if (ownNamespace !== undefined) await this.#detach(uid);
         if (!isTaken || known !== undefined) throw error;
       } finally {
@@ -402,7 +402,7 @@ async function ignoreCommandError(pattern: RegExp, work: Promise<void>): Promise
   try {
     await work;
   } catch (error) {
-    if (!(error instanceof NetworkCommandError) || !pattern.test(error.complaint)) throw error;
+    if (!(error instanceof NetworkCommandError) || !pattern.test(error.stderr)) throw error;
   }
 }
 

@@ -38,7 +38,7 @@ export async function replaceRoutes(
       await commands.ip([cmd`route replace ${podCidr} via ${via} proto ${routeProtocol}`]);
     } catch (error) {
       if (!(error instanceof NetworkCommandError)) throw error;
-      problems.set(podCidr, error.complaint.trim());
+      problems.set(podCidr, error.stderr.trim());
     }
   }
   const stale = [...present.keys()].filter((cidr) => !wanted.some(({ podCidr }) => podCidr === cidr));
