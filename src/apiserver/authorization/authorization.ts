@@ -9,6 +9,14 @@ import type { Attributes, Authorizer, RulesOfUser, Verdict } from './authorizer.
 import { authorizersOf } from './modes.ts';
 import type { AuthorizationMode } from './modes.ts';
 import { RuleResolver } from './rbac/rule-resolver.ts';
+import type { AuthorizationWebhook } from './webhook-authorizer.ts';
+
+export interface AuthorizationOptions {
+  /** The authorizers, in the order in which they are consulted. Defaults to `Node`, `RBAC`. */
+  readonly authorizationMode?: readonly AuthorizationMode[];
+  /** The webhook that the `Webhook` mode calls. */
+  readonly authorizationWebhook?: AuthorizationWebhook;
+}
 
 /**
  * authorization/: who may do what. One file for each authorizer; the first that has an opinion decides, and where none has

@@ -9,6 +9,13 @@ import { repairNodePorts } from '../services/port-repair.ts';
 import type { FirstObject } from './first-objects.ts';
 import { ensureObject, namespaces, priorityClasses } from './first-objects.ts';
 
+export interface BootstrapOptions {
+  /** Objects to create at bootstrap, in addition to those that every cluster has. */
+  readonly firstObjects?: readonly FirstObject[];
+  /** Called once all bootstrap objects exist. */
+  readonly onBootstrapped?: () => void;
+}
+
 const retryMillis = 500;
 
 /**

@@ -9,6 +9,18 @@ import type { EndpointAddresses } from './endpoint-addresses.ts';
 import { EndpointReconciler } from './endpoint-reconciler.ts';
 import { IdentityLease } from './identity-lease.ts';
 
+export interface PresenceOptions {
+  /** Whether the server maintains its identity Lease and the `kubernetes` service. Defaults to true. */
+  readonly announces?: boolean;
+  /**
+   * How the endpoints of the `kubernetes` service are reconciled. `leased` (the default) lists the servers that
+   * renew a key in the store, a number lists that many of the most recent servers, and `none` leaves them alone.
+   */
+  readonly serviceEndpoints?: 'leased' | 'none' | number;
+  /** The node port of the `kubernetes` service. If unset, it has none. */
+  readonly serviceNodePort?: number | undefined;
+}
+
 const intervalMillis = 10_000;
 
 /** Says again and again that this server is there: to the other servers, and to who reaches the API as a service. */

@@ -27,8 +27,19 @@ import { WatchCache } from '../watch/watch-cache.ts';
 
 const serviceCidrs = { group: 'networking.k8s.io', version: 'v1', resource: 'servicecidrs' } as const;
 
-interface RegistriesOptions {
+export interface StorageOptions {
   readonly etcd: EtcdClient;
+  /** The range of service node ports. Defaults to 30000-32767. */
+  readonly nodePorts?: PortRange;
+  /** Enables, disables and configures admission plugins. */
+  readonly admission?: AdmissionOptions;
+  /** The encoding of newly written objects. Both encodings can always be read. Defaults to JSON. */
+  readonly storageMediaType?: StorageMediaType;
+  /** How long events are retained. Defaults to one hour. */
+  readonly eventTtlSeconds?: number | undefined;
+}
+
+interface RegistriesOptions extends StorageOptions {
   /** The store as one resource sees it: who measures it stands in between. */
   readonly measured?: (etcd: EtcdClient, resource: Resource) => EtcdClient;
   /** What is served from the start. */
@@ -36,10 +47,6 @@ interface RegistriesOptions {
   /** Where addresses of services come from: one block, or one of each family. */
   readonly serviceCidrs: readonly string[];
   readonly authorization: Authorization;
-  readonly nodePorts?: PortRange;
-  readonly admission?: AdmissionOptions;
-  readonly storageMediaType?: StorageMediaType;
-  readonly eventTtlSeconds?: number | undefined;
 }
 
 /**

@@ -1,12 +1,25 @@
 import { apiVersionOf } from '../../api/meta/resource.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import { builtinResources } from '../../api/meta/resources.ts';
-import type { ApiServerOptions } from '../api-server.ts';
+import type { CheckCertificateRequest } from '../../platform/credentials.ts';
 import { AddressRange } from '../services/address-range.ts';
 import { withServiceFamilies } from '../services/service-families.ts';
 import { withLoopbackEndpoints } from './loopback-endpoints.ts';
 import { withoutPrivilegedPods } from './no-privileged-pods.ts';
 import { withSignedRequests } from './signed-requests.ts';
+
+export interface ServedResourcesOptions {
+  /** The CIDRs that cluster IPs are allocated from: one, or one per IP family for dual-stack services. */
+  readonly serviceCidrs: readonly string[];
+  /** Group versions that are not served, such as `batch/v1`. Only those of `optionalGroups` may be listed. */
+  readonly switchedOff?: ReadonlySet<string>;
+  /** Validates the PEM request of a CertificateSigningRequest. If unset, it is accepted unchecked. */
+  readonly checkCertificateRequest?: CheckCertificateRequest;
+  /** Whether the whole cluster runs on this machine, with loopback addresses for pods. Defaults to false. */
+  readonly isOnOneMachine?: boolean;
+  /** Allows privileged containers. Defaults to true. */
+  readonly allowPrivileged?: boolean;
+}
 
 /** Groups that only others use: a server does without them. */
 export const optionalGroups: ReadonlySet<string> = new Set([
@@ -20,7 +33,7 @@ export const optionalGroups: ReadonlySet<string> = new Set([
 ]);
 
 /** The built-in kinds as this cluster has them. */
-export function servedResources(options: ApiServerOptions): readonly Resource[] {
+export function servedResources(options: ServedResourcesOptions): readonly Resource[] {
   const { serviceCidrs, checkCertificateRequest, isOnOneMachine, allowPrivileged, switchedOff } = options;
   const families = serviceCidrs.map((cidr) => new AddressRange(cidr).family);
   let resources = withServiceFamilies(builtinResources, families);

@@ -1,0 +1,49 @@
+import { storeMembers } from '../api/meta/store-members.ts';
+import type { MemberAnswer } from '../api/meta/store-members.ts';
+import type { Node } from '../api/types/node.ts';
+import type { EtcdClient } from '../etcd/client/client.ts';
+import type { Address } from '../platform/network.ts';
+import { tunnelStatusPath } from './kubelets/kubelet-client.ts';
+import type { KubeletClient, TunnelStatus } from './kubelets/kubelet-client.ts';
+import type { Registries } from './registry/registries.ts';
+
+export interface DebugOptions {
+  readonly etcd: EtcdClient;
+  /** The address at which other servers reach this one. Clients use it too, unless `externalHost` is set. */
+  readonly advertise: Address;
+  /** Queries the status of all store members. If unset, only this server's own member is reported. */
+  readonly storeMembers?: () => Promise<readonly MemberAnswer[]>;
+}
+
+/** Serves drydock's own status endpoints, which `drydock status` reads: the store and the kubelet tunnels. */
+export class DebugHandler {
+  readonly #registries: Registries;
+  readonly #kubelets: KubeletClient;
+  readonly #options: DebugOptions;
+
+  constructor(registries: Registries, kubelets: KubeletClient, options: DebugOptions) {
+    this.#registries = registries;
+    this.#kubelets = kubelets;
+    this.#options = options;
+  }
+
+  /** Returns the value to send as JSON, or undefined if `path` is not a status endpoint. */
+  read(path: string): Promise<object> | undefined {
+    if (path === '/debug/store') return this.#options.etcd.status();
+    if (path === '/debug/store/members') return this.#queryMembers().then(storeMembers);
+    return path === tunnelStatusPath ? this.#tunnelStatus() : undefined;
+  }
+
+  async #tunnelStatus(): Promise<readonly TunnelStatus[]> {
+    const nodes = this.#registries.core('nodes');
+    await nodes.waitUntilReady();
+    return this.#kubelets.tunnelStatus(nodes.cachedObjects() as readonly Node[]);
+  }
+
+  async #queryMembers(): Promise<readonly MemberAnswer[]> {
+    const { storeMembers: queryAll, etcd, advertise } = this.#options;
+    if (queryAll !== undefined) return queryAll();
+    const status = await etcd.status();
+    return [{ name: status.name, address: `${advertise.host}:${advertise.port}`, status }];
+  }
+}

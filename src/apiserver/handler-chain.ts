@@ -1,0 +1,186 @@
+import { internal, requestEntityTooLarge, timeout } from '../api/meta/errors.ts';
+import { ApiError } from '../api/meta/status.ts';
+import { emptyBytes } from '../base/bytes.ts';
+import { EtcdError } from '../etcd/errors.ts';
+import { requestBodyBytesMax, withoutQuery } from '../platform/http.ts';
+import type { HttpResponse, HttpServerRequest } from '../platform/http.ts';
+import type { Platform } from '../platform/platform.ts';
+import type { Audit, AuditTrail } from './audit/audit.ts';
+import type { Authentication } from './authentication/authentication.ts';
+import { Impersonation } from './authentication/impersonation.ts';
+import { withProtocolToken } from './authentication/tokens/protocol-token.ts';
+import { userOf } from './authentication/user.ts';
+import { attributesOf, forbiddenError } from './authorization/authorization.ts';
+import type { Authorization } from './authorization/authorization.ts';
+import type { Admitted, FlowControl } from './flow-control/flow-control.ts';
+import { uuid } from './registry/uuid.ts';
+import { parseRequestInfo } from './requests/request-info.ts';
+import type { RequestInfo } from './requests/request-info.ts';
+import { errorResponse, textResponse, valueResponse } from './requests/responses.ts';
+import type { Router } from './router.ts';
+import { negotiateOrJson } from './serialization/negotiation.ts';
+import type { ServerMetrics } from './server-metrics.ts';
+import { fromEtcdError } from './storage/etcd-failure.ts';
+
+export interface HandlerChainOptions {
+  /** The timeout of requests other than watches and streams. Defaults to one minute. */
+  readonly requestTimeoutMillis?: number | undefined;
+  /** Headers added to every response. */
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Compresses a response. If unset, responses are sent uncompressed. */
+  readonly compress?: (request: HttpServerRequest, response: HttpResponse) => HttpResponse;
+  /** Static files by path, served without authentication. The console's page uses this: it contains no data. */
+  readonly files?: ReadonlyMap<string, HttpResponse>;
+}
+
+interface HandlerChainParts {
+  readonly metrics: ServerMetrics;
+  readonly authentication: Authentication;
+  readonly audit: Audit | undefined;
+  readonly flowControl: FlowControl;
+  readonly authorization: Authorization;
+  readonly router: Router;
+}
+
+export const requestTimeoutMillisDefault = 60_000;
+const timeoutMessage = 'request did not complete within the allotted timeout';
+const tooManyRequestsResponse = textResponse(429, 'Too many requests, please try again later.\n', {
+  'retry-after': '1',
+});
+/** What lasts as long as the client wants; a watch has its seat until it has begun. */
+const endless: ReadonlySet<string> = new Set(['attach', 'exec', 'log', 'portforward', 'proxy']);
+
+function holdsSeatForever(info: RequestInfo): boolean {
+  return info.isResource && info.subresource !== undefined && endless.has(info.subresource.split('/', 1)[0]!);
+}
+
+/**
+ * The filters that every request passes, in order: metrics, timeout, authentication, audit, impersonation, flow
+ * control and authorization. It corresponds to kube-apiserver's DefaultBuildHandlerChain.
+ */
+export class HandlerChain {
+  readonly #platform: Platform;
+  readonly #parts: HandlerChainParts;
+  readonly #options: HandlerChainOptions;
+  readonly #requestTimeoutMillis: number;
+  readonly #impersonation: Impersonation;
+
+  constructor(platform: Platform, parts: HandlerChainParts, options: HandlerChainOptions) {
+    this.#platform = platform;
+    this.#parts = parts;
+    this.#options = options;
+    this.#requestTimeoutMillis = options.requestTimeoutMillis ?? requestTimeoutMillisDefault;
+    this.#impersonation = new Impersonation(parts.authorization);
+  }
+
+  /** Responds to one request. An unexpected exception is contained, and the response is then a 500. */
+  async handle(request: HttpServerRequest): Promise<HttpResponse> {
+    try {
+      return await this.#handle(request);
+    } catch (error) {
+      return this.#internalError(request, error);
+    }
+  }
+
+  /** Always JSON, because the bug may be in content negotiation or in another serializer. */
+  #internalError({ method, path }: HttpServerRequest, error: unknown): HttpResponse {
+    this.#platform.containment.contain('request', error, { method, path: withoutQuery(path) });
+    return valueResponse(500, internal("unexpected exception, see the API server's log").status);
+  }
+
+  async #handle(request: HttpServerRequest): Promise<HttpResponse> {
+    const info = parseRequestInfo(request.method, request.path);
+    const id = request.headers['audit-id'] ?? uuid(this.#platform.random);
+    const ended = this.#parts.metrics.begin(info);
+    const isReading = request.method === 'GET' || request.method === 'HEAD';
+    const file = isReading ? this.#options.files?.get(info.path) : undefined;
+    // Everybody on its way adds to them.
+    const headers = { 'audit-id': id, 'cache-control': 'no-cache, private', ...this.#options.headers };
+    let response: HttpResponse;
+    try {
+      response =
+        file ??
+        (await this.#withTimeout(this.#answer(request, info, id, headers))) ??
+        errorResponse(timeout(timeoutMessage, 1), negotiateOrJson(request, info.query));
+    } catch (error) {
+      // Here too, so that the request is counted and no longer in flight.
+      response = this.#internalError(request, error);
+    }
+    ended(response.status);
+    Object.assign(headers, response.headers);
+    if (request.method === 'HEAD') return { ...response, headers, body: emptyBytes };
+    const whole = { ...response, headers };
+    return this.#options.compress?.(request, whole) ?? whole;
+  }
+
+  async #answer(
+    given: HttpServerRequest,
+    info: RequestInfo,
+    id: string,
+    headers: Record<string, string>,
+  ): Promise<HttpResponse> {
+    let trail: AuditTrail | undefined;
+    let admitted: Admitted | undefined;
+    let isKnown = false;
+    const marked = (response: HttpResponse): HttpResponse | Promise<HttpResponse> => {
+      Object.assign(headers, admitted?.headers);
+      return trail?.answered(response) ?? response;
+    };
+    try {
+      const request = withProtocolToken(given);
+      const asker = await this.#parts.authentication.authenticate(request);
+      isKnown = true;
+      const asked = attributesOf(asker, info);
+      trail = this.#parts.audit?.begin(request, asked, id);
+      if (trail?.received !== undefined && !(await trail.received))
+        throw internal('failed to store audit event');
+      const user = await this.#impersonation.userOf(request, asked);
+      if (user !== asker) trail?.impersonated(user);
+      const attributes = user === asker ? asked : attributesOf(user, info);
+      if (!holdsSeatForever(info)) admitted = await this.#parts.flowControl.admit(attributes);
+      if (admitted !== undefined && admitted.seat === undefined) return marked(tooManyRequestsResponse);
+      const verdict = await this.#parts.authorization.authorize(attributes);
+      trail?.judged(verdict);
+      if (verdict.decision !== 'allow') throw forbiddenError(attributes, verdict.reason);
+      // As in kube-apiserver, a client that may not make the request learns that first.
+      if (request.isBodyTooLarge === true || request.body.length > requestBodyBytesMax)
+        throw requestEntityTooLarge(requestBodyBytesMax);
+      const answer = this.#parts.router.route(request, info, user, (key, value) =>
+        trail?.annotated(key, value),
+      );
+      return marked(await answer);
+    } catch (error) {
+      const serializer = negotiateOrJson(given, info.query);
+      if (!isKnown) trail = this.#parts.audit?.begin(given, attributesOf(userOf('', []), info), id, true);
+      if (error instanceof ApiError) return marked(errorResponse(error, serializer));
+      if (!(error instanceof EtcdError)) return marked(this.#internalError(given, error));
+      const { method, path } = info;
+      this.#platform.logger.warn('the store failed a request', { method, path, error: error.message });
+      return marked(errorResponse(fromEtcdError(error, method !== 'GET' && method !== 'HEAD'), serializer));
+    } finally {
+      const turn = admitted?.seat?.turn();
+      if (turn !== undefined) await turn;
+      admitted?.seat?.release();
+    }
+  }
+
+  /**
+   * Resolves with undefined when the request timeout passes first. The timeout ends with the response head, so a
+   * watch or a followed log lasts as long as the client wants.
+   */
+  #withTimeout(answer: Promise<HttpResponse>): Promise<HttpResponse | undefined> {
+    return new Promise((resolve, reject) => {
+      const timer = this.#platform.clock.setTimer(this.#requestTimeoutMillis, () => resolve(undefined));
+      answer.then(
+        (response) => {
+          timer.cancel();
+          resolve(response);
+        },
+        (error: Error) => {
+          timer.cancel();
+          reject(error);
+        },
+      );
+    });
+  }
+}

@@ -1,0 +1,172 @@
+import { methodNotAllowed, unknownResource } from '../api/meta/errors.ts';
+import type { HttpResponse, HttpServerRequest } from '../platform/http.ts';
+import type { Platform } from '../platform/platform.ts';
+import type { Aggregator } from './aggregation/aggregator.ts';
+import type { AuthenticationOptions, Authenticators } from './authentication/authenticators.ts';
+import { IssuerDocuments } from './authentication/issuer-documents.ts';
+import type { User } from './authentication/user.ts';
+import type { Authorization } from './authorization/authorization.ts';
+import { DebugHandler } from './debug-handler.ts';
+import type { DebugOptions } from './debug-handler.ts';
+import { DocumentHandler } from './documents/document-handler.ts';
+import type { HealthHandler } from './health-handler.ts';
+import type { KubeletClient } from './kubelets/kubelet-client.ts';
+import { tunnelPath } from './kubelets/tunnels.ts';
+import type { Registries } from './registry/registries.ts';
+import type { ServedResourcesOptions } from './registry/served-resources.ts';
+import { asPodBinding, legacyBindings } from './requests/legacy-bindings.ts';
+import type { RequestInfo, ResourceRequest } from './requests/request-info.ts';
+import { ResourceHandler } from './requests/resource-handler.ts';
+import { textResponse, valueResponse } from './requests/responses.ts';
+import { unknownPathResponse } from './requests/unknown-path.ts';
+import type { Annotate } from './requests/write-options.ts';
+import type { ServerMetrics } from './server-metrics.ts';
+import { accessReviews } from './virtual/access-reviews.ts';
+import { componentStatuses } from './virtual/component-statuses.ts';
+import { identityReviews } from './virtual/identity-reviews.ts';
+import { usageResources } from './virtual/resource-metrics.ts';
+import { VirtualHandler } from './virtual/virtual-handler.ts';
+
+export interface RouterOptions
+  extends
+    DebugOptions,
+    Pick<ServedResourcesOptions, 'switchedOff'>,
+    Pick<AuthenticationOptions, 'serviceAccounts'> {
+  /** The host name that discovery and OIDC documents give to clients. Defaults to the advertised host. */
+  readonly externalHost?: string | undefined;
+  /** The minimum duration of a watch whose client sets no timeout. Defaults to 30 minutes. */
+  readonly watchSecondsMin?: number | undefined;
+  /** Handles additional non-resource paths, after authorization. Resolves with undefined for any other path. */
+  readonly ownPaths?: (request: HttpServerRequest) => Promise<HttpResponse | undefined>;
+}
+
+interface RouterParts {
+  readonly version: string;
+  readonly registries: Registries;
+  readonly aggregator: Aggregator;
+  readonly authenticators: Authenticators;
+  readonly authorization: Authorization;
+  readonly kubelets: KubeletClient;
+  readonly metrics: ServerMetrics;
+  readonly health: HealthHandler;
+}
+
+/** The content type of the Prometheus text format. */
+const metricsType = 'text/plain; version=0.0.4; charset=utf-8';
+
+/** Dispatches an authorized request to the handler for its path. */
+export class Router {
+  readonly #parts: RouterParts;
+  readonly #options: RouterOptions;
+  readonly #issuer: IssuerDocuments;
+  readonly #resources: ResourceHandler;
+  readonly #virtual: VirtualHandler;
+  readonly #documents: DocumentHandler;
+  readonly #debug: DebugHandler;
+
+  constructor(platform: Platform, parts: RouterParts, options: RouterOptions) {
+    const { version, registries, aggregator, authorization, kubelets, health } = parts;
+    const { tokens, bearerTokens } = parts.authenticators;
+    const { etcd, advertise, watchSecondsMin } = options;
+    const publicAddress = { ...advertise, host: options.externalHost ?? advertise.host };
+    this.#parts = parts;
+    this.#options = options;
+    this.#issuer = new IssuerDocuments(tokens, publicAddress, options.serviceAccounts.keysUri);
+    this.#resources = new ResourceHandler({
+      platform,
+      registries,
+      tokens,
+      authorization,
+      kubelets,
+      watchSecondsMin,
+    });
+    this.#virtual = new VirtualHandler(platform, [
+      ...identityReviews(bearerTokens, tokens.audiences),
+      ...accessReviews(authorization),
+      componentStatuses(platform.network.http, etcd),
+      ...usageResources(platform, registries, {
+        kubelets,
+        isServed: (groupVersion) =>
+          options.switchedOff?.has(groupVersion) !== true && !aggregator.has(groupVersion),
+      }),
+    ]);
+    this.#documents = new DocumentHandler({
+      served: () => [registries.resources, aggregator.resources, this.#virtual.passing],
+      stale: () => aggregator.stale,
+      foreignSchemas: () => aggregator.schemas(),
+      virtual: [...this.#virtual.served, legacyBindings],
+      clock: platform.clock,
+      advertise: publicAddress,
+      version,
+      otherPaths: [...health.paths, ...this.#issuer.paths, '/metrics', '/metrics/slis'],
+    });
+    this.#debug = new DebugHandler(registries, kubelets, options);
+  }
+
+  /** The resources that are served without storage, such as TokenReview. */
+  get virtualResources(): VirtualHandler['served'] {
+    return this.#virtual.served;
+  }
+
+  /** Reports whether this server serves the requested resource and subresource itself. */
+  isServed(info: RequestInfo): boolean {
+    if (!info.isResource) return false;
+    if (this.#virtual.find(info) !== undefined) return true;
+    const resource = this.#parts.registries.find(info.group, info.version, info.resource);
+    return (
+      resource !== undefined &&
+      (info.subresource === undefined || resource.subresources.some(({ name }) => name === info.subresource))
+    );
+  }
+
+  /** Returns the handler's response. Throws, or rejects with, ApiError or EtcdError. */
+  route(
+    request: HttpServerRequest,
+    info: RequestInfo,
+    user: User,
+    annotate: Annotate,
+  ): HttpResponse | Promise<HttpResponse> {
+    return (
+      this.#parts.aggregator.handle(request, info.path, user) ??
+      (info.isResource
+        ? this.#routeResource(request, info, user, annotate)
+        : this.#routeNonResource(request, info, user))
+    );
+  }
+
+  #routeResource(
+    request: HttpServerRequest,
+    info: ResourceRequest,
+    user: User,
+    annotate: Annotate,
+  ): HttpResponse | Promise<HttpResponse> {
+    const virtual = this.#virtual.find(info);
+    if (virtual !== undefined) return this.#virtual.handle(virtual, request, info, user);
+    const binding = asPodBinding(request, info);
+    if (binding !== undefined) return this.#resources.handle(request, binding, user, annotate);
+    if (this.#resources.serves(info.group, info.version))
+      return this.#resources.handle(request, info, user, annotate);
+    if (this.#virtual.serves(info.group, info.version)) throw unknownResource();
+    // A resource of a group that is not served is not there, whatever the method.
+    return unknownPathResponse(info.path, this.#options.switchedOff);
+  }
+
+  async #routeNonResource(request: HttpServerRequest, info: RequestInfo, user: User): Promise<HttpResponse> {
+    const own = await this.#options.ownPaths?.(request);
+    if (own !== undefined) return own;
+    const { method, path, query } = info;
+    if (method !== 'GET' && method !== 'HEAD') throw methodNotAllowed();
+    const health = await this.#parts.health.handle(path, query);
+    if (health !== undefined) return health;
+    if (path === '/metrics')
+      return textResponse(200, this.#parts.metrics.text(), { 'content-type': metricsType });
+    if (path === '/metrics/slis')
+      return textResponse(200, this.#parts.health.metrics.text(), { 'content-type': metricsType });
+    const status = this.#debug.read(path);
+    if (status !== undefined) return valueResponse(200, await status);
+    if (path === tunnelPath) return this.#parts.kubelets.tunnels.accept(request, user);
+    const document =
+      this.#issuer.handle(request, path) ?? (await this.#documents.handle(request, path, query));
+    return document ?? unknownPathResponse(info.path, this.#options.switchedOff);
+  }
+}
