@@ -7,7 +7,7 @@ import type { Logger } from '../platform/logger.ts';
 import { createOsPlatform } from '../platform/os/os-platform.ts';
 import type { Platform } from '../platform/platform.ts';
 import { readKubeconfig, type KubeconfigContext } from './files/kubeconfig-file.ts';
-import { usage } from './options.ts';
+import { usageError } from './options.ts';
 
 /** Where Kubernetes mounts the service account credentials in a pod. */
 const serviceAccountDirectory = '/var/run/secrets/kubernetes.io/serviceaccount';
@@ -45,7 +45,7 @@ export function connect(options: ConnectionOptions): ApiConnection {
   const [, scheme, name = '', port] =
     /^(?:(https?):\/\/)?(\[[^\]]+\]|[^/:]+)(?::(\d+))?\/?$/.exec(server) ?? [];
   if (name === '')
-    throw usage(`invalid --${flag}: server address "${server}" is not of the form https://HOST:PORT`);
+    throw usageError(`invalid --${flag}: server address "${server}" is not of the form https://HOST:PORT`);
   const isSecure = scheme !== 'http';
   const platform = createOsPlatform({
     hostname: hostname(),
@@ -67,7 +67,7 @@ function inClusterContext(flag: string, master: string): KubeconfigContext {
   const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port = '443' } = process.env;
   const ca = `${serviceAccountDirectory}/ca.crt`;
   const isPod = host !== '' && existsSync(ca);
-  if (!isPod && master === '') throw usage(`--${flag} is required when running outside a cluster`);
+  if (!isPod && master === '') throw usageError(`--${flag} is required when running outside a cluster`);
   return {
     server: `https://${host.includes(':') ? `[${host}]` : host}:${port}`,
     ca: isPod ? readFileSync(ca, 'utf8') : '',

@@ -2,7 +2,7 @@ import { RE2JS, RE2JSSyntaxException } from 're2js';
 
 import type { Http, HttpHandler, HttpResponse } from '../platform/http.ts';
 import type { Platform } from '../platform/platform.ts';
-import { usage } from './options.ts';
+import { usageError } from './options.ts';
 
 /** The CORS response headers, with the same values as kube-apiserver. */
 const corsHeaders = {
@@ -48,7 +48,7 @@ function compileOrigin(text: string): RE2JS {
     return RE2JS.compile(text);
   } catch (error) {
     if (!(error instanceof RE2JSSyntaxException)) throw error;
-    throw usage(
+    throw usageError(
       `invalid --cors-allowed-origins: "${text}" is not a valid regular expression: ${error.message}`,
     );
   }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 
-import { FlagSet, type GivenFlags } from '../../src/cli/flags/flag-set.ts';
+import { FlagSet, type ExplicitFlags } from '../../src/cli/flags/flag-set.ts';
 import { readSchedulerConfiguration } from '../../src/cli/flags/scheduler-configuration-file.ts';
 import { flagGroups, type FlagName } from '../../src/cli/flags/scheduler-flag-table.ts';
 import type { SchedulerConfiguration } from '../../src/scheduler/configuration.ts';
@@ -14,7 +14,7 @@ afterAll(() => rmSync(directory, { recursive: true }));
 function read(yaml: string, flags: Partial<Record<FlagName, string>> = {}): SchedulerConfiguration {
   const config = join(directory, 'config.yaml');
   writeFileSync(config, yaml);
-  const given = new Map(Object.entries({ config, ...flags })) as GivenFlags<FlagName>;
+  const given = new Map(Object.entries({ config, ...flags })) as ExplicitFlags<FlagName>;
   return readSchedulerConfiguration(
     new FlagSet<FlagName>(flagGroups).values(given, () => {}),
     given,

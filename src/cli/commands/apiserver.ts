@@ -95,7 +95,7 @@ async function runApiServer(
   limitInlining(inlinedBytesMax);
   collectAloneOnFewCores();
   const warnings: string[] = [];
-  const flags = flagSet.values(flagSet.givenTo(command), (warning) => warnings.push(warning));
+  const flags = flagSet.values(flagSet.explicitFlags(command), (warning) => warnings.push(warning));
   const logger = componentLogger(flags);
   for (const warning of warnings) logger.warn(warning);
   const port = integerOption('--secure-port', String(flags['secure-port']), 1, 65_535);

@@ -23,12 +23,12 @@ import {
   FlagSet,
   listValue,
   type FlagValues,
-  type GivenFlags,
+  type ExplicitFlags,
 } from '../flags/flag-set.ts';
 import { actAsComponent, componentLogger, electionTiming } from '../flags/kube-command.ts';
 import { checkTlsParts } from '../../host/pki/tls-files.ts';
 import { keyRingOf } from '../../host/pki/token-key.ts';
-import { usage } from '../../host/options.ts';
+import { usageError } from '../../host/options.ts';
 
 type Flags = FlagValues<FlagName>;
 
@@ -51,7 +51,7 @@ Examples:
   actAsComponent(command, flagSet, runControllerManager);
 }
 
-async function runControllerManager(given: GivenFlags<FlagName>, signal: AbortSignal): Promise<void> {
+async function runControllerManager(given: ExplicitFlags<FlagName>, signal: AbortSignal): Promise<void> {
   const warnings: string[] = [];
   const flags = flagSet.values(given, (warning) => warnings.push(warning));
   const logger = componentLogger(flags);
@@ -107,7 +107,7 @@ export function chosenControllers(words: readonly string[]): readonly Controller
   for (const word of words.filter((each) => each !== '*')) {
     const controller = controllers.find(({ name }) => plain(name) === plain(word));
     if (controller === undefined) {
-      throw usage(
+      throw usageError(
         `--controllers: there is no ${word}; there are ${controllers.map(({ name }) => name).join(', ')}`,
       );
     }
@@ -133,7 +133,7 @@ async function readSigner(flags: Flags): Promise<SignCertificate | undefined> {
   const [cert, key] = [fileOf(flags, 'cluster-signing-cert-file'), fileOf(flags, 'cluster-signing-key-file')];
   if (cert === undefined && key === undefined) return undefined;
   if (cert === undefined || key === undefined)
-    throw usage('--cluster-signing-cert-file and --cluster-signing-key-file go together');
+    throw usageError('--cluster-signing-cert-file and --cluster-signing-key-file go together');
   checkTlsParts([['cluster-signing-key-file', { cert, key }]]);
   return certificateSignerOf(await authorityOf(cert, key));
 }
@@ -141,6 +141,6 @@ async function readSigner(flags: Flags): Promise<SignCertificate | undefined> {
 function readClusterCidrs(flags: Flags): readonly string[] {
   const cidrs = listValue(flags['cluster-cidr']);
   if (cidrs.length === 0 || cidrs.some((cidr) => legacyCidrProblems(cidr).length > 0))
-    throw usage('--allocate-node-cidrs needs a --cluster-cidr like 10.244.0.0/16');
+    throw usageError('--allocate-node-cidrs needs a --cluster-cidr like 10.244.0.0/16');
   return cidrs;
 }

@@ -10,7 +10,7 @@ import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { UserError } from '../../base/user-error.ts';
 import { readInitialCluster } from '../flags/etcd/flags.ts';
-import { usage } from '../../host/options.ts';
+import { usageError } from '../../host/options.ts';
 import { readSnapshotContent } from '../../host/admin/snapshots.ts';
 
 /** `drydock etcd snapshot`: what to do with a file that `etcdctl snapshot save` has written. */
@@ -55,7 +55,7 @@ Examples:
         peerUrls: urls.map(({ text }) => text),
       }));
       if (!members.some(({ name }) => name === options.name)) {
-        throw usage(`--initial-cluster ${cluster} does not name --name ${options.name}`);
+        throw usageError(`--initial-cluster ${cluster} does not name --name ${options.name}`);
       }
       const content = readSnapshotContent(file, options.skipHashCheck === true);
       try {

@@ -23,7 +23,7 @@ import {
 import { createLogger } from '../flags/etcd/log.ts';
 import { addEtcdSnapshotCommand } from './etcd-snapshot.ts';
 import { hostsOf, readClientTls, readPeerTls } from '../flags/etcd/tls.ts';
-import { usage } from '../../host/options.ts';
+import { usageError } from '../../host/options.ts';
 import { readServiceOptions } from '../flags/etcd/service-options.ts';
 
 /** `drydock etcd`: one store member that speaks etcd's protocols, with etcd's own flags. */
@@ -85,18 +85,18 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
   const peerUrls = readUrls('listen-peer-urls', String(flags['listen-peer-urls']));
   const metricsUrls = readUrls('listen-metrics-urls', String(flags['listen-metrics-urls'] ?? ''));
   const secure = (flag: string, urls: readonly EtcdUrl[]): boolean => {
-    if (urls.length === 0) throw usage(`--${flag} names no URL`);
+    if (urls.length === 0) throw usageError(`--${flag} names no URL`);
     if (urls.some((url) => url.secure !== urls[0]!.secure)) {
-      throw usage(`--${flag} mixes http and https: choose one`);
+      throw usageError(`--${flag} mixes http and https: choose one`);
     }
     return urls[0]!.secure;
   };
   const clientSecure = secure('listen-client-urls', clientUrls);
   if (clientHttpUrls.some((url) => url.secure !== clientSecure)) {
-    throw usage('--listen-client-http-urls and --listen-client-urls mix http and https: choose one');
+    throw usageError('--listen-client-http-urls and --listen-client-urls mix http and https: choose one');
   }
   if (!clientSecure && metricsUrls.some((url) => url.secure)) {
-    throw usage(
+    throw usageError(
       '--listen-metrics-urls with https needs https in --listen-client-urls: it shows its certificate',
     );
   }
@@ -150,7 +150,7 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
   // Who waits for others to join them may be asked to end before it serves.
   const service = await Promise.race([starting, aborted(signal).then(() => undefined)]).catch(
     (error: unknown) => {
-      throw error instanceof TokenOptionsError ? usage(`--auth-token: ${error.message}`) : error;
+      throw error instanceof TokenOptionsError ? usageError(`--auth-token: ${error.message}`) : error;
     },
   );
   if (service === undefined) return;

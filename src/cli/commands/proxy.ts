@@ -5,11 +5,11 @@ import type { Command } from 'commander';
 import { parseIpPrefix } from '../../linux/command-values.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { connect } from '../../host/api-connection.ts';
-import { FlagSet, listValue, type FlagValues, type GivenFlags } from '../flags/flag-set.ts';
+import { FlagSet, listValue, type FlagValues, type ExplicitFlags } from '../flags/flag-set.ts';
 import { actAsComponent, componentLogger } from '../flags/kube-command.ts';
 import { readProxyConfiguration } from '../flags/proxy-configuration-file.ts';
 import { flagGroups, type FlagName } from '../flags/proxy-flag-table.ts';
-import { usage } from '../../host/options.ts';
+import { usageError } from '../../host/options.ts';
 import type { Address } from '../../platform/network.ts';
 import { cleanUp, runStandaloneProxy, type StandaloneProxyOptions } from '../../host/standalone-proxy.ts';
 
@@ -32,7 +32,7 @@ Examples:
   actAsComponent(command, flagSet, runProxy);
 }
 
-async function runProxy(given: GivenFlags<FlagName>, signal: AbortSignal): Promise<void> {
+async function runProxy(given: ExplicitFlags<FlagName>, signal: AbortSignal): Promise<void> {
   const config = given.get('config');
   const file = config === undefined ? undefined : readProxyConfiguration(String(config));
   const warnings = (file?.moot ?? []).map((field) => `${String(config)}: ${field} has no effect`);
@@ -56,11 +56,11 @@ async function runProxy(given: GivenFlags<FlagName>, signal: AbortSignal): Promi
 function readProxyOptions(flags: FlagValues<FlagName>): Omit<StandaloneProxyOptions, 'nodeName'> {
   const wanted = String(flags['proxy-mode'] ?? '');
   if (!['', 'nftables', 'userspace'].includes(wanted))
-    throw usage(`--proxy-mode ${wanted}: there are nftables, which does the same, and userspace`);
+    throw usageError(`--proxy-mode ${wanted}: there are nftables, which does the same, and userspace`);
   const podCidrs = listValue(flags['cluster-cidr']).map((text) => {
     const prefix = parseIpPrefix(text);
     if (prefix !== undefined) return prefix;
-    throw usage(`invalid --cluster-cidr ${JSON.stringify(text)}: expected a CIDR such as 10.244.0.0/16`);
+    throw usageError(`invalid --cluster-cidr ${JSON.stringify(text)}: expected a CIDR such as 10.244.0.0/16`);
   });
   return {
     mode: wanted,
@@ -76,6 +76,6 @@ function readListenAddress(flags: FlagValues<FlagName>, flag: FlagName): Address
   const text = String(flags[flag]);
   if (text === '') return undefined;
   const [, host, port] = /^\[?([^\]]*)\]?:(\d+)$/.exec(text) ?? [];
-  if (host === undefined) throw usage(`--${flag} ${text}: write HOST:PORT`);
+  if (host === undefined) throw usageError(`--${flag} ${text}: write HOST:PORT`);
   return { host, port: Number(port) };
 }

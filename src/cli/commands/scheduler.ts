@@ -11,7 +11,7 @@ import { serveComponentPages } from '../flags/component-serving.ts';
 import { openDecisionLog } from '../../host/files/decision-log.ts';
 import { actAsComponent, componentLogger } from '../flags/kube-command.ts';
 import { openRecording } from '../../host/files/recording-file.ts';
-import { FlagSet, type FlagValues, type GivenFlags } from '../flags/flag-set.ts';
+import { FlagSet, type FlagValues, type ExplicitFlags } from '../flags/flag-set.ts';
 import { integerOption } from '../../host/options.ts';
 import { readSchedulerConfiguration } from '../flags/scheduler-configuration-file.ts';
 import { flagGroups, type FlagName } from '../flags/scheduler-flag-table.ts';
@@ -38,7 +38,7 @@ Examples:
   actAsComponent(command, flagSet, runScheduler);
 }
 
-async function runScheduler(given: GivenFlags<FlagName>, signal: AbortSignal): Promise<void> {
+async function runScheduler(given: ExplicitFlags<FlagName>, signal: AbortSignal): Promise<void> {
   const warnings: string[] = [];
   const flags = flagSet.values(given, (warning) => warnings.push(warning));
   const logger = componentLogger(flags);

@@ -11,7 +11,7 @@ import type { ApiConnection } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { ServingFlag } from './component-flag-table.ts';
 import { fileOf, listValue, type FlagValues } from './flag-set.ts';
-import { usage, integerOption } from '../../host/options.ts';
+import { usageError, integerOption } from '../../host/options.ts';
 import { certificateHosts, checkTlsParts, keepSelfSigned } from '../../host/pki/tls-files.ts';
 
 const selfSignedDays = 365;
@@ -77,7 +77,7 @@ async function readTls(component: string, flags: FlagValues<ServingFlag>, host: 
   const ca = read('client-ca-file');
   const given = { cert: read('tls-cert-file'), key: read('tls-private-key-file') };
   if ((given.cert === '') !== (given.key === ''))
-    throw usage('--tls-cert-file and --tls-private-key-file must be specified together');
+    throw usageError('--tls-cert-file and --tls-private-key-file must be specified together');
   const { cert, key } = given.cert === '' ? await loadSelfSigned(component, flags, host) : given;
   checkTlsParts([
     ['tls-private-key-file', { cert, key }],

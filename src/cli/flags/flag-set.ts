@@ -1,7 +1,7 @@
 import { Option, type Command } from 'commander';
 
 import type { Flag } from './flag.ts';
-import { usage } from '../../host/options.ts';
+import { usageError } from '../../host/options.ts';
 import { readTextFile } from '../../host/pki/tls-files.ts';
 
 export interface FlagGroup<Name extends string> {
@@ -11,7 +11,7 @@ export interface FlagGroup<Name extends string> {
 }
 
 export type FlagValues<Name extends string> = Readonly<Record<Name, string | boolean | undefined>>;
-export type GivenFlags<Name extends string> = Map<Name, string | boolean>;
+export type ExplicitFlags<Name extends string> = Map<Name, string | boolean>;
 
 /** The flags that a command shares with an upstream program, with the same names, defaults and syntax. */
 export class FlagSet<Name extends string> {
@@ -71,16 +71,16 @@ export class FlagSet<Name extends string> {
   }
 
   /** Returns the flags set on the command line or in the environment, keyed by their canonical names. */
-  givenTo(command: Command): GivenFlags<Name> {
-    const given: GivenFlags<Name> = new Map();
+  explicitFlags(command: Command): ExplicitFlags<Name> {
+    const explicit: ExplicitFlags<Name> = new Map();
     for (const { name, also } of this.#flags) {
       for (const each of also === undefined ? [name] : [also, name]) {
         const source = command.getOptionValueSource(camelCase(each));
         if (source === undefined || source === 'default') continue;
-        given.set(name, command.getOptionValue(camelCase(each)) as string | boolean);
+        explicit.set(name, command.getOptionValue(camelCase(each)) as string | boolean);
       }
     }
-    return given;
+    return explicit;
   }
 
   /**
@@ -89,14 +89,14 @@ export class FlagSet<Name extends string> {
    *
    * @throws UserError if a flag is invalid or unsupported
    */
-  values(given: GivenFlags<Name>, warn: (warning: string) => void): FlagValues<Name> {
+  values(explicit: ExplicitFlags<Name>, warn: (warning: string) => void): FlagValues<Name> {
     const values: Record<string, string | boolean | undefined> = {};
     for (const flag of this.#flags) {
-      const value = given.get(flag.name) ?? flag.default;
+      const value = explicit.get(flag.name) ?? flag.default;
       values[flag.name] =
         flag.kind === 'switch' ? switchValue(flag.name, value) : (value as string | undefined);
-      if (!given.has(flag.name) || String(values[flag.name]) === flag.unless) continue;
-      if (flag.refused !== undefined) throw usage(`--${flag.name} ${String(value)}: ${flag.refused}`);
+      if (!explicit.has(flag.name) || String(values[flag.name]) === flag.unless) continue;
+      if (flag.refused !== undefined) throw usageError(`--${flag.name} ${String(value)}: ${flag.refused}`);
       if (flag.moot !== undefined) warn(`--${flag.name} has no effect: ${flag.moot}`);
     }
     return values as FlagValues<Name>;
@@ -104,10 +104,10 @@ export class FlagSet<Name extends string> {
 }
 
 function helpOf({ help, moot, refused }: Flag): string {
-  const why = refused ?? moot;
-  return why === undefined
+  const reason = refused ?? moot;
+  return reason === undefined
     ? help
-    : `${help} (${refused === undefined ? 'no effect' : 'unsupported'}: ${why})`;
+    : `${help} (${refused === undefined ? 'no effect' : 'unsupported'}: ${reason})`;
 }
 
 function camelCase(name: string): string {
@@ -118,7 +118,7 @@ export function switchValue(name: string, value: unknown): boolean {
   if (value === undefined || typeof value === 'boolean') return value === true;
   if (value === 'true' || value === '1') return true;
   if (value === 'false' || value === '0') return false;
-  throw usage(`invalid --${name} "${String(value)}": expected true or false`);
+  throw usageError(`invalid --${name} "${String(value)}": expected true or false`);
 }
 
 /** Splits a comma-separated value, dropping whitespace and empty items. */
@@ -146,7 +146,7 @@ export function durationMillis(flag: string, text: string): number {
     const part = /^(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h)/.exec(rest);
     if (part === null) {
       if (/^0+$/.test(text)) return 0;
-      throw usage(`invalid --${flag} "${text}": expected a duration such as 500ms, 20s, 10m or 1h30m`);
+      throw usageError(`invalid --${flag} "${text}": expected a duration such as 500ms, 20s, 10m or 1h30m`);
     }
     millis += Number(part[1]) * units[part[2]!]!;
     rest = rest.slice(part[0].length);

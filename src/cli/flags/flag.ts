@@ -28,50 +28,74 @@ export interface Flag<Name extends string = string> {
   readonly unless?: string;
 }
 
-type More = Pick<Flag, 'choices' | 'also' | 'moot' | 'refused' | 'unless'>;
+type FlagExtras = Pick<Flag, 'choices' | 'also' | 'moot' | 'refused' | 'unless'>;
 
 export function text<Name extends string>(
   name: Name,
-  byDefault: string | undefined,
+  defaultValue: string | undefined,
   help: string,
-  more: More = {},
+  extras: FlagExtras = {},
 ): Flag<Name> {
-  return { name, kind: 'text', help, ...(byDefault !== undefined && { default: byDefault }), ...more };
+  return {
+    name,
+    kind: 'text',
+    help,
+    ...(defaultValue !== undefined && { default: defaultValue }),
+    ...extras,
+  };
 }
 
 export function toggle<Name extends string>(
   name: Name,
-  byDefault: boolean,
+  defaultValue: boolean,
   help: string,
-  more: More = {},
+  extras: FlagExtras = {},
 ): Flag<Name> {
-  return { name, kind: 'switch', default: byDefault, help, ...more };
+  return { name, kind: 'switch', default: defaultValue, help, ...extras };
 }
 
 export function duration<Name extends string>(
   name: Name,
-  byDefault: string | undefined,
+  defaultValue: string | undefined,
   help: string,
-  more: More = {},
+  extras: FlagExtras = {},
 ): Flag<Name> {
-  return { name, kind: 'duration', help, ...(byDefault !== undefined && { default: byDefault }), ...more };
+  return {
+    name,
+    kind: 'duration',
+    help,
+    ...(defaultValue !== undefined && { default: defaultValue }),
+    ...extras,
+  };
 }
 
 export function count<Name extends string>(
   name: Name,
-  byDefault: string | undefined,
+  defaultValue: string | undefined,
   help: string,
-  more: More = {},
+  extras: FlagExtras = {},
 ): Flag<Name> {
-  return { name, kind: 'count', help, ...(byDefault !== undefined && { default: byDefault }), ...more };
+  return {
+    name,
+    kind: 'count',
+    help,
+    ...(defaultValue !== undefined && { default: defaultValue }),
+    ...extras,
+  };
 }
 
 /** Defines a flag with comma-separated values. Repeating the flag appends to the list. */
 export function list<Name extends string>(
   name: Name,
-  byDefault: string | undefined,
+  defaultValue: string | undefined,
   help: string,
-  more: More = {},
+  extras: FlagExtras = {},
 ): Flag<Name> {
-  return { name, kind: 'list', help, ...(byDefault !== undefined && { default: byDefault }), ...more };
+  return {
+    name,
+    kind: 'list',
+    help,
+    ...(defaultValue !== undefined && { default: defaultValue }),
+    ...extras,
+  };
 }

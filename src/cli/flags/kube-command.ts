@@ -6,8 +6,8 @@ import type { Logger } from '../../platform/logger.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import type { ElectionFlag } from './component-flag-table.ts';
 import { runUntilSignal } from '../../host/component.ts';
-import type { FlagSet, FlagValues, GivenFlags } from './flag-set.ts';
-import { usage, integerOption } from '../../host/options.ts';
+import type { FlagSet, FlagValues, ExplicitFlags } from './flag-set.ts';
+import { usageError, integerOption } from '../../host/options.ts';
 
 /**
  * Makes `command` behave like a Kubernetes component: adds its flags and `--version`, and calls `run` until a
@@ -16,11 +16,11 @@ import { usage, integerOption } from '../../host/options.ts';
 export function actAsComponent<Name extends string>(
   command: Command,
   flagSet: FlagSet<Name>,
-  run: (given: GivenFlags<Name>, signal: AbortSignal) => Promise<void>,
+  run: (given: ExplicitFlags<Name>, signal: AbortSignal) => Promise<void>,
 ): void {
   command.addOption(new Option('--version', 'print the Kubernetes version and exit')).action(async () => {
     if (command.getOptionValue('version') === true) process.stdout.write(`Kubernetes ${defaultVersion}\n`);
-    else await runUntilSignal((signal) => run(flagSet.givenTo(command), signal));
+    else await runUntilSignal((signal) => run(flagSet.explicitFlags(command), signal));
   });
   addComponentFlags(command, flagSet);
 }
@@ -62,7 +62,7 @@ export function electionTiming(
     retryPeriodMillis: millisOf('leader-elect-retry-period', 'retryPeriodMillis'),
   };
   if (timing.leaseDurationMillis <= timing.renewDeadlineMillis) {
-    throw usage('--leader-elect-lease-duration must be greater than --leader-elect-renew-deadline');
+    throw usageError('--leader-elect-lease-duration must be greater than --leader-elect-renew-deadline');
   }
   return timing;
 }

@@ -1,10 +1,10 @@
 import { parse, YAMLParseError } from 'yaml';
 
 import { isMap, type JsonMap } from '../../api/formats/json.ts';
-import type { GivenFlags } from './flag-set.ts';
+import type { ExplicitFlags } from './flag-set.ts';
 import type { FlagName } from './proxy-flag-table.ts';
 import { readTextFile } from '../../host/pki/tls-files.ts';
-import { usage } from '../../host/options.ts';
+import { usageError } from '../../host/options.ts';
 
 const apiVersion = 'kubeproxy.config.k8s.io/v1alpha1';
 const kind = 'KubeProxyConfiguration';
@@ -27,7 +27,7 @@ const flagOfField: Readonly<Record<string, FlagName>> = {
  * @throws UserError with exit code 2
  */
 export function readProxyConfiguration(path: string): {
-  readonly flags: GivenFlags<FlagName>;
+  readonly flags: ExplicitFlags<FlagName>;
   readonly moot: readonly string[];
 } {
   let value: unknown;
@@ -35,26 +35,26 @@ export function readProxyConfiguration(path: string): {
     value = parse(readTextFile('config', path));
   } catch (error) {
     if (!(error instanceof YAMLParseError)) throw error;
-    throw usage(`invalid --config: ${path} is not valid YAML: ${error.message.split('\n')[0]}`);
+    throw usageError(`invalid --config: ${path} is not valid YAML: ${error.message.split('\n')[0]}`);
   }
   if (!isMap(value) || value['kind'] !== kind || value['apiVersion'] !== apiVersion)
-    throw usage(`invalid --config: ${path} is not a ${kind} of ${apiVersion}`);
+    throw usageError(`invalid --config: ${path} is not a ${kind} of ${apiVersion}`);
   const { kind: _kind, apiVersion: _version, ...fields } = value;
-  const flags: GivenFlags<FlagName> = new Map();
+  const flags: ExplicitFlags<FlagName> = new Map();
   const moot: string[] = [];
-  for (const [field, said] of saidIn(fields)) {
+  for (const [field, fieldValue] of flattenFields(fields)) {
     const flag = flagOfField[field];
     if (flag === undefined) moot.push(field);
-    else if (typeof said === 'string') flags.set(flag, said);
-    else throw usage(`${path}: ${field} must be a string`);
+    else if (typeof fieldValue === 'string') flags.set(flag, fieldValue);
+    else throw usageError(`${path}: ${field} must be a string`);
   }
   return { flags, moot };
 }
 
 /** Flattens the fields to dotted paths. Zero values are omitted, because kubeadm writes out every field. */
-function saidIn(fields: JsonMap, prefix = ''): readonly (readonly [string, unknown])[] {
+function flattenFields(fields: JsonMap, prefix = ''): readonly (readonly [string, unknown])[] {
   return Object.entries(fields).flatMap(([name, value]) => {
-    if (isMap(value)) return saidIn(value, `${prefix}${name}.`);
+    if (isMap(value)) return flattenFields(value, `${prefix}${name}.`);
     const isDefault = [undefined, null, '', 0, false, '0s'].some((each) => each === value);
     return isDefault ? [] : [[`${prefix}${name}`, value] as const];
   });

@@ -2,8 +2,8 @@ import { monitoringFlags } from './component-flag-table.ts';
 import { count, duration, list, text, toggle } from './flag.ts';
 
 const nftablesOnly = 'Services are implemented with nftables';
-const kernelChooses = "the kernel's conntrack limits are left unchanged";
-const noLimit = 'the client limits concurrent requests to 64 instead of limiting the request rate';
+const conntrackUnchanged = "the kernel's conntrack limits are left unchanged";
+const noRateLimit = 'the client limits concurrent requests to 64 instead of limiting the request rate';
 
 const configuration = [
   text('config', undefined, 'KubeProxyConfiguration file; flags override its values'),
@@ -20,8 +20,8 @@ const configuration = [
   toggle('init-only', false, 'initialize the host and exit', {
     refused: 'not supported, because the host needs no initialization',
   }),
-  count('kube-api-burst', undefined, 'maximum burst of API requests', { moot: noLimit }),
-  text('kube-api-qps', undefined, 'maximum API requests per second', { moot: noLimit }),
+  count('kube-api-burst', undefined, 'maximum burst of API requests', { moot: noRateLimit }),
+  text('kube-api-qps', undefined, 'maximum API requests per second', { moot: noRateLimit }),
   text('kube-api-content-type', undefined, 'content type of API requests', {
     moot: 'this setting is not configurable in drydock',
   }),
@@ -69,9 +69,9 @@ const routing = [
   duration('iptables-sync-period', undefined, 'interval between full rule resyncs', { moot: nftablesOnly }),
   text('ipvs-scheduler', undefined, 'IPVS scheduling algorithm', { moot: nftablesOnly }),
   count('conntrack-max-per-core', undefined, 'maximum number of tracked connections per CPU core', {
-    moot: kernelChooses,
+    moot: conntrackUnchanged,
   }),
-  count('conntrack-min', undefined, 'minimum size of the conntrack table', { moot: kernelChooses }),
+  count('conntrack-min', undefined, 'minimum size of the conntrack table', { moot: conntrackUnchanged }),
   count('oom-score-adj', undefined, 'oom_score_adj of the process', {
     moot: 'the value is inherited from the parent process',
   }),

@@ -9,16 +9,16 @@ import {
 } from '../../scheduler/configuration.ts';
 import { ConfigurationError } from '../../scheduler/framework.ts';
 import { UserError } from '../../base/user-error.ts';
-import { durationMillis, type FlagValues, type GivenFlags } from './flag-set.ts';
+import { durationMillis, type FlagValues, type ExplicitFlags } from './flag-set.ts';
 import { electionTiming } from './kube-command.ts';
 import type { FlagName } from './scheduler-flag-table.ts';
 import { readTextFile } from '../../host/pki/tls-files.ts';
-import { usage } from '../../host/options.ts';
+import { usageError } from '../../host/options.ts';
 
 /** Builds the scheduler configuration from `--config` or `--policy` and the other flags. @throws UserError */
 export function readSchedulerConfiguration(
   flags: FlagValues<FlagName>,
-  given: GivenFlags<FlagName>,
+  given: ExplicitFlags<FlagName>,
 ): SchedulerConfiguration {
   const [config, policy] = [flags.config, flags.policy].map((value) => value?.toString());
   return withFlags(readConfigurationOrPolicy(config, policy), flags, given);
@@ -37,10 +37,10 @@ export function readConfigurationOrPolicy(
   const type = { apiVersion: 'kubescheduler.config.k8s.io/v1', kind: 'KubeSchedulerConfiguration' };
   if (config === undefined) {
     const profile = policy === undefined ? {} : { policy };
-    return configured(`--policy ${policy}`, { ...type, profiles: [profile] });
+    return parseConfiguration(`--policy ${policy}`, { ...type, profiles: [profile] });
   }
   if (policy !== undefined)
-    throw usage(
+    throw usageError(
       '--policy and --config are mutually exclusive: set `policy` in a profile of the file instead',
     );
   let value: unknown;
@@ -48,14 +48,14 @@ export function readConfigurationOrPolicy(
     value = parse(readTextFile('config', config));
   } catch (error) {
     if (!(error instanceof YAMLParseError)) throw error;
-    throw usage(`invalid --config: ${config} is not valid YAML: ${error.message.split('\n')[0]}`);
+    throw usageError(`invalid --config: ${config} is not valid YAML: ${error.message.split('\n')[0]}`);
   }
-  const configuration = configured(config, value);
+  const configuration = parseConfiguration(config, value);
   const extenders = configuration.extenders.map((each) => withTlsFiles(each, dirname(resolve(config))));
   return { ...configuration, extenders };
 }
 
-function configured(source: string, value: unknown): SchedulerConfiguration {
+function parseConfiguration(source: string, value: unknown): SchedulerConfiguration {
   try {
     return schedulerConfiguration(value);
   } catch (error) {
@@ -66,11 +66,11 @@ function configured(source: string, value: unknown): SchedulerConfiguration {
 }
 
 /** Inlines an extender's TLS files, because the scheduler accepts only PEM text and does not read files. */
-function withTlsFiles(extender: ExtenderConfiguration, folder: string): ExtenderConfiguration {
+function withTlsFiles(extender: ExtenderConfiguration, directory: string): ExtenderConfiguration {
   const { tlsConfig } = extender;
   if (tlsConfig === undefined) return extender;
   const read = (path: string | undefined): string | undefined =>
-    path === undefined || path === '' ? undefined : readTextFile('config', resolve(folder, path));
+    path === undefined || path === '' ? undefined : readTextFile('config', resolve(directory, path));
   const texts = {
     caData: tlsConfig.caData ?? read(tlsConfig.caFile),
     certData: tlsConfig.certData ?? read(tlsConfig.certFile),
@@ -84,7 +84,7 @@ function withTlsFiles(extender: ExtenderConfiguration, folder: string): Extender
 function withFlags(
   configuration: SchedulerConfiguration,
   flags: FlagValues<FlagName>,
-  given: GivenFlags<FlagName>,
+  given: ExplicitFlags<FlagName>,
 ): SchedulerConfiguration {
   const { leaderElection: election } = configuration;
   const text = (flag: FlagName, otherwise: string): string =>

@@ -6,7 +6,7 @@ import { parse } from 'yaml';
 
 import { listOf, mapOf, textOf, type JsonMap } from '../../api/formats/json.ts';
 import { readTextFile } from '../pki/tls-files.ts';
-import { usage } from '../options.ts';
+import { usageError } from '../options.ts';
 
 /** Where a kubeconfig leads, and who goes there: its current context. */
 export interface KubeconfigContext {
@@ -28,13 +28,15 @@ export function readKubeconfig(flag: string, path: string): KubeconfigContext {
     config = mapOf(parse(readTextFile(flag, path)));
   } catch (error) {
     if (!(error instanceof Error) || error.name !== 'YAMLParseError') throw error;
-    throw usage(`--${flag}: ${path} is no YAML: ${error.message.split('\n')[0]}`);
+    throw usageError(`--${flag}: ${path} is no YAML: ${error.message.split('\n')[0]}`);
   }
   const context = mapOf(named(config['contexts'], textOf(config['current-context']))['context']);
   const cluster = mapOf(named(config['clusters'], textOf(context['cluster']))['cluster']);
   const user = mapOf(named(config['users'], textOf(context['user']))['user']);
   if (user['exec'] !== undefined || user['auth-provider'] !== undefined) {
-    throw usage(`--${flag}: the user in ${path} asks a program who it is: give it a token or a certificate`);
+    throw usageError(
+      `--${flag}: the user in ${path} asks a program who it is: give it a token or a certificate`,
+    );
   }
   /** A text that is in the kubeconfig, or in a file beside it. */
   const partOf = (from: JsonMap, key: string): string => {

@@ -5,7 +5,7 @@ import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import type { SelfSignedRequest } from '../../platform/os/pki.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { UserError } from '../../base/user-error.ts';
-import { usage } from '../options.ts';
+import { usageError } from '../options.ts';
 
 /** Go's names of the suites of TLS 1.2, and OpenSSL's. Those of TLS 1.3 cannot be chosen, as in Go. */
 const cipherSuites: Readonly<Record<string, string>> = {
@@ -34,7 +34,7 @@ export function ciphersOf(flag: string, suites: readonly string[]): string {
     .filter((suite) => !suitesOfTls13.includes(suite))
     .map((suite) => {
       const name = cipherSuites[suite];
-      if (name === undefined) throw usage(`--${flag}: unexpected TLS cipher suite "${suite}"`);
+      if (name === undefined) throw usageError(`--${flag}: unexpected TLS cipher suite "${suite}"`);
       return name;
     });
   return [...suitesOfTls13, ...names].join(':');

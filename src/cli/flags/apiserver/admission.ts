@@ -9,7 +9,7 @@ import type { AdmissionOptions } from '../../../apiserver/admission/admission.ts
 import { admissionPlugins } from '../../../apiserver/admission/plugins.ts';
 import type { PodSecurityOptions } from '../../../apiserver/admission/pod-security.ts';
 import { listValue } from '../flag-set.ts';
-import { usage, integerOption } from '../../../host/options.ts';
+import { usageError, integerOption } from '../../../host/options.ts';
 import { readTextFile } from '../../../host/pki/tls-files.ts';
 import type { ApiServerFlags } from './flag-table.ts';
 
@@ -46,7 +46,7 @@ function readPluginNames(
 ): readonly string[] {
   const names = listValue(flags[flag]);
   const unknown = names.find((name) => !admissionPlugins.some((plugin) => plugin.name === name));
-  if (unknown !== undefined) throw usage(`invalid --${flag}: unknown admission plugin "${unknown}"`);
+  if (unknown !== undefined) throw usageError(`invalid --${flag}: unknown admission plugin "${unknown}"`);
   return names;
 }
 
@@ -65,14 +65,14 @@ function readPodSecurity(path: string | undefined): PodSecurityOptions | undefin
   if (path === undefined) return undefined;
   const file = readYaml(path);
   if (file['kind'] !== 'AdmissionConfiguration')
-    throw usage(
+    throw usageError(
       `invalid --${fileFlag}: ${path} is not an AdmissionConfiguration of apiserver.config.k8s.io/v1`,
     );
   let found: PodSecurityOptions | undefined;
   for (const plugin of listOf(file['plugins']).map(mapOf)) {
     const name = textOf(plugin['name']);
     if (name !== 'PodSecurity')
-      throw usage(`invalid --${fileFlag}: plugin ${name} is not configurable; only PodSecurity is`);
+      throw usageError(`invalid --${fileFlag}: plugin ${name} is not configurable; only PodSecurity is`);
     const configPath = textOf(plugin['path']);
     // A relative path is resolved against the directory of the AdmissionConfiguration file.
     found = parsePodSecurity(
@@ -84,9 +84,9 @@ function readPodSecurity(path: string | undefined): PodSecurityOptions | undefin
 
 function parsePodSecurity(configuration: JsonMap): PodSecurityOptions {
   if (configuration['kind'] !== 'PodSecurityConfiguration')
-    throw usage(`invalid --${fileFlag}: the PodSecurity plugin requires a PodSecurityConfiguration`);
+    throw usageError(`invalid --${fileFlag}: the PodSecurity plugin requires a PodSecurityConfiguration`);
   const defaults = defaultPolicyOf(mapOf(configuration['defaults']));
-  if (!defaults.ok) throw usage(`invalid --${fileFlag}: PodSecurity defaults: ${defaults.error}`);
+  if (!defaults.ok) throw usageError(`invalid --${fileFlag}: PodSecurity defaults: ${defaults.error}`);
   const exemptions = mapOf(configuration['exemptions']);
   const names = (of: string): readonly string[] => listOf(exemptions[of]).map(textOf);
   return {
@@ -105,7 +105,7 @@ function readYaml(path: string): JsonMap {
     const value: unknown = parse(text);
     if (isMap(value)) return value;
   } catch (error) {
-    throw usage(`invalid --${fileFlag}: ${path} is not valid YAML: ${(error as Error).message}`);
+    throw usageError(`invalid --${fileFlag}: ${path} is not valid YAML: ${(error as Error).message}`);
   }
-  throw usage(`invalid --${fileFlag}: ${path} does not contain a YAML mapping`);
+  throw usageError(`invalid --${fileFlag}: ${path} does not contain a YAML mapping`);
 }

@@ -6,7 +6,7 @@ import type { AuditWebhookOptions } from '../../../apiserver/audit/audit-webhook
 import type { FlagName } from './flag-table.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { durationMillis } from '../flag-set.ts';
-import { usage, integerOption } from '../../../host/options.ts';
+import { usageError, integerOption } from '../../../host/options.ts';
 import { RotatingFile } from '../../../host/files/rotating-file.ts';
 import type { Rotation } from '../../../host/files/rotating-file.ts';
 import { readTextFile } from '../../../host/pki/tls-files.ts';
@@ -76,7 +76,7 @@ function readAuditWebhook(path: string, flags: ApiServerFlags): AuditWebhookOpti
   const millis = (flag: WebhookFlag): number => durationMillis(`audit-webhook-${flag}`, text(flag));
   const perSecond = Number(text('batch-throttle-qps'));
   if (!(perSecond > 0))
-    throw usage('invalid --audit-webhook-batch-throttle-qps: expected a number greater than 0');
+    throw usageError('invalid --audit-webhook-batch-throttle-qps: expected a number greater than 0');
   return {
     ...readWebhook('audit-webhook-config-file', path),
     mode: text('mode') as AuditWebhookOptions['mode'],

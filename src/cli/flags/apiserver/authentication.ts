@@ -9,7 +9,7 @@ import { UserError } from '../../../base/user-error.ts';
 import { durationMillis, listValue } from '../flag-set.ts';
 import { readTextFile } from '../../../host/pki/tls-files.ts';
 import { readWebhook } from '../webhook-config.ts';
-import { usage } from '../../../host/options.ts';
+import { usageError } from '../../../host/options.ts';
 import type { ApiServerFlags } from './flag-table.ts';
 
 const algorithms = /^(RS|ES|PS)(256|384|512)$/;
@@ -36,7 +36,7 @@ export function readAuthentication(
   const byFlag = flags['anonymous-auth'] !== false;
   const { issuers, anonymousAuth = byFlag } = readConfiguration(flags, serviceAccountIssuers);
   if (!byFlag && anonymousAuth !== false)
-    throw usage(
+    throw usageError(
       '--anonymous-auth=false conflicts with --authentication-config, which enables anonymous requests',
     );
   const webhook = flags['authentication-token-webhook-config-file']?.toString();
@@ -63,7 +63,8 @@ function readConfiguration(
   const path = flags['authentication-config']?.toString();
   const given = oidcFlags.filter((flag) => flags[flag] !== undefined);
   if (path === undefined) return { issuers: given.length === 0 ? [] : [readOidcIssuer(flags)] };
-  if (given.length > 0) throw usage('--authentication-config and the --oidc-* flags are mutually exclusive');
+  if (given.length > 0)
+    throw usageError('--authentication-config and the --oidc-* flags are mutually exclusive');
   const text = readTextFile('authentication-config', path);
   try {
     return readAuthenticationConfiguration(parse(text), serviceAccountIssuers);
@@ -79,11 +80,14 @@ function readOidcIssuer(flags: ApiServerFlags): OpenIdIssuer {
     flags[flag]?.toString() ?? '';
   const [url, client, ca] = [textOf('oidc-issuer-url'), textOf('oidc-client-id'), textOf('oidc-ca-file')];
   if (url === '' || client === '')
-    throw usage('--oidc-issuer-url and --oidc-client-id must be specified together');
-  if (!url.startsWith('https://')) throw usage(`invalid --oidc-issuer-url "${url}": expected an https URL`);
+    throw usageError('--oidc-issuer-url and --oidc-client-id must be specified together');
+  if (!url.startsWith('https://'))
+    throw usageError(`invalid --oidc-issuer-url "${url}": expected an https URL`);
   const unknown = listValue(flags['oidc-signing-algs']).find((name) => !algorithms.test(name));
   if (unknown !== undefined)
-    throw usage(`invalid --oidc-signing-algs: "${unknown}" is not a supported asymmetric signing algorithm`);
+    throw usageError(
+      `invalid --oidc-signing-algs: "${unknown}" is not a supported asymmetric signing algorithm`,
+    );
   const claim = textOf('oidc-username-claim');
   // The default prefix keeps user names of different issuers distinct. Email addresses are globally unique
   // already.
@@ -105,6 +109,6 @@ function readOidcIssuer(flags: ApiServerFlags): OpenIdIssuer {
 
 function parseRequiredClaim(text: string): readonly [string, string] {
   const [, claim, value] = /^([^=]+)=(.*)$/.exec(text) ?? [];
-  if (claim === undefined) throw usage(`invalid --oidc-required-claim "${text}": expected KEY=VALUE`);
+  if (claim === undefined) throw usageError(`invalid --oidc-required-claim "${text}": expected KEY=VALUE`);
   return [claim, value!];
 }

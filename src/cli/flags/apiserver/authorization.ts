@@ -4,7 +4,7 @@ import type { AuthorizationMode } from '../../../apiserver/authorization/modes.t
 import type { AuthorizationWebhook } from '../../../apiserver/authorization/webhook-authorizer.ts';
 import { durationMillis, listValue } from '../flag-set.ts';
 import { readWebhook } from '../webhook-config.ts';
-import { usage } from '../../../host/options.ts';
+import { usageError } from '../../../host/options.ts';
 import type { ApiServerFlags } from './flag-table.ts';
 
 const configFlag = 'authorization-webhook-config-file';
@@ -15,15 +15,15 @@ export function readAuthorization(flags: ApiServerFlags): Pick<ApiServerOptions,
 } {
   const given = listValue(flags['authorization-mode']);
   const unknown = given.find((mode) => !isAuthorizationMode(mode));
-  if (unknown !== undefined) throw usage(`invalid --authorization-mode: unknown mode "${unknown}"`);
+  if (unknown !== undefined) throw usageError(`invalid --authorization-mode: unknown mode "${unknown}"`);
   const duplicate = given.find((mode, i) => given.indexOf(mode) < i);
   if (duplicate !== undefined)
-    throw usage(`invalid --authorization-mode: mode "${duplicate}" is specified more than once`);
+    throw usageError(`invalid --authorization-mode: mode "${duplicate}" is specified more than once`);
   const authorizationMode =
     given.length === 0 ? (['AlwaysAllow'] as const) : given.filter(isAuthorizationMode);
   const config = flags[configFlag]?.toString();
   if ((config !== undefined) !== given.includes('Webhook')) {
-    throw usage(`--authorization-mode Webhook and --${configFlag} must be specified together`);
+    throw usageError(`--authorization-mode Webhook and --${configFlag} must be specified together`);
   }
   return {
     authorizationMode,

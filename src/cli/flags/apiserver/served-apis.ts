@@ -3,7 +3,7 @@ import { optionalGroups } from '../../../apiserver/registry/served-resources.ts'
 import { apiVersionOf } from '../../../api/meta/resource.ts';
 import { builtinResources } from '../../../api/meta/resources.ts';
 import { listValue, switchValue } from '../flag-set.ts';
-import { usage } from '../../../host/options.ts';
+import { usageError } from '../../../host/options.ts';
 import type { ApiServerFlags } from './flag-table.ts';
 
 /** These selectors cover every served API, because all served APIs are stable. */
@@ -24,13 +24,15 @@ export function readServedApis(flags: ApiServerFlags): Pick<ApiServerOptions, 's
     const groupVersion = key === 'api/v1' ? 'v1' : key;
     if (emptyApiSelectors.has(groupVersion) || (allApiSelectors.has(groupVersion) && isOn)) continue;
     if (!allApiSelectors.has(groupVersion) && !known.has(groupVersion))
-      throw usage(
+      throw usageError(
         `invalid --runtime-config: unknown API "${key}"; expected one of ${[...known].toSorted().join(', ')}`,
       );
     if (isOn) switchedOff.delete(groupVersion);
     else if (optionalGroups.has(groupVersion.split('/', 1)[0]!)) switchedOff.add(groupVersion);
     else
-      throw usage(`invalid --runtime-config: ${key} cannot be disabled because the API server depends on it`);
+      throw usageError(
+        `invalid --runtime-config: ${key} cannot be disabled because the API server depends on it`,
+      );
   }
   return { switchedOff };
 }

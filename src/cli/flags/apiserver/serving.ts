@@ -5,7 +5,7 @@ import type { PortRange } from '../../../apiserver/services/port-range.ts';
 import type { ApiServerFlags } from './flag-table.ts';
 import { http2StreamsMax } from '../../../host/http2.ts';
 import { listValue } from '../flag-set.ts';
-import { usage, integerOption } from '../../../host/options.ts';
+import { usageError, integerOption } from '../../../host/options.ts';
 
 /** One block of addresses, or one of each family. */
 export function readServiceRanges(flags: ApiServerFlags): readonly string[] {
@@ -13,10 +13,10 @@ export function readServiceRanges(flags: ApiServerFlags): readonly string[] {
   const families = cidrs.map((cidr) => AddressRange.of(cidr)?.family);
   for (const [i, family] of families.entries()) {
     if (family === undefined)
-      throw usage(`--service-cluster-ip-range: ${cidrs[i]} is no range with room for services`);
+      throw usageError(`--service-cluster-ip-range: ${cidrs[i]} is no range with room for services`);
   }
   if (cidrs.length === 1 || (cidrs.length === 2 && families[0] !== families[1])) return cidrs;
-  throw usage('--service-cluster-ip-range: give one range, or two of different families: IPv4,IPv6');
+  throw usageError('--service-cluster-ip-range: give one range, or two of different families: IPv4,IPv6');
 }
 
 /** `30000-32767`, or `30000+2767`. */
@@ -24,7 +24,7 @@ export function nodePortsOf(text: string): PortRange {
   const [, from = '', sign = '', to = ''] = /^(\d+)([-+])(\d+)$/.exec(text) ?? [];
   const last = sign === '+' ? Number(from) + Number(to) : Number(to);
   if (from === '' || Number(from) < 1 || last > 65_535 || last < Number(from))
-    throw usage(`--service-node-port-range: ${text} is no range of ports like 30000-32767`);
+    throw usageError(`--service-node-port-range: ${text} is no range of ports like 30000-32767`);
   return { from: Number(from), to: last };
 }
 

@@ -9,7 +9,7 @@ import type { Platform } from '../../../platform/platform.ts';
 import { readStoreTls } from './tls.ts';
 import { readUrls } from '../etcd/flags.ts';
 import { startStoreWorker } from '../../../host/store/store-worker.ts';
-import { usage } from '../../../host/options.ts';
+import { usageError } from '../../../host/options.ts';
 import type { ApiServerFlags } from './flag-table.ts';
 
 const keysPrefix = '/registry';
@@ -30,16 +30,17 @@ export async function openStore(platform: Platform, flags: ApiServerFlags): Prom
   // Normalize the prefix as kube-apiserver does: one leading slash and no trailing slash.
   const prefix = `/${String(flags['etcd-prefix']).replace(/^\/+|\/+$/g, '')}`;
   if (prefix === keysPrefix) return store;
-  if (prefix === '/') throw usage('invalid --etcd-prefix: the prefix must not be empty');
+  if (prefix === '/') throw usageError('invalid --etcd-prefix: the prefix must not be empty');
   return { ...store, client: withMovedKeys(store.client, keysPrefix, prefix) };
 }
 
 async function openUnprefixedStore(platform: Platform, flags: ApiServerFlags): Promise<BackingStore> {
   const urls = readUrls('etcd-servers', String(flags['etcd-servers'] ?? ''));
   if (urls.length === 0) return startEmbeddedStore(platform, flags['data-dir']);
-  if (flags['data-dir'] !== undefined) throw usage('--data-dir and --etcd-servers are mutually exclusive');
+  if (flags['data-dir'] !== undefined)
+    throw usageError('--data-dir and --etcd-servers are mutually exclusive');
   if (urls.some(({ secure }) => secure !== urls[0]!.secure)) {
-    throw usage('invalid --etcd-servers: all URLs must use the same scheme, http or https');
+    throw usageError('invalid --etcd-servers: all URLs must use the same scheme, http or https');
   }
   const client = new GrpcEtcdClient(platform, {
     endpoints: urls.map(({ address }) => address),

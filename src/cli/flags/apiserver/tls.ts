@@ -12,7 +12,7 @@ import {
   keepSelfSigned,
   readTextFile,
 } from '../../../host/pki/tls-files.ts';
-import { usage } from '../../../host/options.ts';
+import { usageError } from '../../../host/options.ts';
 import type { ApiServerFlags } from './flag-table.ts';
 
 /** One year, like the self-signed certificates of kube-apiserver. */
@@ -117,7 +117,7 @@ function servingPolicy(flags: ApiServerFlags): TlsPolicy {
 function readRequired(flags: ApiServerFlags, flag: 'tls-cert-file' | 'tls-private-key-file'): string {
   const text = readOptional(flags, flag);
   if (text === '')
-    throw usage(
+    throw usageError(
       `--tls-cert-file and --tls-private-key-file must be specified together: --${flag} is missing`,
     );
   return text;

@@ -7,8 +7,8 @@ import type { AutoCompaction } from '../../../etcd/member/auto-compaction.ts';
 import type { Address } from '../../../platform/network.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { featureGates, flagGroups, type FlagName } from './flag-table.ts';
-import { durationMillis, FlagSet, switchValue, type FlagValues, type GivenFlags } from '../flag-set.ts';
-import { usage, integerOption } from '../../../host/options.ts';
+import { durationMillis, FlagSet, switchValue, type FlagValues, type ExplicitFlags } from '../flag-set.ts';
+import { usageError, integerOption } from '../../../host/options.ts';
 
 /** Flag values by name. */
 export type EtcdFlags = FlagValues<FlagName>;
@@ -49,8 +49,8 @@ export function withDoubleDashes(args: readonly string[]): string[] {
  */
 export function readEtcdFlags(command: Command, warn: (warning: string) => void = () => {}): EtcdFlags {
   const file = command.getOptionValue('configFile') as string | undefined;
-  const given = file === undefined ? flagSet.givenTo(command) : readConfigFile(file);
-  if (file !== undefined && flagSet.givenTo(command).size > 0) {
+  const given = file === undefined ? flagSet.explicitFlags(command) : readConfigFile(file);
+  if (file !== undefined && flagSet.explicitFlags(command).size > 0) {
     warn(`--config-file ${file} is set, ignoring other flags and environment variables`);
   }
   for (const name of unknownVariables()) warn(`unrecognized environment variable: ${name}`);
@@ -78,7 +78,7 @@ const sections: Readonly<Record<string, (name: string) => string>> = {
 };
 
 /** Reads etcd's configuration file, which has flags as top-level keys and two TLS sections. */
-function readConfigFile(path: string): GivenFlags<FlagName> {
+function readConfigFile(path: string): ExplicitFlags<FlagName> {
   let text: string;
   try {
     text = readFileSync(path, 'utf8');
@@ -91,11 +91,11 @@ function readConfigFile(path: string): GivenFlags<FlagName> {
   const { parseDocument } = createRequire(import.meta.url)('yaml') as typeof import('yaml');
   const document = parseDocument(text);
   const [problem] = document.errors;
-  if (problem !== undefined) throw usage(`${path}: ${problem.message.split('\n')[0]}`);
+  if (problem !== undefined) throw usageError(`${path}: ${problem.message.split('\n')[0]}`);
   const content: unknown = document.toJS() ?? {};
   if (typeof content !== 'object' || content === null || Array.isArray(content))
-    throw usage(`invalid --config-file ${path}: expected a mapping of flag names to values`);
-  const given: GivenFlags<FlagName> = new Map();
+    throw usageError(`invalid --config-file ${path}: expected a mapping of flag names to values`);
+  const given: ExplicitFlags<FlagName> = new Map();
   for (const [name, value] of Object.entries(content)) {
     const rename = sections[name];
     if (rename === undefined) setFromFile(given, path, name, value);
@@ -106,17 +106,20 @@ function readConfigFile(path: string): GivenFlags<FlagName> {
   return given;
 }
 
-function setFromFile(given: GivenFlags<FlagName>, path: string, name: string, value: unknown): void {
+function setFromFile(given: ExplicitFlags<FlagName>, path: string, name: string, value: unknown): void {
   if (value === null || value === '') return;
   // Ignore the v2 proxy settings, which every file copied from etcd's sample contains.
   if (name === 'proxy' ? value === 'off' : name.startsWith('proxy-')) return;
   const flag = flagSet.find(name);
-  if (flag === undefined) throw usage(`invalid --config-file ${path}: "${name}" is not a flag of etcd 3.6`);
+  if (flag === undefined)
+    throw usageError(`invalid --config-file ${path}: "${name}" is not a flag of etcd 3.6`);
   const joined = Array.isArray(value) ? value.join(',') : value;
   // A Go duration without a unit is in nanoseconds.
   const text = flag.kind === 'duration' && typeof joined === 'number' ? `${joined / 1e6}ms` : String(joined);
   if (flag.choices?.includes(text) === false) {
-    throw usage(`invalid --config-file ${path}: ${name} is "${text}", expected ${flag.choices.join(' or ')}`);
+    throw usageError(
+      `invalid --config-file ${path}: ${name} is "${text}", expected ${flag.choices.join(' or ')}`,
+    );
   }
   given.set(flag.name, text);
 }
@@ -126,11 +129,11 @@ function parseFeatureGates(text: string): readonly (readonly [FlagName, string])
   return text.split(',').flatMap((part) => {
     const [name = '', value = ''] = part.split('=').map((each) => each.trim());
     const gate = featureGates[name];
-    if (gate === undefined) throw usage(`--feature-gates: unrecognized feature gate: ${name}`);
+    if (gate === undefined) throw usageError(`--feature-gates: unrecognized feature gate: ${name}`);
     const enabled = switchValue(`feature-gates ${name}`, value);
     if ('flag' in gate) return [[gate.flag, String(enabled)] as const];
     if (enabled !== gate.always)
-      throw usage(`invalid --feature-gates: ${name} is always ${String(gate.always)} in drydock`);
+      throw usageError(`invalid --feature-gates: ${name} is always ${String(gate.always)} in drydock`);
     return [];
   });
 }
@@ -155,7 +158,7 @@ function readUrl(flag: string, text: string): EtcdUrl {
   const found = /^(https?):\/\/(?:\[([0-9a-fA-F:.]+)\]|([^/:[\]]+)):(\d{1,5})\/?$/.exec(text);
   const port = Number(found?.[4]);
   if (found === null || port > 65_535) {
-    throw usage(`invalid --${flag} "${text}": expected http://HOST:PORT or https://HOST:PORT`);
+    throw usageError(`invalid --${flag} "${text}": expected http://HOST:PORT or https://HOST:PORT`);
   }
   return {
     text: text.replace(/\/$/, ''),
@@ -171,7 +174,8 @@ export function readInitialCluster(text: string): ReadonlyMap<string, readonly E
   const members = new Map<string, EtcdUrl[]>();
   for (const part of text.split(',')) {
     const at = part.indexOf('=');
-    if (at <= 0) throw usage(`invalid --initial-cluster "${text}": "${part}" is not of the form NAME=URL`);
+    if (at <= 0)
+      throw usageError(`invalid --initial-cluster "${text}": "${part}" is not of the form NAME=URL`);
     const name = part.slice(0, at).trim();
     const url = readUrl('initial-cluster', part.slice(at + 1).trim());
     members.set(name, [...(members.get(name) ?? []), url]);

@@ -4,7 +4,7 @@ import { ConsoleLogger, type LogLevel } from '../../../platform/os/console-logge
 import type { Logger } from '../../../platform/logger.ts';
 import { UserError } from '../../../base/user-error.ts';
 import type { EtcdFlags } from './flags.ts';
-import { usage } from '../../../host/options.ts';
+import { usageError } from '../../../host/options.ts';
 
 /** Creates the logger that `--log-outputs`, `--log-level` and `--log-format` describe. */
 export function createLogger(flags: EtcdFlags): Logger {
@@ -13,7 +13,9 @@ export function createLogger(flags: EtcdFlags): Logger {
     .map((output) => output.trim())
     .filter((output) => output !== '');
   if (outputs.length > 1 && outputs.includes('default')) {
-    throw usage('invalid --log-outputs: "default" means stderr and cannot be combined with other outputs');
+    throw usageError(
+      'invalid --log-outputs: "default" means stderr and cannot be combined with other outputs',
+    );
   }
   const writers = outputs.map(openOutput);
   return new ConsoleLogger({
@@ -33,7 +35,7 @@ function openOutput(output: string): (line: string) => void {
     case 'stdout':
       return (line) => void process.stdout.write(line);
     case 'systemd/journal':
-      throw usage('--log-outputs systemd/journal is not supported: use stderr, which systemd captures');
+      throw usageError('--log-outputs systemd/journal is not supported: use stderr, which systemd captures');
     default: {
       let file: number;
       try {

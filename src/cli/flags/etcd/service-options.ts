@@ -6,7 +6,7 @@ import { openTokenSigner } from '../../../platform/os/os-token-signer.ts';
 import { processFacts } from '../../../platform/os/process-facts.ts';
 import { readAutoCompaction, readInitialCluster, readUrls, type EtcdFlags, type EtcdUrl } from './flags.ts';
 import { durationMillis } from '../flag-set.ts';
-import { usage, integerOption } from '../../../host/options.ts';
+import { usageError, integerOption } from '../../../host/options.ts';
 import { readTextFile } from '../../../host/pki/tls-files.ts';
 
 /** Values that the command has already derived from the flags. */
@@ -27,7 +27,7 @@ export function readServiceOptions(flags: EtcdFlags, setup: MemberSetup): EtcdSe
   const heartbeat = integerOption('--heartbeat-interval', String(flags['heartbeat-interval']), 1, 60_000);
   const election = integerOption('--election-timeout', String(flags['election-timeout']), 2, 600_000);
   if (election < 5 * heartbeat) {
-    throw usage(
+    throw usageError(
       `--election-timeout ${election} must be at least five times --heartbeat-interval ${heartbeat}`,
     );
   }
@@ -107,7 +107,7 @@ function readCluster(name: string, flags: EtcdFlags, hasData: boolean): ClusterC
     peerUrls: urls.map((url) => url.text),
   }));
   if (!hasData && !members.some((member) => member.name === name)) {
-    throw usage(`--initial-cluster ${text} does not name this member (--name ${name})`);
+    throw usageError(`--initial-cluster ${text} does not name this member (--name ${name})`);
   }
   return { token, state, members, bootstrapOnly: true };
 }

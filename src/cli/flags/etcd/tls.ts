@@ -5,7 +5,7 @@ import type { TlsPolicy } from '../../../platform/network.ts';
 import type { TlsMaterial } from '../../../platform/os/tls.ts';
 import type { EtcdFlags, EtcdUrl } from './flags.ts';
 import { listValue } from '../flag-set.ts';
-import { usage, integerOption } from '../../../host/options.ts';
+import { usageError, integerOption } from '../../../host/options.ts';
 import {
   certificateHosts,
   checkTlsParts,
@@ -22,23 +22,27 @@ export async function readClientTls(
   dataDirectory: string,
   hosts: readonly string[],
 ): Promise<ServerTls> {
-  const allowedHosts = names(flags['client-cert-allowed-hostname']);
-  const checked = flags['client-cert-auth'] === true;
-  if (allowedHosts !== undefined && !checked) {
-    throw usage('--client-cert-allowed-hostname requires --client-cert-auth');
+  const allowedHosts = parseAllowList(flags['client-cert-allowed-hostname']);
+  const requiresClientCert = flags['client-cert-auth'] === true;
+  if (allowedHosts !== undefined && !requiresClientCert) {
+    throw usageError('--client-cert-allowed-hostname requires --client-cert-auth');
   }
-  if (checked && flags['trusted-ca-file'] === undefined)
-    throw usage('--client-cert-auth requires --trusted-ca-file');
+  if (requiresClientCert && flags['trusted-ca-file'] === undefined)
+    throw usageError('--client-cert-auth requires --trusted-ca-file');
   const policy = readPolicy(flags, 'client-crl-file', {
     ...(allowedHosts !== undefined && { allowedHosts }),
   });
-  const own =
+  const keyPair =
     flags['auto-tls'] === true && flags['cert-file'] === undefined && flags['key-file'] === undefined
-      ? await selfSigned(flags, join(dataDirectory, 'fixtures', 'client'), hosts)
+      ? await loadSelfSigned(flags, join(dataDirectory, 'fixtures', 'client'), hosts)
       : { cert: readFlag(flags, 'cert-file'), key: readFlag(flags, 'key-file') };
-  const clientCertificates = checked ? 'required' : flags['trusted-ca-file'] === undefined ? 'none' : 'asked';
+  const clientCertificates = requiresClientCert
+    ? 'required'
+    : flags['trusted-ca-file'] === undefined
+      ? 'none'
+      : 'asked';
   const ca = flags['trusted-ca-file'] === undefined ? '' : readFlag(flags, 'trusted-ca-file');
-  const material = { ...own, ca, clientCertificates, policy } as const;
+  const material = { ...keyPair, ca, clientCertificates, policy } as const;
   checkMaterial(material, '');
   return material;
 }
@@ -49,10 +53,10 @@ export async function readPeerTls(
   dataDirectory: string,
   hosts: readonly string[],
 ): Promise<TlsMaterial> {
-  const allowedHosts = names(flags['peer-cert-allowed-hostname']);
-  const allowedNames = names(flags['peer-cert-allowed-cn']);
+  const allowedHosts = parseAllowList(flags['peer-cert-allowed-hostname']);
+  const allowedNames = parseAllowList(flags['peer-cert-allowed-cn']);
   if (allowedHosts !== undefined && allowedNames !== undefined) {
-    throw usage('--peer-cert-allowed-cn and --peer-cert-allowed-hostname are mutually exclusive');
+    throw usageError('--peer-cert-allowed-cn and --peer-cert-allowed-hostname are mutually exclusive');
   }
   const auto =
     flags['peer-auto-tls'] === true &&
@@ -65,15 +69,19 @@ export async function readPeerTls(
   });
   if (auto) {
     if ((allowedHosts ?? allowedNames) !== undefined || flags['peer-client-cert-auth'] === true) {
-      throw usage(
+      throw usageError(
         '--peer-auto-tls cannot verify peers: provide certificates and --peer-trusted-ca-file instead',
       );
     }
-    return { ...(await selfSigned(flags, join(dataDirectory, 'fixtures', 'peer'), hosts)), ca: '', policy };
+    return {
+      ...(await loadSelfSigned(flags, join(dataDirectory, 'fixtures', 'peer'), hosts)),
+      ca: '',
+      policy,
+    };
   }
   // Peers always verify each other, so without a CA every peer would be rejected.
   if (flags['peer-trusted-ca-file'] === undefined) {
-    throw usage('https peer URLs require --peer-trusted-ca-file');
+    throw usageError('https peer URLs require --peer-trusted-ca-file');
   }
   const material: TlsMaterial = {
     cert: readFlag(flags, 'peer-cert-file'),
@@ -103,7 +111,7 @@ export function hostsOf(urls: readonly EtcdUrl[]): readonly string[] {
 
 function readFlag(flags: EtcdFlags, flag: keyof EtcdFlags): string {
   const path = flags[flag];
-  if (typeof path !== 'string') throw usage(`https URLs require --${flag}`);
+  if (typeof path !== 'string') throw usageError(`https URLs require --${flag}`);
   return readTextFile(flag, path);
 }
 
@@ -113,24 +121,27 @@ function readPolicy(
   others: TlsPolicy,
 ): TlsPolicy {
   const version = (text: string): 'TLSv1.2' | 'TLSv1.3' => (text === 'TLS1.3' ? 'TLSv1.3' : 'TLSv1.2');
-  const least = version(String(flags['tls-min-version']));
-  const most = flags['tls-max-version'] === undefined ? undefined : version(String(flags['tls-max-version']));
-  if (most !== undefined && most < least)
-    throw usage('--tls-min-version must not be greater than --tls-max-version');
+  const minVersion = version(String(flags['tls-min-version']));
+  const maxVersion =
+    flags['tls-max-version'] === undefined ? undefined : version(String(flags['tls-max-version']));
+  if (maxVersion !== undefined && maxVersion < minVersion)
+    throw usageError('--tls-min-version must not be greater than --tls-max-version');
   const suites = listValue(flags['cipher-suites']);
-  if (suites.length > 0 && least === 'TLSv1.3') {
-    throw usage('--cipher-suites applies only to TLS 1.2 and cannot be used with --tls-min-version TLS1.3');
+  if (suites.length > 0 && minVersion === 'TLSv1.3') {
+    throw usageError(
+      '--cipher-suites applies only to TLS 1.2 and cannot be used with --tls-min-version TLS1.3',
+    );
   }
   return {
     ...others,
-    minVersion: least,
-    ...(most !== undefined && { maxVersion: most }),
+    minVersion,
+    ...(maxVersion !== undefined && { maxVersion }),
     ...(suites.length > 0 && { ciphers: ciphersOf('cipher-suites', suites) }),
     ...(flags[crlFlag] !== undefined && { crl: readFlag(flags, crlFlag) }),
   };
 }
 
-function selfSigned(
+function loadSelfSigned(
   flags: EtcdFlags,
   directory: string,
   hosts: readonly string[],
@@ -142,7 +153,7 @@ function selfSigned(
 }
 
 /** Parses an allow-list. Returns undefined if it is empty, which allows every name. */
-function names(value: string | boolean | undefined): readonly string[] | undefined {
+function parseAllowList(value: string | boolean | undefined): readonly string[] | undefined {
   const found = listValue(value);
   return found.length === 0 ? undefined : found;
 }
