@@ -11,7 +11,7 @@ import type { ProxyRule } from './proxy-table.ts';
 export function withoutConflicts(rules: readonly ProxyRule[], skipped: SkippedValue[]): readonly ProxyRule[] {
   const owners = new Map(rules.map(({ key, service }) => [key, service]));
   return rules.map((rule) => {
-    const { entrance, service, protocol, port, clusterIP } = rule;
+    const { externalAccess: entrance, service, protocol, port, clusterIP } = rule;
     if (entrance === undefined) return rule;
     const claim = (field: string, value: string | number, key: string): boolean => {
       const owner = owners.get(key);
@@ -19,7 +19,7 @@ export function withoutConflicts(rules: readonly ProxyRule[], skipped: SkippedVa
       else skipInto(skipped, `Service ${service}`)(field, value, `already used by Service ${owner}`);
       return owner === undefined;
     };
-    const { nodePort, guarded, ...rest } = entrance;
+    const { nodePort, restricted: guarded, ...rest } = entrance;
     const ips = entrance.ips.filter((ip) => claim('external address', ip, `${ip}:${port}/${protocol}`));
     const keepsNodePort =
       nodePort === undefined ||
@@ -27,12 +27,12 @@ export function withoutConflicts(rules: readonly ProxyRule[], skipped: SkippedVa
     if (keepsNodePort && ips.length === entrance.ips.length) return rule;
     return {
       ...rule,
-      entrance: {
+      externalAccess: {
         ...rest,
         ips,
         ...(keepsNodePort && nodePort !== undefined && { nodePort }),
         ...(guarded !== undefined && {
-          guarded: { ...guarded, ips: guarded.ips.filter((ip) => ips.includes(ip)) },
+          restricted: { ...guarded, ips: guarded.ips.filter((ip) => ips.includes(ip)) },
         }),
       },
     };

@@ -15,7 +15,14 @@ export const tableName = cmd`kube-proxy`;
  * thousands of Services.
  */
 export function nftObjectsOf(rule: ProxyRule, podCidrs: readonly IpPrefix[]): NftObjects {
-  const { clusterIP, port, endpoints, affinitySeconds, isElsewhere, entrance } = rule;
+  const {
+    clusterIP,
+    port,
+    endpoints,
+    affinitySeconds,
+    hasOnlyRemoteEndpoints: isElsewhere,
+    externalAccess: entrance,
+  } = rule;
   const { table, address } = familyOf(clusterIP);
   const protocol = protocolKeywords[rule.protocol];
   const id = cmd`${protocol}/${addressInName(clusterIP)}/${port}`;
@@ -66,7 +73,7 @@ export function nftObjectsOf(rule: ProxyRule, podCidrs: readonly IpPrefix[]): Nf
   route(clusterIP, port, service, isElsewhere === true ? cmd`drop` : rejectVerdict);
   if (entrance === undefined) return { sets, chains, elements, shared: [...shared] };
 
-  const { localEndpoints, nodePort, ips, guarded } = entrance;
+  const { localEndpoints, nodePort, ips, restricted: guarded } = entrance;
   const external = entrance.endpoints.length > 0 ? cmd`external-${id}` : undefined;
   if (external !== undefined) {
     const isSame = JSON.stringify(entrance.endpoints) === JSON.stringify(endpoints);

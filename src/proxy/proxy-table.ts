@@ -33,18 +33,18 @@ export interface ProxyRule {
    * Set if the Service has endpoints, but the traffic policy excludes all of them on this node. Connections
    * are then dropped instead of rejected, because the client may have another route.
    */
-  readonly isElsewhere?: true;
+  readonly hasOnlyRemoteEndpoints?: true;
   /** How the port is reached from outside the cluster, if at all. */
-  readonly entrance?: ProxyEntrance;
+  readonly externalAccess?: ExternalAccess;
 }
 
 /** The node port, external IPs and load balancer addresses of a Service port. */
-export interface ProxyEntrance {
+export interface ExternalAccess {
   readonly nodePort?: Port;
   /** The external addresses in the ClusterIP's family. */
   readonly ips: readonly IpAddress[];
   /** The subset of `ips` that only clients in `sourceRanges` may use (loadBalancerSourceRanges). */
-  readonly guarded?: { readonly ips: readonly IpAddress[]; readonly sourceRanges: readonly IpPrefix[] };
+  readonly restricted?: { readonly ips: readonly IpAddress[]; readonly sourceRanges: readonly IpPrefix[] };
   /** The endpoints for all clients or, if `localEndpoints` is set, only for pods and the node itself. */
   readonly endpoints: readonly ProxyEndpoint[];
   /**
@@ -82,7 +82,7 @@ export type BuiltRules = Map<
 export function buildProxyTable(
   services: readonly Service[],
   slices: readonly EndpointSlice[],
-  place: NodeTopology = { nodeName: '' },
+  topology: NodeTopology = { nodeName: '' },
   built: BuiltRules = new Map(),
   skipped: SkippedValue[] = [],
 ): ProxyTable {
@@ -92,12 +92,12 @@ export function buildProxyTable(
   for (const service of services.toSorted(byName)) {
     const name = `${service.metadata.namespace}/${service.metadata.name}`;
     const own = slicesByService.get(name) ?? [];
-    const from = [service, place.zone, ...own];
+    const from = [service, topology.zone, ...own];
     let entry = built.get(name);
     if (entry?.from.length !== from.length || !entry.from.every((each, i) => each === from[i])) {
       const found: SkippedValue[] = [];
       const skip = skipInto(found, `Service ${name}`);
-      entry = { from, rules: rulesOf(service, name, own, place, skip), skipped: found };
+      entry = { from, rules: rulesOf(service, name, own, topology, skip), skipped: found };
       built.set(name, entry);
     }
     names.add(name);
@@ -118,13 +118,13 @@ export function diffProxyTables(
   uncertainKeys: ReadonlySet<string> = new Set(),
 ): ProxyTableChange {
   const known = new Map(before.map((rule) => [rule.key, rule]));
-  const wanted = new Set(after.map((rule) => rule.key));
+  const desiredKeys = new Set(after.map((rule) => rule.key));
   return {
     set: after.filter((rule) => {
       const old = known.get(rule.key);
       return uncertainKeys.has(rule.key) || (old !== rule && JSON.stringify(old) !== JSON.stringify(rule));
     }),
-    removed: [...new Set([...known.keys(), ...uncertainKeys])].filter((key) => !wanted.has(key)),
+    removed: [...new Set([...known.keys(), ...uncertainKeys])].filter((key) => !desiredKeys.has(key)),
   };
 }
 
@@ -132,7 +132,7 @@ function rulesOf(
   service: Service,
   name: string,
   slices: readonly EndpointSlice[],
-  place: NodeTopology,
+  topology: NodeTopology,
   skip: Skip,
 ): ProxyTable {
   const { clusterIP = '', type, ports = [] } = service.spec;
@@ -140,7 +140,7 @@ function rulesOf(
   const { clusterIPs = [clusterIP] } = service.spec;
   return parseAddresses('clusterIPs', clusterIPs, skip).flatMap((ip) => {
     const ofFamily = slices.filter(({ addressType }) => addressType === (isIpv6(ip) ? 'IPv6' : 'IPv4'));
-    return ports.flatMap((port) => ruleOf(service, name, ip, port, ofFamily, place, skip) ?? []);
+    return ports.flatMap((port) => ruleOf(service, name, ip, port, ofFamily, topology, skip) ?? []);
   });
 }
 
@@ -150,7 +150,7 @@ function ruleOf(
   clusterIP: IpAddress,
   servicePort: ServicePort,
   slices: readonly EndpointSlice[],
-  place: NodeTopology,
+  topology: NodeTopology,
   skip: Skip,
 ): ProxyRule | undefined {
   const protocol = parseProtocol(servicePort.protocol ?? 'TCP');
@@ -159,9 +159,9 @@ function ruleOf(
   if (port === undefined) return skip('port', servicePort.port, 'not a port');
   const portName = servicePort.name ?? '';
   const { sessionAffinity, internalTrafficPolicy } = service.spec;
-  const { cluster, local } = selectEndpoints(portName, protocol, slices, place, skip);
+  const { cluster, local } = selectEndpoints(portName, protocol, slices, topology, skip);
   const endpoints = internalTrafficPolicy === 'Local' ? local : cluster;
-  const entrance = entranceOf(service, clusterIP, servicePort, { cluster, local }, skip);
+  const entrance = externalAccessOf(service, clusterIP, servicePort, { cluster, local }, skip);
   return {
     key: `${clusterIP}:${port}/${protocol}`,
     service: portName === '' ? name : `${name}:${portName}`,
@@ -170,8 +170,8 @@ function ruleOf(
     protocol,
     ...(sessionAffinity === 'ClientIP' && { affinitySeconds: affinitySecondsOf(service, skip) }),
     endpoints,
-    ...(endpoints.length === 0 && cluster.length > 0 && { isElsewhere: true }),
-    ...(entrance !== undefined && { entrance }),
+    ...(endpoints.length === 0 && cluster.length > 0 && { hasOnlyRemoteEndpoints: true }),
+    ...(entrance !== undefined && { externalAccess: entrance }),
   };
 }
 
@@ -182,13 +182,13 @@ function affinitySecondsOf({ spec }: Service, skip: Skip): number {
   return affinitySecondsDefault;
 }
 
-function entranceOf(
+function externalAccessOf(
   { spec, status }: Service,
   clusterIP: IpAddress,
   { nodePort: number = 0 }: ServicePort,
   { cluster, local }: ReturnType<typeof selectEndpoints>,
   skip: Skip,
-): ProxyEntrance | undefined {
+): ExternalAccess | undefined {
   const { externalIPs = [], loadBalancerSourceRanges = [], externalTrafficPolicy } = spec;
   const isOfFamily = (address: IpAddress | IpPrefix): boolean => isIpv6(address) === isIpv6(clusterIP);
   // With ipMode Proxy, traffic must pass through the load balancer, so its address is not intercepted.
@@ -211,7 +211,7 @@ function entranceOf(
     ...(nodePort !== undefined && { nodePort }),
     ips,
     ...(loadBalancerSourceRanges.length > 0 &&
-      balancers.length > 0 && { guarded: { ips: balancers, sourceRanges } }),
+      balancers.length > 0 && { restricted: { ips: balancers, sourceRanges } }),
     endpoints: cluster,
     ...(externalTrafficPolicy === 'Local' && { localEndpoints: local }),
   };

@@ -78,9 +78,9 @@ export class ServiceProxy {
   /** Runs until `signal` aborts, then closes the backend. */
   async run(signal: AbortSignal): Promise<void> {
     const { client, backend, nodeName, usesTopology = false, healthCheckHost } = this.#options;
-    const ended = new AbortController();
+    const stopController = new AbortController();
     const onAbort = (): void => {
-      ended.abort();
+      stopController.abort();
       this.#wake();
     };
     signal.addEventListener('abort', onAbort, { once: true });
@@ -110,9 +110,9 @@ export class ServiceProxy {
     const built: BuiltRules = new Map();
     const skippedLog = new SkippedValueLog(this.#platform.logger);
     const sync = async (): Promise<void> => {
-      if (!(await serviceInformer.waitForSync(ended.signal))) return;
-      if (!(await sliceInformer.waitForSync(ended.signal))) return;
-      await this.#syncLoop(ended.signal, async () => {
+      if (!(await serviceInformer.waitForSync(stopController.signal))) return;
+      if (!(await sliceInformer.waitForSync(stopController.signal))) return;
+      await this.#syncLoop(stopController.signal, async () => {
         const [known, slices, zone] = [serviceInformer.lister.list(), sliceInformer.lister.list(), zoneOf()];
         await healthChecks?.apply(healthChecksOf(known, slices, nodeName));
         const skipped: SkippedValue[] = [];
@@ -127,8 +127,12 @@ export class ServiceProxy {
         return table;
       });
     };
-    const tasks = [serviceInformer.run(ended.signal), sliceInformer.run(ended.signal), sync()];
-    if (nodeInformer !== undefined) tasks.push(nodeInformer.run(ended.signal));
+    const tasks = [
+      serviceInformer.run(stopController.signal),
+      sliceInformer.run(stopController.signal),
+      sync(),
+    ];
+    if (nodeInformer !== undefined) tasks.push(nodeInformer.run(stopController.signal));
     try {
       await Promise.all(tasks);
     } finally {

@@ -16,12 +16,14 @@ export function staleUdpFlows(
 ): readonly (readonly CommandValue[])[] {
   const searches = changes.flatMap(({ before, after }) => {
     if (before?.protocol !== 'UDP') return [];
-    const left = new Set(targetsOf(after));
-    const gone = targetsOf(before).filter((ip) => !left.has(ip));
-    const isNewlyServed = targetsOf(before).length === 0 && left.size > 0;
+    const remaining = new Set(targetsOf(after));
+    const removed = targetsOf(before).filter((ip) => !remaining.has(ip));
+    const isNewlyServed = targetsOf(before).length === 0 && remaining.size > 0;
     return [
-      ...entrancesOf(before).flatMap((entrance) => gone.map((ip) => [...entrance, cmd`--reply-src`, ip])),
-      ...(isNewlyServed ? entrancesOf(before) : []),
+      ...destinationFiltersOf(before).flatMap((entrance) =>
+        removed.map((ip) => [...entrance, cmd`--reply-src`, ip]),
+      ),
+      ...(isNewlyServed ? destinationFiltersOf(before) : []),
     ];
   });
   const early = changes.flatMap(({ before, after }) => earlyFlows(before, after));
@@ -37,20 +39,24 @@ function earlyFlows(
   after: ProxyRule | undefined,
 ): readonly (readonly CommandValue[])[] {
   if (after?.protocol !== 'UDP') return [];
-  const { nodePort, ips = [] } = after.entrance ?? {};
+  const { nodePort, ips = [] } = after.externalAccess ?? {};
   const flows = ips
-    .filter((ip) => before?.entrance?.ips.includes(ip) !== true)
+    .filter((ip) => before?.externalAccess?.ips.includes(ip) !== true)
     .map((ip) => [cmd`--orig-dst`, ip, cmd`--orig-port-dst`, cmd`${after.port}`, cmd`--reply-src`, ip]);
-  if (nodePort === undefined || nodePort === before?.entrance?.nodePort) return flows;
+  if (nodePort === undefined || nodePort === before?.externalAccess?.nodePort) return flows;
   return [...flows, [cmd`--orig-port-dst`, cmd`${nodePort}`, cmd`--reply-port-src`, cmd`${nodePort}`]];
 }
 
 function targetsOf(rule: ProxyRule | undefined): readonly IpAddress[] {
-  const { endpoints = [], entrance } = rule ?? {};
+  const { endpoints = [], externalAccess: entrance } = rule ?? {};
   return [...new Set([...endpoints, ...(entrance?.endpoints ?? [])].map(({ ip }) => ip))];
 }
 
-function entrancesOf({ clusterIP, port, entrance }: ProxyRule): readonly (readonly CommandValue[])[] {
+function destinationFiltersOf({
+  clusterIP,
+  port,
+  externalAccess: entrance,
+}: ProxyRule): readonly (readonly CommandValue[])[] {
   const { nodePort, ips = [] } = entrance ?? {};
   return [
     ...[clusterIP, ...ips].map((ip) => [cmd`--orig-dst`, ip, cmd`--orig-port-dst`, cmd`${port}`]),

@@ -33,7 +33,7 @@ export interface UserspaceBackendOptions {
 export class UserspaceBackend implements ProxyBackend {
   readonly #platform: Platform;
   readonly #options: UserspaceOptions;
-  readonly #ports = new Map<string, ServicePortal>();
+  readonly #ports = new Map<string, ServiceListener>();
 
   constructor(platform: Platform, options: UserspaceBackendOptions) {
     this.#platform = platform;
@@ -77,20 +77,20 @@ export class UserspaceBackend implements ProxyBackend {
   /** A node port has its own endpoint chooser, because external traffic may use different endpoints. */
   async #applyNodePort(rule: ProxyRule): Promise<void> {
     const { nodePortHost } = this.#options;
-    const { nodePort, localEndpoints, endpoints = [] } = rule.entrance ?? {};
+    const { nodePort, localEndpoints, endpoints = [] } = rule.externalAccess ?? {};
     const key = nodePortKey(rule.key);
     const known = this.#ports.get(key);
     if (known !== undefined && known.address.port !== nodePort) await this.#close(key);
     if (nodePort === undefined || nodePortHost === undefined || rule.protocol !== 'TCP') return;
-    const outside = { ...rule, endpoints: localEndpoints ?? endpoints };
-    if (this.#ports.has(key)) this.#ports.get(key)!.replace(outside);
-    else await this.#open(key, outside, { host: nodePortHost, port: nodePort });
+    const externalRule = { ...rule, endpoints: localEndpoints ?? endpoints };
+    if (this.#ports.has(key)) this.#ports.get(key)!.replace(externalRule);
+    else await this.#open(key, externalRule, { host: nodePortHost, port: nodePort });
   }
 
   async #open(key: string, rule: ProxyRule, address: Address): Promise<void> {
-    const portal = new ServicePortal(this.#platform, this.#options, rule, address);
-    this.#ports.set(key, portal);
-    await portal.open();
+    const listener = new ServiceListener(this.#platform, this.#options, rule, address);
+    this.#ports.set(key, listener);
+    await listener.open();
   }
 
   async #close(key: string): Promise<void> {
@@ -107,7 +107,7 @@ function nodePortKey(key: string): string {
 }
 
 /** The listener and open connections of one rule. */
-class ServicePortal {
+class ServiceListener {
   readonly address: Address;
   readonly #platform: Platform;
   readonly #options: UserspaceOptions;

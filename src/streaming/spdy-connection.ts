@@ -2,7 +2,7 @@ import { concatBytes, emptyBytes } from '../base/bytes.ts';
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
 import { HeaderReader, HeaderWriter } from './spdy-headers.ts';
 import type { SpdyHeaders } from './spdy-headers.ts';
-import { UnreadAnswers } from './unread-replies.ts';
+import { UnreadReplies } from './unread-replies.ts';
 import { UnreadBytes } from './unread-bytes.ts';
 
 const version = 3;
@@ -61,8 +61,8 @@ export class SpdyStream {
 
 interface StreamState {
   readonly events: SpdyStreamEvents;
-  endedHere: boolean;
-  endedThere: boolean;
+  isLocalEnded: boolean;
+  isRemoteEnded: boolean;
 }
 
 /**
@@ -75,7 +75,7 @@ export class SpdyConnection implements StreamEvents {
   readonly #streams = new Map<number, StreamState>();
   readonly #headerWriter = new HeaderWriter();
   readonly #headerReader = new HeaderReader();
-  readonly #unread: UnreadAnswers;
+  readonly #unread: UnreadReplies;
   #nextId: number;
   #isClosing = false;
   readonly #received = new UnreadBytes();
@@ -83,14 +83,14 @@ export class SpdyConnection implements StreamEvents {
   constructor(stream: ByteStream, side: 'client' | 'server', events: SpdyConnectionEvents) {
     this.#stream = stream;
     this.#events = events;
-    this.#unread = new UnreadAnswers(stream);
+    this.#unread = new UnreadReplies(stream);
     this.#nextId = side === 'client' ? 1 : 2;
   }
 
   open(headers: SpdyHeaders, events: SpdyStreamEvents): SpdyStream {
     const id = this.#nextId;
     this.#nextId += 2;
-    this.#streams.set(id, { events, endedHere: false, endedThere: false });
+    this.#streams.set(id, { events, isLocalEnded: false, isRemoteEnded: false });
     this.#writeControl(
       types.synStream,
       0,
@@ -122,8 +122,8 @@ export class SpdyConnection implements StreamEvents {
 
   writeData(id: number, bytes: Uint8Array, isLast: boolean): boolean {
     const state = this.#streams.get(id);
-    if (state === undefined || state.endedHere) return true;
-    state.endedHere = isLast;
+    if (state === undefined || state.isLocalEnded) return true;
+    state.isLocalEnded = isLast;
     const head = concatBytes([uint32(id), uint32(bytes.length + (isLast ? finFlag * 2 ** 24 : 0))]);
     const isFree = this.#stream.write(concatBytes([head, bytes]));
     this.#forgetIfDone(id, state);
@@ -146,8 +146,8 @@ export class SpdyConnection implements StreamEvents {
       if (unread.length < 8 + length) return;
       const payload = this.#received.take(8 + length).subarray(8);
       const isLast = ((second >>> 24) & finFlag) !== 0;
-      if (first < 2 ** 31) this.#takeData(first, payload, isLast);
-      else if (!this.#takeControl(first & 0xffff, payload, isLast)) return this.#stream.destroy();
+      if (first < 2 ** 31) this.#handleData(first, payload, isLast);
+      else if (!this.#handleControl(first & 0xffff, payload, isLast)) return this.#stream.destroy();
     }
   }
 
@@ -167,25 +167,25 @@ export class SpdyConnection implements StreamEvents {
     this.#events.closed();
   }
 
-  #takeData(id: number, payload: Uint8Array, isLast: boolean): void {
+  #handleData(id: number, payload: Uint8Array, isLast: boolean): void {
     const state = this.#streams.get(id);
-    if (state === undefined || state.endedThere) return;
+    if (state === undefined || state.isRemoteEnded) return;
     if (payload.length > 0) state.events.data(payload);
-    if (isLast) this.#endThere(id, state);
+    if (isLast) this.#handleRemoteEnd(id, state);
   }
 
-  #endThere(id: number, state: StreamState): void {
-    state.endedThere = true;
+  #handleRemoteEnd(id: number, state: StreamState): void {
+    state.isRemoteEnded = true;
     state.events.ended();
     this.#forgetIfDone(id, state);
   }
 
   #forgetIfDone(id: number, state: StreamState): void {
-    if (state.endedHere && state.endedThere) this.#streams.delete(id);
+    if (state.isLocalEnded && state.isRemoteEnded) this.#streams.delete(id);
   }
 
   /** Handles a control frame. Returns false on a protocol error. */
-  #takeControl(type: number, payload: Uint8Array, isLast: boolean): boolean {
+  #handleControl(type: number, payload: Uint8Array, isLast: boolean): boolean {
     const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
     switch (type) {
       case types.synStream: {
@@ -194,14 +194,14 @@ export class SpdyConnection implements StreamEvents {
         const headers = this.#headerReader.read(payload.subarray(10));
         // A duplicate ID would replace the first stream, which would then never be counted or closed.
         if (headers === undefined || this.#streams.has(id)) return false;
-        const state: { endedHere: boolean; endedThere: boolean; events?: SpdyStreamEvents } = {
-          endedHere: false,
-          endedThere: false,
+        const state: { isLocalEnded: boolean; isRemoteEnded: boolean; events?: SpdyStreamEvents } = {
+          isLocalEnded: false,
+          isRemoteEnded: false,
         };
         this.#streams.set(id, state as StreamState);
         this.#unread.written(this.#writeControl(types.synReply, 0, uint32(id), this.#headerWriter.write({})));
         state.events = this.#events.opened(new SpdyStream(this, id, headers));
-        if (isLast) this.#endThere(id, state as StreamState);
+        if (isLast) this.#handleRemoteEnd(id, state as StreamState);
         return true;
       }
       case types.synReply:

@@ -54,7 +54,7 @@ export class HeaderReader {
       return at > bytes.length ? undefined : decodeUtf8(bytes.subarray(start, at));
     };
     const headers: Record<string, string> = {};
-    for (let left = view.getUint32(0); left > 0; left--) {
+    for (let remaining = view.getUint32(0); remaining > 0; remaining--) {
       const [name, value] = [text(), text()];
       if (name === undefined || value === undefined) return undefined;
       headers[name] = value;

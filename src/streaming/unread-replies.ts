@@ -1,14 +1,14 @@
 import type { ByteStream } from '../platform/streams.ts';
 
 /** kubectl pings every five seconds, so this tolerates a stall of about half a day. */
-const unreadAnswersMax = 10_000;
+const unreadRepliesMax = 10_000;
 
 /**
  * Bounds the control replies that a peer has not read. Pings and new streams are acknowledged even when the
  * write buffer is full, because pausing would block the data behind them. A peer that keeps sending them and
  * never reads is disconnected.
  */
-export class UnreadAnswers {
+export class UnreadReplies {
   readonly #stream: ByteStream;
   #count = 0;
 
@@ -18,7 +18,7 @@ export class UnreadAnswers {
 
   /** Records a reply. `hasRoom` is the result of writing it. */
   written(hasRoom: boolean): void {
-    if (!hasRoom && ++this.#count > unreadAnswersMax) this.#stream.destroy();
+    if (!hasRoom && ++this.#count > unreadRepliesMax) this.#stream.destroy();
   }
 
   drained(): void {

@@ -3,7 +3,7 @@ import { sha1 } from '@noble/hashes/legacy.js';
 import { encodeBase64 } from '../base/base64.ts';
 import { concatBytes, encodeUtf8 } from '../base/bytes.ts';
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
-import { UnreadAnswers } from './unread-replies.ts';
+import { UnreadReplies } from './unread-replies.ts';
 import { UnreadBytes } from './unread-bytes.ts';
 
 /**
@@ -79,14 +79,14 @@ export interface WebSocketEvents {
 export class WebSocket implements StreamEvents {
   readonly #stream: ByteStream;
   readonly #events: WebSocketEvents;
-  readonly #unread: UnreadAnswers;
+  readonly #unread: UnreadReplies;
   readonly #received = new UnreadBytes();
   #parts: Uint8Array[] = [];
   #isClosing = false;
 
   constructor(stream: ByteStream, events: (socket: WebSocket) => WebSocketEvents) {
     this.#stream = stream;
-    this.#unread = new UnreadAnswers(stream);
+    this.#unread = new UnreadReplies(stream);
     this.#events = events(this);
   }
 
@@ -155,20 +155,20 @@ export class WebSocket implements StreamEvents {
       at = 10;
     }
     // Client frames must be masked, and the reserved bits must be 0 because no extension was negotiated.
-    if ((second & 0x80) === 0 || (first & 0x70) !== 0) return this.#refuse(protocolError);
-    if (length > messageBytesMax) return this.#refuse(messageTooBig);
+    if ((second & 0x80) === 0 || (first & 0x70) !== 0) return this.#fail(protocolError);
+    if (length > messageBytesMax) return this.#fail(messageTooBig);
     if (bytes.length < at + 4 + length) return false;
     const mask = bytes.subarray(at, at + 4);
     const payload = bytes.slice(at + 4, at + 4 + length);
     for (let i = 0; i < length; i++) payload[i]! ^= mask[i & 3]!;
     this.#received.take(at + 4 + length);
-    return this.#take(first & 0x0f, (first & 0x80) !== 0, payload);
+    return this.#handleFrame(first & 0x0f, (first & 0x80) !== 0, payload);
   }
 
-  #take(opcode: number, isLast: boolean, payload: Uint8Array): boolean {
+  #handleFrame(opcode: number, isLast: boolean, payload: Uint8Array): boolean {
     switch (opcode) {
       case opcodes.ping:
-        if (payload.length > pingBytesMax) return this.#refuse(protocolError);
+        if (payload.length > pingBytesMax) return this.#fail(protocolError);
         this.#unread.written(this.#write(opcodes.pong, payload));
         return true;
       case opcodes.pong:
@@ -181,7 +181,7 @@ export class WebSocket implements StreamEvents {
       case opcodes.continuation: {
         this.#parts.push(payload);
         const length = this.#parts.reduce((sum, part) => sum + part.length, 0);
-        if (length > messageBytesMax || this.#parts.length > fragmentsMax) return this.#refuse(messageTooBig);
+        if (length > messageBytesMax || this.#parts.length > fragmentsMax) return this.#fail(messageTooBig);
         if (!isLast) return true;
         const message = concatBytes(this.#parts);
         this.#parts = [];
@@ -189,11 +189,11 @@ export class WebSocket implements StreamEvents {
         return true;
       }
       default:
-        return this.#refuse(protocolError);
+        return this.#fail(protocolError);
     }
   }
 
-  #refuse(code: number): false {
+  #fail(code: number): false {
     this.close(code);
     return false;
   }

@@ -42,12 +42,12 @@ export class YamuxStream implements ByteStream {
   #isEnding = false;
   #hasEnded = false;
   /** Received data that has not been delivered yet. It never exceeds the window. */
-  #early: Uint8Array[] = [];
+  #undelivered: Uint8Array[] = [];
   #unreadBytes = 0;
   #readBytes = 0;
   #isPaused = false;
-  #isOverThere = false;
-  #isEndTold = false;
+  #isRemoteEnded = false;
+  #isEndDelivered = false;
   #isClosed = false;
 
   constructor(session: YamuxSession, id: number) {
@@ -84,7 +84,7 @@ export class YamuxStream implements ByteStream {
   resume(): void {
     if (!this.#isPaused) return;
     this.#isPaused = false;
-    if (this.#early.length > 0 || this.#isOverThere) queueMicrotask(() => this.#deliver());
+    if (this.#undelivered.length > 0 || this.#isRemoteEnded) queueMicrotask(() => this.#deliver());
   }
 
   destroy(): void {
@@ -104,7 +104,7 @@ export class YamuxStream implements ByteStream {
     this.#sendWindow -= payload.length;
     if (isLast) {
       this.#hasEnded = true;
-      queueMicrotask(() => this.#closeIfOver());
+      queueMicrotask(() => this.#closeIfDone());
     }
     return { payload, isLast };
   }
@@ -126,13 +126,13 @@ export class YamuxStream implements ByteStream {
     if (this.#isClosed) return true;
     this.#unreadBytes += bytes.length;
     if (this.#unreadBytes > windowBytes) return false;
-    this.#early.push(bytes);
+    this.#undelivered.push(bytes);
     this.#deliver();
     return true;
   }
 
-  endedThere(): void {
-    this.#isOverThere = true;
+  remoteEnded(): void {
+    this.#isRemoteEnded = true;
     this.#deliver();
   }
 
@@ -146,37 +146,38 @@ export class YamuxStream implements ByteStream {
 
   #take(bytesMax: number): Uint8Array {
     const parts: Uint8Array[] = [];
-    let left = bytesMax;
-    while (left > 0 && this.#queue.length > 0) {
+    let remaining = bytesMax;
+    while (remaining > 0 && this.#queue.length > 0) {
       const first = this.#queue[0]!;
-      parts.push(first.subarray(0, left));
-      if (first.length > left) this.#queue[0] = first.subarray(left);
+      parts.push(first.subarray(0, remaining));
+      if (first.length > remaining) this.#queue[0] = first.subarray(remaining);
       else this.#queue.shift();
-      left -= Math.min(left, first.length);
+      remaining -= Math.min(remaining, first.length);
     }
     return parts.length === 0 ? emptyBytes : parts.length === 1 ? parts[0]! : concatBytes(parts);
   }
 
   #deliver(): void {
-    while (!this.#isPaused && !this.#isClosed && this.#early.length > 0) {
-      const bytes = this.#early.shift()!;
+    while (!this.#isPaused && !this.#isClosed && this.#undelivered.length > 0) {
+      const bytes = this.#undelivered.shift()!;
       this.#readBytes += bytes.length;
       this.events?.data(bytes);
     }
-    if (this.#readBytes >= windowBytes / 2 && !this.#isOverThere && !this.#isClosed) {
+    if (this.#readBytes >= windowBytes / 2 && !this.#isRemoteEnded && !this.#isClosed) {
       const bytes = this.#readBytes;
       this.#unreadBytes -= bytes;
       this.#readBytes = 0;
       this.#session.credit(this, bytes);
     }
-    if (!this.#isOverThere || this.#isEndTold || this.#isClosed || this.#early.length > 0) return;
-    this.#isEndTold = true;
+    if (!this.#isRemoteEnded || this.#isEndDelivered || this.#isClosed || this.#undelivered.length > 0)
+      return;
+    this.#isEndDelivered = true;
     this.events?.ended();
-    this.#closeIfOver();
+    this.#closeIfDone();
   }
 
-  #closeIfOver(): void {
-    if (this.#isClosed || !this.#hasEnded || !this.#isEndTold) return;
+  #closeIfDone(): void {
+    if (this.#isClosed || !this.#hasEnded || !this.#isEndDelivered) return;
     this.#isClosed = true;
     this.#session.forget(this, false);
     this.events?.closed();

@@ -3,7 +3,7 @@ import type { Clock, Timer } from '../platform/clock.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Identity } from '../platform/network.ts';
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
-import { UnreadAnswers } from './unread-replies.ts';
+import { UnreadReplies } from './unread-replies.ts';
 import { moreWindowBytes, YamuxStream } from './yamux-stream.ts';
 import type { YamuxSession } from './yamux-stream.ts';
 
@@ -35,10 +35,10 @@ export class Yamux implements StreamEvents, YamuxSession {
   readonly #transport: ByteStream;
   readonly #clock: Clock;
   readonly #events: YamuxEvents;
-  readonly #unread: UnreadAnswers;
+  readonly #unread: UnreadReplies;
   readonly #streams = new Map<number, YamuxStream>();
   /** The streams that have data to send, in round-robin order. */
-  readonly #line = new Set<YamuxStream>();
+  readonly #sendQueue = new Set<YamuxStream>();
   readonly #head = new Uint8Array(headBytes);
   #headLength = 0;
   /** The remaining payload length of the current frame, and the stream that it belongs to. */
@@ -48,7 +48,7 @@ export class Yamux implements StreamEvents, YamuxSession {
   #nextId: number;
   #isFull = false;
   #isClosed = false;
-  #isHeard = true;
+  #hasReceived = true;
   #heartbeat: Timer;
 
   constructor(transport: ByteStream, side: 'client' | 'server', clock: Clock, events: YamuxEvents) {
@@ -57,9 +57,9 @@ export class Yamux implements StreamEvents, YamuxSession {
     this.#transport = transport;
     this.#clock = clock;
     this.#events = events;
-    this.#unread = new UnreadAnswers(transport);
+    this.#unread = new UnreadReplies(transport);
     this.#nextId = side === 'client' ? 1 : 2;
-    this.#heartbeat = clock.setTimer(heartbeatMillis, () => this.#beat());
+    this.#heartbeat = clock.setTimer(heartbeatMillis, () => this.#checkHeartbeat());
   }
 
   /**
@@ -90,14 +90,14 @@ export class Yamux implements StreamEvents, YamuxSession {
   // Receiving.
 
   data(bytes: Uint8Array): void {
-    this.#isHeard = true;
+    this.#hasReceived = true;
     for (let at = 0; at < bytes.length && !this.#isClosed;) {
       if (this.#payloadLeft > 0) {
         const part = bytes.subarray(at, at + this.#payloadLeft);
         at += part.length;
         this.#payloadLeft -= part.length;
         if (this.#payloadOf?.received(part) === false) return this.#transport.destroy();
-        if (this.#payloadLeft === 0) this.#flagged(this.#payloadOf, this.#payloadFlags);
+        if (this.#payloadLeft === 0) this.#handleFlags(this.#payloadOf, this.#payloadFlags);
         continue;
       }
       const part = bytes.subarray(at, at + headBytes - this.#headLength);
@@ -106,7 +106,7 @@ export class Yamux implements StreamEvents, YamuxSession {
       at += part.length;
       if (this.#headLength < headBytes) return;
       this.#headLength = 0;
-      if (!this.#takeHead()) return this.#transport.destroy();
+      if (!this.#handleHeader()) return this.#transport.destroy();
     }
   }
 
@@ -128,13 +128,13 @@ export class Yamux implements StreamEvents, YamuxSession {
   }
 
   /** Handles a frame header. Returns false on a protocol error. */
-  #takeHead(): boolean {
+  #handleHeader(): boolean {
     const view = new DataView(this.#head.buffer);
     const [version, type] = this.#head;
     const [flag, id, length] = [view.getUint16(2), view.getUint32(4), view.getUint32(8)];
     if (version !== 0) return false;
     if (type === types.ping) {
-      if ((flag & flags.syn) !== 0) this.#answer(types.ping, flags.ack, 0, length);
+      if ((flag & flags.syn) !== 0) this.#reply(types.ping, flags.ack, 0, length);
       return true;
     }
     if (type === types.goAway) {
@@ -153,32 +153,32 @@ export class Yamux implements StreamEvents, YamuxSession {
       this.#payloadFlags = flag;
       return true;
     }
-    this.#flagged(stream, flag);
+    this.#handleFlags(stream, flag);
     return true;
   }
 
   #accept(id: number): boolean {
     if (id === 0 || id % 2 === this.#nextId % 2 || this.#streams.has(id)) return false;
     if (this.#streams.size >= streamsMax) {
-      this.#answer(types.window, flags.rst, id, 0);
+      this.#reply(types.window, flags.rst, id, 0);
       return true;
     }
     const stream = new YamuxStream(this, id);
     this.#streams.set(id, stream);
-    this.#answer(types.window, flags.ack, id, moreWindowBytes);
+    this.#reply(types.window, flags.ack, id, moreWindowBytes);
     stream.events = this.#events.opened(stream);
     return true;
   }
 
-  #flagged(stream: YamuxStream | undefined, flag: number): void {
+  #handleFlags(stream: YamuxStream | undefined, flag: number): void {
     if ((flag & flags.rst) !== 0) stream?.broken('stream reset by the peer');
-    else if ((flag & flags.fin) !== 0) stream?.endedThere();
+    else if ((flag & flags.fin) !== 0) stream?.remoteEnded();
   }
 
   // Sending.
 
   wake(stream: YamuxStream): void {
-    this.#line.add(stream);
+    this.#sendQueue.add(stream);
     this.#send();
   }
 
@@ -188,24 +188,24 @@ export class Yamux implements StreamEvents, YamuxSession {
 
   forget(stream: YamuxStream, isBroken: boolean): void {
     this.#streams.delete(stream.id);
-    this.#line.delete(stream);
+    this.#sendQueue.delete(stream);
     if (isBroken) this.#write(types.window, flags.rst, stream.id, 0);
   }
 
   /** Sends one frame per stream in round-robin order, until the connection's buffer is full. */
   #send(): void {
-    for (const stream of this.#line) {
+    for (const stream of this.#sendQueue) {
       if (this.#isFull || this.#isClosed) return;
-      this.#line.delete(stream);
+      this.#sendQueue.delete(stream);
       const frame = stream.next();
       if (frame === undefined) continue;
       this.#write(types.data, frame.isLast ? flags.fin : 0, stream.id, frame.payload.length, frame.payload);
-      this.#line.add(stream);
+      this.#sendQueue.add(stream);
       stream.settled();
     }
   }
 
-  #answer(type: number, flag: number, id: number, length: number): void {
+  #reply(type: number, flag: number, id: number, length: number): void {
     this.#write(type, flag, id, length);
     this.#unread.written(!this.#isFull);
   }
@@ -222,10 +222,10 @@ export class Yamux implements StreamEvents, YamuxSession {
       this.#isFull = true;
   }
 
-  #beat(): void {
-    if (!this.#isHeard) return this.#transport.destroy();
-    this.#isHeard = false;
+  #checkHeartbeat(): void {
+    if (!this.#hasReceived) return this.#transport.destroy();
+    this.#hasReceived = false;
     this.#write(types.ping, flags.syn, 0, 0);
-    this.#heartbeat = this.#clock.setTimer(heartbeatMillis, () => this.#beat());
+    this.#heartbeat = this.#clock.setTimer(heartbeatMillis, () => this.#checkHeartbeat());
   }
 }

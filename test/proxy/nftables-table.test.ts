@@ -72,7 +72,7 @@ describe('the nftables of a Service', () => {
 
   it('that is open to the outside, to endpoints on this node alone', () => {
     const entrance = { nodePort: 30_080, ips: ['192.0.2.7'], endpoints: [near, far], localEndpoints: [near] };
-    expect(scriptsOf(ruleOf([near, far], { entrance }))).toMatchInlineSnapshot(`
+    expect(scriptsOf(ruleOf([near, far], { externalAccess: entrance }))).toMatchInlineSnapshot(`
       "add chain ip service-tcp/127.96.0.10/80
       add chain ip external-tcp/127.96.0.10/80
       add rule ip service-tcp/127.96.0.10/80 numgen random mod 2 0 meta l4proto tcp dnat to 10.244.1.2:8080
@@ -93,7 +93,7 @@ describe('the nftables of a Service', () => {
   it('whose balancer lets few in', () => {
     const guarded = { ips: ['192.0.2.7'], sourceRanges: ['10.77.0.0/24', '192.0.2.0/24'] };
     const entrance = { ips: ['192.0.2.7'], guarded, endpoints: [far] };
-    expect(scriptsOf(ruleOf([far], { entrance }))).toMatchInlineSnapshot(`
+    expect(scriptsOf(ruleOf([far], { externalAccess: entrance }))).toMatchInlineSnapshot(`
       "add chain ip service-tcp/127.96.0.10/80
       add chain ip external-tcp/127.96.0.10/80
       add chain ip firewall-tcp/127.96.0.10/80
@@ -150,7 +150,7 @@ it('by changes comes to the same as by writing everything', () => {
         key: String(port),
         port,
         ...(affinity && { affinitySeconds: 60 }),
-        ...(nodePort && { entrance: { nodePort: 30_000 + port, ips: [], endpoints } }),
+        ...(nodePort && { externalAccess: { nodePort: 30_000 + port, ips: [], endpoints } }),
       }),
     );
   fc.assert(

@@ -97,7 +97,7 @@ function proxySuite(name: string, make: () => Promise<ProxyWorld>): void {
         const both = rule(hosts);
         const localEndpoints = both.endpoints.slice(1);
         const entrance = { nodePort: 23_482, ips: [], endpoints: both.endpoints, localEndpoints };
-        await backend.apply({ set: [{ ...both, entrance }], removed: [] });
+        await backend.apply({ set: [{ ...both, externalAccess: entrance }], removed: [] });
         const outside = { host: '127.97.0.1', port: 23_482 };
         expect(await talk(platform, 'one', outside)).toBe('127.21.0.3: one');
         expect(await talk(platform, 'two', outside)).toBe('127.21.0.3: two');
