@@ -11,8 +11,8 @@ import { NetworkError } from '../../src/platform/errors.ts';
 type Json = Record<string, unknown>;
 
 /**
- * The API as a naive model: a map and a history. Patches are strategic as far as conditions go; a bound pod is
- * deleted in two steps. No validation, no defaulting.
+ * A simple model of the API server: a map of objects and an event history. Patches merge conditions by type,
+ * and a bound pod is deleted in two steps. There is no validation or defaulting.
  */
 export class FakeApiClient implements ApiClient {
   readonly #objects = new Map<string, ApiObject>();
@@ -21,11 +21,11 @@ export class FakeApiClient implements ApiClient {
   #uids = 0;
   #tokens = 0;
   #changed = deferred<void>();
-  /** While true every request fails, and watches are silent. */
+  /** While true, every request fails and watches deliver no events. */
   down = false;
-  /** Users who may do everything. */
+  /** The users for whom SubjectAccessReviews are allowed. */
   readonly trusted = new Set<string>();
-  /** `VERB resource/name`, with `/subresource`, of every write that was answered. */
+  /** Every successful write, as `VERB resource/name` with an optional subresource. */
   readonly writes: string[] = [];
   /** Called when a patch arrives, and with its result. */
   beforePatch = (_name: string): void => {};
@@ -35,7 +35,7 @@ export class FakeApiClient implements ApiClient {
     return Promise.reject(new Error(`nobody but the garbage collector asks for ${path}`));
   }
 
-  /** Writes as an administrator would. */
+  /** Creates or replaces an object directly, as another client would. */
   put<T extends ApiObject>(resource: string, object: NewObject<T>): T {
     const path = pathOf(resource, object.metadata.name ?? '', object.metadata.namespace);
     const before = this.#objects.get(path);
@@ -53,7 +53,7 @@ export class FakeApiClient implements ApiClient {
     );
   }
 
-  /** As `kubectl delete`: bound pods get a deletionTimestamp. */
+  /** Deletes an object as `kubectl delete` does: a bound pod only gets a deletionTimestamp. */
   delete(resource: string, name: string, namespace: string | undefined, graceSeconds: number): void {
     const path = pathOf(resource, name, namespace);
     const object = must(this.#objects.get(path));
@@ -171,7 +171,7 @@ export class FakeApiClient implements ApiClient {
     }
   }
 
-  /** After `down` was set to false: watches tell what they held back. */
+  /** Ends an outage. Watches then deliver the events that they held back. */
   up(): void {
     this.down = false;
     this.#wake();
@@ -220,7 +220,7 @@ function mergePatch(target: unknown, patch: unknown): unknown {
   return result;
 }
 
-/** What makes a patch of conditions strategic. */
+/** Merges conditions by type, as a strategic merge patch does. */
 function mergeByType(target: readonly Json[] = [], patch: readonly Json[]): unknown[] {
   const merged = new Map<unknown, unknown>(target.map((item) => [item['type'], item]));
   for (const item of patch) {

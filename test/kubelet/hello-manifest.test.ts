@@ -22,7 +22,7 @@ import { osWorld } from './worlds.ts';
 const manifest = new URL('../../scenarios/manifests/hello.yaml', import.meta.url);
 
 async function get(platform: Platform, host: string): Promise<string> {
-  // A service balances connections, so each request has one of its own.
+  // A Service balances connections, so each request uses a new one.
   const headers = { connection: 'close' };
   const request = { method: 'GET', path: '/', headers, body: new Uint8Array(0) };
   const response = await platform.network.http.request({ host, port: 8080 }, request, { tls: 'none' });

@@ -17,9 +17,9 @@ export interface Fixture {
   readonly api: FakeApiClient;
   readonly machine: { memoryAvailableBytes: number; isStopping: boolean };
   readonly logPort: number;
-  /** Waits until `probe` gives something. */
+  /** Polls `probe` until it returns something other than undefined or false. */
   until<T>(what: string, probe: () => T | undefined | false | Promise<T | undefined | false>): Promise<T>;
-  /** Ends the kubelet, does what happens meanwhile, and starts another one on the same data. */
+  /** Stops the kubelet, calls `meanwhile`, and starts a new kubelet on the same data. */
   restart(meanwhile: () => void): Promise<void>;
   apply(name: string, program: Program, pod?: Parameters<typeof podOf>[0]): void;
   status(name: string): PodStatus | undefined;

@@ -118,7 +118,7 @@ it('wants a certificate under mutual TLS, and lets a follower leave', async () =
       });
     expect((await run(0)).status).toBe(403);
     client.trusted.add('mary');
-    // So long a refusal is remembered.
+    // Wait until the cached denial expires.
     await platform.clock.sleep(30_000);
     const [good, bad] = [await run(0), await run(1)];
     expect([good.status, decodeUtf8(good.body as Uint8Array), bad.status]).toEqual([200, 'ahoy', 500]);

@@ -150,7 +150,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         await until('a third restart begins', () => world.platform.disk.exists(third));
         expect(container('crash')!.restartCount).toBe(before);
         api.up();
-        // Told within one back-off of the API: so they were made while it was down.
+        // The count jumps in a single status write, which shows that the restarts happened during the outage.
         await until('told', () => container('crash')!.restartCount !== before);
         expect(container('crash')!.restartCount).toBeGreaterThan(before + 1);
       }));

@@ -33,7 +33,7 @@ it('gives running containers other limits, once, and says what it cannot give', 
   failure = new RuntimeError('Unsupported', 'nothing is limited here');
   expect((await resize('3')).condition).toMatchObject({ type: 'PodResizeInProgress', reason: 'Error' });
 
-  // An agent that was restarted knows from the API what the container had.
+  // A restarted agent reads the container's previous resources from the API.
   failure = undefined;
   const next = new ContainerResizer(runtime, { cpu: '4', memory: '8Gi' });
   const status = { name: 'main', containerID: 'process://c0', resources: { limits: { cpu: '2' } } };

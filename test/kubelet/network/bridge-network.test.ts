@@ -54,7 +54,7 @@ describe('BridgeNetwork', requires('test-hosts'), () => {
       `far ${machines.addressOf(0)}`,
     );
 
-    // An agent that starts anew finds what there is, and asking again changes nothing.
+    // A restarted agent finds the existing pods, and attaching again changes nothing.
     const again = await BridgeNetwork.open({
       commands: hostB!,
       podCidrs: ['10.244.2.0/24', 'fd00:0:0:2::/64'],
