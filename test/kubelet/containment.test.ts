@@ -134,7 +134,7 @@ describe('an unexpected exception', () => {
     ['eviction', ({ platform }) => vi.spyOn(platform.files, 'room')],
     ['static pods', () => vi.spyOn(StaticPods.prototype, 'read')],
     ['node lease', (_world, api) => vi.spyOn(api, 'get')],
-  ])('in the %s loop does not end it', (task, spyOn) =>
+  ])('in the %s loop does not stop it', (task, spyOn) =>
     withContainment(async ({ world, api, apply, container, until }, contained) => {
       apply('web', { does: 'run' });
       await until('running', () => container('web')?.ready);

@@ -19,7 +19,7 @@ const consumer = (name: string, usedBytes: number, memory: string, priority = 0)
 });
 
 describe('eviction', () => {
-  it('takes who uses more than it asked for, then the less important, then who is furthest above', () => {
+  it('ranks pods by usage above requests, then by priority, then by the size of the excess', () => {
     const ranked = rankForEviction(
       [
         consumer('modest', 10, '100'),
@@ -39,7 +39,7 @@ describe('eviction', () => {
     ]);
   });
 
-  it('knows what is short, as an amount and as a part', () => {
+  it('detects crossed thresholds given as quantities and as percentages', () => {
     const machine = { cpuUsageNanos: 0, memoryTotalBytes: 1000, memoryAvailableBytes: 90 };
     const room = { totalBytes: 1000, freeBytes: 100, totalFiles: 1000, freeFiles: 49 };
     const thresholds = { ...defaultEvictionThresholds, 'memory.available': '80' };
@@ -52,14 +52,14 @@ describe('eviction', () => {
     expect(namesOf({ running: 950, max: 1000 })).toHaveLength(1);
   });
 
-  it('spares what the node itself needs', () => {
+  it('never evicts static pods or pods with system priorities', () => {
     expect(isEvictable(podOf())).toBe(true);
     expect(isEvictable(podOf({ spec: { priority: 2_000_000_000 } }))).toBe(false);
     const annotations = { 'kubernetes.io/config.source': 'file' };
     expect(isEvictable(podOf({ metadata: { annotations } }))).toBe(false);
   });
 
-  it('knows who takes more room than it may', () => {
+  it('detects pods that exceed a storage limit', () => {
     const cache = { name: 'cache', usedBytes: 2048 };
     const limited = { resources: { limits: { 'ephemeral-storage': '1Ki' } } };
     expect(storageExcessOf(podOf(), [{ ...cache, sizeLimit: '2Ki' }])).toBeUndefined();

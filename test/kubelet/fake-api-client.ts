@@ -32,7 +32,9 @@ export class FakeApiClient implements ApiClient {
   afterPatch = (_object: ApiObject): void => {};
 
   read(path: string): Promise<unknown> {
-    return Promise.reject(new Error(`nobody but the garbage collector asks for ${path}`));
+    return Promise.reject(
+      new Error(`unexpected read of ${path}: only the garbage collector uses this method`),
+    );
   }
 
   /** Creates or replaces an object directly, as another client would. */
@@ -80,7 +82,7 @@ export class FakeApiClient implements ApiClient {
     };
     const replace = (verb: string, before: T, after: T): T => {
       const { uid } = after.metadata;
-      if (uid !== before.metadata.uid) throw failure(409, 'Conflict', 'another uid');
+      if (uid !== before.metadata.uid) throw failure(409, 'Conflict', 'UID precondition failed');
       const { name, namespace } = before.metadata;
       this.writes.push(`${verb} ${resource}/${name}`);
       return this.#store(resource, pathOf(resource, name, namespace), after);
@@ -121,7 +123,7 @@ export class FakeApiClient implements ApiClient {
         }
         return replace('PUT', before, object);
       },
-      updateStatus: async () => Promise.reject(new Error('not used here')),
+      updateStatus: async () => Promise.reject(new Error('not implemented by the fake')),
       patch: async (name, patch, options) => {
         this.beforePatch(name);
         const before = find(name, options.namespace);
@@ -133,7 +135,7 @@ export class FakeApiClient implements ApiClient {
       delete: async (name, options = {}) => {
         const before = find(name, options.namespace);
         if (options.uid !== undefined && options.uid !== before.metadata.uid) {
-          throw failure(409, 'Conflict', 'another uid');
+          throw failure(409, 'Conflict', 'UID precondition failed');
         }
         this.writes.push(`DELETE ${resource}/${name}`);
         this.delete(resource, name, options.namespace, options.gracePeriodSeconds ?? 30);

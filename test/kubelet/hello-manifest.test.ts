@@ -32,7 +32,7 @@ async function get(platform: Platform, host: string): Promise<string> {
   return decodeUtf8(concatBytes(chunks));
 }
 
-it('the hello manifest answers through its service on a real node', async () => {
+it('serves the hello manifest through its Service on a real node', async () => {
   const [controller, service] = parseAllDocuments(readFileSync(manifest, 'utf8')).map(
     (document) => document.toJS() as unknown,
   ) as [NewObject<ReplicationController>, NewObject<Service>];

@@ -90,7 +90,7 @@ export async function withKubelet(
         if (found !== undefined && found !== false) return found;
         await Promise.race([platform.clock.sleep(10), running]);
       }
-      throw new Error(`waited in vain: ${what}`);
+      throw new Error(`timed out waiting for: ${what}`);
     },
     restart: async (meanwhile) => {
       stop.abort();

@@ -21,7 +21,7 @@ describe('options of pods/log', () => {
       { follow: false, timestamps: false, sinceMillis: 90_000, limitBytes: 5 },
     ],
     ['sinceTime=1970-01-01T00:00:07Z', { follow: false, timestamps: false, sinceMillis: 7_000 }],
-    ['tailLines=-1', 'tailLines must be a number that is not negative'],
+    ['tailLines=-1', 'tailLines must be a non-negative integer'],
     ['limitBytes=0', 'limitBytes and sinceSeconds must be greater than 0'],
     ['sinceTime=yesterday', 'sinceTime must be an RFC 3339 time'],
   ])('%s', (query, expected) => {
@@ -29,7 +29,7 @@ describe('options of pods/log', () => {
   });
 });
 
-it('wants a certificate under mutual TLS, and lets a follower leave', async () => {
+it('authorizes requests under mutual TLS, serves its endpoints, and lets a log follower disconnect', async () => {
   const world = await simWorld();
   await world.run(async () => {
     const { platform } = world;
@@ -71,7 +71,9 @@ it('wants a certificate under mutual TLS, and lets a follower leave', async () =
     expect((await get('/containerLogs/default/web/main', nobody)).status).toBe(401);
     expect((await get('/containerLogs/default/web/main', otherNode)).status).toBe(403);
     expect((await get('/pods')).status).toBe(200);
-    vi.spyOn(runtime, 'listContainers').mockRejectedValueOnce(new RuntimeError('Unavailable', 'it restarts'));
+    vi.spyOn(runtime, 'listContainers').mockRejectedValueOnce(
+      new RuntimeError('Unavailable', 'the runtime is restarting'),
+    );
     expect((await get('/metrics')).status).toBe(500);
     const refused = await get('/containerLogs/default/web/main');
     expect([refused.status, decodeUtf8(refused.body as Uint8Array)]).toEqual([

@@ -51,7 +51,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         });
       }));
 
-    it('writes its status again when somebody called the node unknown, and not without a reason', () =>
+    it('rewrites its status after the node is marked Unknown, and not without a change', () =>
       inWorld(async ({ world, api, until }) => {
         const node = await until('node', () => api.get<Node>('nodes', 'node-1'));
         await world.platform.clock.sleep(300);
@@ -65,7 +65,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         await until('ready', isReady);
       }));
 
-    it('rejects a pod for which those that run leave no room, also after a restart', () =>
+    it('rejects a pod that does not fit beside running pods, also after a restart', () =>
       inWorld(async ({ api, apply, status, container, until, restart }) => {
         apply('old', { does: 'run' }, asking('1'));
         await until('running', () => container('old')?.state?.running);
@@ -80,10 +80,10 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(status('old')?.phase).toBe('Running');
         api.delete('pods', 'old', 'default', 0);
         apply('next', { does: 'run' }, asking('1900m'));
-        await until('room again', () => container('next')?.state?.running);
+        await until('running in the freed resources', () => container('next')?.state?.running);
       }));
 
-    it('defers a resize until there is room, and keeps none for it meanwhile', () =>
+    it('defers a resize until it fits, and reserves nothing for it in the meantime', () =>
       inWorld(async ({ api, apply, status, container, until }) => {
         apply('other', { does: 'run' }, asking('1'));
         apply('web', { does: 'run' }, asking('400m'));
@@ -99,7 +99,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         await until('room', () => !isDeferred());
       }));
 
-    it('runs a pod, and deletes it when it has ended', () =>
+    it('runs a pod, and deletes it after it has terminated', () =>
       inWorld(async ({ world, api, apply, status, container, until }) => {
         apply('web', { does: 'run' });
         await until('running', () => container('web')?.state?.running);
@@ -108,10 +108,10 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         await until('gone', () => status('web') === undefined);
         const writes = api.writes.filter((write) => write.endsWith('pods/web'));
         expect(writes.slice(-2)).toEqual(['PATCH(status) pods/web', 'DELETE pods/web']);
-        await until('folder removed', () => isEmpty(world));
+        await until('directory removed', () => isEmpty(world));
       }));
 
-    it('restarts what crashes, later each time', () =>
+    it('restarts a crashing container with backoff', () =>
       inWorld(async ({ apply, container, until }) => {
         apply('crash', { does: 'exit', code: 7 });
         const state = await until('back-off', () => {
@@ -123,7 +123,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(container('crash')?.lastState?.terminated).toMatchObject({ exitCode: 7, reason: 'Error' });
       }));
 
-    it('lets a pod that is never restarted succeed', () =>
+    it('marks a completed pod with restartPolicy Never as Succeeded', () =>
       inWorld(async ({ apply, status, until }) => {
         apply('job', { does: 'exit', code: 0 }, { spec: { restartPolicy: 'Never' } });
         await until('succeeded', () => status('job')?.phase === 'Succeeded');
@@ -131,15 +131,15 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(ready).toMatchObject({ status: 'False', reason: 'PodCompleted' });
       }));
 
-    it('kills a pod that vanished from the API', () =>
+    it('kills a pod that was removed from the API', () =>
       inWorld(async ({ world, api, apply, container, until }) => {
         apply('web', { does: 'run' }, { spec: { terminationGracePeriodSeconds: 1 } });
         await until('running', () => container('web')?.state?.running);
         api.delete('pods', 'web', 'default', 0);
-        await until('folder removed', () => isEmpty(world));
+        await until('directory removed', () => isEmpty(world));
       }));
 
-    it('keeps restarting while the API is down, then tells', () =>
+    it('keeps restarting containers while the API is down, and reports them afterwards', () =>
       inWorld(async ({ world, api, apply, container, until }) => {
         apply('crash', { does: 'exit', code: 1 });
         await until('started', () => container('crash')?.containerID);
@@ -155,7 +155,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(container('crash')!.restartCount).toBeGreaterThan(before + 1);
       }));
 
-    it('waits for a missing ConfigMap, then gives its value, and serves the log', () =>
+    it('waits for a missing ConfigMap, then injects its value, and serves the log', () =>
       inWorld(async ({ world, logPort, api, apply, status, container, until }) => {
         const ref = { configMapKeyRef: { name: 'settings', key: 'color' } };
         apply(
@@ -184,7 +184,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(await get('/healthz')).toBe('200 ok');
       }));
 
-    it('says which image it takes', () =>
+    it('names the supported image when another is requested', () =>
       inWorld(async ({ apply, status, container, until }) => {
         apply('web', { does: 'run' }, { container: { image: 'nginx' } });
         const message = await until('waiting', () => container('web')?.state?.waiting?.message);
@@ -193,7 +193,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(status('web')?.phase).toBe('Pending');
       }));
 
-    it('refuses by name what it cannot give', () =>
+    it('rejects unsupported features by name', () =>
       inWorld(async ({ apply, container, until }) => {
         apply('web', { does: 'run' }, { spec: { shareProcessNamespace: true } });
         const message = await until('waiting', () => container('web')?.state?.waiting?.message);
@@ -202,10 +202,10 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         const volumeMounts = [{ name: 'data', mountPath: '/data' }];
         apply('data', { does: 'run' }, { spec, container: { volumeMounts } });
         const why = await until('waiting', () => container('data')?.state?.waiting?.message);
-        expect(why).toContain('cannot give a container mounts (at /data)');
+        expect(why).toContain('this node does not support mounts (at /data)');
       }));
 
-    it('tells a pod where its token is, where nothing can be mounted', () =>
+    it('passes the token directory in a variable when the runtime cannot mount', () =>
       inWorld(async ({ world, logPort, api, apply, status, until }) => {
         const metadata = { name: 'kube-root-ca.crt', namespace: 'default' };
         api.put<ConfigMap>('configmaps', {
@@ -237,7 +237,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         await until('removed', async () => !(await world.platform.disk.exists(directory)));
       }));
 
-    it('does what a container wants done after its start and before its end', () =>
+    it('runs postStart and preStop hooks', () =>
       inWorld(async ({ world, api, apply, container, status, until }) => {
         const exec = (code: number) => ({
           exec: { command: world.command({ does: 'exit', code, stdout: 'no' }) },
@@ -258,7 +258,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(told('FailedPostStartHook')?.message).toContain('exited with 2: no');
       }));
 
-    it('ends a container at the end of its grace, however long its hook takes', () =>
+    it('kills a container when its grace period expires, even during its preStop hook', () =>
       inWorld(async ({ world, api, apply, container, status, until }) => {
         apply('web', { does: 'run' }, { container: { lifecycle: { preStop: { sleep: { seconds: 600 } } } } });
         await until('running', () => container('web')?.state?.running);
@@ -271,7 +271,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(world.platform.clock.monotonicMillis() - sinceMillis).toBeGreaterThanOrEqual(999);
       }));
 
-    it('starts the next container when the hook of the one before has ended', () =>
+    it('starts the next container only after the previous one’s postStart hook', () =>
       inWorld(async ({ world, apply, status, until }) => {
         const both = { image: 'host', command: world.command({ does: 'run' }) };
         const containers = [
@@ -284,7 +284,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
       }));
 
     if (make === simWorld)
-      it('gives sidecars what is left of the pod’s grace', () =>
+      it('gives sidecars only the remainder of the pod’s grace period', () =>
         inWorld(async ({ world, api, apply, container, status, until }) => {
           const command = world.command({ does: 'ignore-sigterm' });
           const initContainers = [{ name: 'side', image: 'host', command, restartPolicy: 'Always' } as const];
@@ -295,7 +295,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
           expect(status('web')).toBeUndefined();
         }));
 
-    it('takes no pod out of its Services by being restarted', () =>
+    it('keeps pods ready across a kubelet restart', () =>
       inWorld(async ({ world, api, apply, container, until, restart }) => {
         const probe = {
           exec: { command: world.command({ does: 'exit', code: 0 }) },
@@ -306,11 +306,13 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         await until('ready', () => container('web')?.ready);
         let before = 0;
         await restart(() => (before = api.writes.length));
-        await until('told again', () => api.writes.slice(before).includes('PATCH(status) pods/web'));
+        await until('status written again', () =>
+          api.writes.slice(before).includes('PATCH(status) pods/web'),
+        );
         expect(container('web')).toMatchObject({ ready: true, started: true });
       }));
 
-    it('goes on counting restarts when the runtime has forgotten a pod', () =>
+    it('continues the restart count after the runtime has lost a pod', () =>
       inWorld(async ({ world, api, container, until }) => {
         const state = { terminated: { exitCode: 137 } };
         const told = {
@@ -328,7 +330,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(container('web')).toMatchObject({ restartCount: 5, lastState: state });
       }));
 
-    it('leaves the conditions of others alone', () =>
+    it('preserves conditions that other components own', () =>
       inWorld(async ({ api, apply, container, status, until }) => {
         apply('web', { does: 'run' }, { spec: { readinessGates: [{ conditionType: 'gate' }] } });
         await until('running', () => container('web')?.state?.running);
@@ -342,7 +344,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(status('web')?.conditions).toContainEqual(gate);
       }));
 
-    it('tells a container’s last words', () =>
+    it('reports termination messages', () =>
       inWorld(async ({ world, api, apply, container, status, until }) => {
         const policy = { terminationMessagePolicy: 'FallbackToLogsOnError' };
         const never = { restartPolicy: 'Never' } as const;
@@ -360,7 +362,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(end.message).toBe('x'.repeat(4096));
       }));
 
-    it('runs pods from files, and shows them to the API', () =>
+    it('runs static pods and creates their mirror pods', () =>
       inWorld(async ({ world, logPort, api, status, container, until }) => {
         const { disk } = world.platform;
         const directory = `${world.directory}/manifests`;
@@ -385,17 +387,17 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
           return answer === '200 started\n';
         });
         api.delete('pods', 'etcd-node-1', 'default', 30);
-        await until('shown again', () => {
+        await until('mirror recreated', () => {
           const shown = api.get<Pod>('pods', 'etcd-node-1', 'default');
           return shown?.metadata.uid !== mirror.metadata.uid && shown?.status?.phase === 'Running';
         });
         expect(container('etcd-node-1')?.containerID).toBe(id);
         await disk.remove(`${directory}/etcd.yaml`);
         await until('gone', () => status('etcd-node-1') === undefined);
-        await until('folder removed', () => isEmpty(world));
+        await until('directory removed', () => isEmpty(world));
       }));
 
-    it('ends pods before the machine has no memory left, and takes no more that ask for nothing', () =>
+    it('evicts pods under memory pressure, and rejects new BestEffort pods', () =>
       inWorld(async ({ api, machine, apply, container, status, until }) => {
         apply('keeper', { does: 'run' }, { spec: { priority: 10 } });
         apply('victim', { does: 'run' });
@@ -420,7 +422,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(container('keeper')?.state?.running).toBeDefined();
       }));
 
-    it('waits before it ends pods for what may pass', () =>
+    it('waits for the grace period of a soft eviction threshold', () =>
       inWorld(async ({ world, machine, apply, container, status, until }) => {
         const { clock } = world.platform;
         apply('victim', { does: 'run' });
@@ -433,7 +435,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
       }));
 
     if (make === simWorld)
-      it('ends no second pod while the first has its grace', () =>
+      it('evicts no second pod during the first one’s grace period', () =>
         inWorld(async ({ world, machine, apply, container, status, until }) => {
           const names = ['a', 'b'];
           for (const each of names) apply(each, { does: 'ignore-sigterm' });
@@ -444,7 +446,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
           expect(names.map((each) => status(each)?.phase).toSorted()).toEqual(['Failed', 'Running']);
         }));
 
-    it('ends its pods in good order when the machine goes down, and tells', () =>
+    it('terminates pods gracefully on node shutdown, and reports it', () =>
       inWorld(async ({ api, machine, apply, container, status, until, restart }) => {
         apply('web', { does: 'run' });
         await until('running', () => container('web')?.state?.running);
@@ -460,7 +462,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         });
       }));
 
-    it('does first things first, and has sidecars beside what comes then', () =>
+    it('runs init containers in order, and sidecars alongside the main containers', () =>
       inWorld(async ({ world, apply, status, until }) => {
         const container = (name: string, program: Program) => ({
           name,
@@ -477,7 +479,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect([setup?.exitCode, proxy?.exitCode]).toEqual([0, 143]);
       }));
 
-    it('restarts a container by its own policy and rules', () =>
+    it('restarts a container according to its own restart policy and rules', () =>
       inWorld(async ({ apply, container, status, until }) => {
         const restartPolicyRules = [
           { action: 'Restart', exitCodes: { operator: 'In', values: [42] } },
@@ -489,7 +491,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         await until('failed', () => status('once')?.phase === 'Failed');
       }));
 
-    it('asks programs whether a container has started and is ready', () =>
+    it('runs exec probes for startup and readiness', () =>
       inWorld(async ({ world, logPort, apply, container, until }) => {
         const probe = (code: number) => ({
           exec: { command: world.command({ does: 'exit', code, stdout: 'no' }) },
@@ -506,7 +508,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(container('bad')?.ready).toBe(false);
       }));
 
-    it('ends a pod when its time is over', () =>
+    it('fails a pod after activeDeadlineSeconds', () =>
       inWorld(async ({ apply, status, container, until }) => {
         apply('late', { does: 'run' }, { spec: { activeDeadlineSeconds: 1 } });
         await until('failed', () => status('late')?.phase === 'Failed');
@@ -514,7 +516,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         await until('killed', () => container('late')?.state?.terminated);
       }));
 
-    it('calls a container ready when its probe says so, and restarts it when it is dead', () =>
+    it('follows the readiness probe, and restarts a container whose liveness probe fails', () =>
       inWorld(async ({ world, apply, status, container, until }) => {
         const port = nextPort++;
         const probe = { tcpSocket: { port, host: '127.0.0.1' }, periodSeconds: 0.05, failureThreshold: 2 };
@@ -537,7 +539,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         await until('restarted', () => container('web')?.restartCount === 1);
       }));
 
-    it('leaves its pods running when it is restarted, and removes those that vanished', () =>
+    it('leaves pods running across a restart, and removes those deleted in the meantime', () =>
       inWorld(async ({ world, api, apply, status, container, until, restart }) => {
         apply('web', { does: 'run' });
         apply('gone', { does: 'run' });
@@ -545,14 +547,14 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         const { podIP } = status('web')!;
         const before = container('web')!;
         await restart(() => api.delete('pods', 'gone', 'default', 0));
-        await until('the other gone', async () => {
+        await until('deleted pod removed', async () => {
           const folders = await world.platform.disk.list(`${world.directory}/pods`);
           return folders.length === 1 && folders[0]!.includes('_web_');
         });
         expect(container('web')).toEqual(before);
         expect(status('web')?.podIP).toBe(podIP);
         api.delete('pods', 'web', 'default', 0);
-        await until('nothing left', () => isEmpty(world));
+        await until('all pods removed', () => isEmpty(world));
       }));
   });
 }

@@ -26,16 +26,16 @@ describe('limits', () => {
     return { ...containerResourcesOf(pod, container, capacity), parent: cgroupParentOf(pod) };
   };
 
-  it('of who asks for nothing: little time, and first to be killed', () => {
+  it('give a BestEffort container minimal CPU shares and the highest OOM score', () => {
     expect(of({})).toEqual({ cpuShares: 2, oomScoreAdjust: 1000, parent: '/kubepods/besteffort/podu1' });
   });
 
-  it('of who leaves it to its pod: the limits of that', () => {
+  it('fall back to the pod-level resources', () => {
     const limits = { cpu: '500m', memory: '64Mi' };
     expect(of({}, { resources: { limits, requests: limits } })).toEqual(of({ limits, requests: limits }));
   });
 
-  it('of who gets what it asks for: last to be killed', () => {
+  it('give a Guaranteed container its quota, memory limit and the lowest OOM score', () => {
     const limits = { cpu: '500m', memory: '64Mi' };
     expect(of({ limits, requests: limits })).toEqual({
       cpuShares: 512,
@@ -46,7 +46,7 @@ describe('limits', () => {
     });
   });
 
-  it('of all others: the more memory they ask for, the later they are killed', () => {
+  it('lower the OOM score of a Burstable container as its memory request grows', () => {
     const { oomScoreAdjust, parent } = of({ requests: { memory: '2Gi' } });
     expect([oomScoreAdjust, parent]).toEqual([750, '/kubepods/burstable/podu1']);
     expect(of({ requests: { memory: '1Ki' } }).oomScoreAdjust).toBe(999);
@@ -56,7 +56,7 @@ describe('limits', () => {
 });
 
 describe('rights', () => {
-  it('are the container’s, and where it says nothing its pod’s', () => {
+  it('merges the container’s settings over the pod’s', () => {
     const securityContext = { runAsUser: 1000, runAsNonRoot: true, fsGroup: 7, supplementalGroups: [8] };
     const pod = podOf({ spec: { securityContext } });
     const capabilities = { add: ['NET_ADMIN'], drop: ['all'] };
@@ -78,12 +78,12 @@ describe('rights', () => {
   });
 });
 
-describe('the place of a pod', () => {
+describe('the sandbox config', () => {
   const clusterDns = { servers: ['10.96.0.10'], domain: 'cluster.local' };
   const hostDns = parseResolverFile('# mine\nnameserver 9.9.9.9\nsearch lan home\noptions ndots:1 rotate\n');
   const of = (spec: Partial<PodSpec>) => podSandboxConfigOf(podOf({ spec }), { clusterDns, hostDns });
 
-  it('has a name, and asks the cluster’s name service first', () => {
+  it('sets the hostname and uses the cluster DNS by default', () => {
     expect(of({})).toEqual({
       namespace: 'default',
       name: 'web',
@@ -98,7 +98,7 @@ describe('the place of a pod', () => {
     });
   });
 
-  it('can be the node’s own', () => {
+  it('supports host namespaces', () => {
     const { host, hostname, dns } = of({ hostNetwork: true, hostPID: true });
     expect({ host, hostname, dns }).toEqual({ host: { network: true, pid: true } });
     expect(of({ hostNetwork: true, dnsPolicy: 'ClusterFirstWithHostNet' }).dns?.servers).toEqual([
@@ -106,7 +106,7 @@ describe('the place of a pod', () => {
     ]);
   });
 
-  it('takes what the pod says of names over what the node says', () => {
+  it('merges dnsConfig over the node’s DNS settings', () => {
     const dnsConfig = {
       nameservers: ['1.1.1.1'],
       options: [{ name: 'ndots', value: '2' }, { name: 'debug' }],
@@ -123,14 +123,14 @@ describe('the place of a pod', () => {
     });
   });
 
-  it('has ports of the node', () => {
+  it('includes host ports', () => {
     const ports = [{ containerPort: 80, hostPort: 8080 }, { containerPort: 81 }];
     const containers = [{ name: 'main', image: 'i', ports }];
     const expected = [{ protocol: 'TCP', hostPort: 8080, containerPort: 80 }];
     expect(of({ containers }).hostPorts).toEqual(expected);
   });
 
-  it('is in its own hosts file, with its aliases', () => {
+  it('lists the pod and its aliases in the hosts file', () => {
     const hostAliases = [{ ip: '1.2.3.4', hostnames: ['a', 'b'] }];
     const pod = podOf({ spec: { subdomain: 'db', hostname: 'db-0', hostAliases } });
     const text = hostsFileOf(pod, ['10.0.0.1'], 'cluster.local', '');
@@ -151,7 +151,7 @@ describe('images', () => {
     ...(imagePullPolicy !== undefined && { imagePullPolicy }),
   });
 
-  it('are asked for as the policy says, and with what opens their registry', async () => {
+  it('are pulled according to their pull policy', async () => {
     const asked: unknown[] = [];
     const puller = pullerOf((image, options) => {
       asked.push([image, options]);
@@ -170,7 +170,7 @@ describe('images', () => {
     ]);
   });
 
-  it('that cannot be had are tried again, later each time', async () => {
+  it('that fail to pull are retried with backoff', async () => {
     const puller = pullerOf(() => Promise.reject(new RuntimeError('ImagePull', 'no such image')));
     const failure = async (image: string, policy?: string) => {
       const pulled = await puller.pull(container(image, policy), []);
@@ -185,7 +185,7 @@ describe('images', () => {
       expect((await failure(image))?.[0]).toBe('InvalidImageName');
   });
 
-  it('have the most fitting credentials', () => {
+  it('use the most specific registry credentials', () => {
     const auth = (text: string) => encodeBase64(encodeUtf8(text));
     const auths = {
       'https://index.docker.io/v1/': { auth: auth('hub:h:1') },

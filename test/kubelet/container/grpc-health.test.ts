@@ -9,7 +9,7 @@ import { silent } from '../worlds.ts';
 
 const asIs = (bytes: Buffer): Buffer => bytes;
 
-it('asks a gRPC server whether it serves', async () => {
+it('probes the gRPC health service', async () => {
   const server = new Server();
   const method = {
     path: '/grpc.health.v1.Health/Check',
@@ -31,7 +31,7 @@ it('asks a gRPC server whether it serves', async () => {
   );
   const platform = createOsPlatform({ hostname: 'local', logger: silent });
   const container = podOf().spec.containers[0]!;
-  const run = () => Promise.reject(new Error('no program is run'));
+  const run = () => Promise.reject(new Error('a gRPC probe must not run a command'));
   const ask = (grpc: { port: number; service?: string }) =>
     runProbe(platform, { grpc, timeoutSeconds: 5 }, { container, podIP: '127.0.0.1', run });
   try {

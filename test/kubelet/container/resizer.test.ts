@@ -11,7 +11,7 @@ const podWith = (cpu: string): Pod => {
   return podOf({ container: { resources } });
 };
 
-it('gives running containers other limits, once, and says what it cannot give', async () => {
+it('applies each resize once, and reports infeasible and failed ones', async () => {
   const changes: (readonly [string, ContainerResources])[] = [];
   let failure: RuntimeError | undefined;
   const updateContainerResources = async (id: string, resources: ContainerResources): Promise<void> => {
@@ -30,7 +30,7 @@ it('gives running containers other limits, once, and says what it cannot give', 
   const tooMuch = await resize('5');
   expect(tooMuch.condition).toMatchObject({ type: 'PodResizePending', reason: 'Infeasible' });
   expect(tooMuch.actual.get('main')?.limits).toEqual({ cpu: '2000m' });
-  failure = new RuntimeError('Unsupported', 'nothing is limited here');
+  failure = new RuntimeError('Unsupported', 'limits are not supported');
   expect((await resize('3')).condition).toMatchObject({ type: 'PodResizeInProgress', reason: 'Error' });
 
   // A restarted agent reads the container's previous resources from the API.

@@ -23,7 +23,7 @@ function shell(namespacePath, script) {
 }
 
 describe('BridgeNetwork', requires('test-hosts'), () => {
-  it('gives pods addresses by which they reach each other, over nodes too', async () => {
+  it('connects pods on the same node and across nodes', async () => {
     using machines = new TestHosts(2);
     const networks = await Promise.all(
       machines.hosts.map((commands, i) =>
@@ -113,7 +113,7 @@ describe('BridgeNetwork', requires('test-hosts'), () => {
     expect(shell(namespacePath, read)).toBe('1024\n0\t2147483647\n');
   });
 
-  it('serves a host port on 127.0.0.1 to the node alone', async () => {
+  it('serves a host port on 127.0.0.1 only to the node itself', async () => {
     using machines = new TestHosts(2);
     const { host, network } = await openBridge(machines);
     const node = machines.addressOf(0);
@@ -188,7 +188,7 @@ describe('BridgeNetwork', requires('test-hosts'), () => {
     expect(await listed()).toEqual([]);
   });
 
-  it('says when no address is left', async () => {
+  it('fails when no address is left', async () => {
     using machines = new TestHosts(1);
     const network = await BridgeNetwork.open({
       commands: machines.hosts[0]!,

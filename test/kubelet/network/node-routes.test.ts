@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import type { Node } from '../../../src/api/types/node.ts';
 import { routesTo } from '../../../src/kubelet/network/node-routes.ts';
 
-it('leads to each block of another node by its address of that family', () => {
+it('routes each pod CIDR of another node through its address of the same family', () => {
   const metadata = { name: 'b', uid: 'u', resourceVersion: '1', creationTimestamp: '2026-01-01T00:00:00Z' };
   const addresses = ['10.77.0.12', 'fd77::12'].map((address) => ({ type: 'InternalIP', address }));
   const podCIDRs = ['10.244.2.0/24', 'fd00:0:0:2::/64'];

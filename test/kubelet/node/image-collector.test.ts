@@ -6,7 +6,7 @@ import type { Platform } from '../../../src/platform/platform.ts';
 import { running } from '../objects.ts';
 import { silent } from '../worlds.ts';
 
-it('removes the longest unused images of a full disk, and no more than it must', async () => {
+it('removes the least recently used images from a full disk, and no more than necessary', async () => {
   let nowMillis = 0;
   let freeBytes = 500;
   const images = new Map(

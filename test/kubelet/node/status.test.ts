@@ -10,13 +10,13 @@ const images = Array.from({ length: 60 }, (_, n) => ({
   pinned: false,
 }));
 
-it('names the fifty largest images, by digest and by tag', () => {
+it('reports the fifty largest images, by digest and by tag', () => {
   const told = nodeImages(images);
   expect(told).toHaveLength(50);
   expect(told[0]).toEqual({ names: ['app@sha256:59', 'app:59'], sizeBytes: 59 });
 });
 
-it('has news when an image comes, and none for having none', () => {
+it('treats a new image as a status change, and an empty list as equal to none', () => {
   expect(sameNodeStatus({ images: nodeImages(images) }, {})).toBe(false);
   expect(sameNodeStatus({ images: [] }, {})).toBe(true);
 });
