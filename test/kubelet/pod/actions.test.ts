@@ -21,7 +21,7 @@ function view(options: Partial<PodView> = {}): PodView {
   };
 }
 
-/** Actions in a few words: `start main#1`. */
+/** Formats an action briefly, as in `start main#1`. */
 function wordsOf(action: PodAction): string {
   switch (action.type) {
     case 'startContainer':

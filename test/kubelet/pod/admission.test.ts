@@ -22,7 +22,7 @@ const specWith = (container: Partial<Container>): PodSpec => podOf({ container }
 const asking = (name: string, amount: string) => specWith({ resources: { requests: { [name]: amount } } });
 const listening = (more: object = {}) => specWith({ ports: [{ containerPort: 80, hostPort: 80, ...more }] });
 
-/** Why each is refused, when all come at once. */
+/** Submits all pods concurrently and returns the admission result of each. */
 function reasons(specs: readonly Partial<PodSpec>[], node = nodeWith('a'), cached = node) {
   const admission = new PodAdmission(
     'node-1',

@@ -23,7 +23,7 @@ it.each([
     'this kubelet does not support container securityContext.appArmorProfile',
   ],
 ])('%j with %j: %s', (spec, container, expected) => {
-  // Fields that the types leave out come from the API all the same.
+  // The API can send fields that the types omit.
   const main = { name: 'main', image: 'host', ...container } as Container;
   expect(checkUnsupportedFeatures(podOf({ spec: { containers: [main], ...spec } as Partial<PodSpec> }))).toBe(
     expected,

@@ -17,7 +17,7 @@ const words = Array.from({ length: 400 }, (_, i) => `${i} ${'~'.repeat((i * 37) 
 const pieces = words.match(/[^]{1,997}/g)!;
 const heard = pieces.map((_piece, i) => `heard ${i}\n`).join('');
 
-/** Says `words` in pieces that end anywhere, over half a second, and counts them on the other stream. */
+/** Writes `expectedStdout` in pieces that split lines, and one numbered line on stderr for each piece. */
 async function talk(self: ProgramProcess): Promise<number> {
   for (const [i, piece] of pieces.entries()) {
     self.write('stdout', piece);
@@ -39,7 +39,7 @@ describe('a container log', () => {
       let lives = 0;
       const agent = async (platform: Platform): Promise<void> => {
         lives++;
-        // Large enough for all files of the log to be kept, small enough for one to be full now and then.
+        // The size limit causes some rotations, but few enough that all files are retained.
         const place = { platform, directory: '/data', programPath: '/bin' };
         const runtime = await openEmbedded(place, 60_000);
         const [known] = await runtime.listContainers();

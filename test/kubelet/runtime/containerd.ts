@@ -15,7 +15,7 @@ const needed = ['containerd', 'containerd-shim-runc-v2', 'ctr', 'runc', 'busybox
 const readyMillisMax = 20_000;
 const pauseImage = 'drydock.test/pause:1';
 
-/** Small tools that tests use, all of them busybox. */
+/** The busybox applets that tests use. */
 const applets = ['cat', 'cp', 'echo', 'grep', 'id', 'printf', 'sh', 'sleep', 'touch', 'true'];
 
 /** Why no private containerd can be started here, or undefined. */
@@ -25,14 +25,17 @@ export function containerdMissing(): string | undefined {
   return missing.length === 0 ? undefined : `${missing.join(', ')} not found: run .ci/fetch-containerd`;
 }
 
-/** A containerd with its own root, state and socket: it shares nothing with one that runs on this machine but the kernel. */
+/**
+ * A private containerd with its own root, state and socket. It shares only the kernel with any other on this
+ * machine.
+ */
 export class Containerd {
   readonly directory: string;
   readonly #host: TestHost | undefined;
   #child: ChildProcess | undefined;
   #output = '';
 
-  /** On a test host it ends with that host, and `kill` does nothing. */
+  /** On a test host, the daemon exits with that host and `kill` has no effect. */
   static async start(host?: TestHost): Promise<Containerd> {
     const containerd = new Containerd(await mkdtemp(join(tmpdir(), 'drydock-containerd-')), host);
     await mkdir(join(containerd.directory, 'cni'));
@@ -71,13 +74,13 @@ export class Containerd {
     }
   }
 
-  /** A program that sleeps. `mark` makes it another image than others. */
+  /** Imports an image whose program only sleeps. `mark` gives the image a distinct ID. */
   async importPause(name: string, mark = ''): Promise<void> {
     const files = [{ path: 'pause', bytes: pauseProgram() }];
     await this.import(name, imageArchive(name, files, ['/pause', ...(mark === '' ? [] : [mark])]));
   }
 
-  /** What containers run in tests: a shell and a few tools. */
+  /** Imports the image that test containers run, with a shell and a few tools. */
   async importShell(name: string): Promise<void> {
     const busybox = await readFile(join(tools, 'busybox'));
     const links = applets.map((applet) => ({ path: `bin/${applet}`, link: 'busybox' }));
@@ -90,7 +93,7 @@ export class Containerd {
     const path = join(this.directory, `${name.replaceAll(/\W/g, '-')}.tar`);
     await writeFile(path, archive);
     await this.#ctr('images', 'import', path);
-    // The part of it that speaks CRI hears of the image a moment later.
+    // The CRI plugin sees the image shortly after the import.
     for (let i = 0; i < 100 && !(await this.#ctr('images', 'list', '-q')).includes('sha256:'); i++) {
       await new Promise((resume) => setTimeout(resume, 20));
     }
@@ -110,10 +113,10 @@ export class Containerd {
     await ended;
   }
 
-  /** Ends it with all that it has started, and leaves nothing behind. */
+  /** Stops the daemon and its containers, and removes all their files and mounts. */
   async stop(): Promise<void> {
     await this.kill('SIGTERM');
-    // Containers outlive their runtime: those of failed tests, too.
+    // Containers outlive the daemon, including those left by failed tests.
     for (const pid of await readdir('/proc')) {
       if (!/^\d+$/.test(pid)) continue;
       const command = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
@@ -140,7 +143,7 @@ export class Containerd {
   }
 }
 
-/** Removes what the kubelet makes and removes otherwise: the cgroups above those of containers. */
+/** Removes the pod-level cgroups, which the kubelet would otherwise remove. */
 export async function removeCgroups(parent: string): Promise<void> {
   for (const hierarchy of ['', ...(await readdir('/sys/fs/cgroup'))]) {
     const top = join('/sys/fs/cgroup', hierarchy);
@@ -154,7 +157,10 @@ export async function removeCgroups(parent: string): Promise<void> {
   }
 }
 
-/** Root without CAP_SYS_RESOURCE, as in many a virtual machine, may not protect processes from being killed for their memory. */
+/**
+ * Returns the daemon's config. It restricts oom_score_adj, because root in many virtual machines lacks
+ * CAP_SYS_RESOURCE and cannot lower it.
+ */
 function configOf(directory: string): string {
   const cri = 'plugins."io.containerd.grpc.v1.cri"';
   return `version = 2

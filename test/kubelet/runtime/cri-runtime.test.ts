@@ -36,11 +36,11 @@ afterAll(async () => {
   await containerd?.stop();
 });
 
-// All at once: what takes time is the kernel's part of it.
+// The cases run concurrently, because most of their time is spent waiting for the kernel.
 describe.concurrent('containerd', { ...requires('containerd'), timeout: 120_000 }, () => {
   runtimeCompliance('cri, containerd', abilities, async (): Promise<RuntimeSubject> => {
     const { socket, directory } = must(containerd);
-    // Each case is a node of its own: it sees no pods but its own.
+    // Each case uses its own node name, so that it sees only its own pods.
     const nodeName = `node-${++subjects}`;
     const own = join(directory, nodeName);
     await mkdir(own);
@@ -164,7 +164,7 @@ describe('a containerd', { ...requires('containerd'), timeout: 120_000 }, () => 
     const other = await CriRuntime.open(platform, { ...options, nodeName: 'other' });
     await endPods(other);
     expect(await runtime.containerStatus(id)).toMatchObject({ state: 'Running' });
-    // As `drydock uninstall` does.
+    // Remove all pods, as `drydock uninstall` does.
     await endPods(runtime);
     const last = await CriRuntime.open(platform, options);
     expect(await last.listPodSandbox()).toEqual([]);
@@ -225,7 +225,7 @@ describe('a registry with a password', { ...requires('containerd'), timeout: 120
   });
 });
 
-/** As the first process of its container a shell gets no signal that it does not ask for. */
+/** Returns the shell script for a test program. As PID 1, a shell receives only the signals that it traps. */
 function scriptOf(program: Program): string {
   switch (program.does) {
     case 'exit':
