@@ -38,12 +38,16 @@ const deleted = (seconds: number): Pod =>
 const withPolicy = (restartPolicy: 'Always' | 'OnFailure' | 'Never'): Pod =>
   podOf({ spec: { restartPolicy } });
 
-describe('what to do with a pod', () => {
+describe('planPod', () => {
   const cases: readonly (readonly [string, Partial<PodView>, readonly string[]])[] = [
-    ['a new one gets a sandbox', { sandbox: undefined }, ['runSandbox']],
-    ['then its container', {}, ['start main#0']],
-    ['then nothing', { containers: [running()] }, []],
-    ['a stopped sandbox is made anew', { sandbox: { ...sandbox, state: 'NotReady' } }, ['removeSandbox']],
+    ['a new pod gets a sandbox', { sandbox: undefined }, ['runSandbox']],
+    ['a pod with a sandbox starts its container', {}, ['start main#0']],
+    ['a running pod needs no action', { containers: [running()] }, []],
+    [
+      'a stopped sandbox is removed for recreation',
+      { sandbox: { ...sandbox, state: 'NotReady' } },
+      ['removeSandbox'],
+    ],
     ['Always restarts a success', { pod: withPolicy('Always'), containers: [exited(0)] }, ['start main#1']],
     ['Always is the default', { containers: [exited(0), exited(1, 1)] }, ['start main#2']],
     [
@@ -51,14 +55,14 @@ describe('what to do with a pod', () => {
       { pod: withPolicy('OnFailure'), containers: [exited(1)] },
       ['start main#1'],
     ],
-    ['OnFailure leaves a success', { pod: withPolicy('OnFailure'), containers: [exited(0)] }, []],
+    ['OnFailure does not restart a success', { pod: withPolicy('OnFailure'), containers: [exited(0)] }, []],
     ['Never restarts nothing', { pod: withPolicy('Never'), containers: [exited(1)] }, []],
     [
-      'what was only created is started, whatever the policy',
+      'a container that was only created is started under any policy',
       { pod: withPolicy('Never'), containers: [{ ...running(), state: 'Created' }] },
       ['start main#1'],
     ],
-    ['back-off is waited for', { containers: [exited(1)], startableAtMillis: () => 100_001 }, []],
+    ['a restart waits for its backoff', { containers: [exited(1)], startableAtMillis: () => 100_001 }, []],
     [
       'an unhealthy container is stopped',
       { containers: [running()], unhealthy: new Set(['c0']) },
@@ -70,31 +74,35 @@ describe('what to do with a pod', () => {
       ['stop c0 in 7s (terminating)'],
     ],
     [
-      'a container of another image is replaced',
+      'a container with an outdated image is stopped',
       { containers: [{ ...running(), image: 'old' }] },
       ['stop c0 in 30s (outdated)'],
     ],
     [
-      'so is one that needs that for its limits',
+      'a container that must restart for a resize is stopped',
       { containers: [running()], needsRestart: new Set(['c0']) },
       ['stop c0 in 30s (outdated)'],
     ],
     [
-      'one that would not come back stays',
+      'an outdated container that would not restart keeps running',
       { pod: withPolicy('Never'), containers: [{ ...running(), image: 'old' }] },
       [],
     ],
     ['a deleted pod is not started', { pod: deleted(7), sandbox: undefined }, []],
     ['a deleted pod is not restarted', { pod: deleted(7), containers: [exited(1)] }, []],
     [
-      'a vanished pod is stopped',
+      'a pod removed from the API is stopped',
       { vanished: true, containers: [running()] },
       ['stop c0 in 30s (terminating)'],
     ],
-    ['and then removed', { vanished: true, containers: [exited(0)] }, ['removeSandbox']],
-    ['a finished pod gives its address back', { finished: true, containers: [exited(1)] }, ['stopSandbox']],
     [
-      'and keeps its log',
+      'a pod removed from the API loses its sandbox once it has stopped',
+      { vanished: true, containers: [exited(0)] },
+      ['removeSandbox'],
+    ],
+    ['a finished pod releases its address', { finished: true, containers: [exited(1)] }, ['stopSandbox']],
+    [
+      'a finished pod keeps its stopped sandbox and logs',
       { finished: true, sandbox: { ...sandbox, state: 'NotReady' }, containers: [exited(1)] },
       [],
     ],
@@ -112,21 +120,37 @@ describe('what to do with a pod', () => {
   const done = exited(0, 0, 'setup');
   const beside = running(0, 'proxy');
   const stages: readonly (readonly [string, Partial<PodView>, readonly string[]])[] = [
-    ['the first init container comes first', {}, ['start setup#0']],
-    ['the next waits for it', { containers: [running(0, 'setup')] }, []],
-    ['one that failed is tried again', { containers: [exited(1, 0, 'setup')] }, ['start setup#1']],
-    ['unless nothing is', { pod: withInit('Never'), containers: [exited(1, 0, 'setup')] }, []],
-    ['a sidecar comes in its turn', { containers: [done] }, ['start proxy#0']],
-    ['and has to have started', { containers: [done, beside], started: new Set() }, []],
-    ['before the pod’s own begin', { containers: [done, beside] }, ['start main#0']],
-    ['then only it is started again', { containers: [exited(0, 0, 'proxy'), running()] }, ['start proxy#1']],
+    ['the first init container starts first', {}, ['start setup#0']],
+    ['the next init container waits for the previous one', { containers: [running(0, 'setup')] }, []],
+    ['a failed init container is restarted', { containers: [exited(1, 0, 'setup')] }, ['start setup#1']],
     [
-      'it ends when the others have',
+      'a failed init container is not restarted under Never',
+      { pod: withInit('Never'), containers: [exited(1, 0, 'setup')] },
+      [],
+    ],
+    ['a sidecar starts in init container order', { containers: [done] }, ['start proxy#0']],
+    [
+      'regular containers wait for the sidecar’s startup probe',
+      { containers: [done, beside], started: new Set() },
+      [],
+    ],
+    [
+      'regular containers start after the sidecar has started',
+      { containers: [done, beside] },
+      ['start main#0'],
+    ],
+    [
+      'after initialization only sidecars are restarted',
+      { containers: [exited(0, 0, 'proxy'), running()] },
+      ['start proxy#1'],
+    ],
+    [
+      'a sidecar stops when the regular containers have finished',
       { pod: withInit('Never'), containers: [done, beside, exited(0)] },
       ['stop proxy0 in 30s (terminating)'],
     ],
     [
-      'and after them when the pod is deleted',
+      'a sidecar stops after the regular containers on deletion',
       { vanished: true, containers: [beside, running()] },
       ['stop c0 in 30s (terminating)'],
     ],
@@ -135,24 +159,24 @@ describe('what to do with a pod', () => {
     expect(planPod(view({ pod: withInit(), ...options })).actions.map(wordsOf)).toEqual(expected);
   });
 
-  it('wakes when the first back-off ends', () => {
+  it('wakes when the earliest backoff expires', () => {
     const plan = planPod(view({ containers: [exited(1)], startableAtMillis: () => 123_456 }));
     expect(plan.wakeAtMillis).toBe(123_456);
   });
 
-  it('is terminated when it is deleted and nothing of it runs', () => {
+  it('reports terminated when the pod is deleted and no container runs', () => {
     expect(planPod(view({ pod: deleted(1), containers: [running()] })).terminated).toBe(false);
     expect(planPod(view({ pod: deleted(1), containers: [exited(0)] })).terminated).toBe(true);
     expect(planPod(view({ containers: [exited(0)] })).terminated).toBe(false);
   });
 
-  it('is gone only when the API and the runtime have it no more', () => {
+  it('reports gone only when the pod is in neither the API nor the runtime', () => {
     expect(planPod(view({ vanished: true, sandbox: undefined })).gone).toBe(true);
     expect(planPod(view({ vanished: true })).gone).toBe(false);
     expect(planPod(view({ pod: deleted(1), sandbox: undefined })).gone).toBe(false);
   });
 
-  it('gives at least one second of grace', () => {
+  it('allows a grace period of at least one second', () => {
     expect(graceMillisOf(deleted(0))).toBe(1_000);
     expect(graceMillisOf(podOf({ spec: { terminationGracePeriodSeconds: 5 } }))).toBe(5_000);
     expect(graceMillisOf(podOf())).toBe(30_000);

@@ -35,16 +35,16 @@ function reasons(specs: readonly Partial<PodSpec>[], node = nodeWith('a'), cache
 
 it.each<[string, string, Partial<PodSpec>[]]>([
   ['a third pod', 'OutOfpods', [{}, {}, {}]],
-  ['a third of a system priority', 'taken', [{}, {}, { priority: 2_000_000_000 }]],
-  ['a byte too much', 'OutOfmemory', [asking('memory', '1Gi'), asking('memory', '1')]],
+  ['a third pod with a system priority', 'taken', [{}, {}, { priority: 2_000_000_000 }]],
+  ['one byte too much memory', 'OutOfmemory', [asking('memory', '1Gi'), asking('memory', '1')]],
   ['a second GPU', 'OutOfexample.com/gpu', [asking('example.com/gpu', '2')]],
-  ['what the node does not count', 'taken', [asking('example.com/licence', '2')]],
+  ['a resource that the node does not list', 'taken', [asking('example.com/licence', '2')]],
   ['another zone', 'NodeAffinity', [{ nodeSelector: { zone: 'b' } }]],
-  ['another system', 'PodOSNotSupported', [{ os: { name: 'linux' } }, { os: { name: 'windows' } }]],
-  ['a port that is taken', 'NodePorts', [listening(), listening({ hostIP: '10.0.0.1' })]],
-  ['that port of UDP', 'taken', [listening(), listening({ protocol: 'UDP' })]],
+  ['another operating system', 'PodOSNotSupported', [{ os: { name: 'linux' } }, { os: { name: 'windows' } }]],
+  ['a host port that is in use', 'NodePorts', [listening(), listening({ hostIP: '10.0.0.1' })]],
+  ['the same host port over UDP', 'taken', [listening(), listening({ protocol: 'UDP' })]],
   [
-    'that of another address',
+    'the same host port on another address',
     'taken',
     [listening({ hostIP: '10.0.0.2' }), listening({ hostIP: '10.0.0.1' })],
   ],
@@ -52,7 +52,7 @@ it.each<[string, string, Partial<PodSpec>[]]>([
   expect(await reasons(specs)).toEqual([...specs.slice(1).map(() => 'taken'), reason]);
 });
 
-it('minds the taints that drive pods away, and no others', async () => {
+it('considers NoExecute taints and ignores others', async () => {
   const node = nodeWith('a', {
     taints: [
       { key: 'go', effect: 'NoExecute' },
@@ -63,7 +63,7 @@ it('minds the taints that drive pods away, and no others', async () => {
   expect(await reasons([{}, tolerant], node)).toEqual(['TaintToleration', 'taken']);
 });
 
-it('refuses nothing on the word of its cache, and gives no room twice while it asks', async () => {
+it('never rejects from a stale cache, and does not overcommit while it rereads the node', async () => {
   const spec = { nodeSelector: { zone: 'b' } };
   expect(await reasons([spec, spec, spec], nodeWith('b'), nodeWith('a'))).toEqual([
     'taken',
@@ -72,7 +72,7 @@ it('refuses nothing on the word of its cache, and gives no room twice while it a
   ]);
 });
 
-it('leaves pods what is neither reserved nor a threshold', () => {
+it('subtracts reservations and eviction thresholds from allocatable', () => {
   expect(
     allocatableOf({
       capacity: { cpu: '2', memory: '1Gi', pods: '10', 'ephemeral-storage': '10Gi' },

@@ -46,7 +46,7 @@ const key = (name: string, key: string, optional = false): EnvVar => ({
 });
 
 describe('environment of a container', () => {
-  it('expands what came before it', () => {
+  it('expands references to earlier variables only', () => {
     const env = [
       { name: 'A', value: '1' },
       { name: 'B', value: '$(A)-$(C)-$(WEB_SERVICE_HOST)' },
@@ -90,7 +90,7 @@ describe('environment of a container', () => {
     expect(resolve([variable])).toMatchObject(expected);
   });
 
-  it('takes whole ConfigMaps and Secrets, and single values over them', () => {
+  it('imports whole ConfigMaps and Secrets, and single keys', () => {
     const envFrom = [
       { configMapRef: { name: 'settings' }, prefix: 'MY_' },
       { secretRef: { name: 'password' } },
@@ -115,20 +115,20 @@ describe('environment of a container', () => {
     expect(resolve([variable], { resources })).toMatchObject({ ok: true, value: { X: expected } });
   });
 
-  it('finds no label that is not there, whatever it is called', () => {
+  it('does not mistake an Object.prototype property for a label', () => {
     const pod = podOf({});
     const source = { pod: { ...pod, metadata: { ...pod.metadata, labels: {} } }, podIPs: [], hostIP: '' };
     expect(fieldOf("metadata.labels['constructor']", source)).toEqual({ ok: true, value: '' });
   });
 
-  it('leaves out what is optional and missing', () => {
+  it('omits optional variables that are missing', () => {
     expect(resolve([key('nope', 'color', true)])).toEqual({
       ok: true,
       value: { WEB_SERVICE_HOST: '127.97.0.1' },
     });
   });
 
-  it('names the services of the namespace, and the API', () => {
+  it('includes the Services of the pod’s namespace and the API server', () => {
     const service = (namespace: string, name: string, clusterIP: string): Service => ({
       apiVersion: 'v1',
       kind: 'Service',

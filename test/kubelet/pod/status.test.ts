@@ -67,7 +67,7 @@ describe('pod status', () => {
     });
   });
 
-  it('of a container that waits for its restart', () => {
+  it('of a container in CrashLoopBackOff', () => {
     const waiting = new Map([['main', { reason: 'CrashLoopBackOff', message: 'back-off 10s' }]]);
     const status = statusOf({ containers: [exited(1, 3)], waiting });
     expect(status.phase).toBe('Running');
@@ -85,7 +85,7 @@ describe('pod status', () => {
     });
   });
 
-  it('of a restarted container tells how the one before ended', () => {
+  it('of a restarted container includes the last termination state', () => {
     const status = statusOf({ containers: [exited(9, 0), running(1)] });
     expect(status.containerStatuses?.[0]).toMatchObject({
       state: { running: {} },
@@ -100,21 +100,21 @@ describe('pod status', () => {
     ['nothing started', {}, 'Pending'],
     ['no sandbox', { sandbox: undefined }, 'Pending'],
     ['running', { containers: [running()] }, 'Running'],
-    ['ended, to be restarted', { containers: [exited(0)] }, 'Running'],
+    ['exited, to be restarted', { containers: [exited(0)] }, 'Running'],
     ['failed, never restarted', { pod: never, containers: [exited(1)] }, 'Failed'],
     ['succeeded, never restarted', { pod: never, containers: [exited(0)] }, 'Succeeded'],
     ['failed, restarted on failure', { pod: onFailure, containers: [exited(1)] }, 'Running'],
     ['succeeded, restarted on failure', { pod: onFailure, containers: [exited(0)] }, 'Succeeded'],
-    ['deleted after a clean end', { containers: [exited(0)], terminated: true }, 'Succeeded'],
+    ['deleted after a clean exit', { containers: [exited(0)], terminated: true }, 'Succeeded'],
     ['deleted after a kill', { containers: [exited(137)], terminated: true }, 'Failed'],
     ['deleted before it started', { terminated: true }, 'Failed'],
-    ['failed once is failed for ever', { containers: [running()], previous: { phase: 'Failed' } }, 'Failed'],
+    ['Failed is final', { containers: [running()], previous: { phase: 'Failed' } }, 'Failed'],
   ];
   it.each(phases)('phase: %s', (_name, options, phase) => {
     expect(statusOf(options).phase).toBe(phase);
   });
 
-  it('tells what is to be done before the pod begins', () => {
+  it('reports the progress of init containers', () => {
     const initContainers = [{ name: 'setup', image: 'host' }];
     const pod = podOf({ spec: { initContainers } });
     const before = statusOf({ pod, containers: [running(0, 'setup')] });
@@ -135,7 +135,7 @@ describe('pod status', () => {
     expect(statusOf(failed).phase).toBe('Failed');
   });
 
-  it('is not ready before others say so, and fails when its time is over', () => {
+  it('honors readiness gates, and fails after the active deadline', () => {
     const pod = podOf({ spec: { readinessGates: [{ conditionType: 'x.io/routed' }] } });
     const known = { pod, containers: [running()], ready: new Set(['c0']) };
     expect(conditionOf(statusOf(known), 'Ready')).toMatchObject({
@@ -149,7 +149,7 @@ describe('pod status', () => {
     expect(statusOf({ ...known, previous: late }).reason).toBe('DeadlineExceeded');
   });
 
-  it('keeps transition times while a condition stays, and repeats no conditions of others', () => {
+  it('keeps transition times of unchanged conditions, and omits other components’ conditions', () => {
     const foreign = { type: 'DisruptionTarget', status: 'True' } as const;
     const before = statusOf({ containers: [running()] });
     const pod = podOf({ status: { conditions: [foreign] } });
@@ -178,8 +178,8 @@ describe('pod status', () => {
   });
 });
 
-describe('the patch of a status', () => {
-  it('takes away the address that a pod had before it was started anew', () => {
+describe('statusPatch', () => {
+  it('replaces the IP that the pod had in its previous sandbox', () => {
     const [stored, wanted] = [{ podIPs: [{ ip: '10.0.0.1' }] }, { podIPs: [{ ip: '10.0.0.2' }] }];
     const patch = { status: statusPatch(wanted, stored) };
     expect(strategicMerge({ status: stored }, patch, structNamed('v1.Pod'))).toMatchObject({

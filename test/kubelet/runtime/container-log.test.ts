@@ -29,7 +29,7 @@ async function talk(self: ProgramProcess): Promise<number> {
 
 describe('a container log', () => {
   it.each([1, 2, 3, 4, 5, 6, 7, 8])(
-    'has each byte once, whenever agents are killed (seed %i)',
+    'contains each byte exactly once, whenever the agent is killed (seed %i)',
     async (seed) => {
       const world = new World({ seed, engine, loop: { traps: false } });
       world.programs.set('talk', talk);
@@ -70,7 +70,7 @@ describe('a container log', () => {
     },
   );
 
-  it('waits where the disk is full just when a file is to be begun anew', async () => {
+  it('retries a rotation that fails on a full disk', async () => {
     const world = new World({ seed: 1, engine, loop: { traps: false } });
     world.programs.set('talk', async (self) => {
       await talk(self);

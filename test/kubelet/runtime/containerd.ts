@@ -68,7 +68,7 @@ export class Containerd {
     const endMillis = Date.now() + readyMillisMax;
     while (!(await this.#answers())) {
       if (typeof this.#child?.exitCode === 'number' || Date.now() > endMillis) {
-        throw new Error(`containerd does not start: ${this.#output}`);
+        throw new Error(`containerd failed to start: ${this.#output}`);
       }
       await new Promise((resume) => setTimeout(resume, 50));
     }

@@ -76,8 +76,8 @@ describe.concurrent('containerd', { ...requires('containerd'), timeout: 120_000 
   });
 });
 
-describe('a containerd', { ...requires('containerd'), timeout: 120_000 }, () => {
-  it('may lose an image between its pull and its use', async () => {
+describe('CriRuntime on containerd', { ...requires('containerd'), timeout: 120_000 }, () => {
+  it('fails with ImagePull if an image is removed between its pull and its use', async () => {
     const { socket, directory } = must(containerd);
     const options = { socket, nodeName: 'pruned', logDirectory: directory, hostIP: '127.0.0.1' };
     const runtime = await CriRuntime.open(platform, options);
@@ -120,7 +120,7 @@ describe('a containerd', { ...requires('containerd'), timeout: 120_000 }, () => 
     }
   });
 
-  it('has its logs begun anew when they are large, and may die without harm to containers', async () => {
+  it('rotates large logs, and keeps containers running when containerd is killed', async () => {
     const { socket, directory } = must(containerd);
     const options = { socket, nodeName: 'last', logDirectory: join(directory, 'last'), hostIP: '127.0.0.1' };
     const runtime = await CriRuntime.open(platform, { ...options, logBytesMax: 1_000 });
@@ -172,8 +172,8 @@ describe('a containerd', { ...requires('containerd'), timeout: 120_000 }, () => 
   });
 });
 
-describe('a registry with a password', { ...requires('containerd'), timeout: 120_000 }, () => {
-  it('gives its images to pods that know it', async () => {
+describe('a registry that requires a password', { ...requires('containerd'), timeout: 120_000 }, () => {
+  it('serves its images only with the credentials', async () => {
     const blobs = new Map<string, Buffer>();
     const add = (mediaType: string, bytes: Buffer) => {
       const digest = `sha256:${createHash('sha256').update(bytes).digest('hex')}`;
@@ -215,7 +215,7 @@ describe('a registry with a password', { ...requires('containerd'), timeout: 120
     });
     try {
       const name = `127.0.0.1:${(registry.address() as AddressInfo).port}/fleet/app:1`;
-      await expect(runtime.pullImage(name)).rejects.toThrow('cannot be pulled');
+      await expect(runtime.pullImage(name)).rejects.toThrow('failed to pull image');
       const credentials = { username: 'mate', password: 'a:b' };
       expect(await runtime.pullImage(name, { credentials })).toBe(manifest.config.digest);
     } finally {
