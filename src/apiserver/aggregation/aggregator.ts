@@ -24,7 +24,7 @@ const recheckMillis = 30_000;
 const retryMillis = 1000;
 const schemas = '/openapi/v3';
 
-/** An APIService that names a service, and what was last heard of that. */
+/** An APIService that is backed by a service, with the result of its last availability check. */
 interface Remote {
   readonly spec: JsonMap;
   readonly service: RemoteService;
@@ -32,24 +32,28 @@ interface Remote {
 }
 
 /**
- * aggregation/: versions of groups that other servers serve: requests for them are passed on, with the name of who asks.
+ * The aggregation layer: proxies requests for group versions that extension API servers serve.
  *
  * Invariants
- *   P1  Who a user is and that he may ask is decided here; the other server hears his name, and never what he proved it with.
- *   P2  Nothing is passed on to a service that did not answer when it was last asked what it serves.
+ *   P1 This server authenticates and authorizes the request. The extension server receives the user's
+ *   identity, never the credentials.
+ *   P2 Requests are not proxied to a service that failed its last discovery check.
  */
 export class Aggregator {
   readonly #platform: Platform;
   readonly #registries: Registries;
   readonly #apiServices: Registry;
   readonly #certificate: ClientCertificate | undefined;
-  /** By `group/version`. */
+  /** Keyed by `group/version`. */
   readonly #remotes = new Map<string, Remote>();
   #resources: readonly ServedResource[] = [];
   #stale: readonly GroupVersion[] = [];
   #schemas: readonly ForeignSchemas[] = [];
 
-  /** `certificate` is how other servers know that it is this one that names a user. */
+  /**
+   * `certificate` is the front-proxy client certificate, which makes extension servers trust the identity
+   * headers.
+   */
   constructor(platform: Platform, registries: Registries, certificate?: ClientCertificate) {
     this.#platform = platform;
     this.#registries = registries;
@@ -57,29 +61,29 @@ export class Aggregator {
     this.#certificate = certificate;
   }
 
-  /** What the other servers serve. Another array after every change, also of `stale`. */
+  /** The resources of extension servers. The array is replaced whenever they or `stale` change. */
   get resources(): readonly ServedResource[] {
     return this.#resources;
   }
 
-  /** Those whose servers do not answer. */
+  /** The group versions whose servers are unavailable. */
   get stale(): readonly GroupVersion[] {
     return this.#stale;
   }
 
-  /** Whether requests for a `group/version` are another server's, whether it answers or not. */
+  /** Reports whether an extension server owns this `group/version`, even if it is unavailable. */
   has(place: string): boolean {
     return this.#remotes.has(place);
   }
 
   /**
-   * The answer of the server that serves a path below /apis, or knows what is there to look like (OpenAPI v3); undefined when that is this
-   * one.
+   * Proxies a request below /apis, or for its OpenAPI v3 document, to the extension server that owns the
+   * path. Returns undefined if the path is served locally.
    */
   handle(request: HttpServerRequest, path: string, user: User): Promise<HttpResponse> | undefined {
     if (this.#remotes.size === 0) return undefined;
     if (path.startsWith(`${schemas}/`)) {
-      // The hash that clients ask with is of our own list.
+      // Drop the query: its hash comes from this server's index and means nothing to the extension server.
       return this.handle({ ...request, path }, path.slice(schemas.length), user);
     }
     const [, root, group, version] = path.split('/');
@@ -89,7 +93,10 @@ export class Aggregator {
     return Promise.resolve(textResponse(503, 'service unavailable\n'));
   }
 
-  /** How the other servers describe what they serve, asked for now. Another array after every change. */
+  /**
+   * Fetches the OpenAPI v2 documents of the extension servers. Returns the same array while they are
+   * unchanged.
+   */
   async schemas(): Promise<readonly ForeignSchemas[]> {
     const found = await Promise.all(
       Array.from(this.#remotes, async ([place, { service, availability }]) => {
@@ -105,7 +112,7 @@ export class Aggregator {
     return isSame ? this.#schemas : (this.#schemas = schemas);
   }
 
-  /** Keeps asking the services that there are. */
+  /** Checks the availability of the services periodically and whenever an APIService changes. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock } = this.#platform;
     const changes = new Changes(this.#apiServices.cache);
@@ -124,7 +131,7 @@ export class Aggregator {
       const next = new AbortController();
       const stop = (): void => next.abort();
       signal.addEventListener('abort', stop, { once: true });
-      // Without other servers there is nothing to ask again.
+      // Without extension servers there is nothing to poll.
       const waits =
         this.#remotes.size === 0 && pause === recheckMillis ? [] : [clock.sleep(pause, next.signal)];
       await Promise.race([changes.next(), ...waits]);
@@ -133,7 +140,7 @@ export class Aggregator {
     }
   }
 
-  /** Whether all services answer. */
+  /** Checks all services and reports whether all of them are available. */
   async #check(): Promise<boolean> {
     const remote = this.#apiServices
       .cachedObjects()
@@ -141,7 +148,7 @@ export class Aggregator {
     const places = new Map(remote.map((object) => [placeOf(object), object]));
     for (const place of this.#remotes.keys()) if (!places.has(place)) this.#remotes.delete(place);
     const checks = [...places].map(([place, object]) => this.#checkOne(place, object));
-    // What was heard counts, even if a status cannot be written.
+    // Use the results even if writing a status fails.
     await Promise.allSettled(checks);
     const resources = [...this.#remotes.values()].flatMap(
       ({ availability }) => availability?.resources ?? [],

@@ -10,7 +10,7 @@ import { ownWrites } from '../requests/write-options.ts';
 
 const managedLabel = 'kube-aggregator.kubernetes.io/automanaged';
 
-/** Where Kubernetes has its own groups among all others. */
+/** The priorities that Kubernetes gives its built-in groups. */
 const groupPriorities: Readonly<Record<string, number>> = {
   '': 18_000,
   apps: 17_800,
@@ -49,7 +49,10 @@ const atOnce: DeleteOptions = {
   dryRun: false,
 };
 
-/** Makes APIServices say what this server serves: one for each version of each group. Those that clients made are theirs. */
+/**
+ * Maintains one APIService for each group version that this server serves. APIServices created by clients are
+ * left alone.
+ */
 export async function keepLocalServices(
   registries: Registries,
   served: readonly ServedResource[],
@@ -59,7 +62,7 @@ export async function keepLocalServices(
   const present = new Map(registry.cachedObjects().map((object) => [object.metadata.name, object]));
   const wanted = new Map<string, NewObject<ApiObject>>();
   for (const resource of served) {
-    // Kubernetes' aggregator does not announce itself.
+    // kube-aggregator has no APIService for its own group.
     if (resource.group === apiServices.group) continue;
     const service = localServiceOf(resource);
     wanted.set(service.metadata.name!, service);
@@ -88,7 +91,7 @@ function localServiceOf({ group, version, isCustom = false }: ServedResource): N
   return { kind: apiServices.kind, apiVersion: 'apiregistration.k8s.io/v1', metadata, ...mapOf({ spec }) };
 }
 
-/** Another server may have been faster. */
+/** Ignores errors with the given reason, because another server may have made the same write first. */
 async function unless(reason: 'AlreadyExists' | 'NotFound', write: () => Promise<unknown>): Promise<void> {
   try {
     await write();

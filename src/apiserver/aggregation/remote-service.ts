@@ -28,7 +28,7 @@ export interface Availability {
     readonly reason: string;
     readonly message: string;
   };
-  /** What it serves; nothing while it is not available. */
+  /** The resources that the service serves. Empty while it is unavailable. */
   readonly resources: readonly ServedResource[];
 }
 
@@ -36,13 +36,13 @@ const services = { group: '', version: 'v1', resource: 'services' } as const;
 const endpointSlices = { group: 'discovery.k8s.io', version: 'v1', resource: 'endpointslices' } as const;
 const discoveryTimeoutMillis = 5000;
 const schemas = '/openapi/v2';
-/** Kubernetes' own document has 4 MB. */
+/** For comparison, Kubernetes' own document is 4 MB. */
 const schemasBytesMax = 16 * 1024 * 1024;
 
-/** Everybody who is asked on behalf of the cluster itself lets it in. */
+/** The identity for this server's own requests. Every extension server authorizes `system:masters`. */
 const aggregatorUser = userOf('system:kube-aggregator', ['system:masters']);
 
-/** Another API server behind a service, as an APIService's `spec` names it. */
+/** An extension API server behind the service that an APIService's `spec` names. */
 export class RemoteService {
   readonly #platform: Platform;
   readonly #objects: CachedObjects;
@@ -51,7 +51,7 @@ export class RemoteService {
   readonly #name: string;
   readonly #port: number;
   readonly #tls: ForeignTls;
-  /** What it last said, and by what it can be asked whether that has changed. */
+  /** The last OpenAPI document received, with its ETag for conditional requests. */
   #description: { readonly document: JsonMap; readonly etag: string | undefined } | undefined;
 
   constructor(platform: Platform, registries: Registries, spec: JsonMap, client?: ClientCertificate) {
@@ -71,7 +71,7 @@ export class RemoteService {
     };
   }
 
-  /** Whether it can be asked, and what it serves. */
+  /** Checks whether the service is available, and fetches its resources. */
   async check(): Promise<Availability> {
     const address = await this.#address();
     if (!address.ok) return unavailable(...address.error);
@@ -97,8 +97,8 @@ export class RemoteService {
   }
 
   /**
-   * The OpenAPI v2 document in which it describes what it serves; the very same one as long as that does not change. undefined when it does
-   * not say, or not in a way that can be read.
+   * Returns the service's OpenAPI v2 document, which is the same object for as long as it is unchanged.
+   * Returns undefined if the service has none or it cannot be parsed.
    */
   async describe(): Promise<JsonMap | undefined> {
     const address = await this.#address();
@@ -107,7 +107,7 @@ export class RemoteService {
     try {
       const headers = { ...(known !== undefined && { 'if-none-match': known }) };
       const response = await this.#ask(address.value, schemas, headers);
-      // Also of a refusal: a connection is not free before its answer was read.
+      // Read error responses too, because the connection cannot be reused until the body is consumed.
       const text = await answerText(response.body, schemasBytesMax);
       if (response.status === 304) return document;
       if (response.status !== 200) return undefined;
@@ -123,7 +123,7 @@ export class RemoteService {
     }
   }
 
-  /** Its answer to a user's request, as it comes. */
+  /** Proxies a user's request and streams the response. */
   async pass(request: HttpServerRequest, user: User): Promise<HttpResponse> {
     const address = await this.#address();
     if (!address.ok) return textResponse(503, 'service unavailable\n');
@@ -137,7 +137,7 @@ export class RemoteService {
         const passed = { method, path, headers, repeated: identity.repeated, body };
         return http.request(address.value, passed, options, accept);
       });
-      // It would lead the client, who trusts this server, to wherever that one likes.
+      // The client trusts this server, so the extension server must not redirect it to an arbitrary location.
       if (response.status >= 300 && response.status < 400 && response.headers['location'] !== undefined)
         return textResponse(502, 'the backend attempted to redirect this request, which is not permitted');
       return response;
@@ -147,7 +147,7 @@ export class RemoteService {
     }
   }
 
-  /** Its answer to this server itself. Rejects with NetworkError. */
+  /** Sends a GET as the aggregator itself. Rejects with NetworkError. */
   #ask(address: Address, path: string, headers: HttpRequest['headers'] = {}): Promise<HttpResponse> {
     const identity = headersOf(aggregatorUser);
     const request = {
@@ -161,7 +161,9 @@ export class RemoteService {
     return this.#platform.network.http.request(address, request, options);
   }
 
-  /** Where it is now, or the reason and the sentence why it is nowhere. */
+  /**
+   * Resolves the service's address. On failure, returns the reason and message of the Available condition.
+   */
   async #address(): Promise<Result<Address, [string, string]>> {
     const [namespace, name, port] = [this.#namespace, this.#name, this.#port];
     const service = await this.#objects.find<ApiObject>(services, namespace, name);
@@ -201,7 +203,7 @@ function isReady(slice: JsonMap, portName: string): boolean {
   );
 }
 
-/** What the other server has to believe of who asks (the front proxy's headers). */
+/** Returns the front-proxy headers that identify the user to the extension server. */
 function headersOf({ name, uid, groups, extra }: User): Required<Pick<HttpRequest, 'headers' | 'repeated'>> {
   const more = Object.entries(extra).map(([key, values]) => [
     `x-remote-extra-${urlComponent(key).toLowerCase()}`,
@@ -213,7 +215,7 @@ function headersOf({ name, uid, groups, extra }: User): Required<Pick<HttpReques
   };
 }
 
-/** The resources of an APIResourceList; none when it is not one. */
+/** Parses the resources of an APIResourceList. Returns none if `text` is not one. */
 function resourcesIn(text: string, group: string, version: string): readonly ServedResource[] {
   const entries = listOf(jsonIn(text)?.['resources']).map(mapOf);
   const texts = (value: unknown): readonly string[] => listOf(value).map(textOf);

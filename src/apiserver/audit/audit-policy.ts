@@ -1,15 +1,15 @@
 import { isMap, listOf, mapOf, textOf } from '../../api/formats/json.ts';
 import type { Attributes } from '../authorization/authorizer.ts';
 
-/** How much of a request is written down, from nothing to all. */
+/** The audit levels, from least to most detailed. */
 export const auditLevels = ['None', 'Metadata', 'Request', 'RequestResponse'] as const;
 export type AuditLevel = (typeof auditLevels)[number];
 
-/** When: as it comes, when a long answer begins, and at the end. */
+/** The stages at which events are recorded. ResponseStarted is for long-running requests. */
 export const auditStages = ['RequestReceived', 'ResponseStarted', 'ResponseComplete', 'Panic'] as const;
 export type AuditStage = (typeof auditStages)[number];
 
-/** What the policy says of one request. */
+/** The policy's decision for one request. */
 export interface AuditDecision {
   readonly level: AuditLevel;
   readonly omitStages: readonly AuditStage[];
@@ -29,11 +29,13 @@ interface Rule extends AuditDecision {
   }[];
 }
 
-/** audit.k8s.io/v1 Policy: the first rule that fits a request decides; without one it leaves no trace. */
+/**
+ * An audit.k8s.io/v1 Policy. The first matching rule decides. A request that matches no rule is not audited.
+ */
 export class AuditPolicy {
   readonly #rules: readonly Rule[];
 
-  /** `policy` as it was parsed. @throws Error that says what is wrong with it */
+  /** Takes the parsed policy file. Throws an Error that describes the problem if it is invalid. */
   constructor(policy: unknown) {
     const { kind, apiVersion, rules, omitStages, omitManagedFields } = mapOf(policy);
     if (kind !== 'Policy' || apiVersion !== 'audit.k8s.io/v1') {

@@ -6,39 +6,43 @@ import { postToWebhook } from '../webhook.ts';
 import type { Webhook } from '../webhook.ts';
 import { bytesOf, shortened } from './truncation.ts';
 
-/** Whether requests wait until their events are there; strictly: and are refused when they are not. */
+/**
+ * In the blocking modes, a request waits until its events are delivered. In `blocking-strict` it also fails
+ * if they are not.
+ */
 export const auditModes = ['batch', 'blocking', 'blocking-strict'] as const;
 
-/** Who is told of events besides the log, and how. */
+/** Configures the webhook audit backend. */
 export interface AuditWebhookOptions extends Webhook {
   readonly mode: (typeof auditModes)[number];
-  /** Before it is tried again for the first time. */
+  /** The delay before the first retry. */
   readonly initialBackoffMillis: number;
-  /** Events that wait; those that come then are lost. */
+  /** The maximum number of buffered events. Further events are dropped. */
   readonly waitingMax: number;
-  /** Events of one request. */
+  /** The maximum number of events in one batch. */
   readonly batchMax: number;
-  /** How long an event waits for others. */
+  /** The longest time that an event waits for its batch to fill. */
   readonly waitMillisMax: number;
-  /** Requests at once, and on and on; absent: as many as there are. */
+  /** Limits the rate of batches. If unset, there is no limit. */
   readonly throttle?: { readonly burst: number; readonly perSecond: number };
-  /** Absent: events are as long as they are. */
+  /** Limits the size of events and batches. If unset, events are not truncated. */
   readonly sizes?: { readonly eventBytesMax: number; readonly batchBytesMax: number };
 }
 
-/** As kube-apiserver tries it: five times, each after half as long again. */
+/** The retry schedule of kube-apiserver: five attempts, each delay 1.5 times the previous one. */
 const [attemptsMax, backoffFactor, backoffJitter] = [5, 1.5, 0.2];
-/** Batches on their way. A sink that hangs must not collect them all. */
+/** Limits the batches in flight, so that a webhook that hangs cannot make them pile up. */
 const sendingMax = 15;
-/** What a server that ends gives its last events. */
+/** How long a stopping server waits for its remaining events to be delivered. */
 const farewellMillisMax = 5_000;
 
 /**
- * Sends events to a webhook, as EventLists.
+ * Sends audit events to a webhook as EventLists.
  *
  * Invariants
- *   W1  In mode `batch` no request waits: at most `waitingMax` events do, and `sendingMax` batches.
- *   W2  An event that does not get there is counted (`lost`), whatever the reason.
+ *   W1 In `batch` mode no request blocks. At most `bufferSize` events are buffered and `sendingMax` batches
+ *   are in flight.
+ *   W2 Every event that is not delivered is counted in `lost`, whatever the cause.
  */
 export class AuditWebhook {
   readonly #platform: Platform;
@@ -49,7 +53,7 @@ export class AuditWebhook {
   readonly #sending = new Set<Promise<unknown>>();
   #waiting: string[] = [];
   #working: Promise<void> | undefined;
-  /** Ends the waiting for more events. */
+  /** Interrupts the wait for a full batch. */
   #wake = new AbortController();
 
   constructor(platform: Platform, options: AuditWebhookOptions, lost: Counter) {
@@ -61,7 +65,10 @@ export class AuditWebhook {
       throttle && new TokenBucket(throttle.burst, throttle.perSecond, platform.clock.monotonicMillis());
   }
 
-  /** Takes an event as JSON. A promise: the request waits for it; false: and is refused. */
+  /**
+   * Accepts an event as JSON. If it returns a promise, the request must wait for it, and fail if it resolves
+   * false.
+   */
   write(line: string): Promise<boolean> | undefined {
     const { mode, sizes, waitingMax, batchMax } = this.#options;
     const event = sizes === undefined ? line : shortened(line, sizes.eventBytesMax);
@@ -77,7 +84,7 @@ export class AuditWebhook {
     return undefined;
   }
 
-  /** Tries once more to get rid of what waits. */
+  /** Makes a last attempt to deliver the buffered events. */
   async stop(): Promise<void> {
     this.#stop.abort();
     this.#wake.abort();
@@ -88,7 +95,7 @@ export class AuditWebhook {
     await Promise.race([last(), this.#platform.clock.sleep(farewellMillisMax)]);
   }
 
-  /** Until nothing waits. */
+  /** Sends batches until the buffer is empty. */
   async #work(): Promise<void> {
     const { clock } = this.#platform;
     const { signal } = this.#stop;
@@ -104,7 +111,7 @@ export class AuditWebhook {
     this.#working = undefined;
   }
 
-  /** Until there are enough events for a batch, or the first has waited long enough. */
+  /** Waits until a batch is full or its first event has waited `waitMillisMax`. */
   async #untilEnough(): Promise<void> {
     const { batchMax, waitMillisMax } = this.#options;
     if (this.#waiting.length >= batchMax || this.#stop.signal.aborted) return;
@@ -112,7 +119,7 @@ export class AuditWebhook {
     await this.#platform.clock.sleep(waitMillisMax, this.#wake.signal);
   }
 
-  /** The oldest events, as many as may go together. */
+  /** Removes and returns the oldest events that fit in one batch. */
   #nextBatch(): readonly string[] {
     const { batchMax, sizes } = this.#options;
     if (sizes === undefined) return this.#waiting.splice(0, batchMax);
@@ -124,7 +131,7 @@ export class AuditWebhook {
     return this.#waiting.splice(0, end < 0 ? batchMax : end);
   }
 
-  /** Whether they were taken. Never rejects. */
+  /** Sends a batch, with retries, and reports whether the webhook accepted it. Never rejects. */
   async #send(events: readonly string[]): Promise<boolean> {
     const { clock, random, logger } = this.#platform;
     const list = `{"kind":"EventList","apiVersion":"audit.k8s.io/v1","metadata":{},"items":[${events.join(',')}]}`;

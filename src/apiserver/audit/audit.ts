@@ -20,38 +20,44 @@ import { shortened } from './truncation.ts';
 import type { AuditDecision, AuditPolicy, AuditStage } from './audit-policy.ts';
 
 /**
- * audit/: who did what, as a line of JSON for each stage of a request (audit.k8s.io/v1 Event).
+ * Audit logging: one line of JSON (an audit.k8s.io/v1 Event) for each stage of a request.
  *
- * Boundary: sees requests and answers as they pass; where the lines go, its options say.
+ * It only observes requests and responses. These options choose the backends that receive the events.
  */
 export interface AuditOptions {
   readonly policy: AuditPolicy;
-  /** The log. Takes a line, without its end. Must not throw. */
+  /** The log backend. Receives each line without a trailing newline. Must not throw. */
   readonly write?: (line: string) => void;
-  /** Longer events are shortened for the log. Absent: they are as long as they are. */
+  /** Longer events are truncated for the log backend. If unset, they are not truncated. */
   readonly writeBytesMax?: number;
   readonly webhook?: AuditWebhookOptions;
 }
 
-/** How many events there were, and by who should have taken them, how many got lost. */
+/** Counts the events generated, and the events lost by each backend. */
 export interface AuditCounters {
   readonly events: Counter;
   readonly errors: CounterFamily;
 }
 
-/** What the server learns of a request on its way. */
+/** Collects the audit information of one request as it passes through the server. */
 export interface AuditTrail {
-  /** There when the request has to wait until it is written down that it came; false: that failed, and nothing may be done. */
+  /**
+   * Set if the request must wait for its RequestReceived event to be stored. If it resolves false, the
+   * request must fail.
+   */
   readonly received: Promise<boolean> | undefined;
   impersonated(user: User): void;
   judged(verdict: Verdict): void;
-  /** Admission has something to say of it. */
+  /** Adds an audit annotation from admission. */
   annotated(key: string, value: string): void;
-  /** The response, whose body may tell when it ends. A promise when it has to wait until it is written down. */
+  /**
+   * Records the response and returns it, with a streaming body wrapped to record its end. Returns a promise
+   * if the response must wait for the event to be stored.
+   */
   answered(response: HttpResponse): HttpResponse | Promise<HttpResponse>;
 }
 
-/** A list is read and written again for its event while everybody waits; a longer one is left out of it. */
+/** Longer lists are omitted from events, because decoding and encoding them again blocks the event loop. */
 const listBytesMax = 16 * 1024 * 1024;
 
 export class Audit {
@@ -68,7 +74,7 @@ export class Audit {
     this.#webhook = webhook && new AuditWebhook(platform, webhook, counters.errors.of('webhook'));
   }
 
-  /** Sends what waits to be sent. */
+  /** Flushes the buffered events. */
   async stop(): Promise<void> {
     await this.#webhook?.stop();
   }
@@ -81,7 +87,10 @@ export class Audit {
     else write(event);
   }
 
-  /** undefined: the policy wants nothing of it. `attributes.user` is who asks, before he asks as somebody else. `isTurnedAway`: his credentials were refused, and that is all there is to tell. */
+  /**
+   * Starts auditing a request. Returns undefined if the policy does not audit it. `attributes.user` is the
+   * user before impersonation. If `isUnauthenticated`, authentication failed and only one event is recorded.
+   */
   begin(
     request: HttpServerRequest,
     attributes: Attributes,
@@ -142,21 +151,21 @@ export class Audit {
           'authorization.k8s.io/decision': verdict === 'allow' ? 'allow' : 'forbid',
           'authorization.k8s.io/reason': reason,
         };
-        // Who may not, may not fill the log either.
+        // Omit the body of a forbidden request, so that unauthorized clients cannot fill the log.
         event = {
           ...event,
           ...(verdict === 'allow' && aboutBody(request, attributes, decision)),
           annotations,
         };
       },
-      // What was said first stays: a write that meets another writer is admitted again.
+      // The first value wins, because a write that conflicts goes through admission again.
       annotated(key, value) {
         event = { ...event, annotations: { [key]: value, ...mapOf(event['annotations']) } };
       },
       answered(response) {
         const { status, headers, body } = response;
         if (body instanceof Uint8Array) return complete(response, body);
-        // A long list comes in pieces, but is all there.
+        // A long list is sent in chunks, but it is not a long-running response.
         if (attributes.verb === 'list' && headers['content-length'] !== undefined) {
           const isWanted = level === 'RequestResponse' && Number(headers['content-length']) <= listBytesMax;
           if (!isWanted) return complete(response, emptyBytes);
@@ -173,7 +182,7 @@ export class Audit {
   }
 }
 
-/** What a request's body adds to its events. */
+/** Returns the event fields that come from the request body. */
 function aboutBody(request: HttpServerRequest, attributes: Attributes, decision: AuditDecision): JsonMap {
   const wantsBody = decision.level !== 'Metadata';
   if (attributes.type !== 'resource' || (!wantsBody && attributes.verb !== 'create')) return {};
@@ -185,7 +194,7 @@ function aboutBody(request: HttpServerRequest, attributes: Attributes, decision:
   };
 }
 
-/** From the client to the peer. All but the last are anybody's words. */
+/** Returns the source IPs, from the original client to the direct peer. Only the last one can be trusted. */
 function sourcesOf({ headers, remoteHost }: HttpServerRequest): readonly string[] {
   const said = [...(headers['x-forwarded-for'] ?? '').split(','), headers['x-real-ip'] ?? ''].map((one) =>
     one.trim(),
@@ -234,7 +243,10 @@ function objectRef(
   return Object.fromEntries(Object.entries(parts).filter(([, value]) => value !== ''));
 }
 
-/** The object in a body, or the list that a JSON patch is; undefined when there is none that can be read. */
+/**
+ * Decodes the object, or the JSON patch array, in a body. Returns undefined if there is none or it is
+ * invalid.
+ */
 function objectIn(
   body: Uint8Array,
   { headers }: { readonly headers: Readonly<Record<string, string>> },
@@ -245,7 +257,7 @@ function objectIn(
     const object: unknown = isProtobuf ? decodeProtobufObject(body) : parseExactJson(decodeUtf8(body));
     return isTooDeep(object) ? undefined : object;
   } catch {
-    // A body that nobody can read is refused elsewhere.
+    // The request handler rejects a body that cannot be decoded.
     return undefined;
   }
 }
@@ -262,7 +274,10 @@ function withoutOwners(object: JsonMap): JsonMap {
   return { ...object, metadata };
 }
 
-/** `body`, and a word when it is over or nobody wants more of it. No generator: one that never began would not hear of its end. */
+/**
+ * Wraps `body` so that `end` is called when it finishes or is cancelled. It is not a generator, because a
+ * generator that was never started does not observe its cancellation.
+ */
 function withEnd(body: AsyncIterable<Uint8Array>, end: () => void): AsyncIterable<Uint8Array> {
   return {
     [Symbol.asyncIterator]() {

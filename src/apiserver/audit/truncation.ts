@@ -2,7 +2,10 @@ import { mapOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 
-/** The event, a line of JSON, within `bytesMax`, if need be without the objects in it; undefined when that does not do. */
+/**
+ * Fits an event (a line of JSON) into `bytesMax`, dropping its request and response objects if necessary.
+ * Returns undefined if it is still too long.
+ */
 export function shortened(line: string, bytesMax: number): string | undefined {
   if (bytesOf(line) <= bytesMax) return line;
   const {

@@ -2,7 +2,10 @@ import { deferred } from '../../base/deferred.ts';
 import type { Deferred } from '../../base/deferred.ts';
 import type { WatchCache } from '../watch/watch-cache.ts';
 
-/** Tells that something changed in a cache, not what: for those who look at all of it anyway. */
+/**
+ * Signals that a cache has changed, without details. It is for controllers that reconcile all objects at
+ * once.
+ */
 export class Changes {
   readonly #cache: WatchCache;
   #unsubscribe: (() => void) | undefined;
@@ -12,7 +15,7 @@ export class Changes {
     this.#cache = cache;
   }
 
-  /** Changes count from now on: call it before looking. */
+  /** Starts recording changes. Call it before reading the cache. */
   begin(): void {
     this.#next = deferred();
     const wake = (): void => this.#next.resolve();
@@ -20,7 +23,7 @@ export class Changes {
     this.#unsubscribe = this.#cache.subscribe({ changed: wake, ended: wake });
   }
 
-  /** Resolves when something has changed since `begin`, or the cache has to be read anew, or after `stop`. */
+  /** Resolves when the cache has changed or relisted since `begin`, or after `stop`. */
   next(): Promise<void> {
     return this.#next.promise;
   }

@@ -17,13 +17,16 @@ import { targetOf } from '../admission/dynamic/webhook-call.ts';
 import { answerText } from '../foreign-server.ts';
 import { uuid } from '../registry/uuid.ts';
 
-/** Objects of one kind in another version, in the same order. Rejects with the ApiError that clients get. */
+/**
+ * Converts objects of one kind to another version, preserving their order. Rejects with the ApiError for the
+ * client.
+ */
 export type Convert = (objects: readonly ApiObject[], apiVersion: string) => Promise<readonly ApiObject[]>;
 
 const timeoutSeconds = 30;
 const reviewVersions = ['v1', 'v1beta1'];
 
-/** Asks the webhook of a CustomResourceDefinition (ConversionReview). */
+/** Returns a converter that sends ConversionReviews to the webhook of a CustomResourceDefinition. */
 export function converterOf(platform: Platform, objects: CachedObjects, { webhook }: Conversion): Convert {
   return async (given, apiVersion) => {
     const { apiVersion: givenVersion, kind } = given[0]!;
@@ -101,7 +104,7 @@ function convertedIn(text: string, uid: string): Result<readonly unknown[], stri
   return err(textOf(message) || `response.result.status was '${textOf(status)}', not 'Success'`);
 }
 
-/** A conversion may change what an object says, not which object it is. */
+/** Checks that a conversion preserved the object's identity. Returns the problem, if any. */
 function problemOf(object: ApiObject, converted: JsonMap, apiVersion: string): string | undefined {
   const { apiVersion: got, kind, metadata } = converted;
   if (got !== apiVersion) return `invalid groupVersion (expected ${apiVersion}, received ${textOf(got)})`;
@@ -117,7 +120,7 @@ function problemOf(object: ApiObject, converted: JsonMap, apiVersion: string): s
   return read.ok ? undefined : read.error;
 }
 
-/** Of the metadata only labels and annotations are converted. */
+/** A conversion may change only the labels and annotations of the metadata. */
 function withOldMetadata(object: ApiObject, converted: JsonMap): ApiObject {
   const { labels: _labels, annotations: _annotations, ...metadata } = object.metadata;
   const { labels, annotations } = mapOf(converted['metadata']);

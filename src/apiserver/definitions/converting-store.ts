@@ -9,17 +9,23 @@ import type { EtcdClient, Event, KeyValue, RequestOp, Watch, WatchEvents } from 
 import type { ObjectStore } from '../storage/storage.ts';
 import type { Convert } from './conversion-webhook.ts';
 
-/** What a webhook is asked about at once, unless one object is more: its answer is bounded, and may be longer. */
+/**
+ * The size limit of one conversion request, unless a single object exceeds it. The response is limited too,
+ * and may be larger than the request.
+ */
 const portionBytesMax = 1024 * 1024;
 
-/** Ends what is stored in an earlier storage version: no write has the same bytes, so writing it back migrates it. */
+/**
+ * Appended to a value that is stored in an old storage version. No write then equals the stored bytes, so
+ * even a no-op update migrates the object.
+ */
 const outdatedMark = encodeUtf8(' ');
 
 type Way = 'read' | 'written';
 
 /**
- * The store as one version of a custom kind sees it whose versions a webhook converts: all objects are read in that version,
- * and written in the one in which they are stored. Rejects with the webhook's ApiError, too.
+ * A view of the store for one version of a custom resource that has a conversion webhook. Objects are read in
+ * that version and written in the storage version. Methods also reject with the webhook's ApiError.
  */
 export class ConvertingStore implements ObjectStore {
   readonly #etcd: ObjectStore;
@@ -54,7 +60,7 @@ export class ConvertingStore implements ObjectStore {
     return { ...response, responses };
   }
 
-  /** Everything that is heard waits for the conversion of what came before it. */
+  /** Preserves order: each notification waits for the conversion of the earlier ones. */
   watch(request: Parameters<EtcdClient['watch']>[0], heard: WatchEvents): Watch {
     let last = Promise.resolve();
     let isOver = false;
@@ -66,7 +72,8 @@ export class ConvertingStore implements ObjectStore {
         } catch (error) {
           end();
           heard.closed({ reason: error instanceof Error ? error.message : String(error) });
-          // Becomes an unhandled rejection, which a server process contains. The watch must end all the same.
+          // This becomes an unhandled rejection, which a server process contains. The watch must end
+          // regardless.
           if (!(error instanceof ApiError)) throw error;
         }
       });
@@ -109,7 +116,7 @@ export class ConvertingStore implements ObjectStore {
     return this.#converted(kvs, 'read');
   }
 
-  /** What belongs to other kinds stays as it is. */
+  /** Converts the values of this resource. Keys of other resources are left unchanged. */
   async #converted<T extends Pick<KeyValue, 'key' | 'value'>>(
     kvs: readonly T[],
     way: Way,

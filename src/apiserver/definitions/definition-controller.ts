@@ -22,9 +22,9 @@ import type { Registry } from '../registry/registry.ts';
 import { ownWrites } from '../requests/write-options.ts';
 
 const retryMillis = 200;
-/** A chart brings hundreds of definitions, each up to a megabyte long. */
+/** Limits concurrency, because a Helm chart can install hundreds of definitions of up to a megabyte each. */
 const statusWritesAtOnceMax = 16;
-/** How often it is looked whether objects with finalizers are gone. */
+/** The interval for checking whether objects with finalizers are gone. */
 const cleanupPollMillis = 500;
 
 const everything: ListOptions = {
@@ -60,32 +60,33 @@ const completed: Condition = {
   message: 'removed all instances',
 };
 
-/** What is served of a definition, and what it was when that began. */
+/** The resources served for a definition, and the definition that they were built from. */
 interface Served {
   readonly definition: JsonMap;
   readonly resources: readonly Resource[];
 }
 
 /**
- * definitions/: serves what CustomResourceDefinitions define, for as long as they are there. Every server does it for itself;
- * what they write to definitions is the same, whoever is first.
+ * Serves the resources that CustomResourceDefinitions define. Every API server runs this controller. They all
+ * compute the same status, so it does not matter which one writes first.
  *
  * Invariants
- *   D1  A definition is Established only after its versions are served here, and they are served until it is gone.
- *   D2  A definition that is deleted goes after the last of its objects.
+ *   D1 A definition becomes Established only after this server serves its versions. They are served until it
+ *   is gone.
+ *   D2 A deleted definition is removed only after its last object.
  */
 export class DefinitionController {
   readonly #platform: Platform;
   readonly #registries: Registries;
   readonly #definitions: Registry;
-  /** By the definition's name. */
+  /** Keyed by the name of the definition. */
   readonly #served = new Map<string, Served>();
   readonly #cleanups = new Set<string>();
   readonly #statusWrites = new Slots(statusWritesAtOnceMax);
   readonly #announce: () => Promise<void>;
   #isSynced = false;
 
-  /** `announce` tells others what is served; it may have to be told again. */
+  /** `announce` publishes the served group versions. It is called on every pass, so it must be idempotent. */
   constructor(platform: Platform, registries: Registries, announce: () => Promise<void>) {
     this.#platform = platform;
     this.#registries = registries;
@@ -93,7 +94,7 @@ export class DefinitionController {
     this.#announce = announce;
   }
 
-  /** Whether everything that was defined when the server started is served. */
+  /** Whether all definitions that existed at startup are served. */
   get isSynced(): boolean {
     return this.#isSynced;
   }
@@ -108,7 +109,7 @@ export class DefinitionController {
         await this.#definitions.waitUntilReady();
         changes.begin();
         const writes = [...this.#reconcile(signal), this.#announce()];
-        // One that is refused holds up neither the others nor the server's readiness.
+        // A rejected write must not block the other writes or the server's readiness.
         await Promise.allSettled(writes);
         this.#isSynced = true;
         await Promise.all(writes);
@@ -124,7 +125,7 @@ export class DefinitionController {
     }
   }
 
-  /** Serves what there is, and begins to write each status that is due. */
+  /** Serves the current definitions and starts the status writes that are needed. */
   #reconcile(signal: AbortSignal): readonly Promise<void>[] {
     const writes: Promise<void>[] = [];
     const all = this.#definitions.cachedObjects().toSorted(byAge);
@@ -133,7 +134,7 @@ export class DefinitionController {
       this.#withdraw(served);
       this.#served.delete(name);
     }
-    // What one definition is told counts for those after it.
+    // The names accepted for one definition affect the conflict checks of later ones.
     const current = all.map((object) => object as unknown as JsonMap);
     for (const [index, object] of all.entries()) {
       try {
@@ -158,7 +159,7 @@ export class DefinitionController {
     return writes;
   }
 
-  /** Serves the versions of a definition; anew when they are others than before. */
+  /** Serves the versions of a definition, replacing the registries if it has changed. */
   #serve(name: string, definition: JsonMap): void {
     const before = this.#served.get(name);
     const isSame =
@@ -177,7 +178,7 @@ export class DefinitionController {
     this.#served.set(name, { definition, resources });
   }
 
-  /** Kubernetes accepts a definition of what is built in, and goes on serving its own. */
+  /** Kubernetes accepts a definition that shadows a built-in resource, but keeps serving the built-in one. */
   #isTaken({ group, version, resource, storagePrefix }: Resource): boolean {
     return (
       this.#registries.find(group, version, resource) !== undefined ||
@@ -200,7 +201,9 @@ export class DefinitionController {
     );
   }
 
-  /** Deletes all objects of a definition that is to go, waits until they are gone, and lets it go. */
+  /**
+   * Deletes all objects of a terminating definition, waits until they are gone, and removes its finalizer.
+   */
   #cleanUp(object: ApiObject, signal: AbortSignal): void {
     const { uid, name } = object.metadata;
     if (this.#cleanups.has(uid)) return;
@@ -213,7 +216,7 @@ export class DefinitionController {
 
   async #deleteObjects(definition: ApiObject, signal: AbortSignal): Promise<void> {
     const { name, uid } = definition.metadata;
-    // Somebody may take the finalizer away, and define the name anew.
+    // Compare UIDs, because a client may remove the finalizer and create a new definition with the same name.
     const isThere = (): boolean =>
       this.#definitions.cachedObjects().some(({ metadata }) => metadata.uid === uid);
     const tell = (condition: Condition): Promise<void> =>
@@ -239,17 +242,18 @@ export class DefinitionController {
     }
   }
 
-  /** Deletes what is there; true while something with a finalizer is left. */
+  /** Deletes the definition's objects. Returns true if some remain because of finalizers. */
   async #hasObjects(name: string): Promise<boolean> {
     const served = this.#served.get(name);
     if (served === undefined) return false;
     const { definition, resources } = served;
-    // It need not be served, and needs no webhook for what is stored in it.
+    // Use the storage version, even if it is not served, because it needs no conversion webhook.
     const stored = versionsOf(definition).find((version) => version['storage'] === true);
     const resource = resourceOf(definition, textOf(stored?.['name']));
     if (resources.length === 0 && this.#isTaken(resource)) return false;
     const registry = this.#registries.unserved(resource);
-    // As in Kubernetes nobody is asked: an operator's webhook is often gone before its definitions.
+    // Skip admission, as Kubernetes does, because an operator's webhook is often removed before its
+    // definitions.
     const { objects } = await registry.deleteCollection(everything, withoutConditions, {
       ...ownWrites,
       isAdmitted: true,

@@ -13,7 +13,10 @@ import type { Address } from '../../platform/network.ts';
 import { negotiateDiscovery } from '../serialization/negotiation.ts';
 import { Document, hasCurrent, notModified } from './document.ts';
 
-/** Which resources there are: /api, /apis and what is below them, each in the old form, the two roots also in the aggregated one. */
+/**
+ * Serves API discovery: /api, /apis and the paths below them. The two roots also support aggregated
+ * discovery.
+ */
 export class DiscoveryDocuments {
   readonly #resources: readonly ServedResource[];
   readonly #stale: readonly GroupVersion[];
@@ -26,7 +29,10 @@ export class DiscoveryDocuments {
     this.#advertise = advertise;
   }
 
-  /** `parts` of the path. undefined when there is nothing. @throws ApiError NotAcceptable */
+  /**
+   * Takes the segments of the path. Returns undefined if there is no such document. Throws ApiError
+   * NotAcceptable.
+   */
   handle(request: HttpRequest, parts: readonly string[], query: URLSearchParams): HttpResponse | undefined {
     const [root, ...below] = parts;
     if (root !== 'api' && root !== 'apis') return undefined;
@@ -44,7 +50,7 @@ export class DiscoveryDocuments {
     return document.answerWith(serializer, { 'content-type': type, ...caching });
   }
 
-  /** Bounded by what is served: what is not, is not remembered. */
+  /** Caches only documents that exist, so the served resources bound the cache. */
   #document(key: string, make: () => Json | undefined): Document | undefined {
     const known = this.#documents.get(key);
     if (known !== undefined) return known;

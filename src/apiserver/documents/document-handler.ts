@@ -12,10 +12,10 @@ import { Document } from './document.ts';
 import { OpenApiDocuments } from './openapi-documents.ts';
 
 /**
- * documents/: what the server says about itself: which resources there are, what they look like, its version, its paths.
+ * Serves the documents that describe the server: discovery, OpenAPI, /version and the list of paths.
  *
- * Boundary: everything is derived from the resources that are served at the moment, so that it cannot disagree with them; each document is
- * made when somebody first asks for it, and kept until they change.
+ * They are derived from the resources currently served, so they cannot disagree with them. Each document is
+ * built on first request and cached until the resources change.
  */
 export class DocumentHandler {
   readonly #served: () => readonly (readonly ServedResource[])[];
@@ -25,7 +25,7 @@ export class DocumentHandler {
   readonly #advertise: Address;
   readonly #version: Document;
   readonly #openApi = new OpenApiDocuments();
-  /** Those of other handlers. */
+  /** The paths that other handlers serve. */
   readonly #otherPaths: readonly string[];
   readonly #virtual: readonly ServedResource[];
   #parts: readonly (readonly ServedResource[])[] = [];
@@ -33,13 +33,15 @@ export class DocumentHandler {
   #discovery: DiscoveryDocuments;
 
   constructor(options: {
-    /** Arrays of what comes and goes; another array when something has changed. */
+    /** Returns the groups of resources that can change. A group's array is replaced when it changes. */
     readonly served: () => readonly (readonly ServedResource[])[];
-    /** Those whose own servers do not answer. Asked when `served` has changed. */
+    /**
+     * Returns the group versions whose extension servers are unavailable. Called when `served` has changed.
+     */
     readonly stale: () => readonly GroupVersion[];
-    /** How other servers describe what they serve; another array when something has changed. */
+    /** Fetches the OpenAPI documents of extension servers. The array is replaced when they change. */
     readonly foreignSchemas: () => Promise<readonly ForeignSchemas[]>;
-    /** What is never stored, and always there. */
+    /** The resources that have no storage and are always served. */
     readonly virtual: readonly ServedResource[];
     readonly clock: Clock;
     readonly advertise: Address;
@@ -57,7 +59,7 @@ export class DocumentHandler {
     this.#discovery = new DiscoveryDocuments([], [], options.advertise);
   }
 
-  /** undefined when there is no such document. Rejects with ApiError NotAcceptable. */
+  /** Resolves with undefined if there is no such document. Rejects with ApiError NotAcceptable. */
   async handle(
     request: HttpRequest,
     path: string,
@@ -115,7 +117,7 @@ export class DocumentHandler {
   }
 }
 
-/** GET /version: the Kubernetes version whose API this is. */
+/** Returns the body of GET /version. */
 function versionInfo(gitVersion: string): JsonMap {
   const [, major = '', minor = ''] = /^v(\d+)\.(\d+)/.exec(gitVersion) ?? [];
   return {

@@ -7,7 +7,7 @@ import { json } from '../serialization/json.ts';
 import { jsonFor } from '../serialization/negotiation.ts';
 import type { Serializer } from '../serialization/serializer.ts';
 
-/** JSON that is made once and sent often. */
+/** A JSON document that is encoded once and sent many times. */
 export class Document {
   readonly value: JsonMap;
   #bytes: Uint8Array | undefined;
@@ -21,17 +21,17 @@ export class Document {
     return (this.#bytes ??= json.encode(this.value));
   }
 
-  /** SHA-512 in upper-case hex. */
+  /** The SHA-512 of the encoded document, in upper-case hex. */
   get hash(): string {
     return (this.#hash ??= toHex(sha512(this.bytes)).toUpperCase());
   }
 
-  /** The document as JSON, indented if the client asks for that. */
+  /** Responds with the document as JSON, indented if the client requests that. */
   answer(request: HttpRequest, query: URLSearchParams, headers: HttpResponse['headers'] = {}): HttpResponse {
     return this.answerWith(jsonFor(request, query), headers);
   }
 
-  /** The document in any media type. Protobuf requires it to be an API object. */
+  /** Responds with the document in any media type. Protobuf requires it to be an API object. */
   answerWith(serializer: Serializer, headers: HttpResponse['headers'] = {}): HttpResponse {
     return {
       status: 200,
@@ -41,7 +41,7 @@ export class Document {
   }
 }
 
-/** Whether the client has it already. */
+/** Reports whether the request's If-None-Match header matches `etag`. */
 export function hasCurrent({ headers }: HttpRequest, etag: string): boolean {
   return (headers['if-none-match'] ?? '')
     .split(',')

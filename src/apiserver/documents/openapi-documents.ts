@@ -13,7 +13,7 @@ import { json } from '../serialization/json.ts';
 import { negotiateMediaType } from '../serialization/negotiation.ts';
 import { Document, hasCurrent, notModified } from './document.ts';
 
-/** A document of /openapi/v3 and what it was made of. */
+/** An /openapi/v3 document and the resources that it was built from. */
 interface Made {
   readonly resources: readonly ServedResource[];
   readonly document: Document;
@@ -22,8 +22,8 @@ interface Made {
 const yearMillis = 365 * 24 * 3_600_000;
 
 /**
- * What the resources look like. Each group-version's document lasts until that group-version changes, so that a new custom
- * resource costs one document, and not all.
+ * Serves the OpenAPI documents. Each group version's document is cached until that group version changes, so
+ * a new custom resource rebuilds only one of them.
  */
 export class OpenApiDocuments {
   readonly #made = new Map<string, Made>();
@@ -44,7 +44,10 @@ export class OpenApiDocuments {
     this.#forgetV2();
   }
 
-  /** GET /openapi/v2: everything in one document. Who else describes a version of a group knows it better. */
+  /**
+   * Serves GET /openapi/v2, one document for all resources. An extension server's schemas take precedence for
+   * its group version.
+   */
   answerV2(request: HttpRequest, query: URLSearchParams, foreign: readonly ForeignSchemas[]): HttpResponse {
     if (foreign !== this.#foreign) {
       this.#foreign = foreign;
@@ -60,7 +63,7 @@ export class OpenApiDocuments {
     return { ...answer, body: this.#v2Protobuf };
   }
 
-  /** `below` /openapi, but for v2. undefined when there is nothing. */
+  /** Serves the path `below` /openapi, except for v2. Returns undefined if there is no such document. */
   handle(
     request: HttpRequest,
     below: string,
@@ -69,7 +72,7 @@ export class OpenApiDocuments {
   ): HttpResponse | undefined {
     if (below === 'v3') {
       this.#index ??= new Document({ paths: this.#entries() });
-      // JSON under another name, as clients have learned to expect.
+      // The body is JSON, but clients expect the content type that kube-apiserver sends.
       return this.#cached(request, query, this.#index, { 'content-type': 'text/plain; charset=utf-8' });
     }
     const path = below.startsWith('v3/') ? below.slice('v3/'.length) : '';
@@ -82,7 +85,7 @@ export class OpenApiDocuments {
       const headers = { 'content-type': 'application/json', location: urlOf(path, document) };
       return { status: 301, headers, body: new Uint8Array(0) };
     }
-    // What is asked for by its hash can never change.
+    // A document that is requested by its hash never changes.
     return this.#cached(request, query, document, {
       'cache-control': 'public, immutable',
       expires: httpDate(nowMillis + yearMillis),

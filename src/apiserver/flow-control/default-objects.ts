@@ -5,7 +5,7 @@ const metadataOf = (name: string) => ({ name, annotations: { 'apf.kubernetes.io/
 const place = (resource: string) =>
   ({ group: 'flowcontrol.apiserver.k8s.io', version: 'v1', resource }) as const;
 
-/** Name, shares of the server's seats, queues, queues of one flow, and what it lends in percent. */
+/** Each row is the name, nominal concurrency shares, queues, hand size and lendable percent. */
 const limitedLevels = [
   ['leader-election', 10, 16, 4, 0],
   ['node-high', 40, 64, 6, 25],
@@ -50,7 +50,10 @@ const users = (...names: readonly string[]) => names.map((name) => ({ kind: 'Use
 const systemAccounts = { kind: 'ServiceAccount', serviceAccount: { namespace: 'kube-system', name: '*' } };
 const everybody = groups('system:unauthenticated', 'system:authenticated');
 
-/** Name, precedence, priority level, who shares a queue, who, and what (default: everything). */
+/**
+ * Each row is the name, precedence, priority level, distinguisher, subjects and rules (all requests by
+ * default).
+ */
 const schemas: readonly (readonly [
   string,
   number,

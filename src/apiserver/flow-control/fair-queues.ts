@@ -4,19 +4,22 @@ import { fnv1a64 } from '../../base/hash.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { Turns } from './turns.ts';
 
-/** How a priority level shares its seats. */
+/** The seats and queues of one priority level. */
 export interface QueueSettings {
   readonly seats: number;
-  /** 0 = who finds no seat is turned away. */
+  /** If 0, a request that finds no free seat is rejected. */
   readonly queues: number;
-  /** So many queues a flow may choose from: two flows rarely have all of them in common. */
+  /** The number of queues that a flow may use. Two flows rarely share all of theirs. */
   readonly handSize: number;
   readonly queueLengthLimit: number;
 }
 
 export interface Seat {
   readonly release: () => void;
-  /** While others of its flow wait: resolves in the turn in which the request may be answered. */
+  /**
+   * If other requests of the flow are queued, resolves in the event loop iteration in which this one may
+   * respond.
+   */
   readonly turn: () => Promise<void> | undefined;
 }
 
@@ -34,18 +37,19 @@ interface Waiting {
 interface Queue {
   readonly waiting: Waiting[];
   executing: number;
-  /** The seat time that it has had, in milliseconds: whoever had least comes next. */
+  /** The seat time that the queue has used, in milliseconds. The queue with the least is dispatched next. */
   served: number;
 }
 
-/** What a request is thought to take until it has ended. */
+/** The assumed duration of a request until it finishes. */
 const estimateMillis = 3;
-/** Flows whose queues are remembered. */
+/** The maximum number of flows whose hands are cached. */
 const knownFlowsMax = 10_000;
 
 /**
- * Seats for requests, and fair queues before them (shuffle sharding, fair queuing): a flow that floods the server fills its own few
- * queues, and the next seat goes to the queue that has had least.
+ * Limits concurrency with seats, and queues requests with shuffle sharding and fair queuing. A flow that
+ * floods the server fills only its own few queues, and the next seat goes to the queue that has used the
+ * least seat time.
  */
 export class FairQueues {
   readonly #clock: Clock;
@@ -64,7 +68,7 @@ export class FairQueues {
     this.#queues = newQueues(settings.queues);
   }
 
-  /** Who waits already, waits on. */
+  /** Applies new settings. Queued requests keep waiting, unless the new settings have no queues. */
   configure(settings: QueueSettings): void {
     if (settings.queues !== this.#settings.queues || settings.handSize !== this.#settings.handSize) {
       const old = this.#queues;
@@ -81,7 +85,10 @@ export class FairQueues {
     this.#dispatchSoon();
   }
 
-  /** A seat for a request of the flow; undefined: none was free in time, or the queues are full. */
+  /**
+   * Acquires a seat for a request of the flow. Resolves with undefined if the wait times out or the queue is
+   * full.
+   */
   async seat(name: string, patienceMillis: number): Promise<Seat | undefined> {
     const { queueLengthLimit } = this.#settings;
     const flow = this.#flowOf(name);
@@ -106,16 +113,19 @@ export class FairQueues {
     return undefined;
   }
 
-  /** Whether a request that comes to `queue` now has had less than all that wait: a seat that is free is his at once. */
+  /**
+   * Reports whether `queue` is idle and has used no more seat time than any active queue. Its request may
+   * then take a free seat at once.
+   */
   #isNext(queue: Queue | undefined): boolean {
     if (queue === undefined || queue.waiting.length + queue.executing > 0) return false;
     const least = this.#leastServed();
-    // Time without requests is not saved up.
+    // An idle queue does not accumulate credit.
     queue.served = Math.max(queue.served, least);
     return queue.served === least;
   }
 
-  /** `isCounted`: the seat was taken when it was given. */
+  /** `isCounted` means that the dispatcher has already accounted for the seat. */
   #occupy(flow: Flow, queue: Queue | undefined, isCounted = false): Seat {
     if (!isCounted) this.#take(flow, queue);
     const since = this.#clock.monotonicMillis();
@@ -132,8 +142,8 @@ export class FairQueues {
   }
 
   /**
-   * Nobody who is being served at all his queues has the last seat too: who comes while one user floods the server need not wait until
-   * one of his requests is done.
+   * Reserves the last seat for a flow or queue that has nothing executing. A request that arrives while one
+   * user floods the server then does not wait for that user's requests to finish.
    */
   #hasSeatFor(flow: Flow, queue: Queue | undefined): boolean {
     const free = this.#settings.seats - this.#executing;
@@ -141,8 +151,8 @@ export class FairQueues {
   }
 
   /**
-   * One seat in each turn of the event loop: whoever waits already would else be served, one after the other, before the server
-   * hears of anybody who came meanwhile.
+   * Dispatches one request per event loop iteration. Otherwise all queued requests would run before the
+   * server reads any new ones.
    */
   #dispatchSoon(): void {
     if (this.#isDispatching || this.#waiting === 0 || this.#executing >= this.#settings.seats) return;
@@ -161,7 +171,7 @@ export class FairQueues {
     queue.served += estimateMillis;
   }
 
-  /** Whether somebody got a seat. */
+  /** Gives a seat to the next queued request. Reports whether there was one that could take it. */
   #dispatch(): boolean {
     let next: Queue | undefined;
     for (const queue of this.#queues) {
@@ -212,7 +222,7 @@ function newQueues(count: number): readonly Queue[] {
   return Array.from({ length: count }, () => ({ waiting: [], executing: 0, served: 0 }));
 }
 
-/** `handSize` different numbers below `queues`, the same for the same flow. */
+/** Deals a flow's hand: `handSize` distinct queue indexes, always the same for the same flow. */
 export function deal(
   flow: string,
   { queues, handSize }: Pick<QueueSettings, 'queues' | 'handSize'>,
@@ -223,7 +233,7 @@ export function deal(
     const left = BigInt(queues - i);
     let card = Number(hash % left);
     hash /= left;
-    // The card-th of those that are left.
+    // Skip the indexes already dealt.
     for (const taken of dealt.toSorted((a, b) => a - b)) if (card >= taken) card++;
     dealt.push(card);
   }
