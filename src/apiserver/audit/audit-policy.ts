@@ -39,16 +39,16 @@ export class AuditPolicy {
   constructor(policy: unknown) {
     const { kind, apiVersion, rules, omitStages, omitManagedFields } = mapOf(policy);
     if (kind !== 'Policy' || apiVersion !== 'audit.k8s.io/v1') {
-      throw new Error('it is no Policy of audit.k8s.io/v1');
+      throw new Error('expected kind Policy and apiVersion audit.k8s.io/v1');
     }
-    if (listOf(rules).length === 0) throw new Error('it has no rules');
+    if (listOf(rules).length === 0) throw new Error('the policy has no rules');
     const everywhere = stagesOf(omitStages);
     this.#rules = listOf(rules).map((rule, index) => {
       const given = mapOf(rule);
       const texts = (name: string): readonly string[] => listOf(given[name]).map(textOf);
       const level = auditLevels.find((one) => one === given['level']);
       if (level === undefined)
-        throw new Error(`rules[${index}].level: it is one of ${auditLevels.join(', ')}`);
+        throw new Error(`invalid rules[${index}].level: expected one of ${auditLevels.join(', ')}`);
       const own = given['omitManagedFields'];
       return {
         level,
@@ -79,7 +79,7 @@ export class AuditPolicy {
 function stagesOf(value: unknown): readonly AuditStage[] {
   return listOf(value).map((stage) => {
     const known = auditStages.find((one) => one === stage);
-    if (known === undefined) throw new Error(`omitStages: they are ${auditStages.join(', ')}`);
+    if (known === undefined) throw new Error(`invalid omitStages: expected any of ${auditStages.join(', ')}`);
     return known;
   });
 }

@@ -147,7 +147,10 @@ export class AuditWebhook {
           (await clock.sleep(pause * (1 + backoffJitter * random.float()), this.#stop.signal));
         if (!goesOn) {
           this.#lost.add(events.length);
-          logger.warn('audit events are lost', { events: events.length, error: error.message });
+          logger.warn('failed to send audit events, dropping them', {
+            events: events.length,
+            error: error.message,
+          });
           return false;
         }
         pause *= backoffFactor;

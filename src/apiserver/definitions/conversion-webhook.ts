@@ -90,7 +90,7 @@ async function ask(
 
 function convertedIn(text: string, uid: string): Result<readonly unknown[], string> {
   const read = readJson(text);
-  if (!read.ok) return err('its answer is no JSON');
+  if (!read.ok) return err('the response is not valid JSON');
   const review = mapOf(read.value.value);
   if (review['response'] === undefined) return err('no response provided');
   const response = mapOf(review['response']);

@@ -210,7 +210,7 @@ export class DefinitionController {
     this.#cleanups.add(uid);
     void this.#deleteObjects(object, signal).finally(() => {
       this.#cleanups.delete(uid);
-      this.#platform.logger.debug('cleaned up after a definition', { name });
+      this.#platform.logger.debug('finished cleanup of CustomResourceDefinition', { name });
     });
   }
 
