@@ -13,7 +13,7 @@ import type { ApiObject } from '../../api/types/meta.ts';
 import { compareStrings } from '../../base/order.ts';
 import { Slots } from '../../base/slots.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { Changes } from './changes.ts';
+import { Changes } from './change-signal.ts';
 import type { DeleteOptions } from '../requests/delete-options.ts';
 import type { ListOptions } from '../requests/list-options.ts';
 import { Retries } from '../registry/retries.ts';
