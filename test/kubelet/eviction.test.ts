@@ -41,10 +41,10 @@ describe('eviction', () => {
 
   it('detects crossed thresholds given as quantities and as percentages', () => {
     const machine = { cpuUsageNanos: 0, memoryTotalBytes: 1000, memoryAvailableBytes: 90 };
-    const room = { totalBytes: 1000, freeBytes: 100, totalFiles: 1000, freeFiles: 49 };
+    const diskSpace = { totalBytes: 1000, freeBytes: 100, totalFiles: 1000, freeFiles: 49 };
     const thresholds = { ...defaultEvictionThresholds, 'memory.available': '80' };
     const namesOf = (processes: MachineUsage['processes']) =>
-      shortagesOf(thresholds, { ...machine, ...(processes && { processes }) }, room).map(
+      shortagesOf(thresholds, { ...machine, ...(processes && { processes }) }, diskSpace).map(
         ({ signal, threshold, available }) => `${signal} ${available} < ${threshold}`,
       );
     expect(namesOf(undefined)).toEqual(['nodefs.inodesFree 49 < 50']);

@@ -92,8 +92,8 @@ it('serves the hello manifest through its Service on a real node', async () => {
       endpoints: readyPods().map((pod) => ({ addresses: [must(pod.status?.podIP)] })),
     });
     await platform.clock.sleep(400);
-    const answers = [await get(platform, '127.98.0.10'), await get(platform, '127.98.0.10')];
-    expect(answers.toSorted()).toEqual(['hello from hello-a\n', 'hello from hello-b\n']);
+    const responses = [await get(platform, '127.98.0.10'), await get(platform, '127.98.0.10')];
+    expect(responses.toSorted()).toEqual(['hello from hello-a\n', 'hello from hello-b\n']);
 
     api.delete('pods', 'hello-a', 'default', 5);
     for (let i = 0; i < 100 && api.get('pods', 'hello-a', 'default') !== undefined; i++) {

@@ -54,7 +54,7 @@ it('authorizes requests under mutual TLS, serves its endpoints, and lets a log f
       directory: '/data',
       configuration: { port: 10_250 },
     });
-    const nobody: Identity = { user: '', groups: [] };
+    const anonymous: Identity = { user: '', groups: [] };
     const apiServer = { user: 'system:server:server-1', groups: ['system:masters'] };
     const otherNode = { user: 'system:node:agent-2', groups: ['system:nodes'] };
     const get = (path: string, identity: Identity = apiServer) =>
@@ -64,19 +64,19 @@ it('authorizes requests under mutual TLS, serves its endpoints, and lets a log f
         headers: {},
         body: new Uint8Array(0),
         remoteHost: '127.0.0.1',
-        ...(identity === nobody ? {} : { identity }),
+        ...(identity === anonymous ? {} : { identity }),
       });
-    expect((await get('/healthz', nobody)).status).toBe(200);
-    expect((await get('/pods', nobody)).status).toBe(401);
-    expect((await get('/containerLogs/default/web/main', nobody)).status).toBe(401);
+    expect((await get('/healthz', anonymous)).status).toBe(200);
+    expect((await get('/pods', anonymous)).status).toBe(401);
+    expect((await get('/containerLogs/default/web/main', anonymous)).status).toBe(401);
     expect((await get('/containerLogs/default/web/main', otherNode)).status).toBe(403);
     expect((await get('/pods')).status).toBe(200);
     vi.spyOn(runtime, 'listContainers').mockRejectedValueOnce(
       new RuntimeError('Unavailable', 'the runtime is restarting'),
     );
     expect((await get('/metrics')).status).toBe(500);
-    const refused = await get('/containerLogs/default/web/main');
-    expect([refused.status, decodeUtf8(refused.body as Uint8Array)]).toEqual([
+    const waitingResponse = await get('/containerLogs/default/web/main');
+    expect([waitingResponse.status, decodeUtf8(waitingResponse.body as Uint8Array)]).toEqual([
       400,
       'container "main" in pod "web" is waiting to start: CreateContainerConfigError\n',
     ]);

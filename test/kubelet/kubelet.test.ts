@@ -13,14 +13,14 @@ import { podOf } from './objects.ts';
 import { osWorld, simWorld } from './worlds.ts';
 import type { RuntimeWorld } from './worlds.ts';
 
-const asking = (cpu: string) => ({ container: { resources: { requests: { cpu } } } });
+const requesting = (cpu: string) => ({ container: { resources: { requests: { cpu } } } });
 
 let nextPort = 23_310;
 
-function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
+function kubeletSuite(name: string, createWorld: () => Promise<RuntimeWorld>): void {
   describe(`kubelet: ${name}`, () => {
     const inWorld = async (work: (fixture: Fixture) => Promise<void>): Promise<void> => {
-      const world = await make();
+      const world = await createWorld();
       const logPort = nextPort++;
       try {
         await world.run(() => withKubelet(world, logPort, work));
@@ -67,9 +67,9 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
 
     it('rejects a pod that does not fit beside running pods, also after a restart', () =>
       inWorld(async ({ api, apply, status, container, until, restart }) => {
-        apply('old', { does: 'run' }, asking('1'));
+        apply('old', { does: 'run' }, requesting('1'));
         await until('running', () => container('old')?.state?.running);
-        await restart(() => apply('new', { does: 'run' }, asking('1')));
+        await restart(() => apply('new', { does: 'run' }, requesting('1')));
         await until('rejected', () => status('new')?.phase === 'Failed');
         expect(status('new')).toMatchObject({
           reason: 'OutOfcpu',
@@ -79,21 +79,21 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(status('new')?.podIP).toBeUndefined();
         expect(status('old')?.phase).toBe('Running');
         api.delete('pods', 'old', 'default', 0);
-        apply('next', { does: 'run' }, asking('1900m'));
+        apply('next', { does: 'run' }, requesting('1900m'));
         await until('running in the freed resources', () => container('next')?.state?.running);
       }));
 
     it('defers a resize until it fits, and reserves nothing for it in the meantime', () =>
       inWorld(async ({ api, apply, status, container, until }) => {
-        apply('other', { does: 'run' }, asking('1'));
-        apply('web', { does: 'run' }, asking('400m'));
+        apply('other', { does: 'run' }, requesting('1'));
+        apply('web', { does: 'run' }, requesting('400m'));
         await until('running', () => container('web')?.state?.running && container('other')?.state?.running);
         const web = api.get<Pod>('pods', 'web', 'default')!;
-        const containers = [{ ...web.spec.containers[0]!, ...asking('1').container }];
+        const containers = [{ ...web.spec.containers[0]!, ...requesting('1').container }];
         api.put<Pod>('pods', { ...web, spec: { ...web.spec, containers } });
         const isDeferred = () => status('web')?.conditions?.some(({ reason }) => reason === 'Deferred');
         await until('deferred', isDeferred);
-        apply('small', { does: 'run' }, asking('500m'));
+        apply('small', { does: 'run' }, requesting('500m'));
         await until('taken', () => container('small')?.state?.running);
         api.delete('pods', 'other', 'default', 0);
         await until('room', () => !isDeferred());
@@ -201,8 +201,8 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         const spec = { volumes: [{ name: 'data', emptyDir: {} }] };
         const volumeMounts = [{ name: 'data', mountPath: '/data' }];
         apply('data', { does: 'run' }, { spec, container: { volumeMounts } });
-        const why = await until('waiting', () => container('data')?.state?.waiting?.message);
-        expect(why).toContain('this node does not support mounts (at /data)');
+        const mountMessage = await until('waiting', () => container('data')?.state?.waiting?.message);
+        expect(mountMessage).toContain('this node does not support mounts (at /data)');
       }));
 
     it('passes the token directory in a variable when the runtime cannot mount', () =>
@@ -242,20 +242,22 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         const exec = (code: number) => ({
           exec: { command: world.command({ does: 'exit', code, stdout: 'no' }) },
         });
-        const told = (reason: string) =>
+        const reported = (reason: string) =>
           api.list<CoreEvent>('events').find((event) => event.reason === reason);
         const lifecycle = { postStart: { sleep: { seconds: 0.3 } }, preStop: exec(1) };
         apply('web', { does: 'run' }, { container: { lifecycle } });
-        await until('started', () => told('Started'));
+        await until('started', () => reported('Started'));
         await until('seen', () => container('web')?.containerID);
         expect(container('web')?.state).toEqual({ waiting: { reason: 'ContainerCreating' } });
         await until('running', () => container('web')?.state?.running);
         api.delete('pods', 'web', 'default', 20);
         await until('gone', () => status('web') === undefined);
-        expect((await until('told', () => told('FailedPreStopHook'))).message).toContain('exited with 1: no');
+        expect((await until('told', () => reported('FailedPreStopHook'))).message).toContain(
+          'exited with 1: no',
+        );
         apply('bad', { does: 'run' }, { container: { lifecycle: { postStart: exec(2) } } });
         await until('restarted', () => (container('bad')?.restartCount ?? 0) > 0);
-        expect(told('FailedPostStartHook')?.message).toContain('exited with 2: no');
+        expect(reported('FailedPostStartHook')?.message).toContain('exited with 2: no');
       }));
 
     it('kills a container when its grace period expires, even during its preStop hook', () =>
@@ -283,7 +285,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(status('web')?.containerStatuses?.[0]?.state?.running).toBeDefined();
       }));
 
-    if (make === simWorld)
+    if (createWorld === simWorld)
       it('gives sidecars only the remainder of the pod’s grace period', () =>
         inWorld(async ({ world, api, apply, container, status, until }) => {
           const command = world.command({ does: 'ignore-sigterm' });
@@ -315,7 +317,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
     it('continues the restart count after the runtime has lost a pod', () =>
       inWorld(async ({ world, api, container, until }) => {
         const state = { terminated: { exitCode: 137 } };
-        const told = {
+        const reported = {
           name: 'main',
           image: 'host',
           imageID: '',
@@ -325,7 +327,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
           state,
         };
         const pod = podOf({ container: { command: world.command({ does: 'run' }) } });
-        api.put<Pod>('pods', { ...pod, status: { phase: 'Running', containerStatuses: [told] } });
+        api.put<Pod>('pods', { ...pod, status: { phase: 'Running', containerStatuses: [reported] } });
         await until('running', () => container('web')?.state?.running);
         expect(container('web')).toMatchObject({ restartCount: 5, lastState: state });
       }));
@@ -377,19 +379,19 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
           await replaceWhole(disk, directory, `odd-${i}.yaml`, encodeUtf8(JSON.stringify(odd)));
         }
         const id = await until('running', () => {
-          const shown = container('etcd-node-1');
-          return shown?.state?.running && shown.containerID;
+          const mirrored = container('etcd-node-1');
+          return mirrored?.state?.running && mirrored.containerID;
         });
         const mirror = api.get<Pod>('pods', 'etcd-node-1', 'default')!;
         expect(mirror.metadata.ownerReferences).toMatchObject([{ kind: 'Node', name: 'node-1' }]);
         await until('its log', async () => {
-          const answer = await getText(world, logPort, '/containerLogs/default/etcd-node-1/main');
-          return answer === '200 started\n';
+          const response = await getText(world, logPort, '/containerLogs/default/etcd-node-1/main');
+          return response === '200 started\n';
         });
         api.delete('pods', 'etcd-node-1', 'default', 30);
         await until('mirror recreated', () => {
-          const shown = api.get<Pod>('pods', 'etcd-node-1', 'default');
-          return shown?.metadata.uid !== mirror.metadata.uid && shown?.status?.phase === 'Running';
+          const mirrored = api.get<Pod>('pods', 'etcd-node-1', 'default');
+          return mirrored?.metadata.uid !== mirror.metadata.uid && mirrored?.status?.phase === 'Running';
         });
         expect(container('etcd-node-1')?.containerID).toBe(id);
         await disk.remove(`${directory}/etcd.yaml`);
@@ -434,7 +436,7 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(status('victim')?.message).toContain('Threshold quantity: 300Mi, available: 200Mi');
       }));
 
-    if (make === simWorld)
+    if (createWorld === simWorld)
       it('evicts no second pod during the first one’s grace period', () =>
         inWorld(async ({ world, machine, apply, container, status, until }) => {
           const names = ['a', 'b'];
@@ -548,8 +550,8 @@ function kubeletSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         const before = container('web')!;
         await restart(() => api.delete('pods', 'gone', 'default', 0));
         await until('deleted pod removed', async () => {
-          const folders = await world.platform.disk.list(`${world.directory}/pods`);
-          return folders.length === 1 && folders[0]!.includes('_web_');
+          const directories = await world.platform.disk.list(`${world.directory}/pods`);
+          return directories.length === 1 && directories[0]!.includes('_web_');
         });
         expect(container('web')).toEqual(before);
         expect(status('web')?.podIP).toBe(podIP);

@@ -152,15 +152,15 @@ describe('images', () => {
   });
 
   it('are pulled according to their pull policy', async () => {
-    const asked: unknown[] = [];
+    const pulls: unknown[] = [];
     const puller = pullerOf((image, options) => {
-      asked.push([image, options]);
+      pulls.push([image, options]);
       return Promise.resolve(image);
     });
     for (const image of ['a', 'a:latest', 'a:1', 'r.io:5000/a@sha256:' + '0'.repeat(64), '/srv/root'])
       expect((await puller.pull(container(image), [])).ok).toBe(true);
     await puller.pull(container('a:1', 'Never'), []);
-    expect(asked.map((each) => (each as [string, PullOptions])[1])).toEqual([
+    expect(pulls.map((each) => (each as [string, PullOptions])[1])).toEqual([
       { always: true },
       { always: true },
       {},

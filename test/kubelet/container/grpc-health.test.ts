@@ -21,8 +21,8 @@ it('probes the gRPC health service', async () => {
     responseDeserialize: asIs,
   } as const;
   // The field `status`: 1 SERVING for the server as a whole, 2 NOT_SERVING for one of its services.
-  const check = ({ request }: ServerUnaryCall<Buffer, Buffer>, answer: sendUnaryData<Buffer>): void =>
-    answer(null, Buffer.from([0x08, request.length === 0 ? 1 : 2]));
+  const check = ({ request }: ServerUnaryCall<Buffer, Buffer>, respond: sendUnaryData<Buffer>): void =>
+    respond(null, Buffer.from([0x08, request.length === 0 ? 1 : 2]));
   server.addService({ check: method }, { check });
   const port = await new Promise<number>((resolve, reject) =>
     server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) =>
@@ -32,16 +32,16 @@ it('probes the gRPC health service', async () => {
   const platform = createOsPlatform({ hostname: 'local', logger: silent });
   const container = podOf().spec.containers[0]!;
   const run = () => Promise.reject(new Error('a gRPC probe must not run a command'));
-  const ask = (grpc: { port: number; service?: string }) =>
+  const probe = (grpc: { port: number; service?: string }) =>
     runProbe(platform, { grpc, timeoutSeconds: 5 }, { container, podIP: '127.0.0.1', run });
   try {
-    expect((await ask({ port })).outcome).toBe('success');
-    expect(await ask({ port, service: 'db' })).toEqual({
+    expect((await probe({ port })).outcome).toBe('success');
+    expect(await probe({ port, service: 'db' })).toEqual({
       outcome: 'failure',
       message: 'service unhealthy (responded with "NOT_SERVING")',
     });
   } finally {
     server.forceShutdown();
   }
-  expect((await ask({ port })).outcome).toBe('failure');
+  expect((await probe({ port })).outcome).toBe('failure');
 });

@@ -20,7 +20,8 @@ it('applies each resize once, and reports infeasible and failed ones', async () 
   };
   const runtime = { updateContainerResources } as unknown as Runtime;
   const resizer = new ContainerResizer(runtime, { cpu: '4', memory: '8Gi' });
-  const resize = (cpu: string, told?: PodStatus) => resizer.resize(podWith(cpu), [running()], told);
+  const resize = (cpu: string, reportedStatus?: PodStatus) =>
+    resizer.resize(podWith(cpu), [running()], reportedStatus);
   expect((await resize('1')).actual.get('main')?.limits).toEqual({ cpu: '1' });
   expect(changes).toEqual([]);
   await resize('2');
@@ -37,7 +38,7 @@ it('applies each resize once, and reports infeasible and failed ones', async () 
   failure = undefined;
   const next = new ContainerResizer(runtime, { cpu: '4', memory: '8Gi' });
   const status = { name: 'main', containerID: 'process://c0', resources: { limits: { cpu: '2' } } };
-  const told = { containerStatuses: [status] } as unknown as PodStatus;
-  await next.resize(podWith('1'), [running()], told);
+  const reportedStatus = { containerStatuses: [status] } as unknown as PodStatus;
+  await next.resize(podWith('1'), [running()], reportedStatus);
   expect(changes.at(-1)).toMatchObject(['c0', { cpuShares: 1024 }]);
 });

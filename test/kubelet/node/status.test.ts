@@ -11,9 +11,9 @@ const images = Array.from({ length: 60 }, (_, n) => ({
 }));
 
 it('reports the fifty largest images, by digest and by tag', () => {
-  const told = nodeImages(images);
-  expect(told).toHaveLength(50);
-  expect(told[0]).toEqual({ names: ['app@sha256:59', 'app:59'], sizeBytes: 59 });
+  const reported = nodeImages(images);
+  expect(reported).toHaveLength(50);
+  expect(reported[0]).toEqual({ names: ['app@sha256:59', 'app:59'], sizeBytes: 59 });
 });
 
 it('treats a new image as a status change, and an empty list as equal to none', () => {
