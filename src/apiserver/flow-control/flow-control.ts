@@ -11,23 +11,23 @@ import { PriorityLevels } from './priority-levels.ts';
 import type { PriorityLevel } from './priority-levels.ts';
 
 /**
- * flow-control/: who is served when there is more to do than can be done (API Priority and Fairness). A FlowSchema says which
- * priority level a request has; the level has seats, and queues before them.
- *
- * Boundary: knows a request by its attributes, and gives it a seat or turns it away.
+ * API Priority and Fairness. A FlowSchema assigns each request to a priority level, which has a number of
+ * seats and queues of requests that wait for them. Flow control sees only a request's attributes, and either
+ * gives it a seat or rejects it.
  *
  * Invariants
- *   F1  At most as many requests of a level are served at once as it has seats; exempt ones are not counted.
- *   F2  Who waits longer than the patience, or finds his queue full, hears 429 and when to come again.
- *   F3  A level lends what it does not use, never more than it says, and has it back within `adjustmentMillis`.
- *   F4  Of flows whose requests wait, a turn of the event loop begins one request or answers one. Nobody else is held back: who has not
- *       flooded the server waits for one piece of work, not for as many as there are seats. Where more than one are answered out of
- *       turn, the next turn does as many pieces.
+ *   F1 A level executes at most as many requests as it has seats. Exempt requests are not counted.
+ *   F2 A request that waits longer than the queue timeout, or finds its queue full, receives 429 with
+ *   Retry-After.
+ *   F3 A level lends unused seats, up to its lendable percent, and gets them back within `adjustmentMillis`.
+ *   F4 Each event loop iteration starts or responds to one request of the flows that have queued requests.
+ *   Other flows are not delayed, so they wait for one unit of work and not for one per seat. If several
+ *   requests bypass the queue in one iteration, the next iteration does that many units.
  */
 export interface Admitted {
-  /** Names the schema and the level, on every answer. */
+  /** Response headers that identify the flow schema and the priority level. */
   readonly headers: Readonly<Record<string, string>>;
-  /** undefined: there was none. */
+  /** Undefined if the request is rejected. */
   readonly seat: Seat | undefined;
 }
 
@@ -40,7 +40,7 @@ export class FlowControl {
   readonly #schemas = new Map<string, FlowSchema>();
   readonly #objects = new Map<string, PriorityLevel>();
   readonly #levels: PriorityLevels;
-  /** By precedence. */
+  /** Sorted by matching precedence. */
   #ordered: readonly FlowSchema[] = [];
 
   constructor(clock: Clock, options: { readonly seats: number; readonly patienceMillis: number }) {
@@ -49,7 +49,7 @@ export class FlowControl {
     this.#patienceMillis = options.patienceMillis;
   }
 
-  /** Follows the schemas and levels from now on. */
+  /** Starts watching flow schemas and priority levels. */
   start(registries: Registries): void {
     const follow = <T extends ApiObject>(
       resource: string,
@@ -74,12 +74,12 @@ export class FlowControl {
     });
   }
 
-  /** Lends seats from level to level until the signal. */
+  /** Periodically redistributes seats among the levels, until `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
     while (await this.#clock.sleep(adjustmentMillis, signal)) this.#levels.lend();
   }
 
-  /** undefined while nothing is known yet: then nobody is limited. */
+  /** Resolves with undefined if no flow schema matches, as at startup. The request is then not limited. */
   async admit(attributes: Attributes): Promise<Admitted | undefined> {
     const schema = this.#ordered.find((one) => schemaMatches(one, attributes));
     const level = schema && this.#levels.get(schema.spec.priorityLevelConfiguration.name);
@@ -93,7 +93,7 @@ export class FlowControl {
   }
 
   #order(): void {
-    // A schema whose level is missing counts for nothing.
+    // Ignore schemas whose priority level does not exist.
     this.#ordered = [...this.#schemas.values()]
       .filter(({ spec }) => this.#levels.get(spec.priorityLevelConfiguration.name) !== undefined)
       .toSorted(

@@ -39,7 +39,7 @@ export function schemaMatches({ spec }: FlowSchema, attributes: Attributes): boo
   });
 }
 
-/** Requests of one flow share queues: what tells a schema's flows apart. */
+/** Returns the value that separates a schema's requests into flows. Requests of one flow share queues. */
 export function distinguisherOf({ spec }: FlowSchema, attributes: Attributes): string {
   switch (spec.distinguisherMethod?.type) {
     case 'ByUser':

@@ -31,17 +31,17 @@ interface SeatSettings {
   readonly lendablePercent?: number;
 }
 
-/** A level at work. */
+/** The run-time state of a priority level. */
 export class Level {
   readonly object: PriorityLevel;
-  /** Its part of the server's seats, before anything is lent. */
+  /** The level's share of the server's seats, before lending and borrowing. */
   readonly nominalSeats: number;
   readonly demand: SeatDemand;
-  /** Absent: nobody waits. */
+  /** Undefined for an exempt level. */
   readonly queues: FairQueues | undefined;
   readonly #exemptSeat: Seat;
 
-  /** `before`: the same level as it was; who waits there waits here. */
+  /** `before` is the previous configuration of the same level. Its queued requests carry over. */
   constructor(
     clock: Clock,
     turns: Turns,
@@ -58,12 +58,12 @@ export class Level {
     this.seat(nominalSeats);
   }
 
-  /** Gives it so many seats from now on. */
+  /** Sets the level's current seat limit. */
   seat(seats: number): void {
     this.queues?.configure(settingsOf(this.object, seats));
   }
 
-  /** A seat for a request of `flow`; undefined: there was none. */
+  /** Acquires a seat for a request of `flow`. Resolves with undefined if the request is rejected. */
   async enter(flow: string, patienceMillis: number): Promise<Seat | undefined> {
     this.demand.change(1);
     const seat = this.queues === undefined ? this.#exemptSeat : await this.queues.seat(flow, patienceMillis);
@@ -79,14 +79,17 @@ export class Level {
   }
 }
 
-/** The server's seats among its priority levels: each has a part, and lends what it does not use (KEP-1040). */
+/**
+ * Divides the server's seats among the priority levels. Each has a nominal share and lends what it does not
+ * use (KEP-1040).
+ */
 export class PriorityLevels {
   readonly #clock: Clock;
   readonly #turns: Turns;
   readonly #seats: number;
   #levels: ReadonlyMap<string, Level> = new Map();
 
-  /** `seats`: of all limited levels together. */
+  /** `seats` is the total for all limited levels. */
   constructor(clock: Clock, seats: number) {
     this.#clock = clock;
     this.#turns = new Turns(clock);
@@ -97,7 +100,7 @@ export class PriorityLevels {
     return this.#levels.get(name);
   }
 
-  /** Every level begins with its part; seats are lent when it is known who needs them. */
+  /** Resets every level to its nominal share. Lending resumes at the next adjustment. */
   configure(objects: readonly PriorityLevel[]): void {
     const shares = objects.reduce((sum, object) => sum + sharesOf(object), 0);
     const before = this.#levels;
@@ -110,7 +113,7 @@ export class PriorityLevels {
     );
   }
 
-  /** Gives each level what it needs by what it had to do since the last time. */
+  /** Redistributes the seats according to each level's demand since the last call. */
   lend(): void {
     const levels = [...this.#levels.values()];
     let seats = levels.reduce((sum, { nominalSeats }) => sum + nominalSeats, 0);
@@ -121,7 +124,7 @@ export class PriorityLevels {
       const { lendablePercent = 0 } = object.spec.exempt ?? object.spec.limited ?? {};
       const kept = nominalSeats - Math.round((nominalSeats * lendablePercent) / 100);
       if (level.queues === undefined) {
-        // Nobody keeps an exempt level from taking what it needs: the others have the rest.
+        // An exempt level takes whatever it needs. The other levels share the rest.
         seats -= Math.max(kept, most);
         continue;
       }

@@ -23,7 +23,10 @@ const writing = {
   owners: 'given',
 } as const;
 
-/** Has each FlowSchema say whether its priority level exists (the condition `Dangling`), until `signal` aborts. */
+/**
+ * Maintains each FlowSchema's `Dangling` condition, which reports whether its priority level exists, until
+ * `signal` aborts.
+ */
 export async function keepSchemaStatus(
   platform: Platform,
   registries: Registries,
@@ -66,7 +69,7 @@ async function writeAll(schemas: Registry, levels: Registry, nowMillis: number):
   await Promise.all(schemas.cachedObjects().map(write));
 }
 
-/** `object` itself if it says so already. */
+/** Applies the condition with server-side apply. Returns `object` itself if it already has the condition. */
 function withApplied(object: ApiObject, condition: Condition, struct: Struct, writer: Writer): ApiObject {
   const before = mapOf(mapOf(object)['status']);
   const after = withCondition(before, condition, writer.time);

@@ -1,9 +1,9 @@
 import type { Clock } from '../../platform/clock.ts';
 
-/** How fast a level's past is forgotten, from one adjustment to the next (KEP-1040). */
+/** The exponential smoothing coefficient for demand, applied at each adjustment (KEP-1040). */
 const smoothing = 0.977;
 
-/** How many seats a level's requests would fill, served or waiting, since it was last asked. */
+/** Measures a level's seat demand: the number of its executing and queued requests. */
 export class SeatDemand {
   readonly #clock: Clock;
   #current = 0;
@@ -26,7 +26,10 @@ export class SeatDemand {
     this.#most = Math.max(this.#most, this.#current);
   }
 
-  /** The most at one time, and what is to be expected: it rises at once and falls slowly. Begins anew. */
+  /**
+   * Returns the peak demand and the smoothed demand, which rises at once and decays slowly. Starts a new
+   * period.
+   */
   take(): { readonly most: number; readonly expected: number } {
     this.#account();
     const millis = this.#changedMillis - this.#sinceMillis;

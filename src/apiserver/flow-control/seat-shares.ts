@@ -1,23 +1,27 @@
-/** What a priority level may have of the server's seats, and would like. */
+/** The bounds and the target of a priority level's seat allocation. */
 export interface SeatClaim {
-  /** What it never lends. */
+  /** The seats that the level never lends. */
   readonly kept: number;
-  /** What it needs now and need not borrow: at least `kept`. */
+  /** The seats that it needs now, within its nominal share. At least `kept`. */
   readonly needed: number;
-  /** With all that it may borrow: at least `needed`. */
+  /** Its nominal share plus its borrowing limit. At least `needed`. */
   readonly most: number;
-  /** At least `needed`. */
+  /** Its target. At least `needed`. */
   readonly wanted: number;
 }
 
-/** So often the fair share is halved towards: more than a seat's fraction needs. */
+/** The number of bisection steps, which is enough for a precision well below one seat. */
 const steps = 50;
-/** Who wants less, on average, counts as if he wanted that much: alone he may have all seats. */
+/**
+ * The lower bound of a non-zero target, so that a level with very little demand can still get all seats when
+ * it is alone.
+ */
 const leastWanted = 0.001;
 
 /**
- * Divides `seats` among the claims, in their order (KEP-1040, "Dispatching"): everybody has what he needs, and of what is left the same
- * fraction of what he wants, within his bounds. Where not even the needs can be met, lent seats are given back in proportion.
+ * Divides `seats` among the claims and returns the shares in the same order (KEP-1040, "Dispatching"). Each
+ * level gets what it needs. The rest is divided in proportion to the targets, within each level's bounds. If
+ * the needs cannot all be met, lent seats are returned proportionally.
  */
 export function shareSeats(seats: number, claims: readonly SeatClaim[]): readonly number[] {
   const kept = sum(claims.map((claim) => claim.kept));

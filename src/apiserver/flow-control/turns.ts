@@ -1,28 +1,28 @@
 import type { Clock } from '../../platform/clock.ts';
 
 /**
- * The turns of the event loop, which serves everybody. Each does one piece of the work that has had to wait: who comes meanwhile is heard
- * after that one, not after all that the store has just answered. Its bound is that of seats.
+ * Paces delayed work at one unit per event loop iteration. A new request then waits for one unit, and not for
+ * all requests whose store calls have just completed. The number of seats bounds its queues.
  */
 export class Turns {
   readonly #clock: Clock;
   readonly #urgent: (() => void)[] = [];
   readonly #later: (() => void)[] = [];
   #isPlanned = false;
-  /** Requests that have passed those that wait, since the last turn. */
+  /** The number of requests that have bypassed the queued work since the last iteration. */
   #passed = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Runs `work` in the next turn. */
+  /** Runs `work` in an upcoming iteration, ahead of the callers of `later`. */
   next(work: () => void): void {
     this.#urgent.push(work);
     this.#plan();
   }
 
-  /** Resolves in a turn of its own, in the order in which it was asked. */
+  /** Resolves in an iteration of its own, in FIFO order. */
   later(): Promise<void> {
     return new Promise((resolve) => {
       this.#later.push(resolve);
@@ -30,7 +30,10 @@ export class Turns {
     });
   }
 
-  /** A request is answered out of turn. Many such make turns long and rare: the next one does as many pieces, or those that wait would starve. */
+  /**
+   * Records that a request bypassed the queue. Many of these make iterations long, so the next one does as
+   * many units of work. Otherwise the queued requests would starve.
+   */
   pass(): undefined {
     if (this.#isPlanned) this.#passed++;
   }

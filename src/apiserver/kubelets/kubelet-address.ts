@@ -2,10 +2,10 @@ import { internal } from '../../api/meta/errors.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { Address } from '../../platform/network.ts';
 
-/** Which of a node's addresses is used: the first kind that it has. */
+/** The node address types in order of preference. */
 export const addressTypesDefault = ['InternalIP', 'Hostname', 'ExternalIP'] as const;
 
-/** undefined: the node has not said it yet. */
+/** Returns undefined if the node has not reported its address and port yet. */
 export function knownKubeletAddress(
   { status }: Node,
   types: readonly string[] = addressTypesDefault,
@@ -19,7 +19,7 @@ export function knownKubeletAddress(
   return undefined;
 }
 
-/** @throws ApiError InternalError when the node has not said it yet */
+/** Throws ApiError InternalError if the node has not reported its address and port yet. */
 export function kubeletAddress(node: Node, types?: readonly string[]): Address {
   const address = knownKubeletAddress(node, types);
   if (address === undefined) throw internal(`node "${node.metadata.name}" has no kubelet address yet`);

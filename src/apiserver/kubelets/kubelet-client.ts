@@ -12,54 +12,54 @@ import { TimedCache } from '../timed-cache.ts';
 import { kubeletAddress, knownKubeletAddress } from './kubelet-address.ts';
 import { silent, Tunnels } from './tunnels.ts';
 
-/** Most of a kubelet's refusal that is read to be repeated. */
+/** The maximum length of a kubelet's error response that is passed on to the client. */
 const refusalBytesMax = 4_096;
-/** A port that takes no connection in this time is closed. */
+/** A port that accepts no connection within this time is considered closed. */
 const knockMillis = 1_000;
-/** So long nobody knocks there again. */
+/** How long a closed port is not probed again. */
 const closedMillis = 300_000;
 const knocksAtOnceMax = 256;
 
-/** Where a server tells the TunnelStatus of its nodes (`drydock status`). */
+/** The path that lists the TunnelStatus of the nodes, for `drydock status`. */
 export const tunnelStatusPath = '/debug/tunnels';
 
 export interface KubeletClientOptions {
   readonly tls: 'mutual' | 'none';
   /** The client for kubelets, if they have a different CA than other servers. Defaults to the platform's. */
   readonly http?: Http;
-  /** Which of a node's addresses is used: the first kind that it has. Default: InternalIP, Hostname, ExternalIP. */
+  /** The node address types in order of preference. Defaults to InternalIP, Hostname, ExternalIP. */
   readonly addressTypes?: readonly string[];
-  /** For the head of an answer. Default: the platform's. */
+  /** The timeout for the response headers. Defaults to the platform's. */
   readonly timeoutMillis?: number;
 }
 
 export interface KubeletRequestOptions {
   readonly timeoutMillis?: number;
-  /** The request wants to go on in another protocol, with this. */
+  /** Set for a protocol upgrade. Receives the upgraded stream. */
   readonly accept?: (stream: ByteStream) => StreamEvents;
 }
 
 /** A node whose agent holds a tunnel open to this server. */
 export interface TunnelStatus {
   readonly node: string;
-  /** Whether the node's own port is closed to this server, so that all goes through the tunnel. */
+  /** Whether this server cannot reach the kubelet's port, so that all requests use the tunnel. */
   readonly isNeeded: boolean;
 }
 
 /**
- * kubelets/: the way from the API server to kubelets.
- *
- * Boundary: everybody here who has something to ask a kubelet asks by this client, and none sees which way it goes.
+ * Sends the API server's requests to kubelets. Callers do not see whether a request goes directly or through
+ * a tunnel.
  *
  * Invariants
- *   K1  A node's own port comes first. The tunnel is for nodes behind a firewall or an address translation.
- *   K2  A tunnel carries the same TLS as the direct way: the kubelet sees who asks, and this server sees which kubelet answers.
+ *   K1 A direct connection is preferred. The tunnel is for nodes behind a firewall or NAT.
+ *   K2 A tunnel carries the same TLS session as a direct connection, so the kubelet and this server
+ *   authenticate each other.
  */
 export class KubeletClient {
   readonly tunnels: Tunnels;
   readonly #platform: Platform;
   readonly #options: KubeletClientOptions;
-  /** Ports that were closed, by their addresses. */
+  /** The addresses whose ports were recently found closed. */
   readonly #closed: TimedCache<true>;
 
   constructor(platform: Platform, options: KubeletClientOptions) {
@@ -69,12 +69,12 @@ export class KubeletClient {
     this.#closed = new TimedCache(platform.clock);
   }
 
-  /** @throws ApiError InternalError when the node has not said it yet */
+  /** Throws ApiError InternalError if the node has not reported its address yet. */
   addressOf(node: Node): Address {
     return kubeletAddress(node, this.#options.addressTypes);
   }
 
-  /** Rejects with a NetworkError, and with ApiError InternalError when nobody knows where the kubelet is. */
+  /** Rejects with NetworkError, or with ApiError InternalError if the kubelet's address is unknown. */
   async request(
     node: Node,
     request: HttpRequest,
@@ -91,7 +91,10 @@ export class KubeletClient {
     return http.request(address, request, options, accept);
   }
 
-  /** What the kubelet answers with the status `expected`; anything else is told to the client. Rejects with ApiError. */
+  /**
+   * Returns the kubelet's response if it has the `expected` status. Otherwise rejects with an ApiError for
+   * the client.
+   */
   async ask(
     node: Node,
     request: HttpRequest,
@@ -110,7 +113,7 @@ export class KubeletClient {
     return response;
   }
 
-  /** How the nodes stand whose agents hold tunnels open. `nodes`: all that there are. */
+  /** Returns the status of those `nodes` that have a tunnel to this server. */
   async tunnelStatus(nodes: readonly Node[]): Promise<readonly TunnelStatus[]> {
     const tunnelled = new Set(this.tunnels.nodes);
     const found: TunnelStatus[] = [];
@@ -123,13 +126,16 @@ export class KubeletClient {
     return found;
   }
 
-  /** undefined: by a connection of its own. */
+  /** Returns the tunnel to use, or undefined for a direct connection. */
   async #wayTo(node: string, address: Address): Promise<Dial | undefined> {
     const tunnel = this.tunnels.to(node);
     return tunnel === undefined || (await this.#isOpen(address)) ? undefined : tunnel;
   }
 
-  /** An open port is asked each time: that costs next to nothing, and a request that hangs costs much. */
+  /**
+   * Probes the port. An open port is probed every time, because a probe is cheap and a hanging request is
+   * not.
+   */
   async #isOpen(address: Address): Promise<boolean> {
     const key = `${address.host} ${address.port}`;
     if (this.#closed.get(key) === true) return false;

@@ -7,17 +7,23 @@ import { Yamux } from '../../streaming/yamux.ts';
 import { nodeOf } from '../authentication/well-known-users.ts';
 import type { User } from '../authentication/user.ts';
 
-/** Where agents ask to go on as a tunnel. Only nodes may (authorization/node). */
+/**
+ * The path at which an agent upgrades its connection to a tunnel. The Node authorizer allows it for nodes
+ * only.
+ */
 export const tunnelPath = '/drydock/tunnel';
 export const tunnelProtocol = 'yamux';
 
-/** For a stream whose bytes and end nobody wants to know. */
+/** Stream handlers that ignore every event. */
 export const silent: StreamEvents = { data: () => {}, drained: () => {}, ended: () => {}, closed: () => {} };
 
-/** The tunnels that agents hold open to this server. Each leads to the kubelet of the node whose certificate its agent has shown, and nowhere else. */
+/**
+ * The tunnels that agents hold open to this server. Each leads only to the kubelet of the node whose
+ * certificate the agent presented.
+ */
 export class Tunnels {
   readonly #clock: Clock;
-  /** By the names of nodes. */
+  /** Keyed by node name. */
   readonly #tunnels = new Map<string, { readonly tunnel: Yamux; readonly dial: Dial }>();
 
   constructor(clock: Clock) {
@@ -28,7 +34,7 @@ export class Tunnels {
     return [...this.#tunnels.keys()];
   }
 
-  /** Takes the connection of an agent over. @throws ApiError BadRequest */
+  /** Upgrades an agent's connection to a tunnel. Throws ApiError BadRequest. */
   accept({ headers }: HttpServerRequest, { name }: User): HttpResponse {
     const node = nodeOf(name);
     if (node === undefined) throw badRequest(`a tunnel leads to a node, and ${name} is none`);
@@ -40,7 +46,7 @@ export class Tunnels {
       body: emptyBytes,
       upgrade: (stream) => {
         const tunnel = new Yamux(stream, 'server', this.#clock, {
-          // Kubelets have nothing to ask in here.
+          // Only the server may open streams.
           opened: (unasked) => {
             unasked.destroy();
             return silent;
@@ -49,7 +55,7 @@ export class Tunnels {
             if (this.#tunnels.get(node)?.tunnel === tunnel) this.#tunnels.delete(node);
           },
         });
-        // An agent that comes again has lost the one before, though nobody here may know it yet.
+        // An agent that reconnects has lost its previous tunnel, even if this server has not noticed yet.
         this.#tunnels.get(node)?.tunnel.close();
         this.#tunnels.set(node, { tunnel, dial: (events) => tunnel.open(events) });
         return tunnel;
@@ -57,7 +63,10 @@ export class Tunnels {
     };
   }
 
-  /** The way through a node's tunnel, the same as long as that lasts; undefined: it has none. */
+  /**
+   * Returns the dialer for a node's tunnel, or undefined if it has none. It is the same function while the
+   * tunnel lasts.
+   */
   to(node: string): Dial | undefined {
     return this.#tunnels.get(node)?.dial;
   }

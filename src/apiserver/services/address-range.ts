@@ -4,19 +4,21 @@ import { must } from '../../base/assert.ts';
 import type { Random } from '../../platform/random.ts';
 import { chooseFree } from './free-number.ts';
 
-/** Room for a service besides the first and the last address. */
+/** The smallest range with room for a service, given that the first and last addresses are reserved. */
 const sizeMin = 4n;
-/** Of a larger block the rest is for who asks. */
+/**
+ * Dynamic allocation uses at most this many addresses of a CIDR. The rest are available by explicit request.
+ */
 const chosenMax = 2n ** 20n;
 
-/** One block of cluster IPs: `10.96.0.0/16` or `fd00:10:96::/112`. */
+/** One service CIDR, such as `10.96.0.0/16` or `fd00:10:96::/112`. */
 export class AddressRange {
   readonly family: IpFamily;
   readonly #cidr: string;
   readonly #base: bigint;
   readonly #size: bigint;
 
-  /** @throws AssertionError if `cidr` is no block with room for a service: who starts the server checks that first. */
+  /** Throws AssertionError if `cidr` is invalid or too small. The caller must validate it first. */
   constructor(cidr: string) {
     const block = must(blockOf(cidr), () => `not a range with room for services: ${cidr}`);
     this.family = block.family;
@@ -25,17 +27,17 @@ export class AddressRange {
     this.#size = block.size;
   }
 
-  /** undefined: it is no block with room for a service. */
+  /** Returns undefined if `cidr` is invalid or too small. */
   static of(cidr: string): AddressRange | undefined {
     return blockOf(cidr) === undefined ? undefined : new AddressRange(cidr);
   }
 
-  /** The lowest address of a service: the one of the API server itself. */
+  /** The first usable address, which belongs to the `kubernetes` service. */
   get first(): string {
     return this.#at(1n);
   }
 
-  /** Why nobody can have that address, if so. */
+  /** Returns the reason why `ip` cannot be allocated from this range, or undefined if it can. */
   problemOf(ip: string): string | undefined {
     const address = ipOf(ip);
     const offset = address?.family === this.family ? address.value - this.#base : -1n;
@@ -44,7 +46,10 @@ export class AddressRange {
     return `the provided IP (${ip}) is not in the valid range. The range of valid IPs is ${this.#cidr}`;
   }
 
-  /** A free one by chance, low ones last, so that they stay for who asks; undefined: there is none. */
+  /**
+   * Picks a random free address, or returns undefined if there is none. Low addresses are used last, so that
+   * they stay available for explicit requests.
+   */
   choose(random: Random, isTaken: (ip: string) => boolean): string | undefined {
     const size = Number(this.#size < chosenMax ? this.#size : chosenMax);
     const band = Math.min(Math.max(16, Math.floor(size / 16)), 256);

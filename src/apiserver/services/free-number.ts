@@ -2,13 +2,13 @@ import type { Random } from '../../platform/random.ts';
 
 interface NumberRange {
   readonly from: number;
-  /** Included. */
+  /** Inclusive. */
   readonly to: number;
-  /** So many of the lowest are kept for who asks for them, as long as there are others. */
+  /** The size of the lowest band, which is reserved for explicit requests until the rest is exhausted. */
   readonly band: number;
 }
 
-/** A number that is not taken, from a random place on; undefined: all are. */
+/** Returns a free number, searching from a random start, or undefined if all are taken. */
 export function chooseFree(
   random: Random,
   { from, to, band }: NumberRange,

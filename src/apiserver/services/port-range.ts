@@ -1,7 +1,7 @@
 import type { Random } from '../../platform/random.ts';
 import { chooseFree } from './free-number.ts';
 
-/** The ports by which services are reached at nodes: both ends included. */
+/** The range of service node ports. Both ends are inclusive. */
 export interface PortRange {
   readonly from: number;
   readonly to: number;
@@ -9,13 +9,16 @@ export interface PortRange {
 
 export const defaultNodePorts: PortRange = { from: 30_000, to: 32_767 };
 
-/** Why nobody can have that port, if so. */
+/** Returns the reason why `port` cannot be allocated from the range, or undefined if it can. */
 export function portProblem({ from, to }: PortRange, port: number): string | undefined {
   if (port >= from && port <= to) return undefined;
   return `provided port is not in the valid range. The range of valid ports is ${from}-${to}`;
 }
 
-/** A free one by chance, low ones last, so that they stay for who asks; undefined: there is none. */
+/**
+ * Picks a random free port, or returns undefined if there is none. Low ports are used last, so that they stay
+ * available for explicit requests.
+ */
 export function choosePort(
   random: Random,
   { from, to }: PortRange,

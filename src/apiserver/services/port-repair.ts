@@ -5,12 +5,13 @@ import type { EtcdClient, KeyValue, RequestOp } from '../../etcd/client/client.t
 import { ValueCodec } from '../storage/stored-value.ts';
 import { ownedKeys, portsPrefix } from './service-allocator.ts';
 
-/** Where kube-apiserver keeps all node ports, as one bitmap. */
+/** The key under which kube-apiserver stores all allocated node ports as one bitmap. */
 const bitmapKey = '/registry/ranges/servicenodeports';
 
 /**
- * Makes the keys of node ports say what services have, in a store that a kube-apiserver has had: that one knows nothing of those keys.
- * It mends its own bitmap in the same way when it comes back. Other drydock servers may write meanwhile. Rejects with EtcdError.
+ * Rebuilds the node port keys from the services, if a kube-apiserver has used the store. kube-apiserver does
+ * not maintain these keys, and repairs its own bitmap in the same way when it returns. Other drydock servers
+ * may write concurrently. Rejects with EtcdError.
  */
 export async function repairNodePorts(etcd: EtcdClient): Promise<void> {
   const { kvs: bitmap, header } = await etcd.range({ key: bitmapKey, keysOnly: true });

@@ -19,9 +19,9 @@ const addressesPrefix = '/registry/ipaddresses/';
 export const portsPrefix = '/registry/ranges/servicenodeports/';
 
 /**
- * What services own besides their names: cluster IPs and node ports. Each is a key in the store, claimed in the very
- * transaction that writes the service and freed in the one that lets it go: any number of API servers may allocate at once,
- * and a crash leaks nothing. A cluster IP's key holds an IPAddress.
+ * Allocates cluster IPs and node ports. Each is a key in the store that is claimed or freed in the same
+ * transaction as the write of the service. Any number of API servers can therefore allocate concurrently, and
+ * a crash leaks nothing. The key of a cluster IP holds an IPAddress object.
  */
 export class ServiceAllocator implements RegistryHooks {
   readonly #platform: Platform;
@@ -35,7 +35,7 @@ export class ServiceAllocator implements RegistryHooks {
     etcd: EtcdClient,
     services: Resource,
     ranges: {
-      /** In the order in which addresses are taken from them. */
+      /** Returns the service CIDRs in allocation order. */
       readonly addresses: () => Promise<readonly AddressRange[]>;
       readonly ports: PortRange;
     },
@@ -48,8 +48,8 @@ export class ServiceAllocator implements RegistryHooks {
   }
 
   /**
-   * The service with all that it lacked, and the keys to take and free with it. An update keeps what it has.
-   * @throws ApiError Invalid for what is taken or out of range
+   * Fills in the service's missing IPs and ports, and returns the keys to claim and free. An update keeps
+   * existing allocations. Throws ApiError Invalid if a requested value is taken or out of range.
    */
   async allocate(
     object: ApiObject,
@@ -70,7 +70,7 @@ export class ServiceAllocator implements RegistryHooks {
     };
   }
 
-  /** What a deleted service gives back. */
+  /** Returns the keys that a deleted service frees. */
   release(object: ApiObject): Claims {
     return { free: ownedKeys(object) };
   }
@@ -131,7 +131,7 @@ export class ServiceAllocator implements RegistryHooks {
     const healthPort = Number(spec['healthCheckNodePort'] ?? 0);
     const oldHealthPort = old && specOf(old)['healthCheckNodePort'];
     const hasHealthPort = !needsHealthPort || healthPort === oldHealthPort;
-    // What serves health checks is not there for traffic.
+    // The health check port cannot be reused for traffic.
     const isOwn = (port: number): boolean => had.has(portsPrefix + port) && port !== oldHealthPort;
     const isSettled = (port: number): boolean => (port === 0 ? !needsPorts : isOwn(port));
     if (hasHealthPort && ports.every(({ nodePort }) => isSettled(Number(nodePort ?? 0)))) return;
@@ -148,7 +148,7 @@ export class ServiceAllocator implements RegistryHooks {
     const problemOf = (port: number): string | undefined =>
       portProblem(this.#ports, port) ??
       (taken.has(portsPrefix + port) ? 'provided port is already allocated' : undefined);
-    // One port for TCP and UDP: what one of them asks for, both get.
+    // The TCP and UDP entries of a port share one node port, even if only one of them requests it.
     const shared = new Map<unknown, number>();
     for (const [index, { port, nodePort }] of ports.entries()) {
       const asked = Number(nodePort ?? 0);
@@ -220,7 +220,7 @@ function specOf(service: ApiObject): JsonMap {
   return mapOf((service as unknown as JsonMap)['spec']);
 }
 
-/** The keys of all that a service has for itself. */
+/** Returns the keys of a service's cluster IPs and node ports. */
 export function ownedKeys(service: ApiObject): readonly Key[] {
   const spec = specOf(service);
   const addresses = spec['type'] === 'ExternalName' ? [] : listOf(spec['clusterIPs']).map(textOf);

@@ -2,7 +2,7 @@ import type { IpFamily } from '../../api/formats/ip.ts';
 import { services, servicesOf } from '../../api/kinds/services.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 
-/** The kinds of a cluster whose services have addresses of these families. */
+/** Returns `resources` with the Service resource configured for the cluster's IP families. */
 export function withServiceFamilies(
   resources: readonly Resource[],
   families: readonly IpFamily[],

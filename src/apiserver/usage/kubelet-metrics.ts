@@ -1,35 +1,38 @@
-/** What something had used at a moment. */
+/** One sample of a node's or container's resource usage. */
 export interface Point {
   readonly atMillis: number;
-  /** Of one processor, since it began. */
+  /** The cumulative CPU time since the start. */
   readonly cpuSeconds: number;
-  /** Of memory that cannot be taken back (the working set). */
+  /** The working set: memory that cannot be reclaimed. */
   readonly memoryBytes: number;
-  /** Absent: the kubelet does not say. */
+  /** Unset if the kubelet does not report it. */
   readonly startedAtMillis?: number;
 }
 
-/** What a kubelet says of its node and of its containers. */
+/** The samples that one kubelet reports for its node and containers. */
 export interface NodePoints {
   readonly node: Point | undefined;
-  /** By `NAMESPACE/POD`, then by the container's name. */
+  /** Keyed by `NAMESPACE/POD`, then by container name. */
   readonly pods: ReadonlyMap<string, ReadonlyMap<string, Point>>;
 }
 
-/** Part of a point, until all lines are read. */
+/** A point that is still being parsed. */
 type Partial = { -readonly [Name in keyof Point]?: Point[Name] };
 
-/** Of Prometheus' text format, what is read here: whose and which, labels, value, and milliseconds if it says when. */
+/**
+ * Matches the relevant lines of the Prometheus text format. The groups are the owner, metric, labels, value
+ * and optional timestamp in milliseconds.
+ */
 const samples =
   /^(node|container)_(cpu_usage_seconds_total|memory_working_set_bytes|start_time_seconds)(?:\{([^}\n]*)\})? (\S+)(?: (\d+))?$/gm;
 /**
- * Reads a kubelet's /metrics/resource. `nowMillis` is when samples without a time were taken. What lacks its processor time or its memory is
- * not there yet, and left out.
+ * Parses a kubelet's /metrics/resource. Samples without a timestamp get `nowMillis`. Points that lack CPU or
+ * memory are omitted.
  */
 export function readKubeletMetrics(text: string, nowMillis: number): NodePoints {
   const node: Partial = {};
   const pods = new Map<string, Map<string, Partial>>();
-  // Each container has the same labels in several families: they are read once.
+  // A container has the same labels in several metric families, so parse them once.
   const byLabels = new Map<string, Partial>();
   const containerOf = (labels: string): Partial => {
     const pod = `${labelIn(labels, 'namespace')}/${labelIn(labels, 'pod')}`;
@@ -38,7 +41,7 @@ export function readKubeletMetrics(text: string, nowMillis: number): NodePoints 
   };
   for (const [, owner, family, labels = '', value, time] of text.matchAll(samples)) {
     const amount = Number(value);
-    // Prometheus' text has NaN and infinities, and a quantity has none.
+    // The text format allows NaN and infinities, but a quantity does not.
     if (!(Math.abs(amount) < 2 ** 64)) continue;
     const point = owner === 'node' ? node : entryOf(byLabels, labels, () => containerOf(labels));
     if (family === 'memory_working_set_bytes') point.memoryBytes = amount;
@@ -59,7 +62,9 @@ export function readKubeletMetrics(text: string, nowMillis: number): NodePoints 
   };
 }
 
-/** Labels are names of Kubernetes' objects: there is nothing in them to escape. '' = it is not there. */
+/**
+ * Returns a label's value, or '' if it is missing. The values are object names, which never need escaping.
+ */
 function labelIn(labels: string, name: 'container' | 'namespace' | 'pod'): string {
   const start = labels.indexOf(`${name}="`);
   if (start < 0) return '';

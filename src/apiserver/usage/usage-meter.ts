@@ -11,34 +11,38 @@ import { continuedNode, windowMillisMax } from './usage.ts';
 import type { NodeSeries } from './usage.ts';
 
 const path = '/metrics/resource';
-/** What was heard of a node counts for so long, even that it did not answer (metrics-server's resolution). */
+/** How long the result of a scrape is reused, even if it failed. This is metrics-server's resolution. */
 const freshMillis = 15_000;
 const timeoutMillis = 5_000;
-/** Between the first two looks at a node: long enough to measure, short enough for somebody to wait. */
+/**
+ * The delay between the first two scrapes of a node: long enough to measure a rate, short enough for a client
+ * to wait.
+ */
 const secondLookMillis = 1_000;
-/** For each request that wants to know. */
+/** The limit applies to each API request. */
 const kubeletsAskedAtOnceMax = 32;
 
-/** A node as it was last heard of. */
+/** The result of the last scrape of a node. */
 interface Known {
   readonly askedAtMillis: number;
-  /** Absent: it did not answer. */
+  /** Undefined if the scrape failed. */
   readonly series: NodeSeries | undefined;
 }
 
 /**
- * usage/: how much nodes and their containers use, as their kubelets tell it.
+ * Measures the resource usage of nodes and containers by scraping kubelets.
  *
- * Boundary: kubelets count what was used since something began; how fast it is used takes two looks, and those are all that is kept.
+ * Kubelets report cumulative counters, so a rate needs two samples. Only those two are kept.
  *
  * Invariants
- *   U1  Kubelets are asked when somebody wants to know, and never otherwise: a cluster in which nobody does pays nothing.
- *   U2  A kubelet is asked by one request at a time, and those of one request at most `kubeletsAskedAtOnceMax` at once.
+ *   U1 Kubelets are scraped only on demand, so a cluster that never reads metrics pays nothing.
+ *   U2 Each kubelet has at most one scrape in flight, and one request scrapes at most `concurrentScrapesMax`
+ *   kubelets at once.
  */
 export class UsageMeter {
   readonly #platform: Platform;
   readonly #kubelets: KubeletClient;
-  /** By the names of nodes. */
+  /** Keyed by node name. */
   readonly #known = new Map<string, Known>();
   readonly #asking = new Map<string, Promise<void>>();
 
@@ -47,7 +51,10 @@ export class UsageMeter {
     this.#kubelets = kubelets;
   }
 
-  /** Of those `nodes` that are ready and answer. The first time it takes `secondLookMillis` more than their answers do. */
+  /**
+   * Returns the series of those `nodes` that are ready and respond. The first call takes `secondScrapeMillis`
+   * longer.
+   */
   async measure(nodes: readonly Node[]): Promise<ReadonlyMap<string, NodeSeries>> {
     this.#forget();
     const due = nodes.filter((node) => isReady(node) && !this.#isFresh(node));
@@ -65,7 +72,7 @@ export class UsageMeter {
     );
   }
 
-  /** Nodes go, and what one used long ago is nothing to compare with. */
+  /** Drops old results, because nodes get deleted and an old sample is useless for computing a rate. */
   #forget(): void {
     const now = this.#platform.clock.monotonicMillis();
     for (const [name, { askedAtMillis }] of this.#known)
@@ -78,7 +85,7 @@ export class UsageMeter {
     return this.#platform.clock.monotonicMillis() - known.askedAtMillis < freshMillis;
   }
 
-  /** Whether there is nothing yet to compare the last look with. */
+  /** Reports whether the node has only one sample so far. */
   #hasBegun({ metadata }: Node): boolean {
     const series = this.#known.get(metadata.name)?.series?.node;
     return series !== undefined && series.earlier === undefined;
@@ -111,7 +118,7 @@ export class UsageMeter {
   }
 }
 
-/** Whoever is not would only be waited for. */
+/** Nodes that are not ready are skipped, because scraping them would only time out. */
 function isReady({ status }: Node): boolean {
   return status?.conditions?.some((one) => one.type === 'Ready' && one.status === 'True') === true;
 }

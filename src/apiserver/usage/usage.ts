@@ -1,21 +1,21 @@
 import type { NodePoints, Point } from './kubelet-metrics.ts';
 
-/** How much of something was used during the window that ends at `atMillis`. */
+/** The resource usage during the window that ends at `atMillis`. */
 export interface Usage {
   readonly atMillis: number;
   readonly windowMillis: number;
-  /** Of processors, on average. */
+  /** The average number of cores used. */
   readonly cpuCores: number;
-  /** At its end. */
+  /** The working set at the end of the window. */
   readonly memoryBytes: number;
 }
 
-/** A window is no longer than this: what was used before is not what is used now. */
+/** The longest window. Older samples do not reflect current usage. */
 export const windowMillisMax = 60_000;
-/** Nor shorter than this, for there is too little to measure. */
+/** The shortest window that gives a meaningful rate. */
 const windowMillisMin = 500;
 
-/** The last point of something, and one before it as long as there is one to compare with. */
+/** The latest sample, and an earlier one if there is one to compare it with. */
 export interface Series {
   readonly last: Point;
   readonly earlier?: Point;
@@ -23,11 +23,11 @@ export interface Series {
 
 export interface NodeSeries {
   readonly node: Series | undefined;
-  /** By `NAMESPACE/POD`, then by the container's name. */
+  /** Keyed by `NAMESPACE/POD`, then by container name. */
   readonly pods: ReadonlyMap<string, ReadonlyMap<string, Series>>;
 }
 
-/** What is known after `points` were heard. What they do not have any more is forgotten. */
+/** Adds a new scrape to a node's series. Containers that are missing from the scrape are dropped. */
 export function continuedNode(known: NodeSeries | undefined, { node, pods }: NodePoints): NodeSeries {
   return {
     node: node && continued(known?.node, node),
@@ -51,11 +51,11 @@ function continued(series: Series | undefined, last: Point): Series {
     series.last.cpuSeconds <= last.cpuSeconds &&
     startedAtMillis < series.last.atMillis;
   if (isSameLife) {
-    // Kubelets look at their containers less often than they can be asked.
+    // Kubelets refresh their samples less often than they can be scraped.
     if (last.atMillis <= series.last.atMillis) return series;
     if (isWindow(last.atMillis - series.last.atMillis)) return { last, earlier: series.last };
   }
-  // All that it has used, it has used since it began.
+  // The CPU counter was zero at the start time, which gives an implicit first sample.
   const beginning = { ...last, atMillis: startedAtMillis, cpuSeconds: 0 };
   return isWindow(last.atMillis - startedAtMillis) ? { last, earlier: beginning } : { last };
 }
@@ -64,7 +64,7 @@ function isWindow(millis: number): boolean {
   return millis >= windowMillisMin && millis <= windowMillisMax;
 }
 
-/** undefined until there are two points. */
+/** Returns undefined until there are two samples. */
 export function usageOf({ last, earlier }: Series): Usage | undefined {
   if (earlier === undefined) return undefined;
   const windowMillis = last.atMillis - earlier.atMillis;
@@ -72,7 +72,10 @@ export function usageOf({ last, earlier }: Series): Usage | undefined {
   return { atMillis: last.atMillis, windowMillis, cpuCores, memoryBytes: last.memoryBytes };
 }
 
-/** Of each container, the one that was looked at first in front; undefined until it is known of all: a part would pass for the whole. */
+/**
+ * Returns the usage of each container, oldest sample first. Returns undefined until all containers have one,
+ * because a partial result would be mistaken for the pod's total.
+ */
 export function podUsage(
   { pods }: NodeSeries,
   namespace: string,

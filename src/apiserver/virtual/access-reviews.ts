@@ -12,7 +12,10 @@ import type { Question, AskedResource } from './virtual-resource.ts';
 const group = 'authorization.k8s.io';
 const groupVersion = `${group}/v1`;
 
-/** May he do that? Asked about oneself, about somebody, and about somebody by those who may ask in one namespace only. */
+/**
+ * Returns the review resources of authorization.k8s.io: the subject, self-subject and local access reviews,
+ * and the rules review.
+ */
 export function accessReviews(authorization: Authorization): readonly AskedResource[] {
   const answer = async (question: Question, errors: readonly FieldError[], user: User): Promise<JsonMap> => {
     if (errors.length > 0) throw invalid({ group, kind: '' }, '', errors);
@@ -53,7 +56,7 @@ export function accessReviews(authorization: Authorization): readonly AskedResou
   ];
 }
 
-/** All that somebody may do in a namespace, as far as the authorizers can list it. */
+/** Lists what a user may do in a namespace, as far as the authorizers can enumerate it. */
 function rulesReview(authorization: Authorization, user: User, namespace: string): JsonMap {
   const { rules, incomplete, error } = authorization.rulesFor(user, namespace);
   const withAny = (part: 'resources' | 'nonResourceURLs') =>
@@ -84,7 +87,10 @@ function subjectOf(spec: JsonMap): User {
   };
 }
 
-/** `error` tells what of a selector was not understood: it counts as not being there. */
+/**
+ * Converts a review's spec to attributes. `error` describes the parts of selectors that were invalid and
+ * ignored.
+ */
 function attributesIn(
   spec: JsonMap,
   user: User,
@@ -152,7 +158,7 @@ function localProblems(object: JsonMap): FieldError[] {
   return errors;
 }
 
-/** Shown as the real server has it in memory. */
+/** The value uses the field names of kube-apiserver's internal type, as its error does. */
 function pathProblem({ path, verb }: JsonMap, detail: string): FieldError {
   const value = { Path: textOf(path), Verb: textOf(verb) };
   return { type: 'Invalid', field: 'spec.nonResourceAttributes', value, detail };

@@ -12,7 +12,10 @@ import { schemaTypeOf } from '../requests/body.ts';
 
 type Kind = Pick<Resource, 'group' | 'version' | 'kind'>;
 
-/** A question with who asked it in its managedFields, as if it were kept. `subresource`: where it was sent to; '' = a resource. */
+/**
+ * Records the caller in the managedFields of a review, as if it were stored. `subresource` is '' for a
+ * top-level resource.
+ */
 export function withAsker(
   question: JsonMap,
   kind: Kind,
@@ -28,7 +31,7 @@ export function withAsker(
   });
 }
 
-/** An answer with the fields that its kind always shows. */
+/** Adds the fields that are always present in objects of the kind. */
 export function completeAnswer(answer: JsonMap, kind: Kind): JsonMap {
   const result = canonicalize(answer, schemaTypeOf(kind));
   assert(result.ok, 'an answer is of its kind');

@@ -7,18 +7,18 @@ import { answerText } from '../foreign-server.ts';
 import { leaderProblem } from '../health-handler.ts';
 import type { ReadResource } from './virtual-resource.ts';
 
-/** A ComponentStatus' only condition, without its type. */
+/** The only condition of a ComponentStatus, without its type. */
 interface Health {
   readonly status: 'True' | 'False';
   readonly message?: string;
   readonly error?: string;
 }
 
-/** Where the real server looks, too: on its own machine, at the ports that they have when nobody says otherwise. */
+/** kube-apiserver probes the same default ports on localhost. */
 const [controllerManagerPort, schedulerPort] = [10_257, 10_259];
 const timeoutMillis = 20_000;
 
-/** How the parts of the control plane are, asked of each whenever somebody reads it. */
+/** Serves ComponentStatus. Every read probes the control plane components. */
 export function componentStatuses(http: Http, etcd: EtcdClient): ReadResource {
   const checks: ReadonlyMap<string, () => Promise<Health>> = new Map([
     ['controller-manager', () => healthOf(http, controllerManagerPort)],
@@ -46,7 +46,7 @@ async function storeHealth(etcd: EtcdClient): Promise<Health> {
 
 async function healthOf(http: Http, port: number): Promise<Health> {
   const [host, path] = ['127.0.0.1', '/healthz'];
-  // Their certificates are their own: nobody else vouches for them.
+  // Their certificates are self-signed, so they cannot be verified.
   const tls = { ca: '', serverName: 'localhost', isUnchecked: true };
   try {
     const request = { method: 'GET', path, headers: {}, body: new Uint8Array(0) };

@@ -11,7 +11,7 @@ import type { AskedResource } from './virtual-resource.ts';
 
 const groupVersion = 'authentication.k8s.io/v1';
 
-/** Who am I, and who is he that shows this token? `audiences`: this server's. */
+/** Returns the SelfSubjectReview and TokenReview resources. `audiences` are this server's own. */
 export function identityReviews(
   tokens: BearerTokens,
   audiences: readonly string[],
@@ -39,7 +39,7 @@ export function identityReviews(
   ];
 }
 
-/** authentication/v1 UserInfo. */
+/** Converts a user to an authentication/v1 UserInfo. */
 function userInfoOf({ name, uid, groups, extra }: User): JsonMap {
   return { username: name, uid, groups, extra };
 }

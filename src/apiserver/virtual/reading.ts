@@ -13,7 +13,10 @@ import { ValueCodec } from '../storage/stored-value.ts';
 import { completeAnswer } from './answer.ts';
 import type { ReadResource, Subject } from './virtual-resource.ts';
 
-/** A GET of one object or of all. They are in no revision of the store: there is nothing to page or to watch. Rejects with ApiError. */
+/**
+ * Serves a get or a list. The objects have no store revision, so pagination and watches are not supported.
+ * Rejects with ApiError.
+ */
 export async function readObjects(
   { served, subjects, read, missing }: ReadResource,
   request: HttpServerRequest,
@@ -50,7 +53,7 @@ export async function readObjects(
   try {
     return withWarnings(await respond(), warnings);
   } catch (error) {
-    // Refusals are answers here already, so that warnings go with them.
+    // Convert the error here, so that the response carries the warnings.
     if (error instanceof ApiError) return withWarnings(errorResponse(error, serializer), warnings);
     throw error;
   }

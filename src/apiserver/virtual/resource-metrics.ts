@@ -19,13 +19,15 @@ import type { ReadResource, Subject } from './virtual-resource.ts';
 const nodes = { group: '', version: 'v1', resource: 'nodes' } as const;
 const pods = { group: '', version: 'v1', resource: 'pods' } as const;
 
-/** What nodes and pods use at the moment, as long as there are kubelets to ask. Those that nothing is known of are left out. */
+/**
+ * Serves metrics.k8s.io while any kubelet has a known address. Nodes and pods without samples are omitted.
+ */
 export function usageResources(
   platform: Platform,
   registries: Registries,
   options: {
     readonly kubelets: KubeletClient;
-    /** Whether the group is this server's to serve: a metrics-server goes first. */
+    /** Reports whether this server should serve the group. An installed metrics-server takes precedence. */
     readonly isServed: (groupVersion: string) => boolean;
   },
 ): readonly ReadResource[] {
@@ -62,7 +64,7 @@ export function usageResources(
       notFound({ group: resourceMetrics.group, resource: 'podmetrics' }, `${namespace}/${name}`),
     async read(subjects) {
       const wanted = subjects as readonly Pod[];
-      // Only kubelets that have one of these pods are asked.
+      // Scrape only the nodes that run these pods.
       const hosts = new Set(wanted.map(({ spec }) => spec.nodeName));
       const asked = (await objects.list<Node>(nodes)).filter(({ metadata }) => hosts.has(metadata.name));
       const measured = await meter.measure(asked);
@@ -79,7 +81,7 @@ export function usageResources(
   return [ofNodes, ofPods];
 }
 
-/** Whose usage it is, and of when. */
+/** Returns the metadata, timestamp and window of a metrics object. */
 function headOf({ metadata }: Subject, { atMillis, windowMillis }: Usage, nowMillis: number): JsonMap {
   const { name, namespace, labels } = metadata;
   return {
@@ -94,7 +96,7 @@ function headOf({ metadata }: Subject, { atMillis, windowMillis }: Usage, nowMil
   };
 }
 
-/** As metrics-server writes them: nanocores and kibibytes. */
+/** Formats usage as metrics-server does, in nanocores and kibibytes. */
 function amountsOf({ cpuCores, memoryBytes }: Usage): JsonMap {
   const nanos = (amount: number): bigint => BigInt(Math.round(amount * 1e9));
   return {

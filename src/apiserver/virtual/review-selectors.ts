@@ -6,11 +6,13 @@ import { checkLabelRequirement, checkValueCount, hasKnownOperator } from '../../
 import { parseFieldRequirements, parseLabelSelector } from '../../api/meta/selector.ts';
 import type { FieldRequirement } from '../../api/meta/selector.ts';
 
-/** The selectors in the `resourceAttributes` of an access review: each is a text or a list of requirements. */
+/** The path of the selectors in an access review. Each selector is a raw string or a list of requirements. */
 
 const place = 'spec.resourceAttributes';
 
-/** Operators that nobody knows are none: a newer client may ask an older server. */
+/**
+ * Validates the selectors. Unknown operators are not errors, because the client may be newer than the server.
+ */
 export function selectorProblems(attributes: JsonMap): readonly FieldError[] {
   const errors = new FieldErrors();
   const checks = { fieldSelector: checkFieldRequirement, labelSelector: checkLabelRequirement };
@@ -35,7 +37,9 @@ function checkFieldRequirement(requirement: JsonMap, field: string, errors: Fiel
   checkValueCount(requirement, field, errors);
 }
 
-/** What is asked of fields. `error` tells what of the selectors was not understood: it counts as not being there. */
+/**
+ * Returns the field requirements. `error` describes the parts of the selectors that were invalid and ignored.
+ */
 export function selectorsOf(attributes: JsonMap): {
   readonly requirements: readonly FieldRequirement[];
   readonly error: string;

@@ -15,9 +15,9 @@ import { completeAnswer, withAsker } from './answer.ts';
 import { readObjects } from './reading.ts';
 import type { AskedResource, VirtualResource } from './virtual-resource.ts';
 
-/** HTTP in front of the virtual resources. */
+/** Serves HTTP requests for virtual resources. */
 export class VirtualHandler {
-  /** Those that are always there. */
+  /** The resources that are always served. */
   readonly served: readonly ServedResource[];
   readonly #platform: Platform;
   readonly #resources: readonly VirtualResource[];
@@ -29,7 +29,7 @@ export class VirtualHandler {
     this.served = resources.filter((one) => !comesAndGoes(one)).map(({ served }) => served);
   }
 
-  /** Of those that come and go, those that are there now. Another array after every change. */
+  /** The conditional resources that are currently served. The array is replaced when they change. */
   get passing(): readonly ServedResource[] {
     const now = this.#resources
       .filter((one) => comesAndGoes(one) && isThere(one))

@@ -7,22 +7,25 @@ import type { ObjectMeta } from '../../api/types/meta.ts';
 import type { User } from '../authentication/user.ts';
 
 /**
- * virtual/: resources that keep nothing. Some are asked: who am I, may he do that; a POST is the question, and the answer
- * is the same object with its status. Others are read: their objects tell how something is at that moment.
+ * A resource without storage. For a review, the client POSTs an object and receives it back with a status.
+ * For a read-only resource, the objects are computed on each request.
  *
- * Boundary: sees the request and whoever can answer it; never stored objects.
+ * Virtual resources never write to the store.
  */
 export type VirtualResource = AskedResource | ReadResource;
 
 export interface ReadResource {
   readonly served: View;
-  /** Whether it is there at the moment; absent = always. */
+  /** Reports whether the resource is currently served. If unset, it always is. */
   isServed?(): boolean;
-  /** What its objects are about, of a namespace or all, in the order of lists: it is selected by this metadata. */
+  /**
+   * Returns the things that the objects describe, in list order, for one namespace or all. Selectors match
+   * this metadata.
+   */
   subjects(namespace: string | undefined): Promise<readonly Subject[]>;
-  /** The objects as they are now, without kind and apiVersion; what nothing is known of is left out. */
+  /** Computes the objects, without kind and apiVersion. Subjects without data are omitted. */
   read(subjects: readonly Subject[]): Promise<readonly JsonMap[]>;
-  /** What is said when there is none of that name; absent = what is always said. */
+  /** Returns the error for a missing object. Defaults to the standard NotFound. */
   missing?(name: string, namespace: string | undefined): ApiError;
 }
 
@@ -32,18 +35,18 @@ export interface Subject {
 
 export interface AskedResource {
   readonly served: ServedResource;
-  /** The answer. Rejects with ApiError. */
+  /** Returns the response object. Rejects with ApiError. */
   create(question: Question): JsonMap | Promise<JsonMap>;
 }
 
 export interface Question {
-  /** Of the resource's kind, in the namespace of the URL. */
+  /** The submitted object. It has the resource's kind and the namespace of the URL. */
   readonly object: JsonMap;
   readonly user: User;
   readonly nowMillis: number;
 }
 
-/** The resource of that place, whose questions `create` answers. */
+/** Defines a review resource whose requests `create` handles. */
 export function askedResource(
   groupVersion: string,
   resource: string,

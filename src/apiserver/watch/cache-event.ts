@@ -6,7 +6,7 @@ import type { Serializer } from '../serialization/serializer.ts';
 
 export type WatchEventType = 'ADDED' | 'MODIFIED' | 'DELETED';
 
-/** What clients see of a change: encoded at most once per media type, for all who see the same. */
+/** A change as clients see it. It is encoded at most once per media type and shared among watchers. */
 export class SeenEvent {
   readonly type: WatchEventType;
   readonly object: EncodedObject;
@@ -17,7 +17,7 @@ export class SeenEvent {
     this.object = object;
   }
 
-  /** The event with the whole object. */
+  /** Returns the encoded event with the full object. */
   frame(serializer: Serializer): Uint8Array {
     let frame = this.#frames.get(serializer);
     if (frame === undefined) {
@@ -31,7 +31,7 @@ export class SeenEvent {
 /** One change of one object. */
 export class CacheEvent {
   readonly revision: number;
-  /** Absent when the object was deleted. */
+  /** Undefined if the object was deleted. */
   readonly current: EncodedObject | undefined;
   readonly previous: EncodedObject | undefined;
   #seen: Partial<Record<WatchEventType, SeenEvent>> = {};
@@ -44,7 +44,10 @@ export class CacheEvent {
     this.previous = previous;
   }
 
-  /** The key without the object's name. Made once: to look at the key's start would be a tenth of what a watcher costs. */
+  /**
+   * The key without the object's name. It is cached, because a prefix comparison would be a tenth of each
+   * watcher's cost.
+   */
   get folder(): Key {
     return (this.#folder ??= this.key.slice(0, this.key.lastIndexOf('/')));
   }
@@ -53,7 +56,10 @@ export class CacheEvent {
     return (this.current ?? this.previous)!.key;
   }
 
-  /** The change as a selector shows it: an object that stops matching is DELETED, one that starts is ADDED. */
+  /**
+   * Returns the change as a selector sees it. An object that stops matching is DELETED, and one that starts
+   * matching is ADDED.
+   */
   seenThrough(matches: ((object: ApiObject) => boolean) | undefined): SeenEvent | undefined {
     const isSeen = this.current !== undefined && (matches?.(this.current.object) ?? true);
     const wasSeen = this.previous !== undefined && (matches?.(this.previous.object) ?? true);
@@ -61,7 +67,9 @@ export class CacheEvent {
     return wasSeen ? this.#as('DELETED') : undefined;
   }
 
-  /** Keeps no more than it takes to make everything again: those who watch have been told, and few come back for it. */
+  /**
+   * Drops the cached encodings. Current watchers have received the event, and few will resume from before it.
+   */
   shrink(): void {
     this.#seen = {};
     this.previous?.shrink();
@@ -71,7 +79,7 @@ export class CacheEvent {
     return (this.#seen[type] ??= new SeenEvent(type, type === 'DELETED' ? this.#deleted() : this.current!));
   }
 
-  /** The state before the change, with the change's revision: what DELETED carries. */
+  /** Returns the object of a DELETED event: the previous state with the revision of the change. */
   #deleted(): EncodedObject {
     assert(this.previous !== undefined, 'what was never there cannot be deleted');
     return this.previous.at(this.revision);

@@ -3,10 +3,10 @@ import type { ApiObject } from '../../api/types/meta.ts';
 import { noContainment, type Containment } from '../../platform/containment.ts';
 import type { CacheEvent } from './cache-event.ts';
 
-/** Someone who is told of changes, in revision order, without waiting. */
+/** Receives a cache's changes synchronously, in revision order. */
 export interface CacheListener {
   changed(event: CacheEvent): void;
-  /** Nothing follows: the history broke, so that what was seen cannot be continued, or the server stops. */
+  /** Called last, when a relist has broken the history (`expired`) or the server stops. */
   ended(why: 'expired' | 'stopped'): void;
 }
 
@@ -16,12 +16,13 @@ interface Pinned {
 }
 
 /**
- * Who listens to a watch cache. Those who want one value of a field stand under it (kube's triggers and indexed watchers): of
- * a thousand kubelets that each watch their own pods, a change of a pod concerns one.
+ * The listeners of a watch cache. A listener that selects one value of a field is indexed by that value, like
+ * kube-apiserver's indexed watchers. When a thousand kubelets watch their own pods, a pod change then reaches
+ * only one listener.
  */
 export class CacheListeners {
   readonly #all = new Set<CacheListener>();
-  /** By field. */
+  /** Keyed by field. */
   readonly #pinned = new Map<string, Pinned>();
   readonly #containment: Containment;
 
@@ -29,7 +30,7 @@ export class CacheListeners {
     this.#containment = containment;
   }
 
-  /** The returned function takes it away again. */
+  /** Adds a listener and returns a function that removes it. */
   add(listener: CacheListener, pin?: FieldPin): () => void {
     if (pin === undefined) {
       this.#all.add(listener);
@@ -98,7 +99,7 @@ export class CacheListeners {
     }
   }
 
-  /** Tells everyone, and forgets them. */
+  /** Ends and removes all listeners. */
   end(why: 'expired' | 'stopped'): void {
     const everyone = [...this.#all];
     for (const { byValue } of this.#pinned.values()) {

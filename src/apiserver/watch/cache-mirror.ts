@@ -1,11 +1,11 @@
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { Registry } from '../registry/registry.ts';
 
-/** Who keeps something that is derived from a resource's objects. */
+/** Maintains state that is derived from a resource's objects. */
 export interface Mirror {
-  /** Forget everything: all objects follow as new ones. */
+  /** Clears the state. All objects are then delivered again as new. */
   reset(): void;
-  /** `previous` undefined = new, `current` undefined = gone. */
+  /** `previous` is undefined for a new object, and `current` is undefined for a deleted one. */
   changed(current: ApiObject | undefined, previous: ApiObject | undefined): void;
 }
 

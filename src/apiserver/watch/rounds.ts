@@ -1,15 +1,16 @@
 import { concatBytes, emptyBytes } from '../../base/bytes.ts';
 import type { Clock } from '../../platform/clock.ts';
 
-/** Of a pause, for each watcher that was served before it. To write to one over TLS takes about a third of that. */
+/** The pause after a round, per watcher served. One TLS write takes about a third of this. */
 const pauseMillisEach = 0.1;
-/** Nobody hears of a change later than this because others are told, too. */
+/** The longest that batching may delay an event. */
 const pauseMillisMax = 20;
 
 /**
- * When the watchers of a resource are written to. A write costs more than the few events in it, and what many watch changes often: so they
- * are served in rounds, and between rounds is a pause that grows with their number. After a calm the first event goes out at once, and
- * a few watchers never wait.
+ * Batches the writes to a resource's watchers. A write costs more than the few events in it, and widely
+ * watched resources change often. Watchers are therefore served in rounds, separated by a pause that grows
+ * with their number. After an idle period the first event is sent at once, and a small number of watchers
+ * never wait.
  */
 export class Rounds {
   readonly #clock: Clock;
@@ -29,7 +30,7 @@ export class Rounds {
     this.#clock.setTimer(Math.max(0, pause), () => this.#serveAll());
   }
 
-  /** All frames as one. Most watchers are told the same in a round: it is joined once for them. */
+  /** Concatenates frames. Most watchers receive the same frames in a round, so the last result is reused. */
   joinFrames(frames: readonly Uint8Array[]): Uint8Array {
     const isKnown =
       frames.length === this.#frames.length && frames.every((frame, index) => frame === this.#frames[index]);
