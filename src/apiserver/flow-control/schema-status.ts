@@ -76,7 +76,7 @@ function withApplied(object: ApiObject, condition: Condition, struct: Struct, wr
   if (after === before) return object;
   const conditions = listOf(after['conditions']).filter((one) => mapOf(one)['type'] === condition.type);
   const result = applyConfiguration(mapOf(object), { status: { conditions } }, struct, writer, true);
-  assert(result.ok, 'who applies by force meets no conflict');
+  assert(result.ok, 'a forced apply cannot conflict');
   return result.value as unknown as ApiObject;
 }
 

@@ -37,9 +37,9 @@ export class Tunnels {
   /** Upgrades an agent's connection to a tunnel. Throws ApiError BadRequest. */
   accept({ headers }: HttpServerRequest, { name }: User): HttpResponse {
     const node = nodeOf(name);
-    if (node === undefined) throw badRequest(`a tunnel leads to a node, and ${name} is none`);
+    if (node === undefined) throw badRequest(`only nodes can open a tunnel: ${name} is not a node`);
     if (headers['upgrade']?.toLowerCase() !== tunnelProtocol)
-      throw badRequest(`a tunnel begins with the header "upgrade: ${tunnelProtocol}"`);
+      throw badRequest(`a tunnel request requires the header "upgrade: ${tunnelProtocol}"`);
     return {
       status: 101,
       headers: { connection: 'Upgrade', upgrade: tunnelProtocol },

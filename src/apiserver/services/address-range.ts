@@ -20,7 +20,7 @@ export class AddressRange {
 
   /** Throws AssertionError if `cidr` is invalid or too small. The caller must validate it first. */
   constructor(cidr: string) {
-    const block = must(blockOf(cidr), () => `not a range with room for services: ${cidr}`);
+    const block = must(blockOf(cidr), () => `invalid or too small service CIDR: ${cidr}`);
     this.family = block.family;
     this.#cidr = cidr;
     this.#base = block.base;

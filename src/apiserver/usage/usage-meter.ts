@@ -112,7 +112,7 @@ export class UsageMeter {
       series = continuedNode(this.#known.get(name)?.series, points);
     } catch (error) {
       if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
-      logger.debug('a kubelet does not say what its node uses', { node: name, error: error.message });
+      logger.debug('failed to scrape kubelet resource metrics', { node: name, error: error.message });
     }
     this.#known.set(name, { askedAtMillis, series });
   }

@@ -34,6 +34,6 @@ export function withAsker(
 /** Adds the fields that are always present in objects of the kind. */
 export function completeAnswer(answer: JsonMap, kind: Kind): JsonMap {
   const result = canonicalize(answer, schemaTypeOf(kind));
-  assert(result.ok, 'an answer is of its kind');
+  assert(result.ok, 'a generated response must match the schema of its kind');
   return result.value.value;
 }

@@ -38,7 +38,10 @@ export class CacheEvent {
   #folder: Key | undefined;
 
   constructor(revision: number, current: EncodedObject | undefined, previous: EncodedObject | undefined) {
-    assert(current !== undefined || previous !== undefined, 'a change has a before or an after');
+    assert(
+      current !== undefined || previous !== undefined,
+      'a change must have a previous or a current object',
+    );
     this.revision = revision;
     this.current = current;
     this.previous = previous;
@@ -81,7 +84,7 @@ export class CacheEvent {
 
   /** Returns the object of a DELETED event: the previous state with the revision of the change. */
   #deleted(): EncodedObject {
-    assert(this.previous !== undefined, 'what was never there cannot be deleted');
+    assert(this.previous !== undefined, 'a deletion must have a previous object');
     return this.previous.at(this.revision);
   }
 }
