@@ -2,7 +2,7 @@ import type { Deferred } from '../../base/deferred.ts';
 import { deferred } from '../../base/deferred.ts';
 import { fnv1a64 } from '../../base/hash.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { Turns } from './turns.ts';
+import { Turns } from './loop-pacer.ts';
 
 /** The seats and queues of one priority level. */
 export interface QueueSettings {

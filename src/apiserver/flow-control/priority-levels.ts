@@ -5,7 +5,7 @@ import type { QueueSettings, Seat } from './fair-queues.ts';
 import { SeatDemand } from './seat-demand.ts';
 import { shareSeats } from './seat-shares.ts';
 import type { SeatClaim } from './seat-shares.ts';
-import { Turns } from './turns.ts';
+import { Turns } from './loop-pacer.ts';
 
 /** flowcontrol.apiserver.k8s.io/v1 PriorityLevelConfiguration. */
 export interface PriorityLevel extends ApiObject {

@@ -10,7 +10,7 @@ import { isApiError } from '../../api/meta/status.ts';
 import type { Bound } from '../authentication/tokens/service-account-tokens.ts';
 import type { ResourceCall } from '../requests/resource-call.ts';
 import { valueResponse } from '../requests/responses.ts';
-import { completeAnswer, withAsker } from '../virtual/answer.ts';
+import { completeAnswer, withAsker } from '../virtual/review-objects.ts';
 import type { SubresourceHandler } from './subresources.ts';
 
 const kind = { group: 'authentication.k8s.io', version: 'v1', kind: 'TokenRequest' } as const;

@@ -11,8 +11,8 @@ import type { ResourceRequest } from '../requests/request-info.ts';
 import { valueResponse, withWarnings } from '../requests/responses.ts';
 import { negotiate } from '../serialization/negotiation.ts';
 import { managerOf, writeParametersOf } from '../requests/write-options.ts';
-import { completeAnswer, withAsker } from './answer.ts';
-import { readObjects } from './reading.ts';
+import { completeAnswer, withAsker } from './review-objects.ts';
+import { readObjects } from './read-objects.ts';
 import type { AskedResource, VirtualResource } from './virtual-resource.ts';
 
 /** Serves HTTP requests for virtual resources. */

@@ -10,7 +10,7 @@ import { EncodedObject } from '../serialization/encoded-object.ts';
 import { negotiate } from '../serialization/negotiation.ts';
 import { presentationOf } from '../serialization/presentation.ts';
 import { ValueCodec } from '../storage/stored-value.ts';
-import { completeAnswer } from './answer.ts';
+import { completeAnswer } from './review-objects.ts';
 import type { ReadResource, Subject } from './virtual-resource.ts';
 
 /**
