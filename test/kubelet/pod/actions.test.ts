@@ -22,7 +22,7 @@ function view(options: Partial<PodView> = {}): PodView {
 }
 
 /** Formats an action briefly, as in `start main#1`. */
-function wordsOf(action: PodAction): string {
+function formatAction(action: PodAction): string {
   switch (action.type) {
     case 'startContainer':
       return `start ${action.container.name}#${action.attempt}`;
@@ -108,7 +108,7 @@ describe('planPod', () => {
     ],
   ];
   it.each(cases)('%s', (_name, options, expected) => {
-    expect(planPod(view(options)).actions.map(wordsOf)).toEqual(expected);
+    expect(planPod(view(options)).actions.map(formatAction)).toEqual(expected);
   });
 
   const [setup, proxy] = [
@@ -118,7 +118,7 @@ describe('planPod', () => {
   const withInit = (restartPolicy: 'Always' | 'Never' = 'Always', more: Partial<Pod['spec']> = {}): Pod =>
     podOf({ spec: { restartPolicy, initContainers: [setup, proxy], ...more } });
   const done = exited(0, 0, 'setup');
-  const beside = running(0, 'proxy');
+  const sidecar = running(0, 'proxy');
   const stages: readonly (readonly [string, Partial<PodView>, readonly string[]])[] = [
     ['the first init container starts first', {}, ['start setup#0']],
     ['the next init container waits for the previous one', { containers: [running(0, 'setup')] }, []],
@@ -131,12 +131,12 @@ describe('planPod', () => {
     ['a sidecar starts in init container order', { containers: [done] }, ['start proxy#0']],
     [
       'regular containers wait for the sidecar’s startup probe',
-      { containers: [done, beside], started: new Set() },
+      { containers: [done, sidecar], started: new Set() },
       [],
     ],
     [
       'regular containers start after the sidecar has started',
-      { containers: [done, beside] },
+      { containers: [done, sidecar] },
       ['start main#0'],
     ],
     [
@@ -146,17 +146,17 @@ describe('planPod', () => {
     ],
     [
       'a sidecar stops when the regular containers have finished',
-      { pod: withInit('Never'), containers: [done, beside, exited(0)] },
+      { pod: withInit('Never'), containers: [done, sidecar, exited(0)] },
       ['stop proxy0 in 30s (terminating)'],
     ],
     [
       'a sidecar stops after the regular containers on deletion',
-      { vanished: true, containers: [beside, running()] },
+      { vanished: true, containers: [sidecar, running()] },
       ['stop c0 in 30s (terminating)'],
     ],
   ];
   it.each(stages)('%s', (_name, options, expected) => {
-    expect(planPod(view({ pod: withInit(), ...options })).actions.map(wordsOf)).toEqual(expected);
+    expect(planPod(view({ pod: withInit(), ...options })).actions.map(formatAction)).toEqual(expected);
   });
 
   it('wakes when the earliest backoff expires', () => {

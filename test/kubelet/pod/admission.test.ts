@@ -19,7 +19,8 @@ const nodeWith = (zone: string, spec: Node['spec'] = {}): Node =>
   }) as unknown as Node;
 
 const specWith = (container: Partial<Container>): PodSpec => podOf({ container }).spec;
-const asking = (name: string, amount: string) => specWith({ resources: { requests: { [name]: amount } } });
+const requesting = (name: string, amount: string) =>
+  specWith({ resources: { requests: { [name]: amount } } });
 const listening = (more: object = {}) => specWith({ ports: [{ containerPort: 80, hostPort: 80, ...more }] });
 
 /** Submits all pods concurrently and returns the admission result of each. */
@@ -29,16 +30,18 @@ function reasons(specs: readonly Partial<PodSpec>[], node = nodeWith('a'), cache
     { get: () => cached } as unknown as Lister<Node>,
     { get: async () => node } as unknown as ResourceClient<Node>,
   );
-  const tenants = specs.map((spec) => ({ pod: podOf({ spec }), isEnding: false }));
-  return Promise.all(tenants.map(async (tenant) => (await admission.admit(tenant))?.reason ?? 'taken'));
+  const candidates = specs.map((spec) => ({ pod: podOf({ spec }), isEnding: false }));
+  return Promise.all(
+    candidates.map(async (candidate) => (await admission.admit(candidate))?.reason ?? 'taken'),
+  );
 }
 
 it.each<[string, string, Partial<PodSpec>[]]>([
   ['a third pod', 'OutOfpods', [{}, {}, {}]],
   ['a third pod with a system priority', 'taken', [{}, {}, { priority: 2_000_000_000 }]],
-  ['one byte too much memory', 'OutOfmemory', [asking('memory', '1Gi'), asking('memory', '1')]],
-  ['a second GPU', 'OutOfexample.com/gpu', [asking('example.com/gpu', '2')]],
-  ['a resource that the node does not list', 'taken', [asking('example.com/licence', '2')]],
+  ['one byte too much memory', 'OutOfmemory', [requesting('memory', '1Gi'), requesting('memory', '1')]],
+  ['a second GPU', 'OutOfexample.com/gpu', [requesting('example.com/gpu', '2')]],
+  ['a resource that the node does not list', 'taken', [requesting('example.com/licence', '2')]],
   ['another zone', 'NodeAffinity', [{ nodeSelector: { zone: 'b' } }]],
   ['another operating system', 'PodOSNotSupported', [{ os: { name: 'linux' } }, { os: { name: 'windows' } }]],
   ['a host port that is in use', 'NodePorts', [listening(), listening({ hostIP: '10.0.0.1' })]],

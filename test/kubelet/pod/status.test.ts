@@ -180,10 +180,10 @@ describe('pod status', () => {
 
 describe('statusPatch', () => {
   it('replaces the IP that the pod had in its previous sandbox', () => {
-    const [stored, wanted] = [{ podIPs: [{ ip: '10.0.0.1' }] }, { podIPs: [{ ip: '10.0.0.2' }] }];
-    const patch = { status: statusPatch(wanted, stored) };
+    const [stored, desired] = [{ podIPs: [{ ip: '10.0.0.1' }] }, { podIPs: [{ ip: '10.0.0.2' }] }];
+    const patch = { status: statusPatch(desired, stored) };
     expect(strategicMerge({ status: stored }, patch, structNamed('v1.Pod'))).toMatchObject({
-      value: { status: wanted },
+      value: { status: desired },
     });
   });
 });

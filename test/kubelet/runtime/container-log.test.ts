@@ -12,13 +12,13 @@ import { engine } from '../../sim/engine.ts';
 import { osWorld } from '../worlds.ts';
 import { openEmbedded } from './embedded.ts';
 
-const words = Array.from({ length: 400 }, (_, i) => `${i} ${'~'.repeat((i * 37) % 700)}\n`).join('');
+const expectedStdout = Array.from({ length: 400 }, (_, i) => `${i} ${'~'.repeat((i * 37) % 700)}\n`).join('');
 
-const pieces = words.match(/[^]{1,997}/g)!;
-const heard = pieces.map((_piece, i) => `heard ${i}\n`).join('');
+const pieces = expectedStdout.match(/[^]{1,997}/g)!;
+const expectedStderr = pieces.map((_piece, i) => `heard ${i}\n`).join('');
 
 /** Writes `expectedStdout` in pieces that split lines, and one numbered line on stderr for each piece. */
-async function talk(self: ProgramProcess): Promise<number> {
+async function writeOutput(self: ProgramProcess): Promise<number> {
   for (const [i, piece] of pieces.entries()) {
     self.write('stdout', piece);
     self.write('stderr', `heard ${i}\n`);
@@ -32,16 +32,16 @@ describe('a container log', () => {
     'contains each byte exactly once, whenever the agent is killed (seed %i)',
     async (seed) => {
       const world = new World({ seed, engine, loop: { traps: false } });
-      world.programs.set('talk', talk);
+      world.programs.set('talk', writeOutput);
       const host = world.addHost('node-1', { identity: { user: 'node-1', groups: ['drydock:hosts'] } });
       const random = world.random.stream('test/kills');
       let result: (Streams & { readonly exitCode: number | undefined }) | undefined;
-      let lives = 0;
+      let incarnations = 0;
       const agent = async (platform: Platform): Promise<void> => {
-        lives++;
+        incarnations++;
         // The size limit causes some rotations, but few enough that all files are retained.
-        const place = { platform, directory: '/data', programPath: '/bin' };
-        const runtime = await openEmbedded(place, 60_000);
+        const options = { platform, directory: '/data', programPath: '/bin' };
+        const runtime = await openEmbedded(options, 60_000);
         const [known] = await runtime.listContainers();
         let id = known?.id;
         if (id === undefined) {
@@ -63,17 +63,17 @@ describe('a container log', () => {
         host.boot(agent);
       }
       await world.run({ until: isDone, forMillis: 60_000 });
-      expect(lives).toBeGreaterThan(3);
+      expect(incarnations).toBeGreaterThan(3);
       expect(must(result).exitCode).toBe(7);
-      expect(must(result).stdout).toBe(words);
-      expect(must(result).stderr).toBe(heard);
+      expect(must(result).stdout).toBe(expectedStdout);
+      expect(must(result).stderr).toBe(expectedStderr);
     },
   );
 
   it('retries a rotation that fails on a full disk', async () => {
     const world = new World({ seed: 1, engine, loop: { traps: false } });
     world.programs.set('talk', async (self) => {
-      await talk(self);
+      await writeOutput(self);
       await self.platform.clock.sleep(10_000);
       return 0;
     });
@@ -84,10 +84,10 @@ describe('a container log', () => {
       const config = { name: 'main', attempt: 0, image: 'host', command: ['talk'], environment: {} };
       await runtime.startContainer(await runtime.createContainer(sandbox, config));
       const rename = platform.disk.rename.bind(platform.disk);
-      const refused = new Set<string>();
+      const failedOnce = new Set<string>();
       vi.spyOn(platform.disk, 'rename').mockImplementation(async (from, to) => {
-        if (refused.has(to)) return rename(from, to);
-        refused.add(to);
+        if (failedOnce.has(to)) return rename(from, to);
+        failedOnce.add(to);
         throw new DiskError('ENOSPC', to, 'full');
       });
       await platform.clock.sleep(9000);
@@ -95,7 +95,7 @@ describe('a container log', () => {
     });
     const { failure } = await world.run({ until: () => result !== undefined, forMillis: 60_000 });
     expect(failure).toBeUndefined();
-    expect(result).toEqual({ stdout: words, stderr: heard });
+    expect(result).toEqual({ stdout: expectedStdout, stderr: expectedStderr });
   });
 
   it('reads no output that arrives while it is being closed, because that would leave files open', async () => {
@@ -112,8 +112,8 @@ describe('a container log', () => {
       notify();
       return open(...args);
     });
-    const place = { directory, name: '0.log', positionDirectory: directory, bounds: defaultLogBounds };
-    await ContainerLog.begin({ ...platform, ...place, program }).close();
+    const options = { directory, name: '0.log', positionDirectory: directory, bounds: defaultLogBounds };
+    await ContainerLog.begin({ ...platform, ...options, program }).close();
     notify();
     expect(program.read).toHaveBeenCalledTimes(2);
     expect(await readStreams(platform, directory)).toEqual({ stdout: 'stdout', stderr: 'stderr' });
@@ -127,9 +127,9 @@ interface Streams {
 }
 
 async function readStreams({ disk, clock }: Platform, directory: string): Promise<Streams> {
-  const trail = await LogCursor.open({ disk, clock, directory, name: '0.log', writer: undefined });
+  const cursor = await LogCursor.open({ disk, clock, directory, name: '0.log', writer: undefined });
   const text = { stdout: '', stderr: '' };
-  for (let entries = await trail.next(); entries !== undefined; entries = await trail.next()) {
+  for (let entries = await cursor.next(); entries !== undefined; entries = await cursor.next()) {
     for (const { stream, content, partial } of entries) {
       text[stream] += `${decodeUtf8(content)}${partial ? '' : '\n'}`;
     }

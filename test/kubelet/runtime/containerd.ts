@@ -57,16 +57,16 @@ export class Containerd {
   /** Starts the daemon, for the first time or after `kill`. */
   async launch(): Promise<void> {
     const path = `PATH=${[tools, process.env['PATH']].join(delimiter)}`;
-    const words = ['-i', path, 'containerd', '--config', join(this.directory, 'config.toml')];
-    const hear = (text: string | Buffer): void => {
+    const args = ['-i', path, 'containerd', '--config', join(this.directory, 'config.toml')];
+    const appendOutput = (text: string | Buffer): void => {
       this.#output = (this.#output + text.toString()).slice(-20_000);
     };
     if (this.#host === undefined) {
-      this.#child = spawn('env', words, { stdio: ['ignore', 'ignore', 'pipe'] });
-      this.#child.stderr?.on('data', hear);
-    } else this.#host.start('env', words, hear);
+      this.#child = spawn('env', args, { stdio: ['ignore', 'ignore', 'pipe'] });
+      this.#child.stderr?.on('data', appendOutput);
+    } else this.#host.start('env', args, appendOutput);
     const endMillis = Date.now() + readyMillisMax;
-    while (!(await this.#answers())) {
+    while (!(await this.#isResponding())) {
       if (typeof this.#child?.exitCode === 'number' || Date.now() > endMillis) {
         throw new Error(`containerd failed to start: ${this.#output}`);
       }
@@ -84,8 +84,8 @@ export class Containerd {
   async importShell(name: string): Promise<void> {
     const busybox = await readFile(join(tools, 'busybox'));
     const links = applets.map((applet) => ({ path: `bin/${applet}`, link: 'busybox' }));
-    const folders = ['bin/', 'proc/', 'sys/', 'dev/', 'etc/', 'tmp/'].map((path) => ({ path }));
-    const files = [...folders, { path: 'bin/busybox', bytes: busybox }, ...links];
+    const directories = ['bin/', 'proc/', 'sys/', 'dev/', 'etc/', 'tmp/'].map((path) => ({ path }));
+    const files = [...directories, { path: 'bin/busybox', bytes: busybox }, ...links];
     await this.import(name, imageArchive(name, files, ['/bin/sh']));
   }
 
@@ -131,15 +131,15 @@ export class Containerd {
     await rm(this.directory, { recursive: true, force: true });
   }
 
-  async #answers(): Promise<boolean> {
+  async #isResponding(): Promise<boolean> {
     return this.#ctr('version').then(
       () => true,
       () => false,
     );
   }
 
-  async #ctr(...words: string[]): Promise<string> {
-    return (await run(join(tools, 'ctr'), ['-a', this.socket, '-n', 'k8s.io', ...words])).stdout;
+  async #ctr(...args: string[]): Promise<string> {
+    return (await run(join(tools, 'ctr'), ['-a', this.socket, '-n', 'k8s.io', ...args])).stdout;
   }
 }
 

@@ -151,8 +151,11 @@ describe('CriRuntime on containerd', { ...requires('containerd'), timeout: 120_0
     };
     await vi.waitFor(async () => expect(await read()).toContain('line 49\n'), 20_000);
     const unsubscribe = runtime.subscribe(() => {});
-    const folder = join(options.logDirectory, 'default_last_last/main');
-    await vi.waitFor(async () => expect(await readdir(folder)).toEqual(['0.log', '0.log.1']), 20_000);
+    const containerLogDirectory = join(options.logDirectory, 'default_last_last/main');
+    await vi.waitFor(
+      async () => expect(await readdir(containerLogDirectory)).toEqual(['0.log', '0.log.1']),
+      20_000,
+    );
 
     await must(containerd).kill('SIGKILL');
     await expect(runtime.listContainers()).rejects.toMatchObject({ code: 'Unavailable' });
