@@ -19,22 +19,22 @@ import type { EncodedObject } from '../serialization/encoded-object.ts';
 import { Rounds } from './rounds.ts';
 import type { ObjectStore, Page, PageRequest, Storage } from '../storage/storage.ts';
 
-/** Changes a resource's history holds; a watch that starts before the oldest must list again. */
+/** The number of changes in a resource's history. A watch that starts before the oldest one must relist. */
 export const watchCacheEventsMax = 4_096;
 
-/** The newest changes of them, of which is kept what was made of them for those who watch. */
+/** The number of recent changes whose encodings stay cached for watchers. */
 const freshEventsMax = 256;
 
 const listPageObjects = 1_000;
 const retryMillis = 200;
-/** Shorter than the patience of clients: a list that waited in vain is then read from the store. */
+/** Shorter than client timeouts, so that a list can still fall back to the store. */
 const freshnessTimeoutMillis = 2_000;
 const progressPollMillis = 100;
 
 /** A consistent view: every object of the resource as of `revision`. */
 export interface CacheSnapshot {
   readonly revision: number;
-  /** In key order. */
+  /** Sorted by key. */
   readonly objects: readonly EncodedObject[];
 }
 
@@ -44,20 +44,20 @@ interface Waiter {
 }
 
 /**
- * watch/: what lists and watches are served from, so that a thousand clients cost the store one watch.
+ * The watch cache, like kube-apiserver's Cacher. It serves lists and watches from a resource's current
+ * objects and recent changes, so the store has one watch per resource however many clients there are.
  *
- * A resource's current objects and recent changes, fed by one etcd watch however many clients watch it
- * (kube's Cacher). It lags behind the store by the watch's delay; `waitUntilFresh` makes it consistent.
+ * The cache lags behind the store. Call `waitUntilFresh` for a consistent read.
  *
  * Invariants
- *   W1  `#objects` is the state of the store at `revision`, and the history holds every change in
- *       (`#evictedRevision`, `revision`], in order, each once.
- *   W2  A listener hears every change after its subscription until it is ended; a snapshot taken at
- *       subscription plus those changes is the state.
- *   W3  `revision` moves forward only, except through a relist.
+ *   W1 `#objects` is the state of the store at `revision`. The history holds every change in
+ *   (`#evictedRevision`, `revision`] exactly once, in order.
+ *   W2 A listener receives every change from its subscription until it is ended. A snapshot taken at
+ *   subscription plus those changes equals the current state.
+ *   W3 `revision` never decreases, except through a relist.
  */
 export class WatchCache {
-  /** When those who watch are written to. */
+  /** Batches the writes to this resource's watchers. */
   readonly rounds: Rounds;
   readonly #platform: Platform;
   readonly #etcd: ObjectStore;
@@ -84,12 +84,12 @@ export class WatchCache {
     return this.#ready;
   }
 
-  /** The revision of the state; 0 before the first list. */
+  /** The revision of the cached state, or 0 before the first list. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** How many objects there are. */
+  /** The number of objects. */
   get size(): number {
     return this.#objects.size;
   }
@@ -98,15 +98,17 @@ export class WatchCache {
     return this.#objects.get(key);
   }
 
-  /** The objects below `prefix`, the resource's or a namespace's: all, or the first so many. */
+  /**
+   * Returns up to `limit` objects under `prefix`, which is the key prefix of the resource or of a namespace.
+   */
   snapshot(prefix: Key, limit = Infinity): CacheSnapshot {
     assert(this.#ready, 'a snapshot of a cache that was never filled');
     return { revision: this.#revision, objects: this.#scan(`${prefix}/`, prefixEnd(`${prefix}/`), limit) };
   }
 
   /**
-   * What `Storage.list` would answer, made of the present state with the later changes undone (KEP-4988); undefined when the history
-   * does not reach `revision`.
+   * Returns what `Storage.list` would, by undoing the changes after `revision` (KEP-4988). Returns undefined
+   * if the history does not cover `revision`.
    */
   page(prefix: Key, { limit, revision, start = `${prefix}/` }: PageRequest): Page | undefined {
     const changes = this.#ready && revision <= this.#revision ? this.changesSince(revision) : undefined;
@@ -130,12 +132,12 @@ export class WatchCache {
     return { objects, revision, lastKey: objects.at(-1)?.key, more: remaining > 0, remaining };
   }
 
-  /** How many objects are below `prefix`. */
+  /** Returns the number of objects under `prefix`. */
   count(prefix: Key): number {
     return this.#objects.count(`${prefix}/`, prefixEnd(`${prefix}/`));
   }
 
-  /** The changes after `revision`, or undefined when some of them are forgotten. */
+  /** Returns the changes after `revision`, or undefined if some have been evicted. */
   changesSince(revision: number): readonly CacheEvent[] | undefined {
     if (revision < this.#evictedRevision) return undefined;
     let low = 0;
@@ -148,25 +150,25 @@ export class WatchCache {
     return this.#history.slice(low);
   }
 
-  /** The oldest revision that `changesSince` still answers. */
+  /** The oldest revision for which `changesSince` succeeds. */
   get oldestRevision(): number {
     return this.#evictedRevision;
   }
 
   /**
-   * Tells `listener` of all later changes, or, with a pin, of those of objects that have that value before or after; the returned
-   * function ends that.
+   * Subscribes `listener` to all later changes and returns a function that unsubscribes it. With a pin, it
+   * receives only changes of objects that have the pinned value before or after.
    */
   subscribe(listener: CacheListener, pin?: FieldPin): () => void {
     return this.#listeners.add(listener, pin);
   }
 
-  /** Asks the store how far it is, so that an idle resource's `revision` does not fall behind for ever. */
+  /** Requests a progress notification, so that the `revision` of an idle resource keeps advancing. */
   requestProgress(): void {
     this.#watch?.requestProgress();
   }
 
-  /** Resolves true once the state is at `revision` or later; false if that takes too long. */
+  /** Resolves true once the cache has reached `revision`, or false on timeout. */
   async waitUntilFresh(revision: number): Promise<boolean> {
     if (this.#ready && this.#revision >= revision) return true;
     if (this.#abort.signal.aborted) return false;
@@ -175,7 +177,7 @@ export class WatchCache {
     this.#waiters = [...this.#waiters, waiter];
     const deadline = clock.setTimer(freshnessTimeoutMillis, () => waiter.done.resolve(false));
     let poll: Timer | undefined;
-    // etcd does not answer a progress request while a watch is catching up: ask again.
+    // etcd ignores a progress request while a watch is catching up, so repeat it.
     const ask = (): void => {
       this.requestProgress();
       poll = clock.setTimer(progressPollMillis, ask);
@@ -212,7 +214,7 @@ export class WatchCache {
         await this.#fill();
         await this.#follow(signal);
       } catch (error) {
-        // An ApiError is that of a webhook which does not convert what is stored.
+        // An ApiError here means that a conversion webhook failed.
         if (!(error instanceof EtcdError || error instanceof ApiError)) throw error;
         logger.warn('watch cache cannot list', { prefix: this.#prefix, error: error.message });
       }
@@ -220,7 +222,7 @@ export class WatchCache {
     }
   }
 
-  /** Ends the feeding and all listeners. */
+  /** Stops watching the store and ends all listeners. */
   stop(): void {
     this.#abort.abort();
     this.#watch?.cancel();
@@ -243,7 +245,7 @@ export class WatchCache {
     return objects;
   }
 
-  /** Lists all at one revision and makes that the state. */
+  /** Lists all objects at one revision and replaces the cached state. */
   async #fill(): Promise<void> {
     const objects: EncodedObject[] = [];
     let page = await this.#storage.list(this.#prefix, { limit: listPageObjects });
@@ -261,12 +263,15 @@ export class WatchCache {
     this.#evictedRevision = revision;
     this.#ready = true;
     this.#listeners.end('expired');
-    // A relist may be of a store that went back (restored from a backup): then W3 starts anew.
+    // The revision can decrease here if the store was restored from a backup (the exception in W3).
     this.#revision = revision;
     this.#wakeFresh();
   }
 
-  /** Watches from the state on, resuming whenever the watch breaks, until the history is compacted away. */
+  /**
+   * Watches from the cached revision and resumes after failures. Returns when that revision has been
+   * compacted.
+   */
   async #follow(signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#platform;
     while (!signal.aborted) {
@@ -324,13 +329,13 @@ export class WatchCache {
     const previous = this.#objects.get(key);
     let current: EncodedObject | undefined;
     if (event.type === 'put') {
-      // It came in a frame with many others, and lives longer than they do.
+      // Copy the value, so that it does not retain the whole frame that it arrived in.
       current = this.#storage.decode({ ...event.kv, value: compactBytes(event.kv.value) });
       this.#objects.set(key, current);
     } else if (previous !== undefined) {
       this.#objects.delete(key);
     }
-    // A key that came and went within one transaction was never seen.
+    // A key that was created and deleted in one transaction was never visible.
     if (current === undefined && previous === undefined) return;
     const change = new CacheEvent(modRevision, current, previous);
     this.#remember(change);
@@ -340,7 +345,7 @@ export class WatchCache {
   #remember(event: CacheEvent): void {
     this.#history.push(event);
     this.#history.at(-freshEventsMax)?.shrink();
-    // Cut in blocks: shifting an array of thousands for each event would cost more than the event.
+    // Trim in batches, because shifting thousands of entries would cost more than handling the event.
     if (this.#history.length > 1.25 * watchCacheEventsMax) {
       const removed = this.#history.splice(0, this.#history.length - watchCacheEventsMax);
       this.#evictedRevision = removed.at(-1)!.revision;

@@ -15,18 +15,23 @@ import type { EncodedObject } from '../serialization/encoded-object.ts';
 import type { Presentation } from '../serialization/presentation.ts';
 import { Watcher } from './watcher.ts';
 
-/** A watch whose client names no end gets a random one, up to twice this, so that clients do not all come back at once. */
+/**
+ * A watch without a timeout gets a random one between this and twice this, so that clients do not all
+ * reconnect at once.
+ */
 const watchSecondsMinDefault = 1_800;
-/** A client that asks for more gets this: timers count milliseconds in 32 bits. */
+/** The cap on a requested timeout, because timers count milliseconds in 32 bits. */
 const watchSecondsMax = 1_000_000;
 
 /** Marks the bookmark that ends the initial events (KEP-3157). */
 const initialEventsEnd = 'k8s.io/initial-events-end';
 
 /**
- * Starts a client's watch: what it has to be told first, then everything that happens, from one cache.
+ * Starts a client's watch. It delivers the initial events or the missed changes, then live changes, all from
+ * one cache.
  *
- * @throws ApiError Timeout when the asked revision is not reached, TooManyRequests while the cache is empty
+ * @throws ApiError Timeout if the requested revision is not reached, or TooManyRequests until the cache is
+ * filled
  */
 export async function startWatch(
   platform: Platform,
@@ -38,7 +43,7 @@ export async function startWatch(
   const { cache, resource } = registry;
   const { resourceVersion, sendInitialEvents, matches, pin } = options;
   await registry.waitUntilReady();
-  // "Newest" must mean the store's newest, not what this cache happens to have seen.
+  // "Most recent" means the store's latest revision, not the latest that this cache has seen.
   if (resourceVersion === undefined) await registry.waitUntilConsistent();
   const isResumed = sendInitialEvents !== true && (resourceVersion ?? 0) > 0;
   if (
@@ -126,7 +131,7 @@ export async function startWatch(
   }
 }
 
-/** What a bookmark carries: an object of the kind that says nothing but its metadata. */
+/** Returns the object of a bookmark event, which has only a kind and metadata. */
 function emptyObject(resource: Resource, metadata: JsonMap): ApiObject {
   const bare = { kind: resource.kind, apiVersion: apiVersionOf(resource), metadata };
   if (resource.isCustom === true) return bare as unknown as ApiObject;

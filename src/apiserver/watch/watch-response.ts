@@ -7,7 +7,10 @@ import type { Serializer } from '../serialization/serializer.ts';
 const newline = 0x0a;
 const lengthBytes = 4;
 
-/** `frames` as a body; for who asks for a WebSocket, with whatever protocol, an event in each message. Chunks hold whole frames. */
+/**
+ * Returns a response that streams `frames`. If the client requests a WebSocket, with any subprotocol, each
+ * event is one message. Every chunk must hold whole frames.
+ */
 export function watchResponse(
   { headers }: HttpRequest,
   { streamType }: Serializer,
@@ -32,7 +35,7 @@ const sendLines: SendChunk = (socket, chunk) => {
   return isFree;
 };
 
-/** Protobuf, without the lengths that part it in a stream. */
+/** Sends protobuf frames without their length prefixes. */
 const sendMessages: SendChunk = (socket, chunk) => {
   const view = new DataView(chunk.buffer, chunk.byteOffset, chunk.byteLength);
   let isFree = true;

@@ -5,38 +5,41 @@ import type { Clock, Timer } from '../../platform/clock.ts';
 import type { SeenEvent } from './cache-event.ts';
 import type { Rounds } from './rounds.ts';
 
-/** Events a client may be behind; one more and its watch ends, so that it resumes or lists again. */
+/**
+ * The number of events that a client may fall behind. Beyond it the watch ends, and the client resumes or
+ * relists.
+ */
 export const watcherQueueMax = 1_000;
 
 const bookmarkIntervalMillis = 60_000;
 /** The last bookmark goes out this long before the deadline, so that the client resumes close to the end. */
 const lastBookmarkLeadMillis = 2_000;
 
-/** Frames of the backlog that are joined into one chunk. */
+/** The number of backlog frames in one chunk. */
 const backlogBatchMax = 256;
 
 export interface WatcherOptions {
   readonly clock: Clock;
   readonly rounds: Rounds;
-  /** An event as this client is shown it; made when it is read. */
+  /** Encodes an event for this client. It is called when the client reads the event. */
   readonly frameOf: (event: SeenEvent) => Uint8Array;
-  /** What the client is to see before live events; made as it is read, so a long one costs no memory. */
+  /** The frames to send before live events. They are generated lazily, so a long backlog uses no memory. */
   readonly backlog: Iterable<Uint8Array>;
   readonly timeoutMillis: number;
-  /** Makes a bookmark of the current revision; absent when the client wants none. */
+  /** Returns a bookmark for the current revision. Unset if the client does not want bookmarks. */
   readonly bookmark?: () => Uint8Array | undefined;
-  /** Called once, when the watch is over for whatever reason. */
+  /** Called once when the watch ends, for any reason. */
   readonly closed: () => void;
 }
 
 /**
- * One client's watch: a bounded queue between the watch cache, which never waits, and a response body that
- * is read as fast as the client can. What is queued when the watch ends is still delivered.
+ * One client's watch: a bounded queue between the watch cache, which never blocks, and a response body that
+ * the client reads at its own pace. Events that are queued when the watch ends are still delivered.
  */
 export class Watcher implements AsyncIterable<Uint8Array> {
   readonly #options: WatcherOptions;
   readonly #backlog: Iterator<Uint8Array>;
-  /** Events, and frames that are ready. */
+  /** Holds events and frames that are already encoded. */
   #queue: (SeenEvent | Uint8Array)[] = [];
   #wake: Deferred<void> | undefined;
   #ended = false;
@@ -57,11 +60,12 @@ export class Watcher implements AsyncIterable<Uint8Array> {
     }
   }
 
-  /** Queues what is next to be told; or ends the watch when the client is too far behind. */
+  /** Queues an event or a frame. Ends the watch if the client is too far behind. */
   push(next: SeenEvent | Uint8Array): void {
     if (this.#ended) return;
     if (this.#queue.length >= watcherQueueMax) {
-      // The client resumes behind the last revision that it has heard of, and a lease ends many objects in one.
+      // Deliver a revision entirely or not at all, because the client resumes after the last revision that it
+      // saw. An expiring lease deletes many objects in one revision.
       this.#queue = this.#queue.filter((queued) => !areOfOneRevision(queued, next));
       this.end();
       return;
