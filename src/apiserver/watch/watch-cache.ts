@@ -102,7 +102,7 @@ export class WatchCache {
    * Returns up to `limit` objects under `prefix`, which is the key prefix of the resource or of a namespace.
    */
   snapshot(prefix: Key, limit = Infinity): CacheSnapshot {
-    assert(this.#ready, 'a snapshot of a cache that was never filled');
+    assert(this.#ready, 'cannot snapshot a cache that has not been filled');
     return { revision: this.#revision, objects: this.#scan(`${prefix}/`, prefixEnd(`${prefix}/`), limit) };
   }
 
@@ -216,7 +216,7 @@ export class WatchCache {
       } catch (error) {
         // An ApiError here means that a conversion webhook failed.
         if (!(error instanceof EtcdError || error instanceof ApiError)) throw error;
-        logger.warn('watch cache cannot list', { prefix: this.#prefix, error: error.message });
+        logger.warn('watch cache failed to list, retrying', { prefix: this.#prefix, error: error.message });
       }
       await clock.sleep(retryMillis + random.integer(retryMillis), signal);
     }
@@ -252,7 +252,7 @@ export class WatchCache {
     const { revision } = page;
     objects.push(...page.objects);
     while (page.more) {
-      assert(page.lastKey !== undefined, 'a page with a successor has a last key');
+      assert(page.lastKey !== undefined, 'a page that is not the last must have a last key');
       const start = `${page.lastKey}\0`;
       page = await this.#storage.list(this.#prefix, { limit: listPageObjects, revision, start });
       objects.push(...page.objects);
@@ -318,7 +318,7 @@ export class WatchCache {
 
   #apply(events: readonly Event[], revision: number): void {
     for (const event of events) {
-      assert(event.kv.modRevision > this.#revision, 'the store tells every change once, in order');
+      assert(event.kv.modRevision > this.#revision, 'watch events must arrive once and in revision order');
       this.#applyOne(event);
     }
     this.#advance(revision);

@@ -136,7 +136,10 @@ function emptyObject(resource: Resource, metadata: JsonMap): ApiObject {
   const bare = { kind: resource.kind, apiVersion: apiVersionOf(resource), metadata };
   if (resource.isCustom === true) return bare as unknown as ApiObject;
   const canonical = canonicalize(bare, schemaTypeOf(resource));
-  return must(canonical.ok ? canonical.value.value : undefined, 'an empty object') as unknown as ApiObject;
+  return must(
+    canonical.ok ? canonical.value.value : undefined,
+    'an empty object must match its schema',
+  ) as unknown as ApiObject;
 }
 
 async function* onlyFrame(frame: Uint8Array): AsyncGenerator<Uint8Array, void> {
