@@ -5,7 +5,7 @@ import type { Address, Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
 import { CachedObjects } from './admission/cached-objects.ts';
 import { Aggregator } from './aggregation/aggregator.ts';
-import { keepLocalServices } from './aggregation/local-services.ts';
+import { reconcileLocalServices } from './aggregation/local-services.ts';
 import type { ClientCertificate } from './aggregation/remote-service.ts';
 import { Audit } from './audit/audit.ts';
 import type { AuditOptions } from './audit/audit.ts';
@@ -142,7 +142,7 @@ export class ApiServer {
     flowControl.start(registries);
     this.#audit = options.audit && new Audit(platform, options.audit, metrics.audit);
     this.#definitions = new DefinitionController(platform, registries, () =>
-      keepLocalServices(registries, [...registries.resources, ...this.#router.virtualResources]),
+      reconcileLocalServices(registries, [...registries.resources, ...this.#router.virtualResources]),
     );
     this.#aggregator = new Aggregator(platform, registries, options.proxyClient);
     const authenticators = createAuthenticators(platform, new CachedObjects(registries), trust, options);

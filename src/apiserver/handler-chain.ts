@@ -124,7 +124,7 @@ export class HandlerChain {
     let isKnown = false;
     const marked = (response: HttpResponse): HttpResponse | Promise<HttpResponse> => {
       Object.assign(headers, admitted?.headers);
-      return trail?.answered(response) ?? response;
+      return trail?.responded(response) ?? response;
     };
     try {
       const request = withProtocolToken(given);
@@ -140,7 +140,7 @@ export class HandlerChain {
       if (!holdsSeatForever(info)) admitted = await this.#parts.flowControl.admit(attributes);
       if (admitted !== undefined && admitted.seat === undefined) return marked(tooManyRequestsResponse);
       const verdict = await this.#parts.authorization.authorize(attributes);
-      trail?.judged(verdict);
+      trail?.authorized(verdict);
       if (verdict.decision !== 'allow') throw forbiddenError(attributes, verdict.reason);
       // As in kube-apiserver, a client that may not make the request learns that first.
       if (request.isBodyTooLarge === true || request.body.length > requestBodyBytesMax)
@@ -158,7 +158,7 @@ export class HandlerChain {
       this.#platform.logger.warn('the store failed a request', { method, path, error: error.message });
       return marked(errorResponse(fromEtcdError(error, method !== 'GET' && method !== 'HEAD'), serializer));
     } finally {
-      const turn = admitted?.seat?.turn();
+      const turn = admitted?.seat?.awaitTurn();
       if (turn !== undefined) await turn;
       admitted?.seat?.release();
     }

@@ -11,7 +11,7 @@ import type { ApiObject } from '../../api/types/meta.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { User } from '../authentication/user.ts';
-import { Changes } from '../definitions/change-signal.ts';
+import { ChangeSignal } from '../definitions/change-signal.ts';
 import { Retries } from '../registry/retries.ts';
 import type { Registries } from '../registry/registries.ts';
 import type { Registry } from '../registry/registry.ts';
@@ -72,8 +72,8 @@ export class Aggregator {
   }
 
   /** Reports whether an extension server owns this `group/version`, even if it is unavailable. */
-  has(place: string): boolean {
-    return this.#remotes.has(place);
+  has(groupVersion: string): boolean {
+    return this.#remotes.has(groupVersion);
   }
 
   /**
@@ -89,7 +89,7 @@ export class Aggregator {
     const [, root, group, version] = path.split('/');
     const remote = root === 'apis' ? this.#remotes.get(`${group}/${version}`) : undefined;
     if (remote === undefined) return undefined;
-    if (remote.availability?.condition.status === 'True') return remote.service.pass(request, user);
+    if (remote.availability?.condition.status === 'True') return remote.service.proxy(request, user);
     return Promise.resolve(textResponse(503, 'service unavailable\n'));
   }
 
@@ -99,10 +99,10 @@ export class Aggregator {
    */
   async schemas(): Promise<readonly ForeignSchemas[]> {
     const found = await Promise.all(
-      Array.from(this.#remotes, async ([place, { service, availability }]) => {
+      Array.from(this.#remotes, async ([groupVersion, { service, availability }]) => {
         if (availability?.condition.status !== 'True') return [];
-        const document = await service.describe();
-        return document === undefined ? [] : [{ ...splitGroupVersion(place), document }];
+        const document = await service.fetchOpenApi();
+        return document === undefined ? [] : [{ ...splitGroupVersion(groupVersion), document }];
       }),
     );
     const schemas = found.flat();
@@ -115,7 +115,7 @@ export class Aggregator {
   /** Checks the availability of the services periodically and whenever an APIService changes. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock } = this.#platform;
-    const changes = new Changes(this.#apiServices.cache);
+    const changes = new ChangeSignal(this.#apiServices.cache);
     signal.addEventListener('abort', () => changes.stop(), { once: true });
     const retries = new Retries(this.#platform, retryMillis);
     while (!signal.aborted) {
@@ -123,7 +123,7 @@ export class Aggregator {
       try {
         await this.#apiServices.waitUntilReady();
         changes.begin();
-        if (!(await this.#check())) pause = retryMillis;
+        if (!(await this.#checkAll())) pause = retryMillis;
         retries.succeeded();
       } catch (error) {
         pause = retries.failed('failed to reconcile APIServices, retrying', error);
@@ -141,13 +141,16 @@ export class Aggregator {
   }
 
   /** Checks all services and reports whether all of them are available. */
-  async #check(): Promise<boolean> {
+  async #checkAll(): Promise<boolean> {
     const remote = this.#apiServices
       .cachedObjects()
       .filter((object) => !isLocal(object as unknown as JsonMap));
-    const places = new Map(remote.map((object) => [placeOf(object), object]));
-    for (const place of this.#remotes.keys()) if (!places.has(place)) this.#remotes.delete(place);
-    const checks = [...places].map(([place, object]) => this.#checkOne(place, object));
+    const byGroupVersion = new Map(remote.map((object) => [groupVersionOf(object), object]));
+    for (const groupVersion of this.#remotes.keys())
+      if (!byGroupVersion.has(groupVersion)) this.#remotes.delete(groupVersion);
+    const checks = [...byGroupVersion].map(([groupVersion, object]) =>
+      this.#checkService(groupVersion, object),
+    );
     // Use the results even if writing a status fails.
     await Promise.allSettled(checks);
     const resources = [...this.#remotes.values()].flatMap(
@@ -155,20 +158,20 @@ export class Aggregator {
     );
     const stale = [...this.#remotes]
       .filter(([, { availability }]) => availability?.condition.status !== 'True')
-      .map(([place]) => splitGroupVersion(place));
+      .map(([groupVersion]) => splitGroupVersion(groupVersion));
     if (!equalJson([resources, stale], [this.#resources, this.#stale])) this.#resources = resources;
     this.#stale = stale;
     await Promise.all(checks);
     return stale.length === 0;
   }
 
-  async #checkOne(place: string, object: ApiObject): Promise<void> {
+  async #checkService(groupVersion: string, object: ApiObject): Promise<void> {
     const spec = mapOf((object as unknown as JsonMap)['spec']);
-    let remote = this.#remotes.get(place);
+    let remote = this.#remotes.get(groupVersion);
     if (remote === undefined || !equalJson(remote.spec, spec)) {
       const service = new RemoteService(this.#platform, this.#registries, spec, this.#certificate);
       remote = { spec, service, availability: undefined };
-      this.#remotes.set(place, remote);
+      this.#remotes.set(groupVersion, remote);
     }
     const availability = await remote.service.check();
     remote.availability = availability;
@@ -186,7 +189,7 @@ export class Aggregator {
   }
 }
 
-function placeOf(object: ApiObject): string {
+function groupVersionOf(object: ApiObject): string {
   const { group, version } = mapOf((object as unknown as JsonMap)['spec']);
   return `${textOf(group)}/${textOf(version)}`;
 }

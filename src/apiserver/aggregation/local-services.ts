@@ -41,7 +41,7 @@ const versionPriorities: Readonly<Record<string, number>> = {
 };
 const [customGroupPriority, customVersionPriority, ownVersionPriority] = [1000, 100, 15];
 
-const atOnce: DeleteOptions = {
+const unconditional: DeleteOptions = {
   gracePeriodSeconds: undefined,
   uid: undefined,
   resourceVersion: undefined,
@@ -53,7 +53,7 @@ const atOnce: DeleteOptions = {
  * Maintains one APIService for each group version that this server serves. APIServices created by clients are
  * left alone.
  */
-export async function keepLocalServices(
+export async function reconcileLocalServices(
   registries: Registries,
   served: readonly ServedResource[],
 ): Promise<void> {
@@ -68,14 +68,16 @@ export async function keepLocalServices(
     wanted.set(service.metadata.name!, service);
   }
   const missing = [...wanted].filter(([name]) => !present.has(name)).map(([, service]) => service);
-  const left = [...present].filter(
+  const obsolete = [...present].filter(
     ([name, { metadata }]) => !wanted.has(name) && metadata.labels?.[managedLabel] === 'true',
   );
   await Promise.all([
     ...missing.map((service) =>
-      unless('AlreadyExists', () => registry.create(service, undefined, ownWrites)),
+      ignoring('AlreadyExists', () => registry.create(service, undefined, ownWrites)),
     ),
-    ...left.map(([name]) => unless('NotFound', () => registry.delete(undefined, name, atOnce, ownWrites))),
+    ...obsolete.map(([name]) =>
+      ignoring('NotFound', () => registry.delete(undefined, name, unconditional, ownWrites)),
+    ),
   ]);
 }
 
@@ -92,7 +94,7 @@ function localServiceOf({ group, version, isCustom = false }: ServedResource): N
 }
 
 /** Ignores errors with the given reason, because another server may have made the same write first. */
-async function unless(reason: 'AlreadyExists' | 'NotFound', write: () => Promise<unknown>): Promise<void> {
+async function ignoring(reason: 'AlreadyExists' | 'NotFound', write: () => Promise<unknown>): Promise<void> {
   try {
     await write();
   } catch (error) {

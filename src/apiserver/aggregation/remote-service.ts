@@ -79,20 +79,20 @@ export class RemoteService {
     const path = `/apis/${textOf(group)}/${textOf(version)}`;
     const url = `https://${address.value.host}:${address.value.port}${path}`;
     try {
-      const response = await this.#ask(address.value, path);
+      const response = await this.#get(address.value, path);
       const text = await answerText(response.body);
       if (response.status < 200 || response.status >= 300) {
-        const why = `bad status from ${url}: ${response.status}`;
-        return unavailable('FailedDiscoveryCheck', `failing or missing response from ${url}: ${why}`);
+        const cause = `bad status from ${url}: ${response.status}`;
+        return unavailable('FailedDiscoveryCheck', `failing or missing response from ${url}: ${cause}`);
       }
       return {
         condition: { status: 'True', reason: 'Passed', message: 'all checks passed' },
-        resources: resourcesIn(text, textOf(group), textOf(version)),
+        resources: parseResourceList(text, textOf(group), textOf(version)),
       };
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
-      const why = `Get "${url}": ${error.message}`;
-      return unavailable('FailedDiscoveryCheck', `failing or missing response from ${url}: ${why}`);
+      const cause = `Get "${url}": ${error.message}`;
+      return unavailable('FailedDiscoveryCheck', `failing or missing response from ${url}: ${cause}`);
     }
   }
 
@@ -100,13 +100,13 @@ export class RemoteService {
    * Returns the service's OpenAPI v2 document, which is the same object for as long as it is unchanged.
    * Returns undefined if the service has none or it cannot be parsed.
    */
-  async describe(): Promise<JsonMap | undefined> {
+  async fetchOpenApi(): Promise<JsonMap | undefined> {
     const address = await this.#address();
     if (!address.ok) return undefined;
     const { etag: known, document } = this.#description ?? {};
     try {
       const headers = { ...(known !== undefined && { 'if-none-match': known }) };
-      const response = await this.#ask(address.value, schemas, headers);
+      const response = await this.#get(address.value, schemas, headers);
       // Read error responses too, because the connection cannot be reused until the body is consumed.
       const text = await answerText(response.body, schemasBytesMax);
       if (response.status === 304) return document;
@@ -124,11 +124,11 @@ export class RemoteService {
   }
 
   /** Proxies a user's request and streams the response. */
-  async pass(request: HttpServerRequest, user: User): Promise<HttpResponse> {
+  async proxy(request: HttpServerRequest, user: User): Promise<HttpResponse> {
     const address = await this.#address();
     if (!address.ok) return textResponse(503, 'service unavailable\n');
     const { method, path, body, left } = request;
-    const identity = headersOf(user);
+    const identity = identityHeaders(user);
     const { http } = this.#platform.network;
     const options = { tls: this.#tls, ...(left !== undefined && { signal: left() }) };
     try {
@@ -148,8 +148,8 @@ export class RemoteService {
   }
 
   /** Sends a GET as the aggregator itself. Rejects with NetworkError. */
-  #ask(address: Address, path: string, headers: HttpRequest['headers'] = {}): Promise<HttpResponse> {
-    const identity = headersOf(aggregatorUser);
+  #get(address: Address, path: string, headers: HttpRequest['headers'] = {}): Promise<HttpResponse> {
+    const identity = identityHeaders(aggregatorUser);
     const request = {
       method: 'GET',
       path,
@@ -183,8 +183,8 @@ export class RemoteService {
     }
     const portName = textOf(found['name']);
     if (!slices.some((slice) => isReady(slice as unknown as JsonMap, portName))) {
-      const sentence = `endpointslices for ${place} have no addresses with port name ${JSON.stringify(portName)}`;
-      return err(['MissingEndpoints', sentence]);
+      const message = `endpointslices for ${place} have no addresses with port name ${JSON.stringify(portName)}`;
+      return err(['MissingEndpoints', message]);
     }
     return ok({ host: textOf(spec['clusterIP']), port });
   }
@@ -204,7 +204,12 @@ function isReady(slice: JsonMap, portName: string): boolean {
 }
 
 /** Returns the front-proxy headers that identify the user to the extension server. */
-function headersOf({ name, uid, groups, extra }: User): Required<Pick<HttpRequest, 'headers' | 'repeated'>> {
+function identityHeaders({
+  name,
+  uid,
+  groups,
+  extra,
+}: User): Required<Pick<HttpRequest, 'headers' | 'repeated'>> {
   const more = Object.entries(extra).map(([key, values]) => [
     `x-remote-extra-${urlComponent(key).toLowerCase()}`,
     values,
@@ -216,7 +221,7 @@ function headersOf({ name, uid, groups, extra }: User): Required<Pick<HttpReques
 }
 
 /** Parses the resources of an APIResourceList. Returns none if `text` is not one. */
-function resourcesIn(text: string, group: string, version: string): readonly ServedResource[] {
+function parseResourceList(text: string, group: string, version: string): readonly ServedResource[] {
   const entries = listOf(jsonIn(text)?.['resources']).map(mapOf);
   const texts = (value: unknown): readonly string[] => listOf(value).map(textOf);
   const subresourcesOf = (resource: string): readonly Subresource[] =>

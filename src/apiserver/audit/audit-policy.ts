@@ -42,7 +42,7 @@ export class AuditPolicy {
       throw new Error('expected kind Policy and apiVersion audit.k8s.io/v1');
     }
     if (listOf(rules).length === 0) throw new Error('the policy has no rules');
-    const everywhere = stagesOf(omitStages);
+    const globalOmitStages = stagesOf(omitStages);
     this.#rules = listOf(rules).map((rule, index) => {
       const given = mapOf(rule);
       const texts = (name: string): readonly string[] => listOf(given[name]).map(textOf);
@@ -52,7 +52,7 @@ export class AuditPolicy {
       const own = given['omitManagedFields'];
       return {
         level,
-        omitStages: [...everywhere, ...stagesOf(given['omitStages'])],
+        omitStages: [...globalOmitStages, ...stagesOf(given['omitStages'])],
         omitManagedFields: typeof own === 'boolean' ? own : omitManagedFields === true,
         users: texts('users'),
         userGroups: texts('userGroups'),
@@ -71,7 +71,7 @@ export class AuditPolicy {
   }
 
   decide(attributes: Attributes): AuditDecision | undefined {
-    const rule = this.#rules.find((one) => fits(one, attributes));
+    const rule = this.#rules.find((one) => ruleMatches(one, attributes));
     return rule === undefined || rule.level === 'None' ? undefined : rule;
   }
 }
@@ -84,7 +84,7 @@ function stagesOf(value: unknown): readonly AuditStage[] {
   });
 }
 
-function fits(rule: Rule, attributes: Attributes): boolean {
+function ruleMatches(rule: Rule, attributes: Attributes): boolean {
   const { user, verb } = attributes;
   const isOneOf = (wanted: readonly string[], value: string): boolean =>
     wanted.length === 0 || wanted.includes(value);

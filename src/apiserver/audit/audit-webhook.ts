@@ -4,7 +4,7 @@ import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { postToWebhook } from '../webhook.ts';
 import type { Webhook } from '../webhook.ts';
-import { bytesOf, shortened } from './truncation.ts';
+import { bytesOf, truncateEvent } from './truncation.ts';
 
 /**
  * In the blocking modes, a request waits until its events are delivered. In `blocking-strict` it also fails
@@ -18,7 +18,7 @@ export interface AuditWebhookOptions extends Webhook {
   /** The delay before the first retry. */
   readonly initialBackoffMillis: number;
   /** The maximum number of buffered events. Further events are dropped. */
-  readonly waitingMax: number;
+  readonly bufferSize: number;
   /** The maximum number of events in one batch. */
   readonly batchMax: number;
   /** The longest time that an event waits for its batch to fill. */
@@ -34,7 +34,7 @@ const [attemptsMax, backoffFactor, backoffJitter] = [5, 1.5, 0.2];
 /** Limits the batches in flight, so that a webhook that hangs cannot make them pile up. */
 const sendingMax = 15;
 /** How long a stopping server waits for its remaining events to be delivered. */
-const farewellMillisMax = 5_000;
+const flushTimeoutMillis = 5_000;
 
 /**
  * Sends audit events to a webhook as EventLists.
@@ -51,7 +51,7 @@ export class AuditWebhook {
   readonly #bucket: TokenBucket | undefined;
   readonly #stop = new AbortController();
   readonly #sending = new Set<Promise<unknown>>();
-  #waiting: string[] = [];
+  #buffer: string[] = [];
   #working: Promise<void> | undefined;
   /** Interrupts the wait for a full batch. */
   #wake = new AbortController();
@@ -70,16 +70,16 @@ export class AuditWebhook {
    * false.
    */
   write(line: string): Promise<boolean> | undefined {
-    const { mode, sizes, waitingMax, batchMax } = this.#options;
-    const event = sizes === undefined ? line : shortened(line, sizes.eventBytesMax);
+    const { mode, sizes, bufferSize: waitingMax, batchMax } = this.#options;
+    const event = sizes === undefined ? line : truncateEvent(line, sizes.eventBytesMax);
     const isStrict = mode === 'blocking-strict';
-    if (event === undefined || (mode === 'batch' && this.#waiting.length >= waitingMax)) {
+    if (event === undefined || (mode === 'batch' && this.#buffer.length >= waitingMax)) {
       this.#lost.add();
       return isStrict ? Promise.resolve(false) : undefined;
     }
-    if (mode !== 'batch') return this.#send([event]).then((isThere) => isThere || !isStrict);
-    this.#waiting.push(event);
-    if (this.#waiting.length >= batchMax) this.#wake.abort();
+    if (mode !== 'batch') return this.#send([event]).then((isDelivered) => isDelivered || !isStrict);
+    this.#buffer.push(event);
+    if (this.#buffer.length >= batchMax) this.#wake.abort();
     this.#working ??= this.#work();
     return undefined;
   }
@@ -92,15 +92,15 @@ export class AuditWebhook {
       await this.#working;
       await Promise.all(this.#sending);
     };
-    await Promise.race([last(), this.#platform.clock.sleep(farewellMillisMax)]);
+    await Promise.race([last(), this.#platform.clock.sleep(flushTimeoutMillis)]);
   }
 
   /** Sends batches until the buffer is empty. */
   async #work(): Promise<void> {
     const { clock } = this.#platform;
     const { signal } = this.#stop;
-    while (this.#waiting.length > 0) {
-      await this.#untilEnough();
+    while (this.#buffer.length > 0) {
+      await this.#waitForBatch();
       if (this.#sending.size >= sendingMax) await Promise.race(this.#sending);
       const pause = this.#bucket?.millisUntilToken(clock.monotonicMillis()) ?? 0;
       if (pause > 0) await clock.sleep(pause, signal);
@@ -112,9 +112,9 @@ export class AuditWebhook {
   }
 
   /** Waits until a batch is full or its first event has waited `waitMillisMax`. */
-  async #untilEnough(): Promise<void> {
+  async #waitForBatch(): Promise<void> {
     const { batchMax, waitMillisMax } = this.#options;
-    if (this.#waiting.length >= batchMax || this.#stop.signal.aborted) return;
+    if (this.#buffer.length >= batchMax || this.#stop.signal.aborted) return;
     this.#wake = new AbortController();
     await this.#platform.clock.sleep(waitMillisMax, this.#wake.signal);
   }
@@ -122,13 +122,13 @@ export class AuditWebhook {
   /** Removes and returns the oldest events that fit in one batch. */
   #nextBatch(): readonly string[] {
     const { batchMax, sizes } = this.#options;
-    if (sizes === undefined) return this.#waiting.splice(0, batchMax);
+    if (sizes === undefined) return this.#buffer.splice(0, batchMax);
     let bytes = 0;
-    const end = this.#waiting.findIndex((event, i) => {
+    const end = this.#buffer.findIndex((event, i) => {
       bytes += bytesOf(event);
       return i === batchMax || (i > 0 && bytes > sizes.batchBytesMax);
     });
-    return this.#waiting.splice(0, end < 0 ? batchMax : end);
+    return this.#buffer.splice(0, end < 0 ? batchMax : end);
   }
 
   /** Sends a batch, with retries, and reports whether the webhook accepted it. Never rejects. */
@@ -142,10 +142,10 @@ export class AuditWebhook {
         return true;
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
-        const goesOn =
+        const shouldRetry =
           attempt < attemptsMax &&
           (await clock.sleep(pause * (1 + backoffJitter * random.float()), this.#stop.signal));
-        if (!goesOn) {
+        if (!shouldRetry) {
           this.#lost.add(events.length);
           logger.warn('failed to send audit events, dropping them', {
             events: events.length,

@@ -16,7 +16,7 @@ import type { Attributes, Verdict } from '../authorization/authorizer.ts';
 import { mediaTypeOf } from '../serialization/negotiation.ts';
 import { AuditWebhook } from './audit-webhook.ts';
 import type { AuditWebhookOptions } from './audit-webhook.ts';
-import { shortened } from './truncation.ts';
+import { truncateEvent } from './truncation.ts';
 import type { AuditDecision, AuditPolicy, AuditStage } from './audit-policy.ts';
 
 /**
@@ -47,14 +47,14 @@ export interface AuditTrail {
    */
   readonly received: Promise<boolean> | undefined;
   impersonated(user: User): void;
-  judged(verdict: Verdict): void;
+  authorized(verdict: Verdict): void;
   /** Adds an audit annotation from admission. */
   annotated(key: string, value: string): void;
   /**
    * Records the response and returns it, with a streaming body wrapped to record its end. Returns a promise
    * if the response must wait for the event to be stored.
    */
-  answered(response: HttpResponse): HttpResponse | Promise<HttpResponse>;
+  responded(response: HttpResponse): HttpResponse | Promise<HttpResponse>;
 }
 
 /** Longer lists are omitted from events, because decoding and encoding them again blocks the event loop. */
@@ -82,7 +82,7 @@ export class Audit {
   #write(line: string): void {
     const { write, writeBytesMax } = this.#options;
     if (write === undefined) return;
-    const event = writeBytesMax === undefined ? line : shortened(line, writeBytesMax);
+    const event = writeBytesMax === undefined ? line : truncateEvent(line, writeBytesMax);
     if (event === undefined) this.#counters.errors.of('log').add();
     else write(event);
   }
@@ -95,7 +95,7 @@ export class Audit {
     request: HttpServerRequest,
     attributes: Attributes,
     id: string,
-    isTurnedAway = false,
+    isUnauthenticated = false,
   ): AuditTrail | undefined {
     const decision = this.#options.policy.decide(attributes);
     if (decision === undefined) return undefined;
@@ -113,7 +113,7 @@ export class Audit {
       userAgent: request.headers['user-agent'] ?? '',
       ...(attributes.type === 'resource' && { objectRef: objectRef(attributes, undefined) }),
     };
-    const tell = (stage: AuditStage, more: JsonMap = {}): Promise<boolean> | undefined => {
+    const record = (stage: AuditStage, more: JsonMap = {}): Promise<boolean> | undefined => {
       if (decision.omitStages.includes(stage)) return undefined;
       const times = {
         requestReceivedTimestamp: received,
@@ -126,27 +126,27 @@ export class Audit {
       this.#write(line);
       return this.#webhook?.write(line);
     };
-    const isReceived = isTurnedAway ? undefined : tell('RequestReceived');
+    const isReceived = isUnauthenticated ? undefined : record('RequestReceived');
     const isObject = attributes.type === 'resource';
     const complete = (response: HttpResponse, body: Uint8Array): HttpResponse | Promise<HttpResponse> => {
       const { status } = response;
       const wantsBody = status >= 400 || level === 'RequestResponse';
-      const answer = wantsBody && isObject ? objectIn(body, response) : undefined;
+      const responseBody = wantsBody && isObject ? objectIn(body, response) : undefined;
       const responseStatus =
-        isMap(answer) && answer['kind'] === 'Status'
-          ? { metadata: {}, ...statusOf(answer), code: status }
+        isMap(responseBody) && responseBody['kind'] === 'Status'
+          ? { metadata: {}, ...statusOf(responseBody), code: status }
           : { metadata: {}, code: status };
       const responseObject =
-        level === 'RequestResponse' && answer !== undefined
-          ? { responseObject: shown(answer, decision) }
+        level === 'RequestResponse' && responseBody !== undefined
+          ? { responseObject: auditedObject(responseBody, decision) }
           : {};
-      const stage = isTurnedAway ? 'ResponseStarted' : 'ResponseComplete';
-      return after(tell(stage, { responseStatus, ...responseObject }), response);
+      const stage = isUnauthenticated ? 'ResponseStarted' : 'ResponseComplete';
+      return after(record(stage, { responseStatus, ...responseObject }), response);
     };
     return {
       received: isReceived,
       impersonated: (user) => void (event = { ...event, impersonatedUser: userInfo(user) }),
-      judged({ decision: verdict, reason }) {
+      authorized({ decision: verdict, reason }) {
         const annotations = {
           'authorization.k8s.io/decision': verdict === 'allow' ? 'allow' : 'forbid',
           'authorization.k8s.io/reason': reason,
@@ -154,7 +154,7 @@ export class Audit {
         // Omit the body of a forbidden request, so that unauthorized clients cannot fill the log.
         event = {
           ...event,
-          ...(verdict === 'allow' && aboutBody(request, attributes, decision)),
+          ...(verdict === 'allow' && bodyFields(request, attributes, decision)),
           annotations,
         };
       },
@@ -162,7 +162,7 @@ export class Audit {
       annotated(key, value) {
         event = { ...event, annotations: { [key]: value, ...mapOf(event['annotations']) } };
       },
-      answered(response) {
+      responded(response) {
         const { status, headers, body } = response;
         if (body instanceof Uint8Array) return complete(response, body);
         // A long list is sent in chunks, but it is not a long-running response.
@@ -174,23 +174,23 @@ export class Audit {
           );
         }
         const responseStatus = { metadata: {}, code: status };
-        const told = tell('ResponseStarted', { responseStatus });
-        const end = (): void => void tell('ResponseComplete', { responseStatus });
-        return after(told, { ...response, body: withEnd(body, end) });
+        const recorded = record('ResponseStarted', { responseStatus });
+        const end = (): void => void record('ResponseComplete', { responseStatus });
+        return after(recorded, { ...response, body: withEnd(body, end) });
       },
     };
   }
 }
 
 /** Returns the event fields that come from the request body. */
-function aboutBody(request: HttpServerRequest, attributes: Attributes, decision: AuditDecision): JsonMap {
+function bodyFields(request: HttpServerRequest, attributes: Attributes, decision: AuditDecision): JsonMap {
   const wantsBody = decision.level !== 'Metadata';
   if (attributes.type !== 'resource' || (!wantsBody && attributes.verb !== 'create')) return {};
   const sent = objectIn(request.body, request);
   if (sent === undefined) return {};
   return {
     objectRef: objectRef(attributes, mapOf(sent)),
-    ...(wantsBody && { requestObject: shown(sent, decision) }),
+    ...(wantsBody && { requestObject: auditedObject(sent, decision) }),
   };
 }
 
@@ -202,8 +202,8 @@ function sourcesOf({ headers, remoteHost }: HttpServerRequest): readonly string[
   return [...new Set(said.filter((one) => one !== remoteHost && ipOf(one) !== undefined)), remoteHost];
 }
 
-function after<T>(told: Promise<unknown> | undefined, value: T): T | Promise<T> {
-  return told === undefined ? value : told.then(() => value);
+function after<T>(recorded: Promise<unknown> | undefined, value: T): T | Promise<T> {
+  return recorded === undefined ? value : recorded.then(() => value);
 }
 
 function statusOf({ status, message, reason, details }: JsonMap): JsonMap {
@@ -262,14 +262,16 @@ function objectIn(
   }
 }
 
-function shown(object: unknown, { omitManagedFields }: AuditDecision): unknown {
+function auditedObject(object: unknown, { omitManagedFields }: AuditDecision): unknown {
   if (!omitManagedFields || !isMap(object)) return object;
   const { kind, items } = object;
   const isList = textOf(kind).endsWith('List') && Array.isArray(items);
-  return isList ? { ...object, items: items.map(mapOf).map(withoutOwners) } : withoutOwners(object);
+  return isList
+    ? { ...object, items: items.map(mapOf).map(withoutManagedFields) }
+    : withoutManagedFields(object);
 }
 
-function withoutOwners(object: JsonMap): JsonMap {
+function withoutManagedFields(object: JsonMap): JsonMap {
   const { managedFields: _fields, ...metadata } = mapOf(object['metadata']);
   return { ...object, metadata };
 }

@@ -6,7 +6,7 @@ import type { WatchCache } from '../watch/watch-cache.ts';
  * Signals that a cache has changed, without details. It is for controllers that reconcile all objects at
  * once.
  */
-export class Changes {
+export class ChangeSignal {
   readonly #cache: WatchCache;
   #unsubscribe: (() => void) | undefined;
   #next: Deferred<void> = deferred();

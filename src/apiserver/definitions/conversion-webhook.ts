@@ -30,27 +30,30 @@ const reviewVersions = ['v1', 'v1beta1'];
 export function converterOf(platform: Platform, objects: CachedObjects, { webhook }: Conversion): Convert {
   return async (given, apiVersion) => {
     const { apiVersion: givenVersion, kind } = given[0]!;
-    const who = `conversion webhook for ${givenVersion}, Kind=${kind}`;
-    const answer = await ask(platform, objects, webhook, { desiredAPIVersion: apiVersion, objects: given });
-    if (!answer.ok) throw unclassified(`${who} failed: ${answer.error}`);
+    const subject = `conversion webhook for ${givenVersion}, Kind=${kind}`;
+    const answer = await sendReview(platform, objects, webhook, {
+      desiredAPIVersion: apiVersion,
+      objects: given,
+    });
+    if (!answer.ok) throw unclassified(`${subject} failed: ${answer.error}`);
     const converted = answer.value;
     if (converted.length !== given.length) {
-      throw unclassified(`${who} returned ${converted.length} objects, expected ${given.length}`);
+      throw unclassified(`${subject} returned ${converted.length} objects, expected ${given.length}`);
     }
     return given.map((object, index) => {
       const next = mapOf(converted[index]);
       const problem = problemOf(object, next, apiVersion);
       if (problem === undefined) return withOldMetadata(object, next);
-      throw unclassified(`${who} returned invalid converted object at index ${index}: ${problem}`);
+      throw unclassified(`${subject} returned invalid converted object at index ${index}: ${problem}`);
     });
   };
 }
 
-async function ask(
+async function sendReview(
   platform: Platform,
   objects: CachedObjects,
   webhook: JsonMap,
-  wish: JsonMap,
+  reviewRequest: JsonMap,
 ): Promise<Result<readonly unknown[], string>> {
   const accepted = listOf(webhook['conversionReviewVersions']);
   const version = reviewVersions.find((one) => accepted.includes(one));
@@ -64,7 +67,7 @@ async function ask(
   const review = {
     kind: 'ConversionReview',
     apiVersion: `apiextensions.k8s.io/${version}`,
-    request: { uid, ...wish },
+    request: { uid, ...reviewRequest },
   };
   const json = 'application/json';
   const host = `${serverName}:${address.port}`;
@@ -80,8 +83,8 @@ async function ask(
     const { status, body } = await platform.network.http.request(address, request, options);
     const text = await answerText(body);
     if (status === 200) return convertedIn(text, uid);
-    const shown = JSON.stringify(text.trim());
-    return err(`an error on the server (${shown}) has prevented the request from succeeding`);
+    const label = JSON.stringify(text.trim());
+    return err(`an error on the server (${label}) has prevented the request from succeeding`);
   } catch (error) {
     if (!(error instanceof NetworkError)) throw error;
     return err(`Post "https://${host}${path}": ${error.message}`);
@@ -112,8 +115,8 @@ function problemOf(object: ApiObject, converted: JsonMap, apiVersion: string): s
   const [before, after] = [object.metadata as unknown as JsonMap, mapOf(metadata)];
   for (const field of ['name', 'namespace', 'uid']) {
     if (equalJson(before[field] ?? '', after[field] ?? '')) continue;
-    const shown = field === 'uid' ? 'UID' : field;
-    return `must have the same ${shown}: ${textOf(before[field])} != ${textOf(after[field])}`;
+    const label = field === 'uid' ? 'UID' : field;
+    return `must have the same ${label}: ${textOf(before[field])} != ${textOf(after[field])}`;
   }
   const { labels, annotations } = after;
   const read = canonicalize({ labels, annotations }, 'meta/v1.ObjectMeta');
@@ -126,12 +129,12 @@ function withOldMetadata(object: ApiObject, converted: JsonMap): ApiObject {
   const { labels, annotations } = mapOf(converted['metadata']);
   const next = {
     ...metadata,
-    ...(isSaid(labels) && { labels }),
-    ...(isSaid(annotations) && { annotations }),
+    ...(isNonEmpty(labels) && { labels }),
+    ...(isNonEmpty(annotations) && { annotations }),
   };
   return { ...converted, metadata: next } as unknown as ApiObject;
 }
 
-function isSaid(value: unknown): boolean {
+function isNonEmpty(value: unknown): boolean {
   return Object.keys(mapOf(value)).length > 0;
 }

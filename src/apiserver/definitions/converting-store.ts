@@ -13,7 +13,7 @@ import type { Convert } from './conversion-webhook.ts';
  * The size limit of one conversion request, unless a single object exceeds it. The response is limited too,
  * and may be larger than the request.
  */
-const portionBytesMax = 1024 * 1024;
+const batchBytesMax = 1024 * 1024;
 
 /**
  * Appended to a value that is stored in an old storage version. No write then equals the stored bytes, so
@@ -21,7 +21,7 @@ const portionBytesMax = 1024 * 1024;
  */
 const outdatedMark = encodeUtf8(' ');
 
-type Way = 'read' | 'written';
+type Direction = 'read' | 'written';
 
 /**
  * A view of the store for one version of a custom resource that has a conversion webhook. Objects are read in
@@ -29,15 +29,15 @@ type Way = 'read' | 'written';
  */
 export class ConvertingStore implements ObjectStore {
   readonly #etcd: ObjectStore;
-  readonly #seen: string;
-  readonly #stored: string;
+  readonly #servedVersion: string;
+  readonly #storageVersion: string;
   readonly #convert: Convert;
   readonly #prefix: string;
 
   constructor(etcd: ObjectStore, resource: Resource, convert: Convert) {
     this.#etcd = etcd;
-    this.#seen = apiVersionOf(resource);
-    this.#stored = resource.conversion?.storedVersion ?? this.#seen;
+    this.#servedVersion = apiVersionOf(resource);
+    this.#storageVersion = resource.conversion?.storedVersion ?? this.#servedVersion;
     this.#convert = convert;
     this.#prefix = `${resource.storagePrefix}/`;
   }
@@ -61,17 +61,17 @@ export class ConvertingStore implements ObjectStore {
   }
 
   /** Preserves order: each notification waits for the conversion of the earlier ones. */
-  watch(request: Parameters<EtcdClient['watch']>[0], heard: WatchEvents): Watch {
+  watch(request: Parameters<EtcdClient['watch']>[0], listener: WatchEvents): Watch {
     let last = Promise.resolve();
     let isOver = false;
-    const next = (tell: () => Promise<void> | void): void => {
+    const next = (notify: () => Promise<void> | void): void => {
       last = last.then(async () => {
         if (isOver) return;
         try {
-          await tell();
+          await notify();
         } catch (error) {
           end();
-          heard.closed({ reason: error instanceof Error ? error.message : String(error) });
+          listener.closed({ reason: error instanceof Error ? error.message : String(error) });
           // This becomes an unhandled rejection, which a server process contains. The watch must end
           // regardless.
           if (!(error instanceof ApiError)) throw error;
@@ -79,13 +79,13 @@ export class ConvertingStore implements ObjectStore {
       });
     };
     const watch = this.#etcd.watch(request, {
-      created: (revision) => next(() => heard.created(revision)),
-      progress: (revision) => next(() => heard.progress(revision)),
-      closed: (reason) => next(() => heard.closed(reason)),
+      created: (revision) => next(() => listener.created(revision)),
+      progress: (revision) => next(() => listener.progress(revision)),
+      closed: (reason) => next(() => listener.closed(reason)),
       events: (events, revision) =>
         next(async () => {
-          const converted = await this.#heard(events);
-          if (!isOver) heard.events(converted, revision);
+          const converted = await this.#convertEvents(events);
+          if (!isOver) listener.events(converted, revision);
         }),
     });
     const end = (): void => {
@@ -100,7 +100,7 @@ export class ConvertingStore implements ObjectStore {
     };
   }
 
-  async #heard(events: readonly Event[]): Promise<readonly Event[]> {
+  async #convertEvents(events: readonly Event[]): Promise<readonly Event[]> {
     const puts = events.filter(({ type }) => type === 'put');
     const values = (await this.#read(puts.map(({ kv }) => kv))).values();
     return events.map((event) => (event.type === 'put' ? { ...event, kv: values.next().value! } : event));
@@ -119,35 +119,35 @@ export class ConvertingStore implements ObjectStore {
   /** Converts the values of this resource. Keys of other resources are left unchanged. */
   async #converted<T extends Pick<KeyValue, 'key' | 'value'>>(
     kvs: readonly T[],
-    way: Way,
+    direction: Direction,
   ): Promise<readonly T[]> {
     const own = kvs.filter(({ key }) => key.startsWith(this.#prefix)).map(({ value }) => value);
     const converted: Uint8Array[] = [];
-    for (const portion of portionsOf(own))
-      for (const value of await this.#inVersion(portion, way)) converted.push(value);
+    for (const batch of batchesOf(own))
+      for (const value of await this.#inVersion(batch, direction)) converted.push(value);
     const next = converted.values();
     return kvs.map((kv) => (kv.key.startsWith(this.#prefix) ? { ...kv, value: next.next().value! } : kv));
   }
 
-  async #inVersion(values: readonly Uint8Array[], way: Way): Promise<readonly Uint8Array[]> {
-    const isRead = way === 'read';
-    const apiVersion = isRead ? this.#seen : this.#stored;
+  async #inVersion(values: readonly Uint8Array[], direction: Direction): Promise<readonly Uint8Array[]> {
+    const isRead = direction === 'read';
+    const apiVersion = isRead ? this.#servedVersion : this.#storageVersion;
     const objects = values.map((value) => parseExactJson(decodeUtf8(value)) as ApiObject);
     const others = objects.filter((object) => object.apiVersion !== apiVersion);
     const converted = (others.length === 0 ? [] : await this.#convert(others, apiVersion)).values();
     return objects.map((object, index) => {
       const value =
         object.apiVersion === apiVersion ? values[index]! : encodeUtf8(stringifyJson(converted.next().value));
-      const isOutdated = isRead && object.apiVersion !== this.#stored;
+      const isOutdated = isRead && object.apiVersion !== this.#storageVersion;
       return isOutdated ? concatBytes([value, outdatedMark]) : value;
     });
   }
 }
 
-function* portionsOf(values: readonly Uint8Array[]): Iterable<readonly Uint8Array[]> {
+function* batchesOf(values: readonly Uint8Array[]): Iterable<readonly Uint8Array[]> {
   let [start, bytes] = [0, 0];
   for (const [index, { length }] of values.entries()) {
-    if (index > start && bytes + length > portionBytesMax) {
+    if (index > start && bytes + length > batchBytesMax) {
       yield values.slice(start, index);
       [start, bytes] = [index, 0];
     }

@@ -13,7 +13,7 @@ import type { ApiObject } from '../../api/types/meta.ts';
 import { compareStrings } from '../../base/order.ts';
 import { Slots } from '../../base/slots.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { Changes } from './change-signal.ts';
+import { ChangeSignal } from './change-signal.ts';
 import type { DeleteOptions } from '../requests/delete-options.ts';
 import type { ListOptions } from '../requests/list-options.ts';
 import { Retries } from '../registry/retries.ts';
@@ -100,7 +100,7 @@ export class DefinitionController {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const changes = new Changes(this.#definitions.cache);
+    const changes = new ChangeSignal(this.#definitions.cache);
     const { clock } = this.#platform;
     signal.addEventListener('abort', () => changes.stop(), { once: true });
     const retries = new Retries(this.#platform, retryMillis);
@@ -150,7 +150,7 @@ export class DefinitionController {
         this.#platform.containment.contain('reconcile', error, { definition: object.metadata.name });
       }
       // Also after an exception, so that the definition that caused it can be deleted.
-      if (isEnding(object)) {
+      if (isTerminating(object)) {
         for (const resource of this.#served.get(object.metadata.name)?.resources ?? [])
           this.#registries.of(resource).isEnding = true;
         this.#cleanUp(object, signal);
@@ -217,22 +217,22 @@ export class DefinitionController {
   async #deleteObjects(definition: ApiObject, signal: AbortSignal): Promise<void> {
     const { name, uid } = definition.metadata;
     // Compare UIDs, because a client may remove the finalizer and create a new definition with the same name.
-    const isThere = (): boolean =>
+    const exists = (): boolean =>
       this.#definitions.cachedObjects().some(({ metadata }) => metadata.uid === uid);
-    const tell = (condition: Condition): Promise<void> =>
+    const setCondition = (condition: Condition): Promise<void> =>
       this.#writeStatus(definition, (status) => withCondition(status, condition, this.#now()));
-    let isTold = false;
+    let isReported = false;
     const retries = new Retries(this.#platform, retryMillis);
-    while (!signal.aborted && isThere()) {
+    while (!signal.aborted && exists()) {
       try {
-        if (await this.#hasObjects(name)) {
-          if (!isTold && isThere()) await tell(inProgress);
-          isTold = true;
+        if (await this.#deleteRemaining(name)) {
+          if (!isReported && exists()) await setCondition(inProgress);
+          isReported = true;
           await this.#platform.clock.sleep(cleanupPollMillis, signal);
           continue;
         }
-        await tell(completed);
-        await this.#release(name);
+        await setCondition(completed);
+        await this.#removeFinalizer(name);
         return;
       } catch (error) {
         if (isApiError(error, 'NotFound')) return;
@@ -243,7 +243,7 @@ export class DefinitionController {
   }
 
   /** Deletes the definition's objects. Returns true if some remain because of finalizers. */
-  async #hasObjects(name: string): Promise<boolean> {
+  async #deleteRemaining(name: string): Promise<boolean> {
     const served = this.#served.get(name);
     if (served === undefined) return false;
     const { definition, resources } = served;
@@ -261,7 +261,7 @@ export class DefinitionController {
     return objects.length > 0 && (await registry.list(everything)).objects.length > 0;
   }
 
-  async #release(name: string): Promise<void> {
+  async #removeFinalizer(name: string): Promise<void> {
     const change = (current: ApiObject | undefined): ApiObject => {
       const { metadata, ...rest } = current!;
       const finalizers = (metadata.finalizers ?? []).filter((one) => one !== cleanupFinalizer);
@@ -291,7 +291,7 @@ function namesOf(definition: JsonMap): unknown {
   return mapOf(definition['status'])['acceptedNames'];
 }
 
-function isEnding({ metadata }: ApiObject): boolean {
+function isTerminating({ metadata }: ApiObject): boolean {
   return metadata.deletionTimestamp !== undefined && metadata.finalizers?.includes(cleanupFinalizer) === true;
 }
 

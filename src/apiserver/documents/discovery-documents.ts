@@ -11,7 +11,7 @@ import type { ServedResource } from '../../api/meta/resource.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
 import { negotiateDiscovery } from '../serialization/negotiation.ts';
-import { Document, hasCurrent, notModified } from './document.ts';
+import { Document, matchesEtag, notModified } from './document.ts';
 
 /**
  * Serves API discovery: /api, /apis and the paths below them. The two roots also support aggregated
@@ -39,15 +39,15 @@ export class DiscoveryDocuments {
     const plain = this.#document(parts.join('/'), () => this.#legacy(root, below));
     if (plain === undefined) return undefined;
     const { serializer, aggregated: version } = negotiateDiscovery(request, query, below.length === 0);
-    if (version === undefined) return plain.answerWith(serializer);
+    if (version === undefined) return plain.respondWith(serializer);
     const document = this.#document(`${root} ${version}`, () =>
       aggregatedDiscovery(this.#resources, root, version, this.#stale),
     )!;
     const etag = `"${document.hash}"`;
     const caching = { 'cache-control': 'public', etag, vary: 'Accept' };
-    if (hasCurrent(request, etag)) return notModified(caching);
+    if (matchesEtag(request, etag)) return notModified(caching);
     const type = `${serializer.contentType};g=apidiscovery.k8s.io;v=${version};as=APIGroupDiscoveryList`;
-    return document.answerWith(serializer, { 'content-type': type, ...caching });
+    return document.respondWith(serializer, { 'content-type': type, ...caching });
   }
 
   /** Caches only documents that exist, so the served resources bound the cache. */

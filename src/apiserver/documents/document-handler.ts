@@ -65,19 +65,19 @@ export class DocumentHandler {
     path: string,
     query: URLSearchParams,
   ): Promise<HttpResponse | undefined> {
-    const resources = this.#keepUp();
+    const resources = this.#refresh();
     const parts = path.split('/').filter((part) => part !== '');
     switch (parts[0]) {
       case undefined:
-        return new Document({ paths: this.#paths(resources) }).answer(request, query);
+        return new Document({ paths: this.#paths(resources) }).respond(request, query);
       case 'version':
         if (parts.length > 1) return undefined;
         negotiateMediaType(request, [json.contentType]);
-        return this.#version.answer(request, query);
+        return this.#version.respond(request, query);
       case 'openapi': {
         const now = this.#clock.wallMillis();
         const below = parts.slice(1).join('/');
-        if (below === 'v2') return this.#openApi.answerV2(request, query, await this.#foreignSchemas());
+        if (below === 'v2') return this.#openApi.handleV2(request, query, await this.#foreignSchemas());
         return this.#openApi.handle(request, below, query, now);
       }
       default:
@@ -85,7 +85,7 @@ export class DocumentHandler {
     }
   }
 
-  #keepUp(): readonly ServedResource[] {
+  #refresh(): readonly ServedResource[] {
     const parts = this.#served();
     if (this.#parts.length > 0 && parts.every((part, index) => part === this.#parts[index])) {
       return this.#resources;
@@ -99,7 +99,7 @@ export class DocumentHandler {
   }
 
   #paths(resources: readonly ServedResource[]): string[] {
-    const places = new Set([
+    const paths = new Set([
       '/api',
       '/apis',
       '/apis/',
@@ -108,12 +108,12 @@ export class DocumentHandler {
       '/openapi/v3/',
       '/version',
     ]);
-    for (const path of this.#otherPaths) places.add(path);
+    for (const path of this.#otherPaths) paths.add(path);
     for (const { group, version } of resources) {
-      if (group === '') places.add(`/api/${version}`);
-      else for (const place of [`/apis/${group}`, `/apis/${group}/${version}`]) places.add(place);
+      if (group === '') paths.add(`/api/${version}`);
+      else for (const place of [`/apis/${group}`, `/apis/${group}/${version}`]) paths.add(place);
     }
-    return [...places].toSorted();
+    return [...paths].toSorted();
   }
 }
 

@@ -27,12 +27,12 @@ export class Document {
   }
 
   /** Responds with the document as JSON, indented if the client requests that. */
-  answer(request: HttpRequest, query: URLSearchParams, headers: HttpResponse['headers'] = {}): HttpResponse {
-    return this.answerWith(jsonFor(request, query), headers);
+  respond(request: HttpRequest, query: URLSearchParams, headers: HttpResponse['headers'] = {}): HttpResponse {
+    return this.respondWith(jsonFor(request, query), headers);
   }
 
   /** Responds with the document in any media type. Protobuf requires it to be an API object. */
-  answerWith(serializer: Serializer, headers: HttpResponse['headers'] = {}): HttpResponse {
+  respondWith(serializer: Serializer, headers: HttpResponse['headers'] = {}): HttpResponse {
     return {
       status: 200,
       headers: { 'content-type': serializer.contentType, ...headers },
@@ -42,7 +42,7 @@ export class Document {
 }
 
 /** Reports whether the request's If-None-Match header matches `etag`. */
-export function hasCurrent({ headers }: HttpRequest, etag: string): boolean {
+export function matchesEtag({ headers }: HttpRequest, etag: string): boolean {
   return (headers['if-none-match'] ?? '')
     .split(',')
     .some((one) => one.trim().replace(/^W\//, '') === etag || one.trim() === '*');

@@ -11,10 +11,10 @@ import type { ServedResource } from '../../api/meta/resource.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
 import { json } from '../serialization/json.ts';
 import { negotiateMediaType } from '../serialization/negotiation.ts';
-import { Document, hasCurrent, notModified } from './document.ts';
+import { Document, matchesEtag, notModified } from './document.ts';
 
 /** An /openapi/v3 document and the resources that it was built from. */
-interface Made {
+interface BuiltDocument {
   readonly resources: readonly ServedResource[];
   readonly document: Document;
 }
@@ -26,7 +26,7 @@ const yearMillis = 365 * 24 * 3_600_000;
  * a new custom resource rebuilds only one of them.
  */
 export class OpenApiDocuments {
-  readonly #made = new Map<string, Made>();
+  readonly #built = new Map<string, BuiltDocument>();
   #resources: readonly ServedResource[] = [];
   #foreign: readonly ForeignSchemas[] = [];
   #changedMillis = 0;
@@ -39,7 +39,7 @@ export class OpenApiDocuments {
     this.#resources = resources;
     this.#changedMillis = nowMillis;
     this.#paths = openApiV3Paths(resources);
-    for (const path of this.#made.keys()) if (!this.#paths.includes(path)) this.#made.delete(path);
+    for (const path of this.#built.keys()) if (!this.#paths.includes(path)) this.#built.delete(path);
     this.#index = undefined;
     this.#forgetV2();
   }
@@ -48,7 +48,7 @@ export class OpenApiDocuments {
    * Serves GET /openapi/v2, one document for all resources. An extension server's schemas take precedence for
    * its group version.
    */
-  answerV2(request: HttpRequest, query: URLSearchParams, foreign: readonly ForeignSchemas[]): HttpResponse {
+  handleV2(request: HttpRequest, query: URLSearchParams, foreign: readonly ForeignSchemas[]): HttpResponse {
     if (foreign !== this.#foreign) {
       this.#foreign = foreign;
       this.#forgetV2();
@@ -57,10 +57,10 @@ export class OpenApiDocuments {
     const wantsProtobuf = negotiateMediaType(request, offered) !== json.contentType;
     this.#v2 ??= new Document(openApiV2(this.#resources, foreign));
     const type = wantsProtobuf ? { 'content-type': openApiV2ProtobufType } : {};
-    const answer = this.#cached(request, query, this.#v2, type);
-    if (!wantsProtobuf || answer.status !== 200) return answer;
+    const response = this.#cached(request, query, this.#v2, type);
+    if (!wantsProtobuf || response.status !== 200) return response;
     this.#v2Protobuf ??= encodeOpenApiV2(this.#v2.value);
-    return { ...answer, body: this.#v2Protobuf };
+    return { ...response, body: this.#v2Protobuf };
   }
 
   /** Serves the path `below` /openapi, except for v2. Returns undefined if there is no such document. */
@@ -79,9 +79,9 @@ export class OpenApiDocuments {
     const document = this.#document(path);
     if (document === undefined) return undefined;
     negotiateMediaType(request, [json.contentType]);
-    const asked = query.get('hash');
-    if (asked === null || asked === '') return this.#cached(request, query, document, {});
-    if (asked !== document.hash) {
+    const requestedHash = query.get('hash');
+    if (requestedHash === null || requestedHash === '') return this.#cached(request, query, document, {});
+    if (requestedHash !== document.hash) {
       const headers = { 'content-type': 'application/json', location: urlOf(path, document) };
       return { status: 301, headers, body: new Uint8Array(0) };
     }
@@ -106,10 +106,10 @@ export class OpenApiDocuments {
   #document(path: string): Document | undefined {
     if (!this.#paths.includes(path)) return undefined;
     const served = this.#resources.filter((resource) => groupVersionPath(resource) === path);
-    const known = this.#made.get(path);
+    const known = this.#built.get(path);
     if (known !== undefined && isSame(known.resources, served)) return known.document;
     const document = new Document(openApiV3Document(served, path) as JsonMap);
-    this.#made.set(path, { resources: served, document });
+    this.#built.set(path, { resources: served, document });
     return document;
   }
 
@@ -122,11 +122,11 @@ export class OpenApiDocuments {
     const etag = `"${document.hash}"`;
     const headers = { etag, 'last-modified': httpDate(this.#changedMillis), vary: 'Accept', ...more };
     const since = Date.parse(request.headers['if-modified-since'] ?? '');
-    const hasIt =
+    const isCurrent =
       request.headers['if-none-match'] === undefined
         ? since >= Math.floor(this.#changedMillis / 1000) * 1000
-        : hasCurrent(request, etag);
-    return hasIt ? notModified(headers) : document.answer(request, query, headers);
+        : matchesEtag(request, etag);
+    return isCurrent ? notModified(headers) : document.respond(request, query, headers);
   }
 }
 

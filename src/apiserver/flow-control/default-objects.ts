@@ -48,7 +48,7 @@ const leases = { apiGroups: ['coordination.k8s.io'], resources: ['leases'], name
 const groups = (...names: readonly string[]) => names.map((name) => ({ kind: 'Group', group: { name } }));
 const users = (...names: readonly string[]) => names.map((name) => ({ kind: 'User', user: { name } }));
 const systemAccounts = { kind: 'ServiceAccount', serviceAccount: { namespace: 'kube-system', name: '*' } };
-const everybody = groups('system:unauthenticated', 'system:authenticated');
+const allUsers = groups('system:unauthenticated', 'system:authenticated');
 
 /**
  * Each row is the name, precedence, priority level, distinguisher, subjects and rules (all requests by
@@ -68,7 +68,7 @@ const schemas: readonly (readonly [
     2,
     'exempt',
     undefined,
-    everybody,
+    allUsers,
     { nonResourceRules: [{ verbs: ['get'], nonResourceURLs: ['/healthz', '/readyz', '/livez'] }] },
   ],
   [
@@ -97,8 +97,8 @@ const schemas: readonly (readonly [
   ['kube-scheduler', 800, 'workload-high', 'ByNamespace', users('system:kube-scheduler')],
   ['kube-system-service-accounts', 900, 'workload-high', 'ByNamespace', [systemAccounts]],
   ['service-accounts', 9_000, 'workload-low', 'ByUser', groups('system:serviceaccounts')],
-  ['global-default', 9_900, 'global-default', 'ByUser', everybody],
-  ['catch-all', 10_000, 'catch-all', 'ByUser', everybody],
+  ['global-default', 9_900, 'global-default', 'ByUser', allUsers],
+  ['catch-all', 10_000, 'catch-all', 'ByUser', allUsers],
 ];
 
 /** The priority levels and flow schemas that every cluster has. */

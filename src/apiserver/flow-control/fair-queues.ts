@@ -20,7 +20,7 @@ export interface Seat {
    * If other requests of the flow are queued, resolves in the event loop iteration in which this one may
    * respond.
    */
-  readonly turn: () => Promise<void> | undefined;
+  readonly awaitTurn: () => Promise<void> | undefined;
 }
 
 interface Flow {
@@ -89,7 +89,7 @@ export class FairQueues {
    * Acquires a seat for a request of the flow. Resolves with undefined if the wait times out or the queue is
    * full.
    */
-  async seat(name: string, patienceMillis: number): Promise<Seat | undefined> {
+  async acquire(name: string, timeoutMillis: number): Promise<Seat | undefined> {
     const { queueLengthLimit } = this.#settings;
     const flow = this.#flowOf(name);
     const queue = shortestOf(flow.hand);
@@ -99,7 +99,7 @@ export class FairQueues {
     const waiting: Waiting = { flow, seated: deferred<boolean>() };
     queue.waiting.push(waiting);
     this.#waiting++;
-    const timer = this.#clock.setTimer(patienceMillis, () => waiting.seated.resolve(false));
+    const timer = this.#clock.setTimer(timeoutMillis, () => waiting.seated.resolve(false));
     flow.waiting++;
     const isSeated = await waiting.seated.promise;
     flow.waiting--;
@@ -138,7 +138,7 @@ export class FairQueues {
       }
       this.#dispatchSoon();
     };
-    return { release, turn: () => (flow.waiting > 0 ? this.#turns.later() : this.#turns.pass()) };
+    return { release, awaitTurn: () => (flow.waiting > 0 ? this.#turns.later() : this.#turns.pass()) };
   }
 
   /**

@@ -50,7 +50,7 @@ export class Level {
     before: Level | undefined,
   ) {
     this.object = object;
-    this.#exemptSeat = { release: () => {}, turn: () => turns.pass() };
+    this.#exemptSeat = { release: () => {}, awaitTurn: () => turns.pass() };
     this.nominalSeats = nominalSeats;
     this.demand = before?.demand ?? new SeatDemand(clock);
     if (object.spec.type === 'Exempt') return;
@@ -66,7 +66,8 @@ export class Level {
   /** Acquires a seat for a request of `flow`. Resolves with undefined if the request is rejected. */
   async enter(flow: string, patienceMillis: number): Promise<Seat | undefined> {
     this.demand.change(1);
-    const seat = this.queues === undefined ? this.#exemptSeat : await this.queues.seat(flow, patienceMillis);
+    const seat =
+      this.queues === undefined ? this.#exemptSeat : await this.queues.acquire(flow, patienceMillis);
     if (seat === undefined) {
       this.demand.change(-1);
       return undefined;
@@ -75,7 +76,7 @@ export class Level {
       this.demand.change(-1);
       seat.release();
     };
-    return { release, turn: seat.turn };
+    return { release, awaitTurn: seat.awaitTurn };
   }
 }
 

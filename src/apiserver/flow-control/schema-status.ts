@@ -6,7 +6,7 @@ import type { Struct } from '../../api/schema/schema.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import { assert } from '../../base/assert.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { Changes } from '../definitions/change-signal.ts';
+import { ChangeSignal } from '../definitions/change-signal.ts';
 import { Retries } from '../registry/retries.ts';
 import type { Registries } from '../registry/registries.ts';
 import type { Registry } from '../registry/registry.ts';
@@ -38,7 +38,7 @@ export async function keepSchemaStatus(
     return resource && registries.of(resource);
   });
   if (schemas === undefined || levels === undefined) return;
-  const changes = [new Changes(schemas.cache), new Changes(levels.cache)];
+  const changes = [new ChangeSignal(schemas.cache), new ChangeSignal(levels.cache)];
   for (const each of changes) signal.addEventListener('abort', () => each.stop(), { once: true });
   const retries = new Retries(platform, retryMillis);
   while (!signal.aborted) {

@@ -43,7 +43,7 @@ async function start(more: Partial<AuditWebhookOptions> = {}): Promise<{ h: Harn
     token: '',
     mode: 'batch',
     initialBackoffMillis: 10_000,
-    waitingMax: 10,
+    bufferSize: 10,
     batchMax: 4,
     waitMillisMax: 30_000,
     ...more,

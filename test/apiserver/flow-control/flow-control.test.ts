@@ -21,7 +21,7 @@ describe('fair queues', () => {
     const queues = new FairQueues(clock, settings);
     const request = async (user: string): Promise<number | undefined> => {
       const start = clock.monotonicMillis();
-      const seat = await queues.seat(user, 15_000);
+      const seat = await queues.acquire(user, 15_000);
       if (seat === undefined) return undefined;
       await clock.sleep(serviceMillis);
       seat.release();
@@ -46,7 +46,7 @@ describe('fair queues', () => {
     const queues = new FairQueues(clock, settings);
     const seated: { readonly user: string; readonly seat: Seat | undefined }[] = [];
     const ask = async (user: string): Promise<void> => {
-      const seat = await queues.seat(user, 15_000);
+      const seat = await queues.acquire(user, 15_000);
       seated.push({ user, seat });
     };
     for (let i = 0; i < 100; i++) void ask('flood');

@@ -81,7 +81,7 @@ function readAuditWebhook(path: string, flags: ApiServerFlags): AuditWebhookOpti
     ...readWebhook('audit-webhook-config-file', path),
     mode: text('mode') as AuditWebhookOptions['mode'],
     initialBackoffMillis: millis('initial-backoff'),
-    waitingMax: count('batch-buffer-size'),
+    bufferSize: count('batch-buffer-size'),
     batchMax: count('batch-max-size'),
     waitMillisMax: millis('batch-max-wait'),
     ...(flags['audit-webhook-batch-throttle-enable'] === true && {
