@@ -49,7 +49,7 @@ async function subjectIn(make: () => Promise<RuntimeWorld>, isolation?: Isolatio
     pod,
     image: 'host',
     open: () => openEmbedded(world, undefined, isolation),
-    // The first process of a container is asked to end, and ends only if it listens.
+    // PID 1 of a container exits on SIGTERM only if it traps the signal.
     command: (program) =>
       isolation !== undefined && program.does === 'run'
         ? ['sh', '-c', "trap 'exit 143' TERM; echo started; sleep 60 & wait"]
@@ -65,7 +65,7 @@ async function subjectIn(make: () => Promise<RuntimeWorld>, isolation?: Isolatio
   };
 }
 
-/** What is this runtime's own way. */
+/** Behavior that is specific to the embedded runtime. */
 describe.each([
   ['os', osWorld],
   ['sim', simWorld],
@@ -111,7 +111,7 @@ describe.each([
     }));
 });
 
-/** What a program writes as the one container of a pod. */
+/** Runs a program as the only container of a pod and returns its output. */
 async function outputOf(world: RuntimeSubject, runtime: Runtime, program: Program): Promise<string> {
   const sandbox = await runtime.runPodSandbox(pod);
   const command = world.command(program);

@@ -5,7 +5,7 @@ import { LoopbackNetwork } from '../../../src/kubelet/runtime/loopback-network.t
 import type { Runtime } from '../../../src/kubelet/runtime/runtime.ts';
 import type { RuntimeWorld } from '../worlds.ts';
 
-/** The embedded runtime on the data of `world`. */
+/** Opens the embedded runtime on the data directory of `world`. */
 export async function openEmbedded(
   { platform, directory, programPath }: Pick<RuntimeWorld, 'platform' | 'directory' | 'programPath'>,
   fileBytesMax = 1024 * 1024,
@@ -20,7 +20,7 @@ export async function openEmbedded(
   });
 }
 
-/** Pods outlive the runtime that started them: a test ends what it leaves. */
+/** Removes all pods. They outlive the runtime that started them, so tests must clean up. */
 export async function endPods(world: RuntimeWorld, isolation?: Isolation): Promise<void> {
   const runtime = await openEmbedded(world, undefined, isolation);
   for (const { id } of await runtime.listPodSandbox()) await runtime.removePodSandbox(id);

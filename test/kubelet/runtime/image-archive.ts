@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 
-/** Small images made by hand: what a container runtime imports when there is no registry. */
+/** Builds small OCI images, which tests import into a runtime instead of using a registry. */
 
 export interface ImageFile {
   /** A directory ends with a slash. A Buffer can hold a name that is not UTF-8. */
@@ -21,7 +21,7 @@ export interface ImageFile {
   readonly xattrs?: Readonly<Record<string, string | Buffer>>;
 }
 
-/** A tar with an OCI layout of one image of one layer, which runtimes on amd64 know as `name` after the import. */
+/** Returns a tar of an OCI layout with one single-layer amd64 image, which runtimes import as `name`. */
 export function imageArchive(
   name: string,
   files: readonly ImageFile[],
@@ -68,23 +68,23 @@ export function imageLayout(name: string, layers: readonly Buffer[], runConfig: 
 }
 
 /**
- * A program of 129 bytes for amd64 that waits for ever, as the sandbox of a pod does: an ELF header, one segment of all of it, and
- * `pause(2)` again and again.
+ * Returns a 129-byte amd64 executable for pod sandboxes: an ELF header, one segment that covers the whole
+ * file, and a loop that calls pause(2).
  */
 export function pauseProgram(): Buffer {
   const base = 0x400000n;
   const bytes = Buffer.alloc(129);
   bytes.set([0x7f, 0x45, 0x4c, 0x46, 2, 1, 1]);
-  bytes.writeUInt16LE(2, 16); // an executable
-  bytes.writeUInt16LE(62, 18); // amd64
+  bytes.writeUInt16LE(2, 16); // e_type: ET_EXEC
+  bytes.writeUInt16LE(62, 18); // e_machine: EM_X86_64
   bytes.writeUInt32LE(1, 20);
-  bytes.writeBigUInt64LE(base + 120n, 24); // where it starts
-  bytes.writeBigUInt64LE(64n, 32); // where the segment is described
+  bytes.writeBigUInt64LE(base + 120n, 24); // e_entry
+  bytes.writeBigUInt64LE(64n, 32); // e_phoff
   bytes.writeUInt16LE(64, 52);
   bytes.writeUInt16LE(56, 54);
   bytes.writeUInt16LE(1, 56);
-  bytes.writeUInt32LE(1, 64); // to load
-  bytes.writeUInt32LE(5, 68); // to read and to run
+  bytes.writeUInt32LE(1, 64); // p_type: PT_LOAD
+  bytes.writeUInt32LE(5, 68); // p_flags: PF_R | PF_X
   bytes.writeBigUInt64LE(base, 80);
   bytes.writeBigUInt64LE(base, 88);
   bytes.writeBigUInt64LE(129n, 96);

@@ -19,7 +19,7 @@ import { Containerd } from './containerd.ts';
 import { imageLayout, tar, writeLayout } from './image-archive.ts';
 import { logOf } from './runtime.compliance.ts';
 
-/** The runtimes that run images, each with a store of its own. */
+/** The runtimes that can run images. Each has its own image store. */
 
 export const runtimeKinds = ['namespaces', 'user-namespaces', 'containerd'] as const;
 export type RuntimeKind = (typeof runtimeKinds)[number];

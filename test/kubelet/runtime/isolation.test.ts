@@ -186,7 +186,7 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
       expect(await runtime.containerStatus(id)).toMatchObject({ exitCode: 5, reason: 'Error' });
     });
 
-    /** What a command says in a container that runs. */
+    /** Runs a script in a running container and returns its output. */
     async function said(id: string, script: string, terminal = false): Promise<string> {
       let text = '';
       const output = (_stream: unknown, bytes: Uint8Array) => void (text += Buffer.from(bytes).toString());
