@@ -79,7 +79,7 @@ describe.each([
     }
   };
 
-  it('gives out the lowest free address, in its next life too, and tells it', () =>
+  it('allocates the lowest free address, also after a restart, and passes it as POD_IP', () =>
     inWorld(async (world) => {
       const runtime = await world.open();
       expect(await outputOf(world, runtime, { does: 'print-environment', variable: 'POD_IP' })).toBe(

@@ -231,9 +231,18 @@ describe('a layer', () => {
 describe('values of an image', () => {
   it.each([
     [{ config: { digest: `sha256:${'0'.repeat(64)}`, size: 1 }, layers: [] }, 'is not an image index'],
-    [{ manifests: [{ digest: `sha256:${'0'.repeat(64)}`, size: 1, annotations: null }] }, 'neither an image'],
-    [{ manifests: [{ digest: `sha256:${'0'.repeat(64)}`, size: -1 }] }, 'neither an image'],
-    [{ manifests: [{ digest: 'sha256:../../index.json', size: 1 }] }, 'neither an image'],
+    [
+      { manifests: [{ digest: `sha256:${'0'.repeat(64)}`, size: 1, annotations: null }] },
+      'invalid manifest: expected an image manifest or an image index',
+    ],
+    [
+      { manifests: [{ digest: `sha256:${'0'.repeat(64)}`, size: -1 }] },
+      'invalid manifest: expected an image manifest or an image index',
+    ],
+    [
+      { manifests: [{ digest: 'sha256:../../index.json', size: 1 }] },
+      'invalid manifest: expected an image manifest or an image index',
+    ],
     [{ config: { digest: `sha256:${'0'.repeat(64)}`, size: 2 ** 40 }, layers: [] }, 'exceeds'],
   ])('in the index %j are rejected', async (index, message) => {
     writeFileSync(`${directory}/index.json`, JSON.stringify(index));

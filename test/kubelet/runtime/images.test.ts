@@ -20,7 +20,7 @@ import { silent } from '../worlds.ts';
 import { tar } from './image-archive.ts';
 import { logOf } from './runtime.compliance.ts';
 
-describe('the name of an image', () => {
+describe('parseReference', () => {
   it.each([
     ['nginx', 'docker.io/library/nginx:latest'],
     ['me/app:1', 'docker.io/me/app:1'],
@@ -129,7 +129,7 @@ describe('an image from a registry', requires('namespaces', 'busybox'), () => {
     await rm(directory, { recursive: true, force: true });
   });
 
-  it('is pulled once, and runs as its config says', async () => {
+  it('is pulled once, and runs according to its config', async () => {
     await expect(runtime.pullImage(name, { never: true })).rejects.toThrow('is not on this node');
     const id = await runtime.pullImage(name);
     const requests = asked.length;
@@ -167,7 +167,7 @@ describe('an image from a registry', requires('namespaces', 'busybox'), () => {
     expect(existsSync(`${directory}/out.draft`)).toBe(false);
   });
 
-  it('takes room until it is removed', async () => {
+  it('uses disk space until it is removed', async () => {
     const [image] = await runtime.listImages();
     expect(image).toMatchObject({ tags: [name], pinned: false });
     expect((await runtime.imageFsInfo())!.usedBytes).toBeGreaterThan(500_000);
@@ -176,7 +176,7 @@ describe('an image from a registry', requires('namespaces', 'busybox'), () => {
     expect((await runtime.imageFsInfo())!.usedBytes).toBeLessThan(100_000);
   });
 
-  it('that is not what it says is refused', async () => {
+  it('is rejected if its content does not match its digest', async () => {
     const [digest] = [...blobs].find(([, bytes]) => bytes.length < 600 && bytes[0] !== 0x7b)!;
     blobs.set(digest, Buffer.from('something else'));
     await expect(runtime.pullImage(name)).rejects.toThrow('is damaged');

@@ -68,14 +68,14 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
       return { exitCode, reason, log };
     }
 
-    it('shows a container nothing but its own processes, and its own name', async () => {
+    it('shows a container only its own processes and hostname', async () => {
       const { log } = await run(
         'echo $$; hostname; ls /proc | grep -c "^[0-9]"; ls -a /.drydock/stage | wc -l',
       );
       expect(log).toMatch(/^1\nweb-0\n[2-5]\n2\n$/);
     });
 
-    it("keeps what it writes to the host's files for itself", async () => {
+    it("keeps a container's writes out of the host's file system", async () => {
       const name = `/etc/drydock-${process.pid}`;
       const { exitCode, log } = await run(`echo mine >${name}; cat ${name}; echo there >there; pwd`);
       expect(log).toMatch(/^mine\n\/.*\/work\n$/);
@@ -84,7 +84,7 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
       expect((await run('cat there')).log).toBe('there\n');
     });
 
-    it('mounts what it is told, at places that are not there yet', async () => {
+    it('mounts volumes at paths that do not exist yet', async () => {
       await writeFile(join(directory, 'word'), 'ahoy\n');
       const mounts = [
         { hostPath: join(directory, 'word'), containerPath: '/some/where/word', readOnly: true },
@@ -99,7 +99,7 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
       expect(await readFile(join(directory, 'x'), 'utf8')).toBe('x\n');
     });
 
-    it('takes rights away', async () => {
+    it('drops privileges', async () => {
       const security = { noNewPrivileges: true, readOnlyRoot: true, dropCapabilities: ['ALL'] };
       const { log } = await run(
         'grep -E "CapEff|CapBnd|NoNewPrivs" /proc/self/status; echo 2>/dev/null >/x || echo ro',
@@ -112,31 +112,34 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
       );
     });
 
-    it.each([true, false])('takes system calls away (no-new-privileges: %s)', async (noNewPrivileges) => {
-      const security = { seccompProfile: 'RuntimeDefault', noNewPrivileges };
-      const look =
-        'grep Seccomp: /proc/self/status; echo "$PERL5OPT$HOME"; unshare -U true 2>&1 || echo refused';
-      const environment = { PERL5OPT: '-MNone', LC_ALL: 'xx_XX', HOME: '/tmp' };
-      const seen = /^Seccomp:\t2\n-MNone\/tmp\nunshare: .*not permitted\nrefused\n$/;
-      expect((await run(look, { security, environment })).log).toMatch(seen);
-      const id = await start('trap exit TERM; while :; do sleep 0.1; done', { security, environment });
-      let output = '';
-      const exec = async (command: readonly [string, ...string[]]) => {
-        const child = await runtime.exec(id, {
-          command,
-          terminal: false,
-          output: (_stream, bytes) => void (output += Buffer.from(bytes).toString()),
-          talks: { drained() {} },
-        });
-        return await child.exited;
-      };
-      await exec(['sh', '-c', look]);
-      expect(output).toMatch(seen);
-      await expect(exec(['no-such-program'])).rejects.toThrow('cannot start no-such-program');
-      await runtime.stopContainer(id, 5000);
-    });
+    it.each([true, false])(
+      'applies the default seccomp profile (no-new-privileges: %s)',
+      async (noNewPrivileges) => {
+        const security = { seccompProfile: 'RuntimeDefault', noNewPrivileges };
+        const look =
+          'grep Seccomp: /proc/self/status; echo "$PERL5OPT$HOME"; unshare -U true 2>&1 || echo refused';
+        const environment = { PERL5OPT: '-MNone', LC_ALL: 'xx_XX', HOME: '/tmp' };
+        const seen = /^Seccomp:\t2\n-MNone\/tmp\nunshare: .*not permitted\nrefused\n$/;
+        expect((await run(look, { security, environment })).log).toMatch(seen);
+        const id = await start('trap exit TERM; while :; do sleep 0.1; done', { security, environment });
+        let output = '';
+        const exec = async (command: readonly [string, ...string[]]) => {
+          const child = await runtime.exec(id, {
+            command,
+            terminal: false,
+            output: (_stream, bytes) => void (output += Buffer.from(bytes).toString()),
+            talks: { drained() {} },
+          });
+          return await child.exited;
+        };
+        await exec(['sh', '-c', look]);
+        expect(output).toMatch(seen);
+        await expect(exec(['no-such-program'])).rejects.toThrow('cannot start no-such-program');
+        await runtime.stopContainer(id, 5000);
+      },
+    );
 
-    it('takes those away that a profile of the host names', async () => {
+    it('applies a Localhost seccomp profile', async () => {
       const names = ['mkdir', 'mkdirat'];
       const syscalls = [{ names, action: 'SCMP_ACT_ERRNO', errnoRet: 28 }];
       const profile = { defaultAction: 'SCMP_ACT_ALLOW', syscalls };
@@ -145,25 +148,27 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
       const { log } = await run('mkdir /tmp/x 2>&1', { security });
       expect(log).toContain('No space left on device');
       await expect(run('', { security: { seccompProfile: 'Localhost/none.json' } })).rejects.toThrow(
-        `there is no seccomp profile ${directory}/none.json`,
+        `seccomp profile ${directory}/none.json not found`,
       );
     });
 
-    it('runs it as the user it wants, or says why not', async () => {
+    it('runs a container as the requested user, or rejects it', async () => {
       const security = { user: 1234, group: 99, supplementalGroups: [7, 8] };
       const container = run('id -u; id -G', { security });
       if (level === 'namespaces') expect((await container).log).toBe('1234\n99 7 8\n');
       else
-        await expect(container).rejects.toThrow('cannot give a container users and groups other than root');
+        await expect(container).rejects.toThrow(
+          'this node does not support users and groups other than root',
+        );
     });
 
-    it('says which program it cannot start', async () => {
+    it('names the program that it cannot start', async () => {
       await expect(start('', { command: ['no-such-program'] })).rejects.toThrow(
         'cannot start no-such-program: no such program on PATH',
       );
     });
 
-    it('lets others in, with the same rights and no more', async () => {
+    it('runs exec with the container’s environment and privileges', async () => {
       const id = await start('trap "exit 5" TERM; echo up; while :; do sleep 0.1; done', {
         environment: { WORD: 'a b', LD_DEBUG_OUTPUT: '/none' },
         security: { dropCapabilities: ['ALL'] },
@@ -200,7 +205,7 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
       return text.trim();
     }
 
-    it('mounts a volume inside another, whichever is named first', async () => {
+    it('mounts a volume inside another, in whichever order they are listed', async () => {
       const [inner, outer] = [await mkdtemp(`${directory}/in-`), await mkdtemp(`${directory}/out-`)];
       await writeFile(`${inner}/word`, 'ahoy\n');
       const mounts = [
@@ -210,7 +215,7 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
       expect((await run('cat /tmp/a/b/word', { mounts })).log).toBe('ahoy\n');
     });
 
-    it('keeps a variable out of the host’s list of processes, however its name begins', async () => {
+    it('keeps variables out of the host’s process list, whatever their name’s prefix', async () => {
       const environment = { LANGCHAIN_KEY: 'hush', SHELLY_KEY: 'hush', BASHO_KEY: 'hush' };
       const id = await start('/bin/sleep 60', { environment });
       const spawn = vi.spyOn(platform.processes, 'spawn');
@@ -222,32 +227,35 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
       await runtime.stopContainer(id, 0);
     });
 
-    it('lets no variable of a container choose what runs on the host', async () => {
+    it('does not let a container’s variables choose what runs on the host', async () => {
       const id = await start('/bin/sleep 60', { environment: { SHELL: '/bin/echo' } });
       expect(await said(id, 'echo $SHELL', true)).toBe('/bin/echo');
       await runtime.stopContainer(id, 0);
     });
 
     if (level === 'namespaces')
-      it('loads nothing that a container names while it has the rights of the host', async () => {
+      it('loads no library named by the container while it has host privileges', async () => {
         const id = await start('sleep 60');
         await said(id, 'echo /own.so >/etc/ld.so.preload');
-        expect((await said(id, ':')).match(/own\.so/g), 'only its own shell tries').toHaveLength(1);
+        expect(
+          (await said(id, ':')).match(/own\.so/g),
+          'only the container’s own shell tries to load it',
+        ).toHaveLength(1);
         await runtime.stopContainer(id, 0);
       });
 
-    it('takes the name of a capability for a word, not for a command', async () => {
+    it('does not evaluate a capability name as shell code', async () => {
       const { log } = await run('true', { security: { addCapabilities: ['$(echo $((6*7)) >&2)'] } });
       expect(log).not.toContain('42');
     });
 
-    it('refuses mounts on its own tools, and a NUL, which a shell would drop', async () => {
+    it('rejects mounts over its tools, and NUL characters, which a shell would drop', async () => {
       const mounts = [{ hostPath: '/tmp', containerPath: '/mnt/../.drydock', readOnly: true }];
       await expect(start('true', { mounts })).rejects.toThrow('a mount at /mnt/../.drydock');
-      await expect(start('tr\0ue')).rejects.toThrow('holds a NUL');
+      await expect(start('tr\0ue')).rejects.toThrow('contains a NUL character');
     });
 
-    it('refuses those who come in as a container ends', async () => {
+    it('rejects exec with a RuntimeError while a container is exiting', async () => {
       const id = await start('sleep 0.2');
       const knocks: Promise<unknown>[] = [];
       while ((await runtime.containerStatus(id)).state === 'Running') {
@@ -258,7 +266,7 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
     });
 
     if (level === 'namespaces')
-      it('ends what uses more memory than it may, and says so', async () => {
+      it('reports OOMKilled for a container that exceeds its memory limit', async () => {
         const resources = { memoryLimitBytes: 32 << 20, cpuShares: 512, cpuQuotaMicros: 50_000 };
         const { exitCode, reason } = await run('word=a; while :; do word=$word$word; done', { resources });
         expect({ exitCode, reason }).toEqual({ exitCode: 137, reason: 'OOMKilled' });
