@@ -21,7 +21,7 @@ import { clientTrust } from './bootstrap/client-trust.ts';
 import { serviceRange } from './bootstrap/first-objects.ts';
 import { DefinitionController } from './definitions/definition-controller.ts';
 import { FlowControl } from './flow-control/flow-control.ts';
-import { keepSchemaStatus } from './flow-control/schema-status.ts';
+import { reconcileSchemaStatus } from './flow-control/schema-status.ts';
 import { HandlerChain, requestTimeoutMillisDefault } from './handler-chain.ts';
 import type { HandlerChainOptions } from './handler-chain.ts';
 import { HealthHandler } from './health-handler.ts';
@@ -136,7 +136,7 @@ export class ApiServer {
     );
     const flowControl = new FlowControl(platform.clock, {
       seats: options.maxRequestsInflight ?? maxRequestsInflightDefault,
-      patienceMillis: (options.requestTimeoutMillis ?? requestTimeoutMillisDefault) / 4,
+      queueTimeoutMillis: (options.requestTimeoutMillis ?? requestTimeoutMillisDefault) / 4,
     });
     this.#flowControl = flowControl;
     flowControl.start(registries);
@@ -248,7 +248,9 @@ export class ApiServer {
     const registries = this.#registries;
     this.#isBootstrapped = await bootstrap(this.#platform, etcd, registries, own, signal);
     if (this.#isBootstrapped) this.#options.onBootstrapped?.();
-    this.#runInBackground('flow-schema-status', (each) => keepSchemaStatus(this.#platform, registries, each));
+    this.#runInBackground('flow-schema-status', (each) =>
+      reconcileSchemaStatus(this.#platform, registries, each),
+    );
     const serviceAddress = new AddressRange(serviceCidrs[0]!).first;
     if (!announces) return;
     const { serviceNodePort, serviceEndpoints = 'leased' } = this.#options;

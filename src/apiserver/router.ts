@@ -91,7 +91,7 @@ export class Router {
       }),
     ]);
     this.#documents = new DocumentHandler({
-      served: () => [registries.resources, aggregator.resources, this.#virtual.passing],
+      served: () => [registries.resources, aggregator.resources, this.#virtual.conditional],
       stale: () => aggregator.stale,
       foreignSchemas: () => aggregator.schemas(),
       virtual: [...this.#virtual.served, legacyBindings],

@@ -37,7 +37,7 @@ describe('listeners of a watch cache', () => {
         const heard: CacheEvent[] = [];
         const pinned = { changed: (event: CacheEvent) => void heard.push(event), ended: () => {} };
         listeners.add(pinned, { field: 'node', value, read });
-        for (const event of events) listeners.tell(event);
+        for (const event of events) listeners.notify(event);
         expect(seenBy(heard)).toEqual(seenBy(events));
         expect(heard).toHaveLength(seenBy(heard).length);
       }),
@@ -55,12 +55,12 @@ describe('listeners of a watch cache', () => {
     listeners.add(named('second a'), { field: 'node', value: 'a', read });
     const removeAll = listeners.add(named('all'));
     removeA();
-    listeners.tell(new CacheEvent(1, podOn('a'), podOn('b')));
+    listeners.notify(new CacheEvent(1, podOn('a'), podOn('b')));
     expect(heard).toEqual(['all changed', 'second a changed']);
     removeAll();
     listeners.end('expired');
     listeners.end('stopped');
-    listeners.tell(new CacheEvent(2, podOn('a'), undefined));
+    listeners.notify(new CacheEvent(2, podOn('a'), undefined));
     expect(heard).toEqual(['all changed', 'second a changed', 'second a expired']);
   });
 });

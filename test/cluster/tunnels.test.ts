@@ -105,7 +105,7 @@ describe('a kubelet whose port is closed to the API server', () => {
   });
 
   it('answers through the tunnel of its agent, and sees who asks', async () => {
-    const { status, body } = await client.ask(closedNode(), get('/pods'), 200);
+    const { status, body } = await client.requestExpecting(closedNode(), get('/pods'), 200);
     let whole = '';
     for await (const part of body as AsyncIterable<Uint8Array>) whole += text(part);
     expect([status, whole]).toEqual([200, 'hello']);
@@ -119,7 +119,7 @@ describe('a kubelet whose port is closed to the API server', () => {
     const reader = (body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
     expect(text((await reader.next()).value as Uint8Array)).toMatch(/^0\n0\n/);
     // Others are not held up meanwhile.
-    await client.ask(closedNode(), get('/pods'), 200);
+    await client.requestExpecting(closedNode(), get('/pods'), 200);
     const left = new Promise((resolve) => asked.at(-2)!.left!().addEventListener('abort', resolve));
     await reader.return?.();
     await left;
@@ -139,20 +139,22 @@ describe('a kubelet whose port is closed to the API server', () => {
           closed: () => {},
         };
       };
-      client.ask(closedNode(), request, 101, { accept }).catch(reject);
+      client.requestExpecting(closedNode(), request, 101, { accept }).catch(reject);
     });
     expect(heard.join('')).toBe('who is there!');
   });
 
   it('is asked directly where that is possible, and is not reached by another name than its own', async () => {
     const before = asked.length;
-    await client.ask(nodeAt('n1', kubelet.address), get('/pods'), 200);
+    await client.requestExpecting(nodeAt('n1', kubelet.address), get('/pods'), 200);
     expect(asked).toHaveLength(before + 1);
     expect(await client.tunnelStatus([nodeAt('n1', kubelet.address)])).toEqual([
       { node: 'n1', isNeeded: false },
     ]);
     const other = nodeAt('n2', { host: closedHost, port: kubelet.address.port });
-    await expect(client.ask(other, get('/pods'), 200)).rejects.toThrow(/nothing listens there|refused/);
+    await expect(client.requestExpecting(other, get('/pods'), 200)).rejects.toThrow(
+      /nothing listens there|refused/,
+    );
   });
 
   it('comes back when its server does', async () => {
@@ -165,6 +167,6 @@ describe('a kubelet whose port is closed to the API server', () => {
       { tls: 'mutual', upgrades: true },
     );
     await eventually('a tunnel', 10_000, async () => client.tunnels.nodes.length === 1);
-    await client.ask(closedNode(), get('/pods'), 200);
+    await client.requestExpecting(closedNode(), get('/pods'), 200);
   });
 });

@@ -2,7 +2,7 @@ import type { Deferred } from '../../base/deferred.ts';
 import { deferred } from '../../base/deferred.ts';
 import { fnv1a64 } from '../../base/hash.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { Turns } from './loop-pacer.ts';
+import { LoopPacer } from './loop-pacer.ts';
 
 /** The seats and queues of one priority level. */
 export interface QueueSettings {
@@ -53,7 +53,7 @@ const knownFlowsMax = 10_000;
  */
 export class FairQueues {
   readonly #clock: Clock;
-  readonly #turns: Turns;
+  readonly #turns: LoopPacer;
   readonly #flows = new Map<string, Flow>();
   #settings: QueueSettings;
   #queues: readonly Queue[];
@@ -61,7 +61,7 @@ export class FairQueues {
   #waiting = 0;
   #isDispatching = false;
 
-  constructor(clock: Clock, settings: QueueSettings, turns = new Turns(clock)) {
+  constructor(clock: Clock, settings: QueueSettings, turns = new LoopPacer(clock)) {
     this.#clock = clock;
     this.#turns = turns;
     this.#settings = settings;
@@ -138,7 +138,7 @@ export class FairQueues {
       }
       this.#dispatchSoon();
     };
-    return { release, awaitTurn: () => (flow.waiting > 0 ? this.#turns.later() : this.#turns.pass()) };
+    return { release, awaitTurn: () => (flow.waiting > 0 ? this.#turns.later() : this.#turns.bypass()) };
   }
 
   /**

@@ -36,17 +36,17 @@ const adjustmentMillis = 10_000;
 
 export class FlowControl {
   readonly #clock: Clock;
-  readonly #patienceMillis: number;
+  readonly #queueTimeoutMillis: number;
   readonly #schemas = new Map<string, FlowSchema>();
   readonly #objects = new Map<string, PriorityLevel>();
   readonly #levels: PriorityLevels;
   /** Sorted by matching precedence. */
   #ordered: readonly FlowSchema[] = [];
 
-  constructor(clock: Clock, options: { readonly seats: number; readonly patienceMillis: number }) {
+  constructor(clock: Clock, options: { readonly seats: number; readonly queueTimeoutMillis: number }) {
     this.#clock = clock;
     this.#levels = new PriorityLevels(clock, options.seats);
-    this.#patienceMillis = options.patienceMillis;
+    this.#queueTimeoutMillis = options.queueTimeoutMillis;
   }
 
   /** Starts watching flow schemas and priority levels. */
@@ -89,7 +89,7 @@ export class FlowControl {
       'x-kubernetes-pf-prioritylevel-uid': level.object.metadata.uid,
     };
     const flow = `${schema.metadata.name}\n${distinguisherOf(schema, attributes)}`;
-    return { headers, seat: await level.enter(flow, this.#patienceMillis) };
+    return { headers, seat: await level.enter(flow, this.#queueTimeoutMillis) };
   }
 
   #order(): void {

@@ -5,7 +5,7 @@ import type { QueueSettings, Seat } from './fair-queues.ts';
 import { SeatDemand } from './seat-demand.ts';
 import { shareSeats } from './seat-shares.ts';
 import type { SeatClaim } from './seat-shares.ts';
-import { Turns } from './loop-pacer.ts';
+import { LoopPacer } from './loop-pacer.ts';
 
 /** flowcontrol.apiserver.k8s.io/v1 PriorityLevelConfiguration. */
 export interface PriorityLevel extends ApiObject {
@@ -44,30 +44,30 @@ export class Level {
   /** `before` is the previous configuration of the same level. Its queued requests carry over. */
   constructor(
     clock: Clock,
-    turns: Turns,
+    turns: LoopPacer,
     object: PriorityLevel,
     nominalSeats: number,
     before: Level | undefined,
   ) {
     this.object = object;
-    this.#exemptSeat = { release: () => {}, awaitTurn: () => turns.pass() };
+    this.#exemptSeat = { release: () => {}, awaitTurn: () => turns.bypass() };
     this.nominalSeats = nominalSeats;
     this.demand = before?.demand ?? new SeatDemand(clock);
     if (object.spec.type === 'Exempt') return;
     this.queues = before?.queues ?? new FairQueues(clock, settingsOf(object, nominalSeats), turns);
-    this.seat(nominalSeats);
+    this.setSeats(nominalSeats);
   }
 
   /** Sets the level's current seat limit. */
-  seat(seats: number): void {
+  setSeats(seats: number): void {
     this.queues?.configure(settingsOf(this.object, seats));
   }
 
   /** Acquires a seat for a request of `flow`. Resolves with undefined if the request is rejected. */
-  async enter(flow: string, patienceMillis: number): Promise<Seat | undefined> {
+  async enter(flow: string, timeoutMillis: number): Promise<Seat | undefined> {
     this.demand.change(1);
     const seat =
-      this.queues === undefined ? this.#exemptSeat : await this.queues.acquire(flow, patienceMillis);
+      this.queues === undefined ? this.#exemptSeat : await this.queues.acquire(flow, timeoutMillis);
     if (seat === undefined) {
       this.demand.change(-1);
       return undefined;
@@ -86,14 +86,14 @@ export class Level {
  */
 export class PriorityLevels {
   readonly #clock: Clock;
-  readonly #turns: Turns;
+  readonly #turns: LoopPacer;
   readonly #seats: number;
   #levels: ReadonlyMap<string, Level> = new Map();
 
   /** `seats` is the total for all limited levels. */
   constructor(clock: Clock, seats: number) {
     this.#clock = clock;
-    this.#turns = new Turns(clock);
+    this.#turns = new LoopPacer(clock);
     this.#seats = seats;
   }
 
@@ -142,7 +142,7 @@ export class PriorityLevels {
       seats,
       limited.map(({ claim }) => claim),
     );
-    for (const [i, { level }] of limited.entries()) level.seat(shares[i]!);
+    for (const [i, { level }] of limited.entries()) level.setSeats(shares[i]!);
   }
 }
 

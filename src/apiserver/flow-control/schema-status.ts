@@ -27,7 +27,7 @@ const writing = {
  * Maintains each FlowSchema's `Dangling` condition, which reports whether its priority level exists, until
  * `signal` aborts.
  */
-export async function keepSchemaStatus(
+export async function reconcileSchemaStatus(
   platform: Platform,
   registries: Registries,
   signal: AbortSignal,
@@ -58,13 +58,14 @@ async function writeAll(schemas: Registry, levels: Registry, nowMillis: number):
   const { resource } = schemas;
   const writer = writerOf(resource, resource, writing, nowMillis);
   const known = new Set(levels.cachedObjects().map(({ metadata }) => metadata.name));
-  const told = (object: ApiObject | undefined): ApiObject => {
+  const withStatus = (object: ApiObject | undefined): ApiObject => {
     const schema = object as FlowSchema;
     const level = schema.spec.priorityLevelConfiguration.name;
     return withApplied(schema, dangling(level, known.has(level)), resource.schema, writer);
   };
   const write = async (schema: ApiObject): Promise<void> => {
-    if (told(schema) !== schema) await schemas.update(undefined, schema.metadata.name, told, writing);
+    if (withStatus(schema) !== schema)
+      await schemas.update(undefined, schema.metadata.name, withStatus, writing);
   };
   await Promise.all(schemas.cachedObjects().map(write));
 }

@@ -10,15 +10,15 @@ import type { Platform } from '../../platform/platform.ts';
 import type { ByteStream, Dial, StreamEvents } from '../../platform/streams.ts';
 import { TimedCache } from '../timed-cache.ts';
 import { kubeletAddress, knownKubeletAddress } from './kubelet-address.ts';
-import { silent, Tunnels } from './tunnels.ts';
+import { ignoreEvents, Tunnels } from './tunnels.ts';
 
 /** The maximum length of a kubelet's error response that is passed on to the client. */
-const refusalBytesMax = 4_096;
+const errorBytesMax = 4_096;
 /** A port that accepts no connection within this time is considered closed. */
-const knockMillis = 1_000;
+const probeTimeoutMillis = 1_000;
 /** How long a closed port is not probed again. */
 const closedMillis = 300_000;
-const knocksAtOnceMax = 256;
+const concurrentProbesMax = 256;
 
 /** The path that lists the TunnelStatus of the nodes, for `drydock status`. */
 export const tunnelStatusPath = '/debug/tunnels';
@@ -81,7 +81,7 @@ export class KubeletClient {
     { accept, timeoutMillis = this.#options.timeoutMillis }: KubeletRequestOptions = {},
   ): Promise<HttpResponse> {
     const address = this.addressOf(node);
-    const dial = await this.#wayTo(node.metadata.name, address);
+    const dial = await this.#dialerFor(node.metadata.name, address);
     const options: HttpRequestOptions = {
       tls: this.#options.tls,
       ...(timeoutMillis !== undefined && { timeoutMillis }),
@@ -95,7 +95,7 @@ export class KubeletClient {
    * Returns the kubelet's response if it has the `expected` status. Otherwise rejects with an ApiError for
    * the client.
    */
-  async ask(
+  async requestExpecting(
     node: Node,
     request: HttpRequest,
     expected: number,
@@ -109,7 +109,7 @@ export class KubeletClient {
       const { host, port } = this.addressOf(node);
       throw internal(`Get "https://${host}:${port}${request.path}": ${error.message}`);
     }
-    if (response.status !== expected) throw await refusalOf(response);
+    if (response.status !== expected) throw await errorOf(response);
     return response;
   }
 
@@ -117,7 +117,7 @@ export class KubeletClient {
   async tunnelStatus(nodes: readonly Node[]): Promise<readonly TunnelStatus[]> {
     const tunnelled = new Set(this.tunnels.nodes);
     const found: TunnelStatus[] = [];
-    await inParallel(nodes, knocksAtOnceMax, async (node) => {
+    await inParallel(nodes, concurrentProbesMax, async (node) => {
       const address = knownKubeletAddress(node, this.#options.addressTypes);
       const { name } = node.metadata;
       if (address === undefined || !tunnelled.has(name)) return;
@@ -127,7 +127,7 @@ export class KubeletClient {
   }
 
   /** Returns the tunnel to use, or undefined for a direct connection. */
-  async #wayTo(node: string, address: Address): Promise<Dial | undefined> {
+  async #dialerFor(node: string, address: Address): Promise<Dial | undefined> {
     const tunnel = this.tunnels.to(node);
     return tunnel === undefined || (await this.#isOpen(address)) ? undefined : tunnel;
   }
@@ -140,8 +140,8 @@ export class KubeletClient {
     const key = `${address.host} ${address.port}`;
     if (this.#closed.get(key) === true) return false;
     try {
-      const options = { timeoutMillis: knockMillis };
-      const stream = await this.#platform.network.streams.connect(address, silent, options);
+      const options = { timeoutMillis: probeTimeoutMillis };
+      const stream = await this.#platform.network.streams.connect(address, ignoreEvents, options);
       stream.destroy();
       return true;
     } catch (error) {
@@ -152,7 +152,7 @@ export class KubeletClient {
   }
 }
 
-async function refusalOf(response: HttpResponse): Promise<ApiError> {
+async function errorOf(response: HttpResponse): Promise<ApiError> {
   const parts: Uint8Array[] = [];
   let length = 0;
   if (response.body instanceof Uint8Array) {
@@ -161,9 +161,9 @@ async function refusalOf(response: HttpResponse): Promise<ApiError> {
     for await (const part of response.body) {
       parts.push(part);
       length += part.length;
-      if (length >= refusalBytesMax) break;
+      if (length >= errorBytesMax) break;
     }
   }
-  const text = decodeUtf8(concatBytes(parts).subarray(0, refusalBytesMax)).trim();
+  const text = decodeUtf8(concatBytes(parts).subarray(0, errorBytesMax)).trim();
   return response.status >= 400 && response.status < 500 ? badRequest(text) : internal(text);
 }

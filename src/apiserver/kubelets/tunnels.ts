@@ -15,7 +15,12 @@ export const tunnelPath = '/drydock/tunnel';
 export const tunnelProtocol = 'yamux';
 
 /** Stream handlers that ignore every event. */
-export const silent: StreamEvents = { data: () => {}, drained: () => {}, ended: () => {}, closed: () => {} };
+export const ignoreEvents: StreamEvents = {
+  data: () => {},
+  drained: () => {},
+  ended: () => {},
+  closed: () => {},
+};
 
 /**
  * The tunnels that agents hold open to this server. Each leads only to the kubelet of the node whose
@@ -47,9 +52,9 @@ export class Tunnels {
       upgrade: (stream) => {
         const tunnel = new Yamux(stream, 'server', this.#clock, {
           // Only the server may open streams.
-          opened: (unasked) => {
-            unasked.destroy();
-            return silent;
+          opened: (unexpected) => {
+            unexpected.destroy();
+            return ignoreEvents;
           },
           closed: () => {
             if (this.#tunnels.get(node)?.tunnel === tunnel) this.#tunnels.delete(node);

@@ -20,7 +20,7 @@ export class AddressRange {
 
   /** Throws AssertionError if `cidr` is invalid or too small. The caller must validate it first. */
   constructor(cidr: string) {
-    const block = must(blockOf(cidr), () => `invalid or too small service CIDR: ${cidr}`);
+    const block = must(parseRange(cidr), () => `invalid or too small service CIDR: ${cidr}`);
     this.family = block.family;
     this.#cidr = cidr;
     this.#base = block.base;
@@ -29,7 +29,7 @@ export class AddressRange {
 
   /** Returns undefined if `cidr` is invalid or too small. */
   static of(cidr: string): AddressRange | undefined {
-    return blockOf(cidr) === undefined ? undefined : new AddressRange(cidr);
+    return parseRange(cidr) === undefined ? undefined : new AddressRange(cidr);
   }
 
   /** The first usable address, which belongs to the `kubernetes` service. */
@@ -63,7 +63,7 @@ export class AddressRange {
   }
 }
 
-function blockOf(
+function parseRange(
   cidr: string,
 ): { readonly family: IpFamily; readonly base: bigint; readonly size: bigint } | undefined {
   const block = parseCidr(cidr);

@@ -55,17 +55,17 @@ export class ServiceAllocator implements RegistryHooks {
     object: ApiObject,
     old: ApiObject | undefined,
   ): Promise<{ readonly object: ApiObject; readonly claims: Claims }> {
-    const had = new Set(old === undefined ? [] : ownedKeys(old));
+    const previous = new Set(old === undefined ? [] : ownedKeys(old));
     const spec: Record<string, unknown> = { ...specOf(object) };
-    await this.#fillAddresses(object, spec, had);
-    await this.#fillPorts(object, spec, had, old);
+    await this.#fillAddresses(object, spec, previous);
+    await this.#fillPorts(object, spec, previous, old);
     const service = { ...object, spec } as ApiObject;
     const owned = ownedKeys(service);
     return {
       object: service,
       claims: {
-        take: owned.filter((key) => !had.has(key)).map((key) => this.#claimOf(key, service)),
-        free: [...had].filter((key) => !owned.includes(key)),
+        take: owned.filter((key) => !previous.has(key)).map((key) => this.#claimOf(key, service)),
+        free: [...previous].filter((key) => !owned.includes(key)),
       },
     };
   }
@@ -78,13 +78,13 @@ export class ServiceAllocator implements RegistryHooks {
   async #fillAddresses(
     service: ApiObject,
     spec: Record<string, unknown>,
-    had: ReadonlySet<Key>,
+    previous: ReadonlySet<Key>,
   ): Promise<void> {
     const given = listOf(spec['clusterIPs']).map(textOf);
     if (spec['type'] === 'ExternalName' || given[0] === 'None') return;
     const families = listOf(spec['ipFamilies']);
     const wanted = families.map((family, index) => ({ family, ip: given[index] ?? '' }));
-    if (wanted.every(({ ip }) => had.has(addressesPrefix + ip))) return;
+    if (wanted.every(({ ip }) => previous.has(addressesPrefix + ip))) return;
     const all = await this.#addresses();
     const taken = await this.#taken(addressesPrefix);
     const isTaken = (ip: string): boolean => taken.has(addressesPrefix + ip);
@@ -97,7 +97,7 @@ export class ServiceAllocator implements RegistryHooks {
         }
         throw internal('failed to allocate a serviceIP: range is full');
       }
-      if (had.has(addressesPrefix + ip)) return ip;
+      if (previous.has(addressesPrefix + ip)) return ip;
       const problems = ranges.map((range) => range.problemOf(ip));
       const problem = problems.includes(undefined)
         ? isTaken(ip)
@@ -120,7 +120,7 @@ export class ServiceAllocator implements RegistryHooks {
   async #fillPorts(
     service: ApiObject,
     spec: Record<string, unknown>,
-    had: ReadonlySet<Key>,
+    previous: ReadonlySet<Key>,
     old: ApiObject | undefined,
   ): Promise<void> {
     if (spec['type'] !== 'NodePort' && spec['type'] !== 'LoadBalancer') return;
@@ -132,7 +132,7 @@ export class ServiceAllocator implements RegistryHooks {
     const oldHealthPort = old && specOf(old)['healthCheckNodePort'];
     const hasHealthPort = !needsHealthPort || healthPort === oldHealthPort;
     // The health check port cannot be reused for traffic.
-    const isOwn = (port: number): boolean => had.has(portsPrefix + port) && port !== oldHealthPort;
+    const isOwn = (port: number): boolean => previous.has(portsPrefix + port) && port !== oldHealthPort;
     const isSettled = (port: number): boolean => (port === 0 ? !needsPorts : isOwn(port));
     if (hasHealthPort && ports.every(({ nodePort }) => isSettled(Number(nodePort ?? 0)))) return;
     const taken = new Set(await this.#taken(portsPrefix));
@@ -151,15 +151,15 @@ export class ServiceAllocator implements RegistryHooks {
     // The TCP and UDP entries of a port share one node port, even if only one of them requests it.
     const shared = new Map<unknown, number>();
     for (const [index, { port, nodePort }] of ports.entries()) {
-      const asked = Number(nodePort ?? 0);
-      if (asked === 0 || shared.get(port) === asked) continue;
-      const problem = isOwn(asked) ? undefined : problemOf(asked);
+      const requested = Number(nodePort ?? 0);
+      if (requested === 0 || shared.get(port) === requested) continue;
+      const problem = isOwn(requested) ? undefined : problemOf(requested);
       if (problem !== undefined) {
         const field = `spec.ports[${index}].nodePort`;
-        throw this.#invalid(service, { type: 'Invalid', field, value: asked, detail: problem });
+        throw this.#invalid(service, { type: 'Invalid', field, value: requested, detail: problem });
       }
-      take(asked);
-      if (!shared.has(port)) shared.set(port, asked);
+      take(requested);
+      if (!shared.has(port)) shared.set(port, requested);
     }
     spec['ports'] = ports.map((port) => {
       if (Number(port['nodePort'] ?? 0) !== 0 || !needsPorts) return port;

@@ -20,7 +20,7 @@ export const log: SubresourceHandler = async (call) => {
   const node = await nodeOfPod(registries, pod);
   const path = `/containerLogs/${pod.metadata.namespace}/${call.name}/${container}${text === '' ? '' : `?${text}`}`;
   const request = { method: 'GET', path, headers: {}, body: emptyBytes };
-  const { body } = await kubelets.ask(node, request, 200);
+  const { body } = await kubelets.requestExpecting(node, request, 200);
   const socket = webSocketHeaders(call.request.headers, ['binary.k8s.io', base64Protocol, '']);
   if (socket === undefined) return { status: 200, headers: { 'content-type': 'text/plain' }, body };
   return bodyInWebSocket(socket.headers, body, (client, chunk) =>

@@ -134,7 +134,7 @@ function upgradeKubelet(
 ): Promise<HttpResponse> {
   const headers = { connection: 'Upgrade', upgrade: 'SPDY/3.1', 'x-stream-protocol-version': protocol };
   const request = { method: 'POST', path, headers, body: emptyBytes };
-  return parts.kubelets.ask(node, request, 101, { accept });
+  return parts.kubelets.requestExpecting(node, request, 101, { accept });
 }
 
 /** The client's end of a tunnel whose bytes travel in messages. */

@@ -10,7 +10,7 @@ import { isApiError } from '../../api/meta/status.ts';
 import type { Bound } from '../authentication/tokens/service-account-tokens.ts';
 import type { ResourceCall } from '../requests/resource-call.ts';
 import { valueResponse } from '../requests/responses.ts';
-import { completeAnswer, withAsker } from '../virtual/review-objects.ts';
+import { completeObject, withFieldManager } from '../virtual/review-objects.ts';
 import type { SubresourceHandler } from './subresources.ts';
 
 const kind = { group: 'authentication.k8s.io', version: 'v1', kind: 'TokenRequest' } as const;
@@ -43,7 +43,7 @@ export const token: SubresourceHandler = async (call) => {
   if (errors.length > 0) throw invalid(kind, '', errors);
   const bound = isMap(boundObjectRef) ? await boundTo(call, boundObjectRef) : [];
   const lifetime = tokens.lifetimeOf(expirationSeconds);
-  const request = withAsker(
+  const request = withFieldManager(
     { ...given, spec: { ...mapOf(given['spec']), expirationSeconds: lifetime } },
     kind,
     { manager: call.writeOptions.fieldManager, subresource: 'token', nowMillis },
@@ -63,7 +63,7 @@ export const token: SubresourceHandler = async (call) => {
       expirationTimestamp: formatTime(nowMillis + lifetime * 1000),
     },
   };
-  return valueResponse(201, completeAnswer(answer, kind), call.serializer);
+  return valueResponse(201, completeObject(answer, kind), call.serializer);
 };
 
 function lifetimeProblems(seconds: number): FieldError[] {

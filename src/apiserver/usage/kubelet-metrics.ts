@@ -17,7 +17,7 @@ export interface NodePoints {
 }
 
 /** A point that is still being parsed. */
-type Partial = { -readonly [Name in keyof Point]?: Point[Name] };
+type PartialPoint = { -readonly [Name in keyof Point]?: Point[Name] };
 
 /**
  * Matches the relevant lines of the Prometheus text format. The groups are the owner, metric, labels, value
@@ -30,13 +30,13 @@ const samples =
  * memory are omitted.
  */
 export function readKubeletMetrics(text: string, nowMillis: number): NodePoints {
-  const node: Partial = {};
-  const pods = new Map<string, Map<string, Partial>>();
+  const node: PartialPoint = {};
+  const pods = new Map<string, Map<string, PartialPoint>>();
   // A container has the same labels in several metric families, so parse them once.
-  const byLabels = new Map<string, Partial>();
-  const containerOf = (labels: string): Partial => {
+  const byLabels = new Map<string, PartialPoint>();
+  const containerOf = (labels: string): PartialPoint => {
     const pod = `${labelIn(labels, 'namespace')}/${labelIn(labels, 'pod')}`;
-    const containers = entryOf(pods, pod, () => new Map<string, Partial>());
+    const containers = entryOf(pods, pod, () => new Map<string, PartialPoint>());
     return entryOf(containers, labelIn(labels, 'container'), () => ({}));
   };
   for (const [, owner, family, labels = '', value, time] of text.matchAll(samples)) {
@@ -52,11 +52,11 @@ export function readKubeletMetrics(text: string, nowMillis: number): NodePoints 
     }
   }
   return {
-    node: isWhole(node) ? node : undefined,
+    node: isComplete(node) ? node : undefined,
     pods: new Map(
       Array.from(pods, ([pod, containers]) => [
         pod,
-        new Map([...containers].filter((entry): entry is [string, Point] => isWhole(entry[1]))),
+        new Map([...containers].filter((entry): entry is [string, Point] => isComplete(entry[1]))),
       ]),
     ),
   };
@@ -72,7 +72,7 @@ function labelIn(labels: string, name: 'container' | 'namespace' | 'pod'): strin
   return labels.slice(from, labels.indexOf('"', from));
 }
 
-function isWhole(point: Partial): point is Point {
+function isComplete(point: PartialPoint): point is Point {
   return point.cpuSeconds !== undefined && point.memoryBytes !== undefined;
 }
 

@@ -7,7 +7,7 @@ import type { Platform } from '../../platform/platform.ts';
 import { answerText } from '../foreign-server.ts';
 import type { KubeletClient } from '../kubelets/kubelet-client.ts';
 import { readKubeletMetrics } from './kubelet-metrics.ts';
-import { continuedNode, windowMillisMax } from './usage.ts';
+import { updateNodeSeries, windowMillisMax } from './usage.ts';
 import type { NodeSeries } from './usage.ts';
 
 const path = '/metrics/resource';
@@ -18,13 +18,13 @@ const timeoutMillis = 5_000;
  * The delay between the first two scrapes of a node: long enough to measure a rate, short enough for a client
  * to wait.
  */
-const secondLookMillis = 1_000;
+const secondScrapeMillis = 1_000;
 /** The limit applies to each API request. */
-const kubeletsAskedAtOnceMax = 32;
+const concurrentScrapesMax = 32;
 
 /** The result of the last scrape of a node. */
-interface Known {
-  readonly askedAtMillis: number;
+interface Scrape {
+  readonly scrapedAtMillis: number;
   /** Undefined if the scrape failed. */
   readonly series: NodeSeries | undefined;
 }
@@ -43,8 +43,8 @@ export class UsageMeter {
   readonly #platform: Platform;
   readonly #kubelets: KubeletClient;
   /** Keyed by node name. */
-  readonly #known = new Map<string, Known>();
-  readonly #asking = new Map<string, Promise<void>>();
+  readonly #known = new Map<string, Scrape>();
+  readonly #inFlight = new Map<string, Promise<void>>();
 
   constructor(platform: Platform, kubelets: KubeletClient) {
     this.#platform = platform;
@@ -56,13 +56,13 @@ export class UsageMeter {
    * longer.
    */
   async measure(nodes: readonly Node[]): Promise<ReadonlyMap<string, NodeSeries>> {
-    this.#forget();
+    this.#dropOld();
     const due = nodes.filter((node) => isReady(node) && !this.#isFresh(node));
-    await this.#ask(due);
-    const begun = due.filter((node) => this.#hasBegun(node));
-    if (begun.length > 0) {
-      await this.#platform.clock.sleep(secondLookMillis);
-      await this.#ask(begun);
+    await this.#scrapeAll(due);
+    const sampledOnce = due.filter((node) => this.#needsSecondSample(node));
+    if (sampledOnce.length > 0) {
+      await this.#platform.clock.sleep(secondScrapeMillis);
+      await this.#scrapeAll(sampledOnce);
     }
     return new Map(
       nodes.flatMap(({ metadata: { name } }) => {
@@ -73,48 +73,49 @@ export class UsageMeter {
   }
 
   /** Drops old results, because nodes get deleted and an old sample is useless for computing a rate. */
-  #forget(): void {
+  #dropOld(): void {
     const now = this.#platform.clock.monotonicMillis();
-    for (const [name, { askedAtMillis }] of this.#known)
-      if (now - askedAtMillis > windowMillisMax) this.#known.delete(name);
+    for (const [name, { scrapedAtMillis }] of this.#known)
+      if (now - scrapedAtMillis > windowMillisMax) this.#known.delete(name);
   }
 
   #isFresh(node: Node): boolean {
     const known = this.#known.get(node.metadata.name);
-    if (known === undefined || this.#hasBegun(node)) return false;
-    return this.#platform.clock.monotonicMillis() - known.askedAtMillis < freshMillis;
+    if (known === undefined || this.#needsSecondSample(node)) return false;
+    return this.#platform.clock.monotonicMillis() - known.scrapedAtMillis < freshMillis;
   }
 
   /** Reports whether the node has only one sample so far. */
-  #hasBegun({ metadata }: Node): boolean {
+  #needsSecondSample({ metadata }: Node): boolean {
     const series = this.#known.get(metadata.name)?.series?.node;
     return series !== undefined && series.earlier === undefined;
   }
 
-  #ask(nodes: readonly Node[]): Promise<void> {
-    return inParallel(nodes, kubeletsAskedAtOnceMax, (node) => {
+  #scrapeAll(nodes: readonly Node[]): Promise<void> {
+    return inParallel(nodes, concurrentScrapesMax, (node) => {
       const { name } = node.metadata;
-      const asking = this.#asking.get(name) ?? this.#look(node).finally(() => this.#asking.delete(name));
-      this.#asking.set(name, asking);
-      return asking;
+      const scrape =
+        this.#inFlight.get(name) ?? this.#scrape(node).finally(() => this.#inFlight.delete(name));
+      this.#inFlight.set(name, scrape);
+      return scrape;
     });
   }
 
-  async #look(node: Node): Promise<void> {
+  async #scrape(node: Node): Promise<void> {
     const { clock, logger } = this.#platform;
     const { name } = node.metadata;
-    const askedAtMillis = clock.monotonicMillis();
+    const scrapedAtMillis = clock.monotonicMillis();
     let series: NodeSeries | undefined;
     try {
       const request = { method: 'GET', path, headers: {}, body: emptyBytes };
-      const { body } = await this.#kubelets.ask(node, request, 200, { timeoutMillis });
+      const { body } = await this.#kubelets.requestExpecting(node, request, 200, { timeoutMillis });
       const points = readKubeletMetrics(await answerText(body), clock.wallMillis());
-      series = continuedNode(this.#known.get(name)?.series, points);
+      series = updateNodeSeries(this.#known.get(name)?.series, points);
     } catch (error) {
       if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
       logger.debug('failed to scrape kubelet resource metrics', { node: name, error: error.message });
     }
-    this.#known.set(name, { askedAtMillis, series });
+    this.#known.set(name, { scrapedAtMillis, series });
   }
 }
 

@@ -28,15 +28,15 @@ export interface NodeSeries {
 }
 
 /** Adds a new scrape to a node's series. Containers that are missing from the scrape are dropped. */
-export function continuedNode(known: NodeSeries | undefined, { node, pods }: NodePoints): NodeSeries {
+export function updateNodeSeries(known: NodeSeries | undefined, { node, pods }: NodePoints): NodeSeries {
   return {
-    node: node && continued(known?.node, node),
+    node: node && updateSeries(known?.node, node),
     pods: new Map(
       Array.from(pods, ([pod, containers]) => {
         const before = known?.pods.get(pod);
         const next = Array.from(
           containers,
-          ([name, point]) => [name, continued(before?.get(name), point)] as const,
+          ([name, point]) => [name, updateSeries(before?.get(name), point)] as const,
         );
         return [pod, new Map(next)];
       }),
@@ -44,13 +44,13 @@ export function continuedNode(known: NodeSeries | undefined, { node, pods }: Nod
   };
 }
 
-function continued(series: Series | undefined, last: Point): Series {
+function updateSeries(series: Series | undefined, last: Point): Series {
   const { startedAtMillis = -Infinity } = last;
-  const isSameLife =
+  const isSameIncarnation =
     series !== undefined &&
     series.last.cpuSeconds <= last.cpuSeconds &&
     startedAtMillis < series.last.atMillis;
-  if (isSameLife) {
+  if (isSameIncarnation) {
     // Kubelets refresh their samples less often than they can be scraped.
     if (last.atMillis <= series.last.atMillis) return series;
     if (isWindow(last.atMillis - series.last.atMillis)) return { last, earlier: series.last };

@@ -6,8 +6,8 @@ import type { User } from '../authentication/user.ts';
 import type { Authorization } from '../authorization/authorization.ts';
 import type { Attributes } from '../authorization/authorizer.ts';
 import { selectorProblems, selectorsOf } from './review-selectors.ts';
-import { askedResource } from './virtual-resource.ts';
-import type { Question, AskedResource } from './virtual-resource.ts';
+import { reviewResource } from './virtual-resource.ts';
+import type { ReviewRequest, ReviewResource } from './virtual-resource.ts';
 
 const group = 'authorization.k8s.io';
 const groupVersion = `${group}/v1`;
@@ -16,10 +16,14 @@ const groupVersion = `${group}/v1`;
  * Returns the review resources of authorization.k8s.io: the subject, self-subject and local access reviews,
  * and the rules review.
  */
-export function accessReviews(authorization: Authorization): readonly AskedResource[] {
-  const answer = async (question: Question, errors: readonly FieldError[], user: User): Promise<JsonMap> => {
+export function accessReviews(authorization: Authorization): readonly ReviewResource[] {
+  const evaluate = async (
+    review: ReviewRequest,
+    errors: readonly FieldError[],
+    user: User,
+  ): Promise<JsonMap> => {
     if (errors.length > 0) throw invalid({ group, kind: '' }, '', errors);
-    const spec = mapOf(question.object['spec']);
+    const spec = mapOf(review.object['spec']);
     const { attributes, error } = attributesIn(spec, user);
     const { decision, reason } = await authorization.authorize(attributes);
     const status = {
@@ -28,30 +32,30 @@ export function accessReviews(authorization: Authorization): readonly AskedResou
       ...(reason !== '' && { reason }),
       ...(error !== '' && { evaluationError: error }),
     };
-    return { ...question.object, status };
+    return { ...review.object, status };
   };
   return [
-    askedResource(groupVersion, 'localsubjectaccessreviews', (question) => {
-      const { object } = question;
-      return answer(question, localProblems(object), subjectOf(mapOf(object['spec'])));
+    reviewResource(groupVersion, 'localsubjectaccessreviews', (review) => {
+      const { object } = review;
+      return evaluate(review, localProblems(object), subjectOf(mapOf(object['spec'])));
     }),
-    askedResource(groupVersion, 'selfsubjectaccessreviews', (question) => {
-      const { object, user } = question;
-      return answer(question, [...attributesProblems(object), ...metadataProblems(object, [])], user);
+    reviewResource(groupVersion, 'selfsubjectaccessreviews', (review) => {
+      const { object, user } = review;
+      return evaluate(review, [...attributesProblems(object), ...metadataProblems(object, [])], user);
     }),
-    askedResource(groupVersion, 'selfsubjectrulesreviews', ({ object, user }) => {
+    reviewResource(groupVersion, 'selfsubjectrulesreviews', ({ object, user }) => {
       const namespace = textOf(mapOf(object['spec'])['namespace']);
       if (namespace === '') throw badRequest('no namespace on request');
       return rulesReview(authorization, user, namespace);
     }),
-    askedResource(groupVersion, 'subjectaccessreviews', (question) => {
-      const { object } = question;
+    reviewResource(groupVersion, 'subjectaccessreviews', (review) => {
+      const { object } = review;
       const errors = [
         ...attributesProblems(object),
         ...subjectProblems(object),
         ...metadataProblems(object, []),
       ];
-      return answer(question, errors, subjectOf(mapOf(object['spec'])));
+      return evaluate(review, errors, subjectOf(mapOf(object['spec'])));
     }),
   ];
 }
@@ -98,24 +102,24 @@ function attributesIn(
   const path = spec['nonResourceAttributes'];
   const text = (map: JsonMap, key: string): string => textOf(map[key]);
   if (!isMap(spec['resourceAttributes'])) {
-    const { verb, path: asked } = mapOf(path);
+    const { verb, path: requested } = mapOf(path);
     return {
-      attributes: { type: 'path', user, verb: textOf(verb), path: textOf(asked) },
+      attributes: { type: 'path', user, verb: textOf(verb), path: textOf(requested) },
       error: '',
     };
   }
-  const asked = spec['resourceAttributes'];
-  const { requirements, error } = selectorsOf(asked);
+  const requested = spec['resourceAttributes'];
+  const { requirements, error } = selectorsOf(requested);
   const attributes: Attributes = {
     type: 'resource',
     user,
-    verb: text(asked, 'verb'),
-    group: text(asked, 'group'),
-    version: text(asked, 'version') || '*',
-    resource: text(asked, 'resource'),
-    subresource: text(asked, 'subresource'),
-    namespace: text(asked, 'namespace'),
-    name: text(asked, 'name'),
+    verb: text(requested, 'verb'),
+    group: text(requested, 'group'),
+    version: text(requested, 'version') || '*',
+    resource: text(requested, 'resource'),
+    subresource: text(requested, 'subresource'),
+    namespace: text(requested, 'namespace'),
+    name: text(requested, 'name'),
     fieldSelector: requirements,
   };
   return { attributes, error };

@@ -5,7 +5,7 @@ import { NetworkError } from '../../platform/errors.ts';
 import type { Http } from '../../platform/http.ts';
 import { answerText } from '../foreign-server.ts';
 import { leaderProblem } from '../health-handler.ts';
-import type { ReadResource } from './virtual-resource.ts';
+import type { ReadOnlyResource } from './virtual-resource.ts';
 
 /** The only condition of a ComponentStatus, without its type. */
 interface Health {
@@ -19,7 +19,7 @@ const [controllerManagerPort, schedulerPort] = [10_257, 10_259];
 const timeoutMillis = 20_000;
 
 /** Serves ComponentStatus. Every read probes the control plane components. */
-export function componentStatuses(http: Http, etcd: EtcdClient): ReadResource {
+export function componentStatuses(http: Http, etcd: EtcdClient): ReadOnlyResource {
   const checks: ReadonlyMap<string, () => Promise<Health>> = new Map([
     ['controller-manager', () => healthOf(http, controllerManagerPort)],
     ['etcd-0', () => storeHealth(etcd)],
@@ -52,8 +52,8 @@ async function healthOf(http: Http, port: number): Promise<Health> {
     const request = { method: 'GET', path, headers: {}, body: new Uint8Array(0) };
     const { status, body } = await http.request({ host, port }, request, { tls, timeoutMillis });
     const text = await answerText(body);
-    const isWell = status >= 200 && status < 400;
-    return isWell
+    const isHealthy = status >= 200 && status < 400;
+    return isHealthy
       ? { status: 'True', message: text }
       : { status: 'False', message: `HTTP probe failed with statuscode: ${status}` };
   } catch (error) {

@@ -6,8 +6,8 @@ import { withAuthenticated } from '../authentication/authentication.ts';
 import type { BearerTokens } from '../authentication/tokens/bearer-tokens.ts';
 import { InvalidToken } from '../authentication/tokens/token-authenticator.ts';
 import type { User } from '../authentication/user.ts';
-import { askedResource } from './virtual-resource.ts';
-import type { AskedResource } from './virtual-resource.ts';
+import { reviewResource } from './virtual-resource.ts';
+import type { ReviewResource } from './virtual-resource.ts';
 
 const groupVersion = 'authentication.k8s.io/v1';
 
@@ -15,20 +15,20 @@ const groupVersion = 'authentication.k8s.io/v1';
 export function identityReviews(
   tokens: BearerTokens,
   audiences: readonly string[],
-): readonly AskedResource[] {
+): readonly ReviewResource[] {
   return [
-    askedResource(groupVersion, 'selfsubjectreviews', ({ user, nowMillis }) => ({
+    reviewResource(groupVersion, 'selfsubjectreviews', ({ user, nowMillis }) => ({
       kind: 'SelfSubjectReview',
       apiVersion: groupVersion,
       metadata: { creationTimestamp: formatTime(nowMillis) },
       status: { userInfo: userInfoOf(user) },
     })),
-    askedResource(groupVersion, 'tokenreviews', async ({ object }) => {
+    reviewResource(groupVersion, 'tokenreviews', async ({ object }) => {
       const { token, audiences: given } = mapOf(object['spec']);
       if (textOf(token) === '') throw badRequest('token is required for TokenReview in authentication');
-      const asked = listOf(given).map(textOf);
+      const requested = listOf(given).map(textOf);
       try {
-        const holder = await tokens.holderOf(textOf(token), asked.length === 0 ? audiences : asked);
+        const holder = await tokens.holderOf(textOf(token), requested.length === 0 ? audiences : requested);
         const user = userInfoOf(withAuthenticated(holder.user));
         return { ...object, status: { authenticated: true, user, audiences: holder.audiences } };
       } catch (error) {

@@ -10,15 +10,15 @@ import { EncodedObject } from '../serialization/encoded-object.ts';
 import { negotiate } from '../serialization/negotiation.ts';
 import { presentationOf } from '../serialization/presentation.ts';
 import { ValueCodec } from '../storage/stored-value.ts';
-import { completeAnswer } from './review-objects.ts';
-import type { ReadResource, Subject } from './virtual-resource.ts';
+import { completeObject } from './review-objects.ts';
+import type { ReadOnlyResource, Subject } from './virtual-resource.ts';
 
 /**
  * Serves a get or a list. The objects have no store revision, so pagination and watches are not supported.
  * Rejects with ApiError.
  */
 export async function readObjects(
-  { served, subjects, read, missing }: ReadResource,
+  { served, subjects, read, missing }: ReadOnlyResource,
   request: HttpServerRequest,
   info: ResourceRequest,
   nowMillis: () => number,
@@ -32,8 +32,8 @@ export async function readObjects(
   const codec = new ValueCodec({ isCustom }, 'application/json');
   const current = async (wanted: readonly Subject[]): Promise<readonly EncodedObject[]> =>
     (await read(wanted)).map((one) => {
-      const said = { kind: served.kind, apiVersion: apiVersionOf(served), ...one };
-      const whole = (isCustom ? said : completeAnswer(said, served)) as unknown as ApiObject;
+      const typed = { kind: served.kind, apiVersion: apiVersionOf(served), ...one };
+      const whole = (isCustom ? typed : completeObject(typed, served)) as unknown as ApiObject;
       return new EncodedObject(codec, whole.metadata.name, codec.encode(whole), 0);
     });
   const { contentType } = serializer;

@@ -14,7 +14,7 @@ import type { Registries } from '../registry/registries.ts';
 import { podUsage, usageOf } from '../usage/usage.ts';
 import type { Usage } from '../usage/usage.ts';
 import { UsageMeter } from '../usage/usage-meter.ts';
-import type { ReadResource, Subject } from './virtual-resource.ts';
+import type { ReadOnlyResource, Subject } from './virtual-resource.ts';
 
 const nodes = { group: '', version: 'v1', resource: 'nodes' } as const;
 const pods = { group: '', version: 'v1', resource: 'pods' } as const;
@@ -30,7 +30,7 @@ export function usageResources(
     /** Reports whether this server should serve the group. An installed metrics-server takes precedence. */
     readonly isServed: (groupVersion: string) => boolean;
   },
-): readonly ReadResource[] {
+): readonly ReadOnlyResource[] {
   const { clock } = platform;
   const objects = new CachedObjects(registries);
   const meter = new UsageMeter(platform, options.kubelets);
@@ -40,7 +40,7 @@ export function usageResources(
     const known = registry.cache.snapshot(registry.keyPrefixOf(undefined)).objects;
     return known.some(({ object }) => knownKubeletAddress(object as Node) !== undefined);
   };
-  const ofNodes: ReadResource = {
+  const ofNodes: ReadOnlyResource = {
     served: nodeMetrics,
     isServed,
     subjects: () => objects.list<Node>(nodes),
@@ -55,7 +55,7 @@ export function usageResources(
       });
     },
   };
-  const ofPods: ReadResource = {
+  const ofPods: ReadOnlyResource = {
     served: podMetrics,
     isServed,
     subjects: async (namespace) =>
@@ -66,8 +66,8 @@ export function usageResources(
       const wanted = subjects as readonly Pod[];
       // Scrape only the nodes that run these pods.
       const hosts = new Set(wanted.map(({ spec }) => spec.nodeName));
-      const asked = (await objects.list<Node>(nodes)).filter(({ metadata }) => hosts.has(metadata.name));
-      const measured = await meter.measure(asked);
+      const hostNodes = (await objects.list<Node>(nodes)).filter(({ metadata }) => hosts.has(metadata.name));
+      const measured = await meter.measure(hostNodes);
       return wanted.flatMap((pod) => {
         const { namespace = '', name } = pod.metadata;
         const node = measured.get(pod.spec.nodeName ?? '');

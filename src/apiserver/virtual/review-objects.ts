@@ -16,13 +16,13 @@ type Kind = Pick<Resource, 'group' | 'version' | 'kind'>;
  * Records the caller in the managedFields of a review, as if it were stored. `subresource` is '' for a
  * top-level resource.
  */
-export function withAsker(
-  question: JsonMap,
+export function withFieldManager(
+  review: JsonMap,
   kind: Kind,
-  asker: { readonly manager: string; readonly subresource: string; readonly nowMillis: number },
+  caller: { readonly manager: string; readonly subresource: string; readonly nowMillis: number },
 ): JsonMap {
-  const { manager, subresource, nowMillis } = asker;
-  return trackUpdate(undefined, question, structNamed(typeName(kind.group, kind.version, kind.kind)), {
+  const { manager, subresource, nowMillis } = caller;
+  return trackUpdate(undefined, review, structNamed(typeName(kind.group, kind.version, kind.kind)), {
     manager,
     subresource,
     apiVersion: apiVersionOf(kind),
@@ -32,8 +32,8 @@ export function withAsker(
 }
 
 /** Adds the fields that are always present in objects of the kind. */
-export function completeAnswer(answer: JsonMap, kind: Kind): JsonMap {
-  const result = canonicalize(answer, schemaTypeOf(kind));
+export function completeObject(object: JsonMap, kind: Kind): JsonMap {
+  const result = canonicalize(object, schemaTypeOf(kind));
   assert(result.ok, 'a generated response must match the schema of its kind');
   return result.value.value;
 }

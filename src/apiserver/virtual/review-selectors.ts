@@ -47,7 +47,7 @@ export function selectorsOf(attributes: JsonMap): {
   const [fields, labels] = [partsOf(attributes['fieldSelector']), partsOf(attributes['labelSelector'])];
   const parsed = parseFieldRequirements(fields.raw);
   const understood = fields.given.flatMap(fieldRequirementOf);
-  const complaints = [
+  const problems = [
     ...ignored('fieldSelector', parsed.ok, understood, fields.given),
     ...ignored(
       'labelSelector',
@@ -56,7 +56,7 @@ export function selectorsOf(attributes: JsonMap): {
       labels.given,
     ),
   ];
-  return { requirements: [...(parsed.ok ? parsed.value : []), ...understood], error: complaints.join('; ') };
+  return { requirements: [...(parsed.ok ? parsed.value : []), ...understood], error: problems.join('; ') };
 }
 
 function fieldRequirementOf({ key, operator, values }: JsonMap): FieldRequirement[] {

@@ -11,9 +11,9 @@ import type { ResourceRequest } from '../requests/request-info.ts';
 import { valueResponse, withWarnings } from '../requests/responses.ts';
 import { negotiate } from '../serialization/negotiation.ts';
 import { managerOf, writeParametersOf } from '../requests/write-options.ts';
-import { completeAnswer, withAsker } from './review-objects.ts';
+import { completeObject, withFieldManager } from './review-objects.ts';
 import { readObjects } from './read-objects.ts';
-import type { AskedResource, VirtualResource } from './virtual-resource.ts';
+import type { ReviewResource, VirtualResource } from './virtual-resource.ts';
 
 /** Serves HTTP requests for virtual resources. */
 export class VirtualHandler {
@@ -21,31 +21,32 @@ export class VirtualHandler {
   readonly served: readonly ServedResource[];
   readonly #platform: Platform;
   readonly #resources: readonly VirtualResource[];
-  #passing: readonly ServedResource[] = [];
+  #conditional: readonly ServedResource[] = [];
 
   constructor(platform: Platform, resources: readonly VirtualResource[]) {
     this.#platform = platform;
     this.#resources = resources;
-    this.served = resources.filter((one) => !comesAndGoes(one)).map(({ served }) => served);
+    this.served = resources.filter((one) => !isConditional(one)).map(({ served }) => served);
   }
 
   /** The conditional resources that are currently served. The array is replaced when they change. */
-  get passing(): readonly ServedResource[] {
+  get conditional(): readonly ServedResource[] {
     const now = this.#resources
-      .filter((one) => comesAndGoes(one) && isThere(one))
+      .filter((one) => isConditional(one) && isCurrentlyServed(one))
       .map(({ served }) => served);
-    const isSame = now.length === this.#passing.length && now.every((one, i) => one === this.#passing[i]);
-    return isSame ? this.#passing : (this.#passing = now);
+    const isSame =
+      now.length === this.#conditional.length && now.every((one, i) => one === this.#conditional[i]);
+    return isSame ? this.#conditional : (this.#conditional = now);
   }
 
   find({ group, version, resource }: ResourceRequest): VirtualResource | undefined {
     return this.#resources.find(
-      (one) => one.served.resource === resource && isIn(one, group, version) && isThere(one),
+      (one) => one.served.resource === resource && isIn(one, group, version) && isCurrentlyServed(one),
     );
   }
 
   serves(group: string, version: string): boolean {
-    return this.#resources.some((one) => isIn(one, group, version) && isThere(one));
+    return this.#resources.some((one) => isIn(one, group, version) && isCurrentlyServed(one));
   }
 
   /** Rejects with ApiError. */
@@ -57,15 +58,15 @@ export class VirtualHandler {
   ): Promise<HttpResponse> {
     if (info.subresource !== undefined) throw unknownResource();
     const { namespaced } = resource.served;
-    const isOfAll = 'read' in resource && info.verb === 'list';
-    if (namespaced !== (info.namespace !== undefined) && !(namespaced && isOfAll)) throw methodNotAllowed();
+    const isList = 'read' in resource && info.verb === 'list';
+    if (namespaced !== (info.namespace !== undefined) && !(namespaced && isList)) throw methodNotAllowed();
     return 'create' in resource
-      ? this.#ask(resource, request, info, user)
+      ? this.#review(resource, request, info, user)
       : readObjects(resource, request, info, () => this.#platform.clock.wallMillis());
   }
 
-  async #ask(
-    { served, create }: AskedResource,
+  async #review(
+    { served, create }: ReviewResource,
     request: HttpServerRequest,
     info: ResourceRequest,
     user: User,
@@ -75,14 +76,15 @@ export class VirtualHandler {
     const representation = negotiate(request, query, { shape: 'object', isCustom: false, hasTable: false });
     const { fieldValidation, fieldManager } = writeParametersOf(query, 'create');
     const decoded = decodeBody(request, schemaTypeOf(served), fieldValidation);
-    const asked = asObjectOf(served, decoded.object, { namespace }) as unknown as JsonMap;
+    const submitted = asObjectOf(served, decoded.object, { namespace }) as unknown as JsonMap;
     const nowMillis = this.#platform.clock.wallMillis();
     const manager = fieldManager || managerOf(request.headers['user-agent']);
-    const object = withAsker(asked, served, { manager, subresource: '', nowMillis });
-    const answer = completeAnswer(await create({ object, user, nowMillis }), served);
+    const object = withFieldManager(submitted, served, { manager, subresource: '', nowMillis });
+    const result = completeObject(await create({ object, user, nowMillis }), served);
     const { form, metaVersion, serializer } = representation;
-    const shown = form === 'metadata' ? partialMetadata(answer as unknown as ApiObject, metaVersion) : answer;
-    return withWarnings(valueResponse(201, shown, serializer), new Set(decoded.warnings));
+    const presented =
+      form === 'metadata' ? partialMetadata(result as unknown as ApiObject, metaVersion) : result;
+    return withWarnings(valueResponse(201, presented, serializer), new Set(decoded.warnings));
   }
 }
 
@@ -90,10 +92,10 @@ function isIn({ served }: VirtualResource, group: string, version: string): bool
   return served.group === group && served.version === version;
 }
 
-function comesAndGoes(resource: VirtualResource): boolean {
+function isConditional(resource: VirtualResource): boolean {
   return 'isServed' in resource;
 }
 
-function isThere(resource: VirtualResource): boolean {
+function isCurrentlyServed(resource: VirtualResource): boolean {
   return !('isServed' in resource) || resource.isServed?.() === true;
 }

@@ -12,9 +12,9 @@ import type { User } from '../authentication/user.ts';
  *
  * Virtual resources never write to the store.
  */
-export type VirtualResource = AskedResource | ReadResource;
+export type VirtualResource = ReviewResource | ReadOnlyResource;
 
-export interface ReadResource {
+export interface ReadOnlyResource {
   readonly served: View;
   /** Reports whether the resource is currently served. If unset, it always is. */
   isServed?(): boolean;
@@ -33,13 +33,13 @@ export interface Subject {
   readonly metadata: Pick<ObjectMeta, 'name' | 'namespace' | 'labels'>;
 }
 
-export interface AskedResource {
+export interface ReviewResource {
   readonly served: ServedResource;
   /** Returns the response object. Rejects with ApiError. */
-  create(question: Question): JsonMap | Promise<JsonMap>;
+  create(review: ReviewRequest): JsonMap | Promise<JsonMap>;
 }
 
-export interface Question {
+export interface ReviewRequest {
   /** The submitted object. It has the resource's kind and the namespace of the URL. */
   readonly object: JsonMap;
   readonly user: User;
@@ -47,10 +47,10 @@ export interface Question {
 }
 
 /** Defines a review resource whose requests `create` handles. */
-export function askedResource(
+export function reviewResource(
   groupVersion: string,
   resource: string,
-  create: AskedResource['create'],
-): AskedResource {
+  create: ReviewResource['create'],
+): ReviewResource {
   return { served: resourceFacts(groupVersion, resource), create };
 }

@@ -35,7 +35,7 @@ export class CacheEvent {
   readonly current: EncodedObject | undefined;
   readonly previous: EncodedObject | undefined;
   #seen: Partial<Record<WatchEventType, SeenEvent>> = {};
-  #folder: Key | undefined;
+  #parentKey: Key | undefined;
 
   constructor(revision: number, current: EncodedObject | undefined, previous: EncodedObject | undefined) {
     assert(
@@ -51,8 +51,8 @@ export class CacheEvent {
    * The key without the object's name. It is cached, because a prefix comparison would be a tenth of each
    * watcher's cost.
    */
-  get folder(): Key {
-    return (this.#folder ??= this.key.slice(0, this.key.lastIndexOf('/')));
+  get parentKey(): Key {
+    return (this.#parentKey ??= this.key.slice(0, this.key.lastIndexOf('/')));
   }
 
   get key(): Key {

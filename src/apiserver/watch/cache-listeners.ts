@@ -52,16 +52,16 @@ export class CacheListeners {
    * Notifies the listeners that a change concerns. A listener that throws has missed the change, so it is ended as
    * expired and starts again from the current state. The other listeners are not affected.
    */
-  tell(event: CacheEvent): void {
+  notify(event: CacheEvent): void {
     const failed: CacheListener[] = [];
-    this.#tellEach(this.#all, event, failed);
-    for (const pinned of this.#pinned.values()) this.#tellPinned(pinned, event, failed);
+    this.#notifyEach(this.#all, event, failed);
+    for (const pinned of this.#pinned.values()) this.#notifyPinned(pinned, event, failed);
     // Only now, because an ended listener may subscribe again and must not receive this change once more.
     for (const listener of failed) this.#end(listener, 'expired');
   }
 
   /** A change also concerns the previous value: a listener that saw the object must learn that it is gone. */
-  #tellPinned({ read, byValue }: Pinned, event: CacheEvent, failed: CacheListener[]): void {
+  #notifyPinned({ read, byValue }: Pinned, event: CacheEvent, failed: CacheListener[]): void {
     let before: string | undefined;
     let after: string | undefined;
     try {
@@ -73,12 +73,12 @@ export class CacheListeners {
       byValue.clear();
       return;
     }
-    if (before !== undefined) this.#tellEach(byValue.get(before), event, failed);
-    if (after !== undefined && after !== before) this.#tellEach(byValue.get(after), event, failed);
+    if (before !== undefined) this.#notifyEach(byValue.get(before), event, failed);
+    if (after !== undefined && after !== before) this.#notifyEach(byValue.get(after), event, failed);
   }
 
   /** Moves the listeners that throw from `listeners` to `failed`. */
-  #tellEach(listeners: Set<CacheListener> | undefined, event: CacheEvent, failed: CacheListener[]): void {
+  #notifyEach(listeners: Set<CacheListener> | undefined, event: CacheEvent, failed: CacheListener[]): void {
     if (listeners === undefined) return;
     for (const listener of listeners) {
       try {

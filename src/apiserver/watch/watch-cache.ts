@@ -339,7 +339,7 @@ export class WatchCache {
     if (current === undefined && previous === undefined) return;
     const change = new CacheEvent(modRevision, current, previous);
     this.#remember(change);
-    this.#listeners.tell(change);
+    this.#listeners.notify(change);
   }
 
   #remember(event: CacheEvent): void {

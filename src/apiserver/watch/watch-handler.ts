@@ -65,7 +65,7 @@ export async function startWatch(
   };
   const prefix = registry.keyPrefixOf(options.namespace);
   const seen = (event: CacheEvent): SeenEvent | undefined =>
-    options.namespace === undefined || event.folder === prefix ? event.seenThrough(matches) : undefined;
+    options.namespace === undefined || event.parentKey === prefix ? event.seenThrough(matches) : undefined;
 
   // No await from here to `subscribe`: the backlog and the live events must meet without gap or overlap.
   const startRevision = isResumed ? resourceVersion! : cache.revision;
