@@ -11,10 +11,10 @@ import { World as SimulatedWorld } from '../../sim/core/world.ts';
 import type { Program, World } from '../platform/worlds.ts';
 import { engine } from '../sim/engine.ts';
 
-/** A host that can run the process runtime, and programs for it. */
+/** A real or simulated host that can run the embedded runtime, with its test programs. */
 export interface RuntimeWorld extends World {
   readonly platform: Platform;
-  /** Empty, absolute. */
+  /** The absolute path of an empty directory. */
   readonly directory: string;
   readonly programPath: string;
   command(program: Program): readonly [string, ...string[]];

@@ -15,34 +15,43 @@ import type {
 import type { Platform } from '../../../src/platform/platform.ts';
 import type { Program, World } from '../../platform/worlds.ts';
 
-/** A runtime of some kind, alone in its world: no pods are there but those of the case. */
+/** A runtime under test, isolated so that it contains only the pods of one test case. */
 export interface RuntimeSubject extends World {
   readonly platform: Platform;
-  /** An empty folder of the host, absolute. */
+  /** The absolute path of an empty directory on the host. */
   readonly directory: string;
-  /** Of most cases. */
+  /** The sandbox config that most cases use. */
   readonly pod: PodSandboxConfig;
-  /** What containers run: it has the programs of `command`, and where there is a shell `sh` and the usual small tools. */
+  /**
+   * The image that containers run. It has the programs of `command` and, if `shell` is set, `sh` and common
+   * tools.
+   */
   readonly image: string;
-  /** Where it keeps images: puts one there that no other case uses, and returns its name. */
+  /** For runtimes with an image store: adds an image that no other case uses, and returns its name. */
   readonly makeImage?: () => Promise<string>;
   command(program: Program): readonly [string, ...string[]];
-  /** Opens the runtime as an agent does that starts. What an earlier call gave is used no more, whether it was shut down or not. */
+  /**
+   * Opens the runtime as a starting agent does. Earlier instances must no longer be used, whether or not they
+   * were shut down.
+   */
   open(): Promise<Runtime>;
 }
 
-/** What not every runtime can. The suite tries what one can, and that it refuses the rest by name. */
+/**
+ * Optional runtime features. The suite tests those that a runtime has, and checks that it rejects the others
+ * by name.
+ */
 export interface RuntimeAbilities {
-  /** Containers go on without the agent, and the next one learns how they ended. */
+  /** Containers keep running without the agent, and the next agent learns their exit status. */
   readonly survival: boolean;
-  /** The programs are real ones: there is a shell, input, and a terminal for who wants one. */
+  /** Programs are real processes, so a shell, stdin and terminals are available. */
   readonly shell: boolean;
-  /** It keeps images of its own. */
+  /** The runtime has an image store. */
   readonly images: boolean;
   readonly mounts: boolean;
-  /** ContainerConfig.resources. */
+  /** The runtime enforces ContainerConfig.resources. */
   readonly limits: boolean;
-  /** ContainerConfig.security. */
+  /** The runtime enforces ContainerConfig.security. */
   readonly rights: boolean;
 }
 
@@ -51,10 +60,10 @@ type Case = (subject: RuntimeSubject, runtime: Runtime) => Promise<void>;
 const wholeLog: LogOptions = { follow: false, timestamps: false };
 const never = new AbortController().signal;
 const mebibyte = 1024 * 1024;
-/** Takes all the memory there is: the text doubles. */
+/** A script that doubles a string until memory runs out. */
 const hog = 'a=0123456789abcdef; while :; do a=$a$a; done';
 
-/** What every runtime must do, whatever it is made of. */
+/** Defines the tests that every Runtime implementation must pass. */
 export function runtimeCompliance(
   name: string,
   can: RuntimeAbilities,
@@ -601,7 +610,7 @@ async function start(
   return id;
 }
 
-/** What a script writes as a container of its own. */
+/** Runs a script as a container and returns its output. */
 async function outputOf(
   subject: RuntimeSubject,
   runtime: Runtime,
@@ -644,7 +653,7 @@ async function attach(runtime: Runtime, id: string, terminal: boolean) {
   return { program, text };
 }
 
-/** `named`: what the message must tell. */
+/** Expects a RuntimeError with `code` and a message that contains `named`. */
 async function refuses(attempt: Promise<unknown>, code: RuntimeErrorCode, named = ''): Promise<void> {
   const outcome = await attempt.then(
     () => 'it was done',

@@ -39,7 +39,8 @@ const users: Record<string, ContainerSecurity> = {
 };
 
 /**
- * Every difference that remains, as the value under the embedded runtime. docs/runtimes.md gives the reasons.
+ * Returns every remaining difference, as its value under the embedded runtime. docs/runtimes.md gives the
+ * reasons.
  */
 function differencesFor(user: string, reference: Record<string, string>) {
   const mknod = 1n << 27n;
@@ -119,7 +120,7 @@ describe(
           dns: { servers: ['192.0.2.53'], searches: ['default.svc'], options: ['ndots:5'] },
           sysctls: { 'kernel.shm_rmid_forced': '1', 'net.ipv4.ip_local_port_range': '2000 3000' },
         };
-        // containerd needs a moment to load the CNI configuration.
+        // containerd loads the CNI configuration asynchronously, so retry.
         const sandbox = await vi.waitFor(() => runtime.runPodSandbox(config), {
           timeout: 60_000,
           interval: 200,

@@ -11,7 +11,7 @@ const amd64 = must(architectures[0]);
 const allowed = must(actions['SCMP_ACT_ALLOW']);
 const errno = must(actions['SCMP_ACT_ERRNO']);
 
-/** What the kernel would answer: its packet filter machine, as far as filters use it. */
+/** Evaluates a filter for one system call, with an interpreter for the subset of BPF that filters use. */
 function ask(
   filter: Uint8Array,
   call: string | number,
@@ -106,7 +106,7 @@ describe('a seccomp filter', () => {
     expect([1, 2, 38, 39, 40, 41].filter((family) => ask(usual, 'socket', [family]) === allowed)).toEqual([
       1, 2, 39, 41,
     ]);
-    // Newer than the table: programs then do without.
+    // A call newer than the table gets ENOSYS, so that programs fall back.
     expect(ask(usual, 999)).toBe(errno + 38);
   });
 

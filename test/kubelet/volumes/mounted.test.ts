@@ -19,7 +19,7 @@ import { podOf } from '../objects.ts';
 import { Containerd } from '../runtime/containerd.ts';
 import { silent } from '../worlds.ts';
 
-/** What a pod sees of all that the kubelet gives it, in real containers. */
+/** Checks the volumes and files that the kubelet provides, from inside real containers. */
 
 const image = 'drydock.test/shell:1';
 
@@ -64,7 +64,7 @@ describe('what a container sees', requires('containerd'), () => {
     await rm(directory, { recursive: true, force: true });
   });
 
-  /** Runs a script to its end, and gives its last words. */
+  /** Runs a script as a pod until it exits, and returns its termination message. */
   async function lastWords(
     name: string,
     script: string,

@@ -24,10 +24,10 @@ interface Fixture {
   readonly world: RuntimeWorld;
   readonly objects: Objects;
   readonly volumes: PodVolumes;
-  /** A pod whose container has the volume at /v. */
+  /** Returns a pod whose container mounts the volume at /v. */
   pod(volume: Omit<Volume, 'name'>, more?: Partial<PodSpec> & { mount?: Partial<VolumeMount> }): Pod;
   read(path: string): Promise<string | undefined>;
-  /** Where on the host the pod's only mount is, after a set-up that found nothing missing. */
+  /** Sets up the pod's volumes, expects success, and returns the host path of its first mount. */
   place(pod: Pod, environment?: Record<string, string>): Promise<string>;
 }
 
@@ -281,7 +281,7 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
     it('gives volumes to the group of the pod', () =>
       inWorld(async ({ world, objects, volumes, pod, place }) => {
         const { files } = world.platform;
-        // Whoever runs the tests may give files to a group of his own.
+        // Use the test user's own group, to which even a non-root user may assign files.
         const { group } = (await files.describe(world.directory)) ?? { group: 0 };
         const securityContext = { fsGroup: group };
         const path = await place(pod({ emptyDir: {} }, { securityContext }));
