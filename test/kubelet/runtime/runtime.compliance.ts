@@ -93,7 +93,7 @@ export function runtimeCompliance(
 
   describe(`runtime: ${name}`, () => {
     describe('sandboxes', () => {
-      it('has one for each uid, with an address, until it is stopped', () =>
+      it('exist once per UID, and have an address until they are stopped', () =>
         inWorld(async (subject, runtime) => {
           const id = await runtime.runPodSandbox(subject.pod);
           expect(await runtime.runPodSandbox(subject.pod)).toBe(id);
@@ -111,7 +111,7 @@ export function runtimeCompliance(
           expect(stopped).toMatchObject({ state: 'NotReady', config: subject.pod });
         }));
 
-      it('gives back the config as it got it', () =>
+      it('return their config unchanged', () =>
         inWorld(async (subject, runtime) => {
           const config = {
             ...subject.pod,
@@ -123,7 +123,7 @@ export function runtimeCompliance(
           expect((await runtime.listPodSandbox()).map((one) => one.config)).toEqual([config]);
         }));
 
-      it('ends what runs in it when it is stopped, and takes nothing new', () =>
+      it('kill their containers when stopped, and accept no new ones', () =>
         inWorld(async (subject, runtime) => {
           const id = await start(subject, runtime, { does: 'ignore-sigterm' });
           const { sandboxId } = await runtime.containerStatus(id);
@@ -133,7 +133,7 @@ export function runtimeCompliance(
           await refuses(runtime.createContainer(sandboxId, late), 'NotFound');
         }));
 
-      it('is forgotten with all that was in it when it is removed', () =>
+      it('are removed together with their containers', () =>
         inWorld(async (subject, runtime) => {
           const id = await start(subject, runtime, { does: 'run' });
           const { sandboxId } = await runtime.containerStatus(id);
@@ -147,7 +147,7 @@ export function runtimeCompliance(
     });
 
     describe('containers', () => {
-      it('are created, run, and end with a code and a reason', () =>
+      it('are created, run, and exit with a code and a reason', () =>
         inWorld(async (subject, runtime) => {
           const sandbox = await runtime.runPodSandbox(subject.pod);
           const command = subject.command({ does: 'exit', code: 3, stdout: '' });
@@ -206,7 +206,7 @@ export function runtimeCompliance(
           expect(await logOf(runtime, id, wholeLog)).toBe('good "morning", $USER\n');
         }));
 
-      it('whose program cannot be started are shown as ended', () =>
+      it('whose program cannot be started are reported as exited', () =>
         inWorld(async (subject, runtime) => {
           const sandbox = await runtime.runPodSandbox(subject.pod);
           const id = await runtime.createContainer(sandbox, containerOf(subject, ['no-such-program']));
@@ -216,7 +216,7 @@ export function runtimeCompliance(
           expect(status.message).toContain('no-such-program');
         }));
 
-      it('end with SIGTERM when they are stopped', () =>
+      it('receive SIGTERM when they are stopped', () =>
         inWorld(async (subject, runtime) => {
           const id = await start(subject, runtime, { does: 'run' });
           await untilLogged(subject, runtime, id);
@@ -227,7 +227,7 @@ export function runtimeCompliance(
           expect(await runtime.containerStatus(id)).toEqual(ended);
         }));
 
-      whereItCan('shell', 'are told to end as they wish', async (subject, runtime) => {
+      whereItCan('shell', 'receive their custom stop signal', async (subject, runtime) => {
         const traps = `trap 'exit 1' TERM; trap 'exit 4' USR1; trap 'exit 5' 37`;
         const command = ['sh', '-c', `${traps}; echo started; while :; do sleep 0.1; done`];
         const sandbox = await runtime.runPodSandbox(subject.pod);
@@ -246,7 +246,7 @@ export function runtimeCompliance(
         }
       });
 
-      it('that ignore SIGTERM are killed at the end of the shortest grace asked for', () =>
+      it('that ignore SIGTERM are killed after the shortest requested grace period', () =>
         inWorld(async (subject, runtime) => {
           const id = await start(subject, runtime, { does: 'ignore-sigterm' });
           await untilLogged(subject, runtime, id);
@@ -261,7 +261,7 @@ export function runtimeCompliance(
           expect(clock.monotonicMillis() - startedAtMillis).toBeGreaterThanOrEqual(99);
         }));
 
-      it('are removed once they have ended, and only then', () =>
+      it('can be removed only after they have exited', () =>
         inWorld(async (subject, runtime) => {
           const id = await start(subject, runtime, { does: 'run' });
           await refuses(runtime.removeContainer(id), 'InvalidArgument');
@@ -286,17 +286,17 @@ export function runtimeCompliance(
           expect(await runtime.containerStats()).toEqual([]);
         }));
 
-      it('tell of their changes whoever listens', () =>
+      it('notify subscribers of state changes', () =>
         inWorld(async (subject, runtime) => {
           const changed: string[] = [];
           const deaf: string[] = [];
           const unsubscribe = runtime.subscribe((uid) => void changed.push(uid));
           runtime.subscribe((uid) => void deaf.push(uid))();
           const id = await start(subject, runtime, { does: 'run' });
-          await until(subject, 'told of the start', () => Promise.resolve(changed.length > 0));
+          await until(subject, 'start notification', () => Promise.resolve(changed.length > 0));
           changed.length = 0;
           await runtime.stopContainer(id, 0);
-          await until(subject, 'told of the end', () => Promise.resolve(changed.length > 0));
+          await until(subject, 'exit notification', () => Promise.resolve(changed.length > 0));
           unsubscribe();
           expect(new Set(changed)).toEqual(new Set([subject.pod.uid]));
           expect(deaf).toEqual([]);
@@ -304,7 +304,7 @@ export function runtimeCompliance(
     });
 
     describe('logs', () => {
-      it('are what was written, in order, or the part asked for', () =>
+      it('return the output in order, or the requested part of it', () =>
         inWorld(async (subject, runtime) => {
           const id = await start(subject, runtime, { does: 'exit', code: 0, stdout: 'a\nb\nc\n' });
           const { createdAtMillis, finishedAtMillis } = await untilExited(subject, runtime, id);
@@ -320,7 +320,7 @@ export function runtimeCompliance(
           );
         }));
 
-      it('are followed to the end of the container', () =>
+      it('are followed until the container exits', () =>
         inWorld(async (subject, runtime) => {
           const id = await start(subject, runtime, { does: 'run' });
           const following = logOf(runtime, id, { ...wholeLog, follow: true });
@@ -329,7 +329,7 @@ export function runtimeCompliance(
           expect(await following).toBe('started\n');
         }));
 
-      it('are followed no longer than the reader stays', () =>
+      it('stop being followed when the reader aborts', () =>
         inWorld(async (subject, runtime) => {
           const id = await start(subject, runtime, { does: 'run' });
           const reader = new AbortController();
@@ -342,7 +342,7 @@ export function runtimeCompliance(
     });
 
     describe('exec', () => {
-      it('runs a program beside the container’s own and tells how it ended', () =>
+      it('runs a command in the container and returns its exit code', () =>
         inWorld(async (subject, runtime) => {
           const id = await start(subject, runtime, { does: 'run' }, { environment: { COLOR: 'red' } });
           expect(await exec(runtime, id, subject.command({ does: 'exit', code: 7, stdout: 'x\ny' }))).toEqual(
@@ -359,18 +359,14 @@ export function runtimeCompliance(
           await refuses(exec(runtime, id, color), 'NotFound');
         }));
 
-      whereItCan(
-        'shell',
-        'hands on input, both outputs, and the end of the input',
-        async (subject, runtime) => {
-          const id = await start(subject, runtime, { does: 'run' });
-          const script = 'read first; echo "got $first"; echo problem >&2';
-          const done = await exec(runtime, id, ['sh', '-c', script], { input: 'one\n' });
-          expect(done).toEqual({ exitCode: 0, stdout: 'got one\n', stderr: 'problem\n' });
-        },
-      );
+      whereItCan('shell', 'forwards stdin, stdout and stderr', async (subject, runtime) => {
+        const id = await start(subject, runtime, { does: 'run' });
+        const script = 'read first; echo "got $first"; echo problem >&2';
+        const done = await exec(runtime, id, ['sh', '-c', script], { input: 'one\n' });
+        expect(done).toEqual({ exitCode: 0, stdout: 'got one\n', stderr: 'problem\n' });
+      });
 
-      whereItCan('shell', 'gives a terminal to who asks for one, and only then', async (subject, runtime) => {
+      whereItCan('shell', 'allocates a terminal only on request', async (subject, runtime) => {
         const id = await start(subject, runtime, { does: 'run' });
         const command = ['sh', '-c', 'if [ -t 1 ]; then echo terminal; else echo pipe; fi; exit 4'] as const;
         expect(await exec(runtime, id, command)).toMatchObject({ exitCode: 4, stdout: 'pipe\n' });
@@ -380,7 +376,7 @@ export function runtimeCompliance(
     });
 
     describe('attach', () => {
-      whereItCan('shell', 'talks to the container’s own program until it ends', async (subject, runtime) => {
+      whereItCan('shell', 'connects to the main process until it exits', async (subject, runtime) => {
         const command = ['sh', '-c', 'cat; echo over; echo problem >&2'];
         const config = containerOf(subject, command, { input: 'once' });
         const id = await runtime.createContainer(await runtime.runPodSandbox(subject.pod), config);
@@ -394,7 +390,7 @@ export function runtimeCompliance(
         await refuses(attach(runtime, id, false), 'NotFound');
       });
 
-      whereItCan('shell', 'is before a terminal, and may be left', async (subject, runtime) => {
+      whereItCan('shell', 'supports a terminal, detaching and reattaching', async (subject, runtime) => {
         const script = `trap 'exit 9' TERM; while read -r line; do echo "<$line> $(stty size)"; done`;
         const config = { input: 'once', terminal: true } as const;
         const sandbox = await runtime.runPodSandbox(subject.pod);
@@ -416,8 +412,8 @@ export function runtimeCompliance(
       });
     });
 
-    describe('the next agent', () => {
-      it('finds sandboxes, ended containers and their logs', () =>
+    describe('a restarted agent', () => {
+      it('finds sandboxes, exited containers and their logs', () =>
         inWorld(async (subject, runtime) => {
           const id = await start(subject, runtime, { does: 'exit', code: 5, stdout: 'done\n' });
           await untilExited(subject, runtime, id);
@@ -431,7 +427,7 @@ export function runtimeCompliance(
           });
         }));
 
-      whereItCan('survival', 'finds running containers as they were', async (subject, runtime) => {
+      whereItCan('survival', 'adopts running containers unchanged', async (subject, runtime) => {
         const running = await start(subject, runtime, { does: 'run' });
         await untilLogged(subject, runtime, running);
         const before = await runtime.containerStatus(running);
@@ -446,7 +442,7 @@ export function runtimeCompliance(
       });
 
       if (can.survival && can.shell)
-        it('learns how those ended that nobody watched', () =>
+        it('learns the exit status of containers that exited while it was down', () =>
           inWorld(async (subject, runtime) => {
             const sandbox = await runtime.runPodSandbox(subject.pod);
             const command = ['sh', '-c', 'sleep 0.5; echo late; exit 6'];
@@ -460,18 +456,22 @@ export function runtimeCompliance(
             });
           }));
 
-      whereItCannot('survival', 'finds ended what could not go on', async (subject, runtime) => {
-        const id = await start(subject, runtime, { does: 'run' });
-        await runtime.shutdown();
-        expect(await runtime.containerStatus(id)).toMatchObject({ state: 'Exited' });
-        await inNextLife(subject, async (next) => {
-          expect(await next.containerStatus(id)).toMatchObject({ state: 'Exited', reason: 'Error' });
-        });
-      });
+      whereItCannot(
+        'survival',
+        'finds containers exited if they cannot outlive the agent',
+        async (subject, runtime) => {
+          const id = await start(subject, runtime, { does: 'run' });
+          await runtime.shutdown();
+          expect(await runtime.containerStatus(id)).toMatchObject({ state: 'Exited' });
+          await inNextLife(subject, async (next) => {
+            expect(await next.containerStatus(id)).toMatchObject({ state: 'Exited', reason: 'Error' });
+          });
+        },
+      );
     });
 
     describe('images', () => {
-      it('that cannot be had are refused by name', () =>
+      it('that are unavailable are rejected by name', () =>
         inWorld(async (_subject, runtime) => {
           const missing = 'registry.invalid/no/such-image:1';
           await refuses(runtime.pullImage(missing), 'ImagePull', missing);
@@ -490,7 +490,7 @@ export function runtimeCompliance(
         expect((await runtime.listImages()).map((one) => one.id)).not.toContain(id);
       });
 
-      whereItCannot('images', 'take no room', async (_subject, runtime) => {
+      whereItCannot('images', 'use no disk space', async (_subject, runtime) => {
         expect(await runtime.listImages()).toEqual([]);
         expect(await runtime.imageFsInfo()).toBeUndefined();
       });
@@ -499,7 +499,7 @@ export function runtimeCompliance(
     describe('mounts', () => {
       whereItCan(
         'mounts',
-        'show the host’s files, and can be written where that is allowed',
+        'expose host files, and are writable only if not read-only',
         async (subject, runtime) => {
           const { directory, platform } = subject;
           await platform.disk.makeDirectory(`${directory}/in`);
@@ -517,7 +517,7 @@ export function runtimeCompliance(
         },
       );
 
-      whereItCannot('mounts', 'are refused', async (subject, runtime) => {
+      whereItCannot('mounts', 'are rejected', async (subject, runtime) => {
         const mounts = [{ hostPath: subject.directory, containerPath: '/data', readOnly: true }];
         const config = containerOf(subject, subject.command({ does: 'run' }), { mounts });
         await refuses(
@@ -529,7 +529,7 @@ export function runtimeCompliance(
     });
 
     describe('resources', () => {
-      whereItCan('limits', 'end what takes more memory than it may', async (subject, runtime) => {
+      whereItCan('limits', 'kill a container that exceeds its memory limit', async (subject, runtime) => {
         const sandbox = await runtime.runPodSandbox(subject.pod);
         const resources = { memoryLimitBytes: 24 * mebibyte, cpuShares: 512, cpuQuotaMicros: 100_000 };
         const greedy = containerOf(subject, ['sh', '-c', hog], { resources });
@@ -538,7 +538,7 @@ export function runtimeCompliance(
         expect(await untilExited(subject, runtime, id)).toMatchObject({ exitCode: 137, reason: 'OOMKilled' });
       });
 
-      whereItCan('limits', 'change while the container runs', async (subject, runtime) => {
+      whereItCan('limits', 'can change while the container runs', async (subject, runtime) => {
         const id = await start(subject, runtime, { does: 'run' }, { resources: { cpuShares: 2 } });
         await runtime.updateContainerResources(id, { memoryLimitBytes: 24 * mebibyte });
         expect(await exec(runtime, id, ['sh', '-c', hog])).toMatchObject({ exitCode: 137 });
@@ -546,7 +546,7 @@ export function runtimeCompliance(
         await refuses(runtime.updateContainerResources(id, { memoryLimitBytes: 32 * mebibyte }), 'NotFound');
       });
 
-      whereItCannot('limits', 'are refused, or said to be withheld', async (subject, runtime) => {
+      whereItCannot('limits', 'are rejected, or declared as unenforced', async (subject, runtime) => {
         const resources = { memoryLimitBytes: 24 * mebibyte };
         const config = containerOf(subject, subject.command({ does: 'run' }), { resources });
         await refusesOrWithholds(subject, runtime, 'resources', config);
@@ -556,7 +556,7 @@ export function runtimeCompliance(
     });
 
     describe('security', () => {
-      whereItCan('rights', 'is who runs, and what he may', async (subject, runtime) => {
+      whereItCan('rights', 'sets the user, groups and privileges', async (subject, runtime) => {
         const security = {
           user: 1234,
           group: 2345,
@@ -574,14 +574,14 @@ export function runtimeCompliance(
 
       whereItCan(
         'rights',
-        'keeps root from the settings and the secrets of the kernel',
+        'protects kernel settings and sensitive /proc files from root',
         async (subject, runtime) => {
           const script = 'grep -c " /proc/sys proc ro" /proc/mounts; grep -c . /proc/timer_list; true';
           expect(await outputOf(subject, runtime, script, {})).toBe('1\n0\n');
         },
       );
 
-      whereItCannot('rights', 'is refused, or said to be withheld', async (subject, runtime) => {
+      whereItCannot('rights', 'is rejected, or declared as unenforced', async (subject, runtime) => {
         const security = { user: 1234 };
         const config = containerOf(subject, subject.command({ does: 'run' }), { security });
         await refusesOrWithholds(subject, runtime, 'security', config);
@@ -656,10 +656,10 @@ async function attach(runtime: Runtime, id: string, terminal: boolean) {
 /** Expects a RuntimeError with `code` and a message that contains `named`. */
 async function refuses(attempt: Promise<unknown>, code: RuntimeErrorCode, named = ''): Promise<void> {
   const outcome = await attempt.then(
-    () => 'it was done',
+    () => 'the call succeeded',
     (error: unknown) => error,
   );
-  if (!(outcome instanceof RuntimeError)) throw new Error('no RuntimeError', { cause: outcome });
+  if (!(outcome instanceof RuntimeError)) throw new Error('expected a RuntimeError', { cause: outcome });
   expect(outcome).toMatchObject({ code, message: expect.stringContaining(named) });
 }
 
@@ -689,20 +689,16 @@ async function until(subject: RuntimeSubject, what: string, holds: () => Promise
     if (await holds()) return;
     await subject.platform.clock.sleep(10);
   }
-  throw new Error(`waited in vain: ${what}`);
+  throw new Error(`timed out waiting for: ${what}`);
 }
 
 async function untilExited(subject: RuntimeSubject, runtime: Runtime, id: string): Promise<RuntimeContainer> {
-  await until(
-    subject,
-    'the container ends',
-    async () => (await runtime.containerStatus(id)).state === 'Exited',
-  );
+  await until(subject, 'container exit', async () => (await runtime.containerStatus(id)).state === 'Exited');
   return await runtime.containerStatus(id);
 }
 
 function untilLogged(subject: RuntimeSubject, runtime: Runtime, id: string): Promise<void> {
-  return until(subject, 'the container writes', async () => (await logOf(runtime, id, wholeLog)) !== '');
+  return until(subject, 'container output', async () => (await logOf(runtime, id, wholeLog)) !== '');
 }
 
 export async function logOf(

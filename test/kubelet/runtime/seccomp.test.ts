@@ -37,7 +37,7 @@ function ask(
     else if (code === 0x06) return operand;
     else throw new Error(`unknown instruction ${code}`);
   }
-  throw new Error('the program has no end');
+  throw new Error('the program ended without a return instruction');
 }
 
 function holds({ op, value, valueTwo = 0 }: SeccompArgument, argument: number): boolean {
@@ -80,7 +80,7 @@ describe('a seccomp filter', () => {
     }
   });
 
-  it('cannot be got around with calls of other architectures', () => {
+  it('cannot be bypassed with calls of other architectures', () => {
     const syscalls = [{ names: ['mkdir'], action: 'SCMP_ACT_ERRNO' }];
     const filter = compileFilter({ defaultAction: 'SCMP_ACT_ALLOW', syscalls }, amd64);
     expect(ask(filter, 'mkdir')).toBe(errno + 1);
@@ -89,7 +89,7 @@ describe('a seccomp filter', () => {
     expect(ask(filter, 0x4000_0000 + 83)).toBe(errno + 38);
   });
 
-  it('gives a container by default what it may have anyway', () => {
+  it('allows by default only the calls that match the container’s capabilities', () => {
     const usual = compileFilter(defaultProfile({}, amd64), amd64);
     const administrator = compileFilter(defaultProfile({ addCapabilities: ['SYS_ADMIN'] }, amd64), amd64);
     for (const call of ['read', 'execve', 'futex_waitv', 'chroot', 'ptrace', 'removexattrat'])
@@ -110,17 +110,19 @@ describe('a seccomp filter', () => {
     expect(ask(usual, 999)).toBe(errno + 38);
   });
 
-  it('is not made of a profile that is understood by half', () => {
+  it('is not built from a profile with unknown or invalid fields', () => {
     const parse = (profile: unknown) => () => parseProfile(JSON.stringify(profile), '/x.json');
     const defaultAction = 'SCMP_ACT_ERRNO';
     expect(parse({ defaultAction: 'SCMP_ACT_NOTIFY' })).toThrow(
       'seccomp profile /x.json: defaultAction must be one of',
     );
     const rule = { names: ['read'], action: 'SCMP_ACT_ALLOW', includes: { caps: ['CAP_BPF'] } };
-    expect(parse({ defaultAction, syscalls: [rule] })).toThrow('syscalls[0].includes is not known');
+    expect(parse({ defaultAction, syscalls: [rule] })).toThrow(
+      'syscalls[0].includes is not a supported field',
+    );
     const args = [{ index: 6, value: 1, op: 'SCMP_CMP_EQ' }];
     expect(parse({ defaultAction, syscalls: [{ ...rule, includes: undefined, args }] })).toThrow(
-      'compares nothing',
+      'is not a valid comparison',
     );
   });
 });

@@ -85,7 +85,7 @@ describe('what a container sees', requires('containerd'), () => {
         if (terminated !== undefined) return terminated.message ?? '';
         await new Promise((resume) => setTimeout(resume, 20));
       }
-      throw new Error(`${name} does not end: ${JSON.stringify(statusOf()?.containerStatuses)}`);
+      throw new Error(`${name} did not exit: ${JSON.stringify(statusOf()?.containerStatuses)}`);
     } finally {
       api.delete('pods', name, 'default', 1);
       while (statusOf() !== undefined) await new Promise((resume) => setTimeout(resume, 20));
@@ -96,7 +96,7 @@ describe('what a container sees', requires('containerd'), () => {
     }
   }
 
-  it('its volumes, whole and in part, and its hosts file; and the API sees its last words', async () => {
+  it('its volumes, subPaths and hosts file, which it reports in its termination message', async () => {
     const put = <T extends ConfigMap | Secret>(kind: T['kind'], name: string, data: T['data']) =>
       api.put<T>(`${kind.toLowerCase()}s`, {
         apiVersion: 'v1',
@@ -156,7 +156,7 @@ describe('what a container sees', requires('containerd'), () => {
     ]);
   }, 60_000);
 
-  it('the hook before its end, where that writes', async () => {
+  it('a file that its preStop hook writes', async () => {
     const path = join(directory, 'told');
     await mkdir(path);
     const preStop = { exec: { command: ['sh', '-c', 'echo bye > /told/f'] } };

@@ -93,13 +93,13 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
       }
     };
 
-    it('makes a subPath as open as its volume', () =>
+    it('creates a subPath with the mode of its volume', () =>
       inWorld(async ({ world, pod, place }) => {
         const path = await place(pod({ emptyDir: {} }, { mount: { subPath: 'a/b' } }));
         expect(await world.platform.files.describe(path)).toMatchObject({ mode: 0o777 });
       }));
 
-    it('renews a token, and holds nothing up, when a ConfigMap was deleted under a pod', () =>
+    it('still refreshes a token, without blocking the pod, after a mounted ConfigMap is deleted', () =>
       inWorld(async ({ objects, place, read }) => {
         const volumes = [
           { name: 'map', configMap: { name: 'map' } },
@@ -114,7 +114,7 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(await read(`${await place(web)}/token`)).toBe('new');
       }));
 
-    it('keeps an emptyDir for as long as the pod, open to every user', () =>
+    it('keeps an emptyDir for the pod’s lifetime, writable by every user', () =>
       inWorld(async ({ world, volumes, pod, place }) => {
         const { disk, files } = world.platform;
         const web = pod({ emptyDir: {} });
@@ -129,7 +129,7 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(await place(pod({ emptyDir: { medium: 'Memory' } }))).toContain('/memory/');
       }));
 
-    it('replaces all files of a ConfigMap at once when it changes', () =>
+    it('replaces all files of a ConfigMap atomically when it changes', () =>
       inWorld(async ({ world, objects, pod, place, read }) => {
         const { disk, files } = world.platform;
         const web = pod({ configMap: { name: 'settings', defaultMode: 0o440 } });
@@ -150,7 +150,7 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(await disk.exists(before)).toBe(false);
       }));
 
-    it('says what is missing, unless it is optional', () =>
+    it('reports missing sources, unless they are optional', () =>
       inWorld(async ({ world, objects, volumes, pod, place }) => {
         const missing = (volume: Omit<Volume, 'name'>) => volumes.setUp(pod(volume));
         const failed = 'MountVolume.SetUp failed for volume "v" : ';
@@ -164,10 +164,12 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         const path = await place(pod({ configMap: { name: 'c', items, optional: true } }));
         expect(await world.platform.disk.list(path)).toHaveLength(2);
         await volumes.tearDown();
-        expect(await missing({ nfs: {} } as object)).toBe(`${failed}this kubelet has no volumes of kind nfs`);
+        expect(await missing({ nfs: {} } as object)).toBe(
+          `${failed}this kubelet does not support volumes of type nfs`,
+        );
       }));
 
-    it('projects several sources into one folder, in memory', () =>
+    it('projects several sources into one directory, in memory', () =>
       inWorld(async ({ objects, pod, place, read }) => {
         objects.secret = { key: 'aGlkZGVu' };
         const sources = [
@@ -197,7 +199,7 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(await read(`${path}/token`)).toBe('renewed');
       }));
 
-    it('takes from the host what is there, and of the type that was asked for', () =>
+    it('checks the type of a hostPath, and creates it if the type allows', () =>
       inWorld(async ({ world, volumes, pod, place }) => {
         const { disk, files } = world.platform;
         const path = `${world.directory}/on-the-host`;
@@ -212,7 +214,7 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(await volumes.setUp(of('Socket'))).toContain('is not a socket file');
       }));
 
-    it('finds the volume behind a claim', () =>
+    it('resolves a claim to its persistent volume', () =>
       inWorld(async ({ world, objects, volumes, pod, place }) => {
         const web = pod({ persistentVolumeClaim: { claimName: 'data' } });
         expect(await volumes.setUp(web)).toContain('persistentvolumeclaim "data" not found');
@@ -231,7 +233,7 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(await volumes.setUp(web)).toContain('belongs to another claim');
       }));
 
-    it('mounts a part of a volume, and nothing outside it', () =>
+    it('mounts a subPath, and never one outside the volume', () =>
       inWorld(async ({ world, volumes, pod, place }) => {
         const { disk, files } = world.platform;
         const part = pod({ emptyDir: {} }, { mount: { subPathExpr: 'logs/$(POD)' } });
@@ -278,7 +280,7 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(await world.platform.disk.exists(`${world.directory}/volumes/u1`)).toBe(false);
       }));
 
-    it('gives volumes to the group of the pod', () =>
+    it('applies the pod’s fsGroup to volumes', () =>
       inWorld(async ({ world, objects, volumes, pod, place }) => {
         const { files } = world.platform;
         // Use the test user's own group, to which even a non-root user may assign files.
@@ -292,7 +294,7 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(await files.describe(`${await place(web)}/key`)).toMatchObject({ group, mode: 0o440 });
       }));
 
-    it('keeps the bytes of binary values', () =>
+    it('preserves binary values', () =>
       inWorld(async ({ objects, pod, place, world }) => {
         objects.secret = { raw: '/wD+' };
         const path = await place(pod({ secret: { secretName: 's' } }));
