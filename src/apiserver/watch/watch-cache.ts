@@ -178,11 +178,11 @@ export class WatchCache {
     const deadline = clock.setTimer(freshnessTimeoutMillis, () => waiter.done.resolve(false));
     let poll: Timer | undefined;
     // etcd ignores a progress request while a watch is catching up, so repeat it.
-    const ask = (): void => {
+    const pollProgress = (): void => {
       this.requestProgress();
-      poll = clock.setTimer(progressPollMillis, ask);
+      poll = clock.setTimer(progressPollMillis, pollProgress);
     };
-    ask();
+    pollProgress();
     const fresh = await waiter.done.promise;
     this.#waiters = this.#waiters.filter((one) => one !== waiter);
     deadline.cancel();

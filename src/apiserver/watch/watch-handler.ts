@@ -82,12 +82,13 @@ export async function startWatch(
   }
 
   const { clock, random } = platform;
-  const asked = Math.min(options.timeoutSeconds ?? 0, watchSecondsMax);
-  const timeoutSeconds = asked > 0 ? asked : watchSecondsMin + random.integer(watchSecondsMin);
+  const requestedSeconds = Math.min(options.timeoutSeconds ?? 0, watchSecondsMax);
+  const timeoutSeconds =
+    requestedSeconds > 0 ? requestedSeconds : watchSecondsMin + random.integer(watchSecondsMin);
   const watcher = new Watcher({
     clock,
     rounds: cache.rounds,
-    frameOf: (shown) => presentation.event(shown),
+    frameOf: (visible) => presentation.event(visible),
     backlog,
     timeoutMillis: timeoutSeconds * 1000,
     ...(options.allowWatchBookmarks && {
@@ -102,8 +103,8 @@ export async function startWatch(
     {
       changed: (event) => {
         if (event.revision <= startRevision) return;
-        const shown = seen(event);
-        if (shown !== undefined) watcher.push(shown);
+        const visible = seen(event);
+        if (visible !== undefined) watcher.push(visible);
       },
       ended: (why) =>
         watcher.end(why === 'expired' ? tooOld(startRevision, cache.oldestRevision) : undefined),
@@ -114,8 +115,8 @@ export async function startWatch(
 
   function* framesOf(changes: readonly CacheEvent[]): Generator<Uint8Array, void> {
     for (const event of changes) {
-      const shown = seen(event);
-      if (shown !== undefined) yield presentation.event(shown);
+      const visible = seen(event);
+      if (visible !== undefined) yield presentation.event(visible);
     }
   }
 
