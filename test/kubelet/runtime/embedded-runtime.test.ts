@@ -42,8 +42,11 @@ describe('with namespaces', requires('namespaces'), () => {
   afterAll(() => rm(base, { recursive: true, force: true }));
 });
 
-async function subjectIn(make: () => Promise<RuntimeWorld>, isolation?: Isolation): Promise<RuntimeSubject> {
-  const world = await make();
+async function subjectIn(
+  createWorld: () => Promise<RuntimeWorld>,
+  isolation?: Isolation,
+): Promise<RuntimeSubject> {
+  const world = await createWorld();
   return {
     ...world,
     pod,
@@ -69,9 +72,9 @@ async function subjectIn(make: () => Promise<RuntimeWorld>, isolation?: Isolatio
 describe.each([
   ['os', osWorld],
   ['sim', simWorld],
-])('embedded runtime: %s', (_name, make) => {
+])('embedded runtime: %s', (_name, createWorld) => {
   const inWorld = async (work: (world: RuntimeSubject) => Promise<void>): Promise<void> => {
-    const world = await subjectIn(make);
+    const world = await subjectIn(createWorld);
     try {
       await world.run(() => work(world));
     } finally {
@@ -104,10 +107,10 @@ describe.each([
       expect(await outputOf(world, runtime, { does: 'exit', code: 0, stdout: lines })).toBe(lines);
       await runtime.shutdown();
       const [container] = await runtime.listContainers();
-      const folder = `${world.directory}/pods/${must(container).sandboxId}/main`;
-      expect(await world.platform.disk.list(folder)).toEqual(['0.log', '0.log.1']);
+      const logDirectory = `${world.directory}/pods/${must(container).sandboxId}/main`;
+      expect(await world.platform.disk.list(logDirectory)).toEqual(['0.log', '0.log.1']);
       await runtime.removeContainer(must(container).id);
-      expect(await world.platform.disk.list(folder)).toEqual([]);
+      expect(await world.platform.disk.list(logDirectory)).toEqual([]);
     }));
 });
 

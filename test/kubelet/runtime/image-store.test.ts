@@ -272,8 +272,8 @@ describe('an image of layer format 1', () => {
     const registry = { isUp: true, requests: [] as string[] };
     const server = createServer(({ url = '' }, response) => {
       registry.requests.push(url);
-      const wanted = url.replace(/\/1$/, `/${manifest}`).slice(-64);
-      const blob = registry.isUp ? layout.find(({ path }) => String(path).endsWith(wanted)) : undefined;
+      const digestSuffix = url.replace(/\/1$/, `/${manifest}`).slice(-64);
+      const blob = registry.isUp ? layout.find(({ path }) => String(path).endsWith(digestSuffix)) : undefined;
       response.writeHead(blob === undefined ? 404 : 200).end(blob?.bytes);
     });
     await new Promise<void>((done) => server.listen(0, '127.0.0.1', done));

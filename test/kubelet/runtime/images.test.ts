@@ -39,7 +39,7 @@ describe('an image from a registry', requires('namespaces', 'busybox'), () => {
   const platform = createOsPlatform({ hostname: 'local', logger: silent });
   const toolPath = process.env['PATH'] ?? '';
   const blobs = new Map<string, Buffer>();
-  const asked: string[] = [];
+  const requestUrls: string[] = [];
   let registry: ReturnType<typeof createServer>;
   let directory: string;
   let runtime: EmbeddedRuntime;
@@ -53,7 +53,7 @@ describe('an image from a registry', requires('namespaces', 'busybox'), () => {
       return { mediaType, digest, size: bytes.length };
     };
     const json = (value: object): Buffer => Buffer.from(JSON.stringify(value));
-    const text = (path: string, words: string) => ({ path, bytes: Buffer.from(words) });
+    const text = (path: string, content: string) => ({ path, bytes: Buffer.from(content) });
     const lower = tar([
       { path: 'bin/' },
       { path: 'bin/busybox', bytes: readFileSync(busybox) },
@@ -93,7 +93,7 @@ describe('an image from a registry', requires('namespaces', 'busybox'), () => {
     pinned = add('application/vnd.oci.image.index.v1+json', index).digest;
     registry = createServer((request, response) => {
       const url = request.url ?? '';
-      asked.push(url);
+      requestUrls.push(url);
       const { port } = registry.address() as AddressInfo;
       if (url.startsWith('/token')) return void response.end('{"token":"let-me-in"}');
       if (request.headers.authorization !== 'Bearer let-me-in') {
@@ -132,9 +132,9 @@ describe('an image from a registry', requires('namespaces', 'busybox'), () => {
   it('is pulled once, and runs according to its config', async () => {
     await expect(runtime.pullImage(name, { never: true })).rejects.toThrow('is not on this node');
     const id = await runtime.pullImage(name);
-    const requests = asked.length;
+    const requests = requestUrls.length;
     expect(await runtime.pullImage(name)).toBe(id);
-    expect(asked).toHaveLength(requests);
+    expect(requestUrls).toHaveLength(requests);
     const sandbox = await runtime.runPodSandbox({
       namespace: 'default',
       name: 'web',

@@ -116,11 +116,11 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
       'applies the default seccomp profile (no-new-privileges: %s)',
       async (noNewPrivileges) => {
         const security = { seccompProfile: 'RuntimeDefault', noNewPrivileges };
-        const look =
+        const inspectScript =
           'grep Seccomp: /proc/self/status; echo "$PERL5OPT$HOME"; unshare -U true 2>&1 || echo refused';
         const environment = { PERL5OPT: '-MNone', LC_ALL: 'xx_XX', HOME: '/tmp' };
         const seen = /^Seccomp:\t2\n-MNone\/tmp\nunshare: .*not permitted\nrefused\n$/;
-        expect((await run(look, { security, environment })).log).toMatch(seen);
+        expect((await run(inspectScript, { security, environment })).log).toMatch(seen);
         const id = await start('trap exit TERM; while :; do sleep 0.1; done', { security, environment });
         let output = '';
         const exec = async (command: readonly [string, ...string[]]) => {
@@ -132,7 +132,7 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
           });
           return await child.exited;
         };
-        await exec(['sh', '-c', look]);
+        await exec(['sh', '-c', inspectScript]);
         expect(output).toMatch(seen);
         await expect(exec(['no-such-program'])).rejects.toThrow('cannot start no-such-program');
         await runtime.stopContainer(id, 5000);
@@ -192,7 +192,7 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
     });
 
     /** Runs a script in a running container and returns its output. */
-    async function said(id: string, script: string, terminal = false): Promise<string> {
+    async function execScript(id: string, script: string, terminal = false): Promise<string> {
       let text = '';
       const output = (_stream: unknown, bytes: Uint8Array) => void (text += Buffer.from(bytes).toString());
       const child = await runtime.exec(id, {
@@ -219,26 +219,26 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
       const environment = { LANGCHAIN_KEY: 'hush', SHELLY_KEY: 'hush', BASHO_KEY: 'hush' };
       const id = await start('/bin/sleep 60', { environment });
       const spawn = vi.spyOn(platform.processes, 'spawn');
-      expect(await said(id, 'echo $LANGCHAIN_KEY')).toBe('hush');
-      const words = spawn.mock.calls.flatMap(([{ command }]) => command);
+      expect(await execScript(id, 'echo $LANGCHAIN_KEY')).toBe('hush');
+      const args = spawn.mock.calls.flatMap(([{ command }]) => command);
       spawn.mockRestore();
-      expect(words.join(' ')).toContain('nsenter');
-      expect(words.join(' ')).not.toContain('hush');
+      expect(args.join(' ')).toContain('nsenter');
+      expect(args.join(' ')).not.toContain('hush');
       await runtime.stopContainer(id, 0);
     });
 
     it('does not let a container’s variables choose what runs on the host', async () => {
       const id = await start('/bin/sleep 60', { environment: { SHELL: '/bin/echo' } });
-      expect(await said(id, 'echo $SHELL', true)).toBe('/bin/echo');
+      expect(await execScript(id, 'echo $SHELL', true)).toBe('/bin/echo');
       await runtime.stopContainer(id, 0);
     });
 
     if (level === 'namespaces')
       it('loads no library named by the container while it has host privileges', async () => {
         const id = await start('sleep 60');
-        await said(id, 'echo /own.so >/etc/ld.so.preload');
+        await execScript(id, 'echo /own.so >/etc/ld.so.preload');
         expect(
-          (await said(id, ':')).match(/own\.so/g),
+          (await execScript(id, ':')).match(/own\.so/g),
           'only the container’s own shell tries to load it',
         ).toHaveLength(1);
         await runtime.stopContainer(id, 0);
@@ -257,12 +257,12 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
 
     it('rejects exec with a RuntimeError while a container is exiting', async () => {
       const id = await start('sleep 0.2');
-      const knocks: Promise<unknown>[] = [];
+      const attempts: Promise<unknown>[] = [];
       while ((await runtime.containerStatus(id)).state === 'Running') {
-        knocks.push(said(id, '\0').catch((error: Error) => error.name));
+        attempts.push(execScript(id, '\0').catch((error: Error) => error.name));
         await new Promise((resume) => setTimeout(resume, 1));
       }
-      expect(new Set(await Promise.all(knocks))).toEqual(new Set(['RuntimeError']));
+      expect(new Set(await Promise.all(attempts))).toEqual(new Set(['RuntimeError']));
     });
 
     if (level === 'namespaces')
