@@ -67,10 +67,10 @@ const hog = 'a=0123456789abcdef; while :; do a=$a$a; done';
 export function runtimeCompliance(
   name: string,
   can: RuntimeAbilities,
-  make: () => Promise<RuntimeSubject>,
+  createSubject: () => Promise<RuntimeSubject>,
 ): void {
   const inWorld = async (work: Case): Promise<void> => {
-    const subject = await make();
+    const subject = await createSubject();
     try {
       await subject.run(async () => {
         const runtime = await subject.open();
@@ -84,10 +84,10 @@ export function runtimeCompliance(
       await subject.close();
     }
   };
-  const whereItCan = (ability: keyof RuntimeAbilities, title: string, work: Case): void => {
+  const itIfSupported = (ability: keyof RuntimeAbilities, title: string, work: Case): void => {
     if (can[ability]) it(title, () => inWorld(work));
   };
-  const whereItCannot = (ability: keyof RuntimeAbilities, title: string, work: Case): void => {
+  const itIfUnsupported = (ability: keyof RuntimeAbilities, title: string, work: Case): void => {
     if (!can[ability]) it(title, () => inWorld(work));
   };
 
@@ -130,7 +130,7 @@ export function runtimeCompliance(
           await runtime.stopPodSandbox(sandboxId);
           expect(await runtime.containerStatus(id)).toMatchObject({ state: 'Exited', exitCode: 137 });
           const late = containerOf(subject, subject.command({ does: 'run' }), { attempt: 1 });
-          await refuses(runtime.createContainer(sandboxId, late), 'NotFound');
+          await expectRuntimeError(runtime.createContainer(sandboxId, late), 'NotFound');
         }));
 
       it('are removed together with their containers', () =>
@@ -142,7 +142,7 @@ export function runtimeCompliance(
           await runtime.stopPodSandbox(sandboxId);
           expect(await runtime.listContainers()).toEqual([]);
           expect(await runtime.listPodSandbox()).toEqual([]);
-          await refuses(runtime.containerStatus(id), 'NotFound');
+          await expectRuntimeError(runtime.containerStatus(id), 'NotFound');
         }));
     });
 
@@ -172,7 +172,7 @@ export function runtimeCompliance(
           expect(failed).toMatchObject({ exitCode: 3, reason: 'Error' });
           expect(must(failed.startedAtMillis)).toBeGreaterThanOrEqual(failed.createdAtMillis);
           expect(must(failed.finishedAtMillis)).toBeGreaterThanOrEqual(must(failed.startedAtMillis));
-          await refuses(runtime.startContainer(id), 'InvalidArgument');
+          await expectRuntimeError(runtime.startContainer(id), 'InvalidArgument');
 
           const next = await start(subject, runtime, { does: 'exit', code: 0 }, { attempt: 1 });
           expect(await untilExited(subject, runtime, next)).toMatchObject({
@@ -210,7 +210,7 @@ export function runtimeCompliance(
         inWorld(async (subject, runtime) => {
           const sandbox = await runtime.runPodSandbox(subject.pod);
           const id = await runtime.createContainer(sandbox, containerOf(subject, ['no-such-program']));
-          await refuses(runtime.startContainer(id), 'StartFailed', 'no-such-program');
+          await expectRuntimeError(runtime.startContainer(id), 'StartFailed', 'no-such-program');
           const status = await runtime.containerStatus(id);
           expect(status).toMatchObject({ state: 'Exited', exitCode: 128, reason: 'StartError' });
           expect(status.message).toContain('no-such-program');
@@ -227,7 +227,7 @@ export function runtimeCompliance(
           expect(await runtime.containerStatus(id)).toEqual(ended);
         }));
 
-      whereItCan('shell', 'receive their custom stop signal', async (subject, runtime) => {
+      itIfSupported('shell', 'receive their custom stop signal', async (subject, runtime) => {
         const traps = `trap 'exit 1' TERM; trap 'exit 4' USR1; trap 'exit 5' 37`;
         const command = ['sh', '-c', `${traps}; echo started; while :; do sleep 0.1; done`];
         const sandbox = await runtime.runPodSandbox(subject.pod);
@@ -235,7 +235,7 @@ export function runtimeCompliance(
         for (const [attempt, stopSignal] of ['SIGUSR1', 'SIGRTMIN+3'].entries()) {
           const config = containerOf(subject, command, { stopSignal, attempt });
           if (runtimeName === 'containerd') {
-            await refuses(runtime.createContainer(sandbox, config), 'Unsupported', stopSignal);
+            await expectRuntimeError(runtime.createContainer(sandbox, config), 'Unsupported', stopSignal);
             continue;
           }
           const id = await runtime.createContainer(sandbox, config);
@@ -252,10 +252,10 @@ export function runtimeCompliance(
           await untilLogged(subject, runtime, id);
           const { clock } = subject.platform;
           const startedAtMillis = clock.monotonicMillis();
-          const patient = runtime.stopContainer(id, 60_000);
-          const hasty = runtime.stopContainer(id, 100);
-          const lazy = runtime.stopContainer(id, 90_000);
-          await Promise.all([patient, hasty, lazy]);
+          const longStop = runtime.stopContainer(id, 60_000);
+          const shortStop = runtime.stopContainer(id, 100);
+          const longerStop = runtime.stopContainer(id, 90_000);
+          await Promise.all([longStop, shortStop, longerStop]);
           expect(await runtime.containerStatus(id)).toMatchObject({ state: 'Exited', exitCode: 137 });
           expect(clock.monotonicMillis() - startedAtMillis).toBeLessThan(20_000);
           expect(clock.monotonicMillis() - startedAtMillis).toBeGreaterThanOrEqual(99);
@@ -264,15 +264,15 @@ export function runtimeCompliance(
       it('can be removed only after they have exited', () =>
         inWorld(async (subject, runtime) => {
           const id = await start(subject, runtime, { does: 'run' });
-          await refuses(runtime.removeContainer(id), 'InvalidArgument');
+          await expectRuntimeError(runtime.removeContainer(id), 'InvalidArgument');
           await runtime.stopContainer(id, 0);
           await runtime.removeContainer(id);
           await runtime.removeContainer(id);
           await runtime.stopContainer(id, 0);
           expect(await runtime.listContainers()).toEqual([]);
-          await refuses(runtime.containerStatus(id), 'NotFound');
-          await refuses(runtime.startContainer(id), 'NotFound');
-          await refuses(logOf(runtime, id, wholeLog), 'NotFound');
+          await expectRuntimeError(runtime.containerStatus(id), 'NotFound');
+          await expectRuntimeError(runtime.startContainer(id), 'NotFound');
+          await expectRuntimeError(logOf(runtime, id, wholeLog), 'NotFound');
         }));
 
       it('are measured while they run', () =>
@@ -289,9 +289,9 @@ export function runtimeCompliance(
       it('notify subscribers of state changes', () =>
         inWorld(async (subject, runtime) => {
           const changed: string[] = [];
-          const deaf: string[] = [];
+          const unsubscribed: string[] = [];
           const unsubscribe = runtime.subscribe((uid) => void changed.push(uid));
-          runtime.subscribe((uid) => void deaf.push(uid))();
+          runtime.subscribe((uid) => void unsubscribed.push(uid))();
           const id = await start(subject, runtime, { does: 'run' });
           await until(subject, 'start notification', () => Promise.resolve(changed.length > 0));
           changed.length = 0;
@@ -299,7 +299,7 @@ export function runtimeCompliance(
           await until(subject, 'exit notification', () => Promise.resolve(changed.length > 0));
           unsubscribe();
           expect(new Set(changed)).toEqual(new Set([subject.pod.uid]));
-          expect(deaf).toEqual([]);
+          expect(unsubscribed).toEqual([]);
         }));
     });
 
@@ -354,19 +354,19 @@ export function runtimeCompliance(
           );
           const color = subject.command({ does: 'print-environment', variable: 'COLOR' });
           expect(await exec(runtime, id, color)).toMatchObject({ exitCode: 0, stdout: 'red\n' });
-          await refuses(exec(runtime, id, ['no-such-program']), 'StartFailed', 'no-such-program');
+          await expectRuntimeError(exec(runtime, id, ['no-such-program']), 'StartFailed', 'no-such-program');
           await runtime.stopContainer(id, 0);
-          await refuses(exec(runtime, id, color), 'NotFound');
+          await expectRuntimeError(exec(runtime, id, color), 'NotFound');
         }));
 
-      whereItCan('shell', 'forwards stdin, stdout and stderr', async (subject, runtime) => {
+      itIfSupported('shell', 'forwards stdin, stdout and stderr', async (subject, runtime) => {
         const id = await start(subject, runtime, { does: 'run' });
         const script = 'read first; echo "got $first"; echo problem >&2';
         const done = await exec(runtime, id, ['sh', '-c', script], { input: 'one\n' });
         expect(done).toEqual({ exitCode: 0, stdout: 'got one\n', stderr: 'problem\n' });
       });
 
-      whereItCan('shell', 'allocates a terminal only on request', async (subject, runtime) => {
+      itIfSupported('shell', 'allocates a terminal only on request', async (subject, runtime) => {
         const id = await start(subject, runtime, { does: 'run' });
         const command = ['sh', '-c', 'if [ -t 1 ]; then echo terminal; else echo pipe; fi; exit 4'] as const;
         expect(await exec(runtime, id, command)).toMatchObject({ exitCode: 4, stdout: 'pipe\n' });
@@ -376,7 +376,7 @@ export function runtimeCompliance(
     });
 
     describe('attach', () => {
-      whereItCan('shell', 'connects to the main process until it exits', async (subject, runtime) => {
+      itIfSupported('shell', 'connects to the main process until it exits', async (subject, runtime) => {
         const command = ['sh', '-c', 'cat; echo over; echo problem >&2'];
         const config = containerOf(subject, command, { input: 'once' });
         const id = await runtime.createContainer(await runtime.runPodSandbox(subject.pod), config);
@@ -387,10 +387,10 @@ export function runtimeCompliance(
         expect(await program.exited).toEqual({ exitCode: 0 });
         expect(text).toEqual({ stdout: 'one\ntwoover\n', stderr: 'problem\n' });
         await untilExited(subject, runtime, id);
-        await refuses(attach(runtime, id, false), 'NotFound');
+        await expectRuntimeError(attach(runtime, id, false), 'NotFound');
       });
 
-      whereItCan('shell', 'supports a terminal, detaching and reattaching', async (subject, runtime) => {
+      itIfSupported('shell', 'supports a terminal, detaching and reattaching', async (subject, runtime) => {
         const script = `trap 'exit 9' TERM; while read -r line; do echo "<$line> $(stty size)"; done`;
         const config = { input: 'once', terminal: true } as const;
         const sandbox = await runtime.runPodSandbox(subject.pod);
@@ -419,7 +419,7 @@ export function runtimeCompliance(
           await untilExited(subject, runtime, id);
           const [containers, sandboxes] = [await runtime.listContainers(), await runtime.listPodSandbox()];
           await runtime.shutdown();
-          await inNextLife(subject, async (next) => {
+          await afterRestart(subject, async (next) => {
             expect(await next.listContainers()).toEqual(containers);
             expect(await next.listPodSandbox()).toEqual(sandboxes);
             expect(await logOf(next, id, wholeLog)).toBe('done\n');
@@ -427,12 +427,12 @@ export function runtimeCompliance(
           });
         }));
 
-      whereItCan('survival', 'adopts running containers unchanged', async (subject, runtime) => {
+      itIfSupported('survival', 'adopts running containers unchanged', async (subject, runtime) => {
         const running = await start(subject, runtime, { does: 'run' });
         await untilLogged(subject, runtime, running);
         const before = await runtime.containerStatus(running);
         await runtime.shutdown();
-        await inNextLife(subject, async (next) => {
+        await afterRestart(subject, async (next) => {
           expect(await next.containerStatus(running)).toEqual(before);
           const following = logOf(next, running, { ...wholeLog, follow: true });
           await next.stopContainer(running, 10_000);
@@ -450,20 +450,20 @@ export function runtimeCompliance(
             await runtime.startContainer(id);
             await runtime.shutdown();
             await subject.platform.clock.sleep(1_000);
-            await inNextLife(subject, async (next) => {
+            await afterRestart(subject, async (next) => {
               expect(await untilExited(subject, next, id)).toMatchObject({ exitCode: 6, reason: 'Error' });
               expect(await logOf(next, id, wholeLog)).toBe('late\n');
             });
           }));
 
-      whereItCannot(
+      itIfUnsupported(
         'survival',
         'finds containers exited if they cannot outlive the agent',
         async (subject, runtime) => {
           const id = await start(subject, runtime, { does: 'run' });
           await runtime.shutdown();
           expect(await runtime.containerStatus(id)).toMatchObject({ state: 'Exited' });
-          await inNextLife(subject, async (next) => {
+          await afterRestart(subject, async (next) => {
             expect(await next.containerStatus(id)).toMatchObject({ state: 'Exited', reason: 'Error' });
           });
         },
@@ -474,30 +474,34 @@ export function runtimeCompliance(
       it('that are unavailable are rejected by name', () =>
         inWorld(async (_subject, runtime) => {
           const missing = 'registry.invalid/no/such-image:1';
-          await refuses(runtime.pullImage(missing), 'ImagePull', missing);
-          await refuses(runtime.pullImage(missing, { never: true }), 'ImagePull', missing);
+          await expectRuntimeError(runtime.pullImage(missing), 'ImagePull', missing);
+          await expectRuntimeError(runtime.pullImage(missing, { never: true }), 'ImagePull', missing);
         }));
 
-      whereItCan('images', 'are listed with their names and size, and removed', async (subject, runtime) => {
-        const image = await must(subject.makeImage)();
-        const id = await runtime.pullImage(image);
-        const listed = must((await runtime.listImages()).find((one) => one.id === id));
-        expect(listed.tags).toContain(image);
-        expect(listed.sizeBytes).toBeGreaterThan(0);
-        expect(must(await runtime.imageFsInfo()).path).toMatch(/^\//);
-        await runtime.removeImage(id);
-        await runtime.removeImage(id);
-        expect((await runtime.listImages()).map((one) => one.id)).not.toContain(id);
-      });
+      itIfSupported(
+        'images',
+        'are listed with their names and size, and removed',
+        async (subject, runtime) => {
+          const image = await must(subject.makeImage)();
+          const id = await runtime.pullImage(image);
+          const listed = must((await runtime.listImages()).find((one) => one.id === id));
+          expect(listed.tags).toContain(image);
+          expect(listed.sizeBytes).toBeGreaterThan(0);
+          expect(must(await runtime.imageFsInfo()).path).toMatch(/^\//);
+          await runtime.removeImage(id);
+          await runtime.removeImage(id);
+          expect((await runtime.listImages()).map((one) => one.id)).not.toContain(id);
+        },
+      );
 
-      whereItCannot('images', 'use no disk space', async (_subject, runtime) => {
+      itIfUnsupported('images', 'use no disk space', async (_subject, runtime) => {
         expect(await runtime.listImages()).toEqual([]);
         expect(await runtime.imageFsInfo()).toBeUndefined();
       });
     });
 
     describe('mounts', () => {
-      whereItCan(
+      itIfSupported(
         'mounts',
         'expose host files, and are writable only if not read-only',
         async (subject, runtime) => {
@@ -517,10 +521,10 @@ export function runtimeCompliance(
         },
       );
 
-      whereItCannot('mounts', 'are rejected', async (subject, runtime) => {
+      itIfUnsupported('mounts', 'are rejected', async (subject, runtime) => {
         const mounts = [{ hostPath: subject.directory, containerPath: '/data', readOnly: true }];
         const config = containerOf(subject, subject.command({ does: 'run' }), { mounts });
-        await refuses(
+        await expectRuntimeError(
           runtime.createContainer(await runtime.runPodSandbox(subject.pod), config),
           'Unsupported',
           'mounts',
@@ -529,7 +533,7 @@ export function runtimeCompliance(
     });
 
     describe('resources', () => {
-      whereItCan('limits', 'kill a container that exceeds its memory limit', async (subject, runtime) => {
+      itIfSupported('limits', 'kill a container that exceeds its memory limit', async (subject, runtime) => {
         const sandbox = await runtime.runPodSandbox(subject.pod);
         const resources = { memoryLimitBytes: 24 * mebibyte, cpuShares: 512, cpuQuotaMicros: 100_000 };
         const greedy = containerOf(subject, ['sh', '-c', hog], { resources });
@@ -538,25 +542,28 @@ export function runtimeCompliance(
         expect(await untilExited(subject, runtime, id)).toMatchObject({ exitCode: 137, reason: 'OOMKilled' });
       });
 
-      whereItCan('limits', 'can change while the container runs', async (subject, runtime) => {
+      itIfSupported('limits', 'can change while the container runs', async (subject, runtime) => {
         const id = await start(subject, runtime, { does: 'run' }, { resources: { cpuShares: 2 } });
         await runtime.updateContainerResources(id, { memoryLimitBytes: 24 * mebibyte });
         expect(await exec(runtime, id, ['sh', '-c', hog])).toMatchObject({ exitCode: 137 });
         await runtime.stopContainer(id, 0);
-        await refuses(runtime.updateContainerResources(id, { memoryLimitBytes: 32 * mebibyte }), 'NotFound');
+        await expectRuntimeError(
+          runtime.updateContainerResources(id, { memoryLimitBytes: 32 * mebibyte }),
+          'NotFound',
+        );
       });
 
-      whereItCannot('limits', 'are rejected, or declared as unenforced', async (subject, runtime) => {
+      itIfUnsupported('limits', 'are rejected, or declared as unenforced', async (subject, runtime) => {
         const resources = { memoryLimitBytes: 24 * mebibyte };
         const config = containerOf(subject, subject.command({ does: 'run' }), { resources });
-        await refusesOrWithholds(subject, runtime, 'resources', config);
+        await expectRejectedOrUnenforced(subject, runtime, 'resources', config);
         const id = await start(subject, runtime, { does: 'run' }, { attempt: 1 });
-        await refuses(runtime.updateContainerResources(id, resources), 'Unsupported', 'resources');
+        await expectRuntimeError(runtime.updateContainerResources(id, resources), 'Unsupported', 'resources');
       });
     });
 
     describe('security', () => {
-      whereItCan('rights', 'sets the user, groups and privileges', async (subject, runtime) => {
+      itIfSupported('rights', 'sets the user, groups and privileges', async (subject, runtime) => {
         const security = {
           user: 1234,
           group: 2345,
@@ -572,7 +579,7 @@ export function runtimeCompliance(
         );
       });
 
-      whereItCan(
+      itIfSupported(
         'rights',
         'protects kernel settings and sensitive /proc files from root',
         async (subject, runtime) => {
@@ -581,10 +588,10 @@ export function runtimeCompliance(
         },
       );
 
-      whereItCannot('rights', 'is rejected, or declared as unenforced', async (subject, runtime) => {
+      itIfUnsupported('rights', 'is rejected, or declared as unenforced', async (subject, runtime) => {
         const security = { user: 1234 };
         const config = containerOf(subject, subject.command({ does: 'run' }), { security });
-        await refusesOrWithholds(subject, runtime, 'security', config);
+        await expectRejectedOrUnenforced(subject, runtime, 'security', config);
       });
     });
   });
@@ -654,7 +661,11 @@ async function attach(runtime: Runtime, id: string, terminal: boolean) {
 }
 
 /** Expects a RuntimeError with `code` and a message that contains `named`. */
-async function refuses(attempt: Promise<unknown>, code: RuntimeErrorCode, named = ''): Promise<void> {
+async function expectRuntimeError(
+  attempt: Promise<unknown>,
+  code: RuntimeErrorCode,
+  named = '',
+): Promise<void> {
   const outcome = await attempt.then(
     () => 'the call succeeded',
     (error: unknown) => error,
@@ -663,19 +674,19 @@ async function refuses(attempt: Promise<unknown>, code: RuntimeErrorCode, named 
   expect(outcome).toMatchObject({ code, message: expect.stringContaining(named) });
 }
 
-async function refusesOrWithholds(
+async function expectRejectedOrUnenforced(
   subject: RuntimeSubject,
   runtime: Runtime,
   part: 'resources' | 'security',
   config: ContainerConfig,
 ): Promise<void> {
-  const { unenforced: withholds = [] } = await runtime.version();
+  const { unenforced: unenforced = [] } = await runtime.version();
   const attempt = runtime.createContainer(await runtime.runPodSandbox(subject.pod), config);
-  if (withholds.includes(part)) await attempt;
-  else await refuses(attempt, 'Unsupported', part);
+  if (unenforced.includes(part)) await attempt;
+  else await expectRuntimeError(attempt, 'Unsupported', part);
 }
 
-async function inNextLife(subject: RuntimeSubject, work: (next: Runtime) => Promise<void>): Promise<void> {
+async function afterRestart(subject: RuntimeSubject, work: (next: Runtime) => Promise<void>): Promise<void> {
   const next = await subject.open();
   try {
     await work(next);

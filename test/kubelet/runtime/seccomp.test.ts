@@ -12,7 +12,7 @@ const allowed = must(actions['SCMP_ACT_ALLOW']);
 const errno = must(actions['SCMP_ACT_ERRNO']);
 
 /** Evaluates a filter for one system call, with an interpreter for the subset of BPF that filters use. */
-function ask(
+function evaluate(
   filter: Uint8Array,
   call: string | number,
   args: readonly number[] = [],
@@ -73,8 +73,10 @@ describe('a seccomp filter', () => {
         const filter = compileFilter(profile, amd64);
         for (const argument of values) {
           const expected = holds(first, argument) ? allowed : actions['SCMP_ACT_LOG'];
-          expect(ask(filter, 'mmap', [argument, 0, 0, 2 ** 33]), `${argument} ${op} ${value}`).toBe(expected);
-          expect(ask(filter, 'mmap', [argument, 0, 0, 7])).toBe(actions['SCMP_ACT_LOG']);
+          expect(evaluate(filter, 'mmap', [argument, 0, 0, 2 ** 33]), `${argument} ${op} ${value}`).toBe(
+            expected,
+          );
+          expect(evaluate(filter, 'mmap', [argument, 0, 0, 7])).toBe(actions['SCMP_ACT_LOG']);
         }
       }
     }
@@ -83,31 +85,31 @@ describe('a seccomp filter', () => {
   it('cannot be bypassed with calls of other architectures', () => {
     const syscalls = [{ names: ['mkdir'], action: 'SCMP_ACT_ERRNO' }];
     const filter = compileFilter({ defaultAction: 'SCMP_ACT_ALLOW', syscalls }, amd64);
-    expect(ask(filter, 'mkdir')).toBe(errno + 1);
-    expect(ask(filter, 'rmdir')).toBe(allowed);
-    expect(ask(filter, 39, [], 0x4000_0003)).toBe(errno + 38);
-    expect(ask(filter, 0x4000_0000 + 83)).toBe(errno + 38);
+    expect(evaluate(filter, 'mkdir')).toBe(errno + 1);
+    expect(evaluate(filter, 'rmdir')).toBe(allowed);
+    expect(evaluate(filter, 39, [], 0x4000_0003)).toBe(errno + 38);
+    expect(evaluate(filter, 0x4000_0000 + 83)).toBe(errno + 38);
   });
 
   it('allows by default only the calls that match the container’s capabilities', () => {
-    const usual = compileFilter(defaultProfile({}, amd64), amd64);
+    const unprivileged = compileFilter(defaultProfile({}, amd64), amd64);
     const administrator = compileFilter(defaultProfile({ addCapabilities: ['SYS_ADMIN'] }, amd64), amd64);
     for (const call of ['read', 'execve', 'futex_waitv', 'chroot', 'ptrace', 'removexattrat'])
-      expect(ask(usual, call), call).toBe(allowed);
+      expect(evaluate(unprivileged, call), call).toBe(allowed);
     for (const call of ['mount', 'setns', 'bpf', 'unshare']) {
-      expect(ask(usual, call), call).toBe(errno + 1);
-      expect(ask(administrator, call), call).toBe(allowed);
+      expect(evaluate(unprivileged, call), call).toBe(errno + 1);
+      expect(evaluate(administrator, call), call).toBe(allowed);
     }
     for (const call of ['keyctl', 'io_uring_setup', 'kexec_load'])
-      expect(ask(administrator, call), call).toBe(errno + 1);
-    expect(ask(usual, 'clone', [0x11])).toBe(allowed);
-    expect(ask(usual, 'clone', [0x1000_0011])).toBe(errno + 1);
-    expect(ask(usual, 'clone3')).toBe(errno + 38);
-    expect([1, 2, 38, 39, 40, 41].filter((family) => ask(usual, 'socket', [family]) === allowed)).toEqual([
-      1, 2, 39, 41,
-    ]);
+      expect(evaluate(administrator, call), call).toBe(errno + 1);
+    expect(evaluate(unprivileged, 'clone', [0x11])).toBe(allowed);
+    expect(evaluate(unprivileged, 'clone', [0x1000_0011])).toBe(errno + 1);
+    expect(evaluate(unprivileged, 'clone3')).toBe(errno + 38);
+    expect(
+      [1, 2, 38, 39, 40, 41].filter((family) => evaluate(unprivileged, 'socket', [family]) === allowed),
+    ).toEqual([1, 2, 39, 41]);
     // A call newer than the table gets ENOSYS, so that programs fall back.
-    expect(ask(usual, 999)).toBe(errno + 38);
+    expect(evaluate(unprivileged, 999)).toBe(errno + 38);
   });
 
   it('is not built from a profile with unknown or invalid fields', () => {

@@ -65,7 +65,7 @@ describe('what a container sees', requires('containerd'), () => {
   });
 
   /** Runs a script as a pod until it exits, and returns its termination message. */
-  async function lastWords(
+  async function terminationMessageOf(
     name: string,
     script: string,
     container: Partial<Container>,
@@ -77,7 +77,7 @@ describe('what a container sees', requires('containerd'), () => {
       spec: { hostNetwork: true, restartPolicy: 'Never', containers: [main], ...spec },
     });
     const { uid: _uid, ...metadata } = pod.metadata;
-    const made = api.put<Pod>('pods', { ...pod, metadata } as NewObject<Pod>);
+    const created = api.put<Pod>('pods', { ...pod, metadata } as NewObject<Pod>);
     const statusOf = () => api.get<Pod>('pods', name, 'default')?.status;
     try {
       for (let i = 0; i < 1_500; i++) {
@@ -89,7 +89,7 @@ describe('what a container sees', requires('containerd'), () => {
     } finally {
       api.delete('pods', name, 'default', 1);
       while (statusOf() !== undefined) await new Promise((resume) => setTimeout(resume, 20));
-      const group = join('/sys/fs/cgroup/memory', cgroupParentOf(made));
+      const group = join('/sys/fs/cgroup/memory', cgroupParentOf(created));
       for (let i = 0; i < 500 && existsSync(group); i++)
         await new Promise((resume) => setTimeout(resume, 20));
       expect(existsSync(group)).toBe(false);
@@ -132,7 +132,7 @@ describe('what a container sees', requires('containerd'), () => {
     const script = `exec >/dev/termination-log 2>&1
       id -u; id -g; cat /settings/color /etc/size; echo; cat /key/key; echo; cat /scratch/f
       touch /host/f && echo written; touch /scratch/g && echo mine; grep -c '1.2.3.4.*ship' /etc/hosts`;
-    const words = await lastWords(
+    const message = await terminationMessageOf(
       'web',
       script,
       { volumeMounts },
@@ -143,7 +143,7 @@ describe('what a container sees', requires('containerd'), () => {
         hostAliases: [{ ip: '1.2.3.4', hostnames: ['ship'] }],
       },
     );
-    expect(words.split('\n')).toEqual([
+    expect(message.split('\n')).toEqual([
       '1000',
       '1000',
       'blueL',
@@ -160,13 +160,13 @@ describe('what a container sees', requires('containerd'), () => {
     const path = join(directory, 'told');
     await mkdir(path);
     const preStop = { exec: { command: ['sh', '-c', 'echo bye > /told/f'] } };
-    const words = await lastWords(
+    const message = await terminationMessageOf(
       'hooked',
       "trap 'cat /told/f > /dev/termination-log; exit 0' TERM; sleep 60 & wait",
       { lifecycle: { preStop }, volumeMounts: [{ name: 'told', mountPath: '/told' }] },
       { volumes: [{ name: 'told', hostPath: { path } }], activeDeadlineSeconds: 2 },
     );
-    expect(words).toBe('bye\n');
+    expect(message).toBe('bye\n');
     expect(await readFile(join(path, 'f'), 'utf8')).toBe('bye\n');
   }, 60_000);
 });

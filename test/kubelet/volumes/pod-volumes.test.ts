@@ -28,26 +28,27 @@ interface Fixture {
   pod(volume: Omit<Volume, 'name'>, more?: Partial<PodSpec> & { mount?: Partial<VolumeMount> }): Pod;
   read(path: string): Promise<string | undefined>;
   /** Sets up the pod's volumes, expects success, and returns the host path of its first mount. */
-  place(pod: Pod, environment?: Record<string, string>): Promise<string>;
+  hostPathOf(pod: Pod, environment?: Record<string, string>): Promise<string>;
 }
 
 function objectsOf(objects: Objects): VolumeObjects {
-  const made = <T>(name: string, part: object | undefined): T | undefined =>
+  const objectOf = <T>(name: string, part: object | undefined): T | undefined =>
     part && ({ ...part, metadata: { name, namespace: 'default', uid: `uid-of-${name}` } } as T);
   return {
-    configMap: async (name) => made(name, objects.configMap && { data: objects.configMap }),
-    secret: async (name) => made(name, objects.secret && { data: objects.secret }),
-    claim: async (name) => made(name, objects.claim && { spec: objects.claim, status: { phase: 'Bound' } }),
+    configMap: async (name) => objectOf(name, objects.configMap && { data: objects.configMap }),
+    secret: async (name) => objectOf(name, objects.secret && { data: objects.secret }),
+    claim: async (name) =>
+      objectOf(name, objects.claim && { spec: objects.claim, status: { phase: 'Bound' } }),
     persistentVolume: async (name) =>
-      made(name, objects.persistentVolume && { spec: objects.persistentVolume }),
+      objectOf(name, objects.persistentVolume && { spec: objects.persistentVolume }),
     token: async () => objects.token ?? 'token',
   };
 }
 
-function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
+function volumesSuite(name: string, createWorld: () => Promise<RuntimeWorld>): void {
   describe(`volumes: ${name}`, () => {
     const inWorld = async (work: (fixture: Fixture) => Promise<void>): Promise<void> => {
-      const world = await make();
+      const world = await createWorld();
       const { platform, directory } = world;
       const objects: Objects = {};
       const volumes = new PodVolumes(platform, {
@@ -80,7 +81,7 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
           const bytes = await readWhole(platform.disk, path);
           return bytes && decodeUtf8(bytes);
         },
-        place: async (pod, environment = {}) => {
+        hostPathOf: async (pod, environment = {}) => {
           expect(await volumes.setUp(pod)).toBeUndefined();
           const [mount] = await volumes.mountsOf(pod.spec.containers[0]!, environment);
           return mount!.hostPath;
@@ -94,13 +95,13 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
     };
 
     it('creates a subPath with the mode of its volume', () =>
-      inWorld(async ({ world, pod, place }) => {
-        const path = await place(pod({ emptyDir: {} }, { mount: { subPath: 'a/b' } }));
+      inWorld(async ({ world, pod, hostPathOf }) => {
+        const path = await hostPathOf(pod({ emptyDir: {} }, { mount: { subPath: 'a/b' } }));
         expect(await world.platform.files.describe(path)).toMatchObject({ mode: 0o777 });
       }));
 
     it('still refreshes a token, without blocking the pod, after a mounted ConfigMap is deleted', () =>
-      inWorld(async ({ objects, place, read }) => {
+      inWorld(async ({ objects, hostPathOf, read }) => {
         const volumes = [
           { name: 'map', configMap: { name: 'map' } },
           { name: 'token', projected: { sources: [{ serviceAccountToken: { path: 'token' } }] } },
@@ -108,41 +109,41 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         const volumeMounts = ['token', 'map'].map((each) => ({ name: each, mountPath: `/${each}` }));
         const web = podOf({ spec: { volumes }, container: { volumeMounts } });
         objects.configMap = {};
-        await place(web);
+        await hostPathOf(web);
         delete objects.configMap;
         objects.token = 'new';
-        expect(await read(`${await place(web)}/token`)).toBe('new');
+        expect(await read(`${await hostPathOf(web)}/token`)).toBe('new');
       }));
 
     it('keeps an emptyDir for the pod’s lifetime, writable by every user', () =>
-      inWorld(async ({ world, volumes, pod, place }) => {
+      inWorld(async ({ world, volumes, pod, hostPathOf }) => {
         const { disk, files } = world.platform;
         const web = pod({ emptyDir: {} });
-        const path = await place(web);
+        const path = await hostPathOf(web);
         expect(await files.describe(path)).toMatchObject({ type: 'directory', mode: 0o777 });
         await disk.makeDirectory(`${path}/kept`);
-        expect(await place(web)).toBe(path);
+        expect(await hostPathOf(web)).toBe(path);
         expect(await disk.list(path)).toEqual(['kept']);
-        expect(await place(pod({ emptyDir: { medium: 'Memory' } }))).toBe(path);
+        expect(await hostPathOf(pod({ emptyDir: { medium: 'Memory' } }))).toBe(path);
         await volumes.tearDown();
         expect(await disk.exists(path)).toBe(false);
-        expect(await place(pod({ emptyDir: { medium: 'Memory' } }))).toContain('/memory/');
+        expect(await hostPathOf(pod({ emptyDir: { medium: 'Memory' } }))).toContain('/memory/');
       }));
 
     it('replaces all files of a ConfigMap atomically when it changes', () =>
-      inWorld(async ({ world, objects, pod, place, read }) => {
+      inWorld(async ({ world, objects, pod, hostPathOf, read }) => {
         const { disk, files } = world.platform;
         const web = pod({ configMap: { name: 'settings', defaultMode: 0o440 } });
         objects.configMap = { color: 'blue', old: 'x' };
-        const path = await place(web);
+        const path = await hostPathOf(web);
         expect(await read(`${path}/color`)).toBe('blue');
         expect(await files.describe(`${path}/color`)).toMatchObject({ type: 'file', mode: 0o440 });
         expect(await files.describe(`${path}/color`, 'shown')).toMatchObject({ type: 'link' });
         const before = await files.resolve(`${path}/..data`);
-        expect(await place(web)).toBe(path);
+        expect(await hostPathOf(web)).toBe(path);
         expect(await files.resolve(`${path}/..data`)).toBe(before);
         objects.configMap = { color: 'red', size: 'L' };
-        await place(web);
+        await hostPathOf(web);
         expect(await read(`${path}/color`)).toBe('red');
         const names = await disk.list(path);
         expect(names.filter((each) => !/^\.\.\d/.test(each))).toEqual(['..data', 'color', 'size']);
@@ -151,7 +152,7 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
       }));
 
     it('reports missing sources, unless they are optional', () =>
-      inWorld(async ({ world, objects, volumes, pod, place }) => {
+      inWorld(async ({ world, objects, volumes, pod, hostPathOf }) => {
         const missing = (volume: Omit<Volume, 'name'>) => volumes.setUp(pod(volume));
         const failed = 'MountVolume.SetUp failed for volume "v" : ';
         expect(await missing({ configMap: { name: 'c' } })).toBe(`${failed}configmap "c" not found`);
@@ -161,7 +162,7 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         expect(await missing({ configMap: { name: 'c', items } })).toBe(
           `${failed}configmap references non-existent config key: k`,
         );
-        const path = await place(pod({ configMap: { name: 'c', items, optional: true } }));
+        const path = await hostPathOf(pod({ configMap: { name: 'c', items, optional: true } }));
         expect(await world.platform.disk.list(path)).toHaveLength(2);
         await volumes.tearDown();
         expect(await missing({ nfs: {} } as object)).toBe(
@@ -170,7 +171,7 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
       }));
 
     it('projects several sources into one directory, in memory', () =>
-      inWorld(async ({ objects, pod, place, read }) => {
+      inWorld(async ({ objects, pod, hostPathOf, read }) => {
         objects.secret = { key: 'aGlkZGVu' };
         const sources = [
           { secret: { name: 's', items: [{ key: 'key', path: 'deep/er', mode: 0o400 }] } },
@@ -188,26 +189,26 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
           },
         ];
         const web = pod({ projected: { sources } });
-        const path = await place(web);
+        const path = await hostPathOf(web);
         expect(path).toContain('/memory/');
         expect(await read(`${path}/deep/er`)).toBe('hidden');
         expect(await read(`${path}/labels`)).toBe('a="one \\"1\\""\nb="2"');
         expect(await read(`${path}/memory`)).toBe('64');
         expect(await read(`${path}/token`)).toBe('token');
         objects.token = 'renewed';
-        await place(web);
+        await hostPathOf(web);
         expect(await read(`${path}/token`)).toBe('renewed');
       }));
 
     it('checks the type of a hostPath, and creates it if the type allows', () =>
-      inWorld(async ({ world, volumes, pod, place }) => {
+      inWorld(async ({ world, volumes, pod, hostPathOf }) => {
         const { disk, files } = world.platform;
         const path = `${world.directory}/on-the-host`;
         const of = (type: string) => pod({ hostPath: { path, type } });
         expect(await volumes.setUp(of('Directory'))).toContain(
           `hostPath type check failed: ${path} is not a directory`,
         );
-        expect(await place(of('DirectoryOrCreate'))).toBe(path);
+        expect(await hostPathOf(of('DirectoryOrCreate'))).toBe(path);
         expect(await files.describe(path)).toMatchObject({ type: 'directory', mode: 0o755 });
         await volumes.tearDown();
         expect(await disk.exists(path)).toBe(true);
@@ -215,7 +216,7 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
       }));
 
     it('resolves a claim to its persistent volume', () =>
-      inWorld(async ({ world, objects, volumes, pod, place }) => {
+      inWorld(async ({ world, objects, volumes, pod, hostPathOf }) => {
         const web = pod({ persistentVolumeClaim: { claimName: 'data' } });
         expect(await volumes.setUp(web)).toContain('persistentvolumeclaim "data" not found');
         objects.claim = {};
@@ -226,7 +227,7 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
         objects.persistentVolume = { claimRef, local: { path } };
         expect(await volumes.setUp(web)).toContain(`${path} is not a directory`);
         await world.platform.disk.makeDirectory(path);
-        expect(await place(web)).toBe(path);
+        expect(await hostPathOf(web)).toBe(path);
         await volumes.tearDown();
         expect(await world.platform.disk.exists(path)).toBe(true);
         objects.persistentVolume = { claimRef: { ...claimRef, uid: 'other' }, local: { path } };
@@ -234,22 +235,22 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
       }));
 
     it('mounts a subPath, and never one outside the volume', () =>
-      inWorld(async ({ world, volumes, pod, place }) => {
+      inWorld(async ({ world, volumes, pod, hostPathOf }) => {
         const { disk, files } = world.platform;
         const part = pod({ emptyDir: {} }, { mount: { subPathExpr: 'logs/$(POD)' } });
-        const path = await place(part, { POD: 'web-1' });
+        const path = await hostPathOf(part, { POD: 'web-1' });
         expect(path).toMatch(/\/v\/logs\/web-1$/);
         expect(await disk.exists(path)).toBe(true);
-        await expect(place(part, {})).rejects.toThrow('missing value for POD');
-        await expect(place(part, { POD: '' })).rejects.toThrow('missing value for POD');
+        await expect(hostPathOf(part, {})).rejects.toThrow('missing value for POD');
+        await expect(hostPathOf(part, { POD: '' })).rejects.toThrow('missing value for POD');
         const whole = pod({ emptyDir: {} }, { mount: { subPathExpr: '$(POD)' } });
-        await expect(place(whole, { POD: '/tmp' })).rejects.toThrow('must not be an absolute path');
+        await expect(hostPathOf(whole, { POD: '/tmp' })).rejects.toThrow('must not be an absolute path');
         for (const POD of ['logs/../..', 'logs/../logs'])
-          await expect(place(whole, { POD })).rejects.toThrow("must not contain '..'");
-        const root = await place(pod({ emptyDir: {} }));
+          await expect(hostPathOf(whole, { POD })).rejects.toThrow("must not contain '..'");
+        const root = await hostPathOf(pod({ emptyDir: {} }));
         await files.makeLink(`${root}/trap`, world.directory);
         await files.makeLink(`${root}/fine`, 'logs');
-        expect(await place(pod({ emptyDir: {} }, { mount: { subPath: 'fine' } }))).toMatch(/\/v\/logs$/);
+        expect(await hostPathOf(pod({ emptyDir: {} }, { mount: { subPath: 'fine' } }))).toMatch(/\/v\/logs$/);
         for (const subPath of ['trap', 'trap/more']) {
           const { containers } = pod({ emptyDir: {} }, { mount: { subPath } }).spec;
           await expect(volumes.mountsOf(containers[0]!, {})).rejects.toThrow('leads outside its volume');
@@ -281,23 +282,23 @@ function volumesSuite(name: string, make: () => Promise<RuntimeWorld>): void {
       }));
 
     it('applies the pod’s fsGroup to volumes', () =>
-      inWorld(async ({ world, objects, volumes, pod, place }) => {
+      inWorld(async ({ world, objects, volumes, pod, hostPathOf }) => {
         const { files } = world.platform;
         // Use the test user's own group, to which even a non-root user may assign files.
         const { group } = (await files.describe(world.directory)) ?? { group: 0 };
         const securityContext = { fsGroup: group };
-        const path = await place(pod({ emptyDir: {} }, { securityContext }));
+        const path = await hostPathOf(pod({ emptyDir: {} }, { securityContext }));
         expect(await files.describe(path)).toMatchObject({ group, mode: 0o2777 });
         objects.secret = { key: 'aGlkZGVu' };
         const web = pod({ secret: { secretName: 's', defaultMode: 0o400 } }, { securityContext });
         await volumes.tearDown();
-        expect(await files.describe(`${await place(web)}/key`)).toMatchObject({ group, mode: 0o440 });
+        expect(await files.describe(`${await hostPathOf(web)}/key`)).toMatchObject({ group, mode: 0o440 });
       }));
 
     it('preserves binary values', () =>
-      inWorld(async ({ objects, pod, place, world }) => {
+      inWorld(async ({ objects, pod, hostPathOf, world }) => {
         objects.secret = { raw: '/wD+' };
-        const path = await place(pod({ secret: { secretName: 's' } }));
+        const path = await hostPathOf(pod({ secret: { secretName: 's' } }));
         expect(await readWhole(world.platform.disk, `${path}/raw`)).toEqual(new Uint8Array([255, 0, 254]));
       }));
   });
