@@ -1,6 +1,6 @@
-/** How long something took or how old it is, in as few words as kubectl uses (apimachinery's `HumanDuration`). */
+/** Formats a duration or an age in the short form that kubectl prints (apimachinery's `HumanDuration`). */
 export function humanDuration(millis: number): string {
-  // A clock may be a second ahead of the server's; less than nothing is shown as nothing.
+  // Tolerate one second of clock skew: a slightly negative duration is shown as zero.
   const seconds = Math.trunc(millis / 1000);
   if (seconds < -1) return '<invalid>';
   if (seconds < 0) return '0s';

@@ -5,10 +5,10 @@ const address = String.raw`(?:${dotted}|${quoted})@(?:${dotted}|\[[\d.:a-fA-F]+\
 const name = String.raw`(?:[^()<>[\]:;@\\,"]|${quoted})*`;
 const mailbox = new RegExp(String.raw`^(?:[ \t]*${address}(?:[ \t]*\([^()]*\))?|${name}<${address}>)[ \t]*$`);
 
-/** A longer text would overflow the stack of the pattern. */
+/** Longer input would overflow the stack of the regular expression engine. */
 const lengthMax = 64 * 1024;
 
-/** Whether `text` is a mailbox of RFC 5322: `ann@example.com`, or `Ann <ann@example.com>`. */
+/** Reports whether `text` is an RFC 5322 mailbox, such as `ann@example.com` or `Ann <ann@example.com>`. */
 export function isEmail(text: string): boolean {
   return text.length <= lengthMax && mailbox.test(text);
 }

@@ -1,4 +1,4 @@
-/** IP addresses and CIDR blocks, as Kubernetes reads them and in its sentences. */
+/** Validates IP addresses and CIDRs with the rules and error messages of Kubernetes. */
 
 import { formatIp, isMapped, maskedIp, parseCidr, parseIp } from '../../base/ip.ts';
 
@@ -14,7 +14,7 @@ export function isIpV6(text: string): boolean {
 
 export type IpFamily = 'IPv4' | 'IPv6';
 
-/** An address as a number of 32 or 128 bits. */
+/** An IP address as a 32-bit or 128-bit integer. */
 export interface IpNumber {
   readonly family: IpFamily;
   readonly value: bigint;
@@ -27,7 +27,7 @@ export function ipOf(text: string): IpNumber | undefined {
   return { family: ip.length === 4 ? 'IPv4' : 'IPv6', value };
 }
 
-/** In canonical form. */
+/** Formats an address in canonical form. */
 export function ipText({ family, value }: IpNumber): string {
   const length = family === 'IPv4' ? 4 : 16;
   return formatIp(Array.from({ length }, (_, i) => Number((value >> BigInt(8 * (length - 1 - i))) & 0xffn)));
@@ -37,7 +37,7 @@ function hasLeadingZeros(text: string): boolean {
   return /(?:^|[.:/])0\d+(?=\.|$)/.test(text) && /\.|\//.test(text);
 }
 
-/** What is wrong with an address in a field that has always taken addresses in any form. */
+/** Validates an address in a legacy field, which does not require the canonical form. */
 export function legacyIpProblems(text: string): readonly string[] {
   const ip = parseIp(text);
   if (ip === undefined) return ['must be a valid IP address, (e.g. 10.9.8.7 or 2001:db8::ffff)'];
@@ -45,7 +45,7 @@ export function legacyIpProblems(text: string): readonly string[] {
   return isMapped(ip) ? ['must not be an IPv4-mapped IPv6 address'] : [];
 }
 
-/** The same where there is one form for each address. */
+/** Validates an address in a field that requires the canonical form. */
 export function ipProblems(text: string): readonly string[] {
   const problems = legacyIpProblems(text);
   if (problems.length > 0) return problems;
@@ -53,7 +53,7 @@ export function ipProblems(text: string): readonly string[] {
   return canonical === text ? [] : [`must be in canonical form (${JSON.stringify(canonical)})`];
 }
 
-/** Addresses that mean the machine itself, or its cable, are nobody's to be reached at. */
+/** Rejects unspecified, loopback and link-local addresses, which are not routable from other hosts. */
 export function specialIpProblems(text: string): readonly string[] {
   const bytes = parseIp(text);
   if (bytes === undefined) return ['must be a valid IP address'];
@@ -75,7 +75,7 @@ export function specialIpProblems(text: string): readonly string[] {
   return problems;
 }
 
-/** What is wrong with a block in a field that has always taken blocks in any form. */
+/** Validates a CIDR in a legacy field, which does not require the canonical form. */
 export function legacyCidrProblems(text: string): readonly string[] {
   const cidr = parseCidr(text);
   if (cidr === undefined) return ['must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)'];
@@ -86,7 +86,7 @@ export function legacyCidrProblems(text: string): readonly string[] {
   return isWhole ? [] : ['must not have bits set beyond the prefix length'];
 }
 
-/** The same where there is one form for each block. */
+/** Validates a CIDR in a field that requires the canonical form. */
 export function cidrProblems(text: string): readonly string[] {
   const problems = legacyCidrProblems(text);
   if (problems.length > 0) return problems;
@@ -95,7 +95,7 @@ export function cidrProblems(text: string): readonly string[] {
   return canonical === text ? [] : [`must be in canonical form (${JSON.stringify(canonical)})`];
 }
 
-/** What to say of a valid address that is not in its canonical form. */
+/** Returns a warning if a valid address is not in canonical form. */
 export function ipWarnings(text: string, field: string): readonly string[] {
   const ip = parseIp(text);
   if (ip === undefined || formatIp(ip) === text) return [];
@@ -104,7 +104,7 @@ export function ipWarnings(text: string, field: string): readonly string[] {
   return [`${field}: IPv6 address ${shown} should be in RFC 5952 canonical format (${canonical})`];
 }
 
-/** The same of a valid block. */
+/** Returns a warning if a valid CIDR is not in canonical form. */
 export function cidrWarnings(text: string, field: string): readonly string[] {
   const cidr = parseCidr(text);
   if (cidr === undefined) return [];

@@ -1,32 +1,32 @@
 import { compareStrings } from '../../base/order.ts';
 import { stringifyJson } from './large-integers.ts';
 
-/** Any JSON object, as it came. */
+/** An arbitrary JSON object. */
 export type JsonMap = Readonly<Record<string, unknown>>;
 
 export function isMap(value: unknown): value is JsonMap {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** `value` if it is a map, else an empty one: for reading optional parts of an object. */
+/** Returns `value` if it is a map, and otherwise an empty map. Used to read optional parts of an object. */
 export function mapOf(value: unknown): JsonMap {
   return isMap(value) ? value : {};
 }
 
-/** `value` if it is a list, else an empty one. */
+/** Returns `value` if it is a list, and otherwise an empty list. */
 export function listOf(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [];
 }
 
-/** `value` if it is a string, else ''. */
+/** Returns `value` if it is a string, and otherwise ''. */
 export function textOf(value: unknown): string {
   return typeof value === 'string' ? value : '';
 }
 
-/** Whether two JSON values are the same; the order of keys does not count. */
+/** Reports whether two JSON values are equal, ignoring the order of keys. */
 export function equalJson(a: unknown, b: unknown): boolean {
   if (a === b) return true;
-  // Plain loops: every write compares.
+  // Plain loops, because this runs on every write.
   if (Array.isArray(a)) {
     if (!Array.isArray(b) || a.length !== b.length) return false;
     for (let i = 0; i < a.length; i++) if (!equalJson(a[i], b[i])) return false;
@@ -39,19 +39,22 @@ export function equalJson(a: unknown, b: unknown): boolean {
   return true;
 }
 
-/** Plain assignment would treat `__proto__` as the prototype. */
+/** Sets an own property. Plain assignment would treat `__proto__` as the prototype. */
 export function setOwn(map: Record<string, unknown>, key: string, value: unknown): void {
   if (key === '__proto__')
     Object.defineProperty(map, key, { value, enumerable: true, writable: true, configurable: true });
   else map[key] = value;
 }
 
-/** Go's encoder escapes what HTML and old JavaScript would stumble over. It shows where JSON is part of a text. */
+/**
+ * Escapes the characters that Go's JSON encoder escapes for HTML safety. This is visible where JSON is
+ * embedded in a message.
+ */
 export function escapedAsByGo(json: string): string {
   return json.replace(/[<>&\u2028\u2029]/g, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
-/** JSON with the keys of all maps in order, as Go writes them: equal texts for equal values. */
+/** Serializes with map keys sorted, as Go does, so that equal values produce equal text. */
 export function sortedJson(value: unknown): string {
   return stringifyJson(withSortedKeys(value));
 }

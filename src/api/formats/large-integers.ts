@@ -10,11 +10,11 @@
 const int64Limit = 2n ** 63n;
 const integerText = /^(?:[-+]?\d+|0x[\da-fA-F]+|0o[0-7]+)$/;
 
-/** The value of a JSON or YAML number literal that `Number` reads as `approximation`. */
+/** Returns the exact value of a JSON or YAML number literal that `Number` parses as `approximation`. */
 export function exactNumber(literal: string, approximation = Number(literal)): number | bigint {
   const magnitude = Math.abs(approximation);
   if (!(magnitude > Number.MAX_SAFE_INTEGER && magnitude <= int64Limit)) return approximation;
-  // A float of this size, such as 1e18, is written as an integer, and is one when it is read again.
+  // A float of this size, such as 1e18, is serialized as an integer, so it would be parsed back as one.
   const exact = BigInt(integerText.test(literal) ? literal : String(approximation));
   return exact >= -int64Limit && exact < int64Limit ? exact : approximation;
 }

@@ -1,6 +1,6 @@
 import { decodeBase64 } from '../../base/base64.ts';
 
-/** A block of RFC 7468: `-----BEGIN CERTIFICATE-----`. */
+/** A PEM block (RFC 7468), such as one that starts with `-----BEGIN CERTIFICATE-----`. */
 export interface PemBlock {
   readonly type: string;
   readonly hasHeaders: boolean;
@@ -9,9 +9,9 @@ export interface PemBlock {
 
 const block = /^-----BEGIN ([^\n]*)-----[ \t]*\r?\n(.*?)^-----END \1-----[ \t]*\r?$/ms;
 
-/** The blocks in `text`, in order; what is between them means nothing. */
+/** Returns the PEM blocks in `text` in order. Text between blocks is ignored. */
 export function pemBlocks(text: string): readonly PemBlock[] {
-  // Each beginning that has no end would be read to the end of all.
+  // Split first, because the pattern would scan to the end of the input for every unterminated BEGIN line.
   return text.split(/^(?=-----BEGIN )/m).flatMap((part) => {
     const [, type, content = ''] = block.exec(part) ?? [];
     if (type === undefined) return [];
@@ -21,7 +21,7 @@ export function pemBlocks(text: string): readonly PemBlock[] {
   });
 }
 
-/** Whether `bytes` are one ASN.1 sequence and nothing else, as certificates and requests for them are. */
+/** Reports whether `bytes` is exactly one ASN.1 sequence, as a certificate or a certificate request is. */
 export function isDerSequence(bytes: Uint8Array): boolean {
   const [tag, first = 0] = bytes;
   if (tag !== 0x30) return false;

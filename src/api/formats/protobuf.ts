@@ -11,9 +11,13 @@ import type { Decoded } from '../schema/walker.ts';
 import type { ApiError } from '../meta/status.ts';
 import type { ApiObject } from '../types/meta.ts';
 
-/** `application/vnd.kubernetes.protobuf` bodies of built-in kinds, read and written by the schema. */
+/**
+ * Encodes and decodes `application/vnd.kubernetes.protobuf` bodies of built-in kinds, driven by the schema.
+ */
 
-/** Reads a body as `type` ('v1.ConfigMap', 'meta/v1.DeleteOptions'); the envelope must say the same kind. */
+/**
+ * Decodes a body as `type` ('v1.ConfigMap', 'meta/v1.DeleteOptions'). The envelope must name the same kind.
+ */
 export function decodeProtobuf(bytes: Uint8Array, type: string): Result<Decoded, ApiError> {
   if (!startsWithMagic(bytes)) {
     const why = 'provided data does not appear to be a protobuf message, expected prefix [107 56 115 0]';
@@ -40,11 +44,11 @@ export function decodeProtobuf(bytes: Uint8Array, type: string): Result<Decoded,
   }
 }
 
-/** Reused, for it grows to the size of what it writes; what a very large object made of it is not kept. */
+/** Reused between calls because its buffer grows on demand. It is replaced after a very large object. */
 let writer = new ProtoWriter(16 * 1024);
 const keptBytesMax = 1024 * 1024;
 
-/** `object`, in canonical form, as a body; `type` is a schema type: 'v1.Pod'. */
+/** Encodes a canonical `object` as a body. `type` is a schema type such as 'v1.Pod'. */
 export function encodeProtobuf(object: JsonMap, type: string): Uint8Array {
   const { apiVersion, kind } = kindOfType(type);
   const struct = structNamed(type);
@@ -59,7 +63,12 @@ export function encodeProtobuf(object: JsonMap, type: string): Uint8Array {
   return bytes;
 }
 
-/** What the store holds: an object of whatever kind its envelope says, in the version that `versionOf` makes of that. @throws ProtoError, AssertionError */
+/**
+ * Decodes a stored object as the kind in its envelope. `versionOf` maps the envelope's apiVersion to the
+ * version to decode as.
+ *
+ * @throws ProtoError, AssertionError
+ */
 export function decodeProtobufObject(
   bytes: Uint8Array,
   versionOf = (said: string): string => said,
@@ -70,14 +79,17 @@ export function decodeProtobufObject(
   return withKind(object, kind, apiVersion) as unknown as ApiObject;
 }
 
-/** `object`, in canonical form, as a message without an envelope: an item of a list. */
+/** Encodes a canonical `object` as a message without an envelope, for use as a list item. */
 export function encodeProtobufMessage(object: ApiObject): Uint8Array {
   writer.clear();
   writeStruct(writer, structNamed(schemaTypeOfObject(object)), object as unknown as JsonMap);
   return writer.finish();
 }
 
-/** The pieces of a list around `items`, which are those of `protobufListItem`, joined or not. */
+/**
+ * Returns the chunks of an encoded list. `items` are chunks from `protobufListItem`, which may be
+ * concatenated.
+ */
 export function encodeProtobufList(
   head: { readonly kind: string; readonly apiVersion: string; readonly metadata: object },
   items: readonly Uint8Array[],
@@ -87,7 +99,7 @@ export function encodeProtobufList(
   return unknownAround(head.apiVersion, head.kind, [writer.finish(), ...items]);
 }
 
-/** The pieces of a message as it stands in a list. */
+/** Returns the chunks that embed an encoded message in a list. */
 export function protobufListItem(message: Uint8Array): readonly Uint8Array[] {
   writer.clear();
   writer.announce(2, message.length);
@@ -95,7 +107,7 @@ export function protobufListItem(message: Uint8Array): readonly Uint8Array[] {
 }
 
 /**
- * The schema's name of an object's type. Types that belong to no group are in `meta/v1`. The discovery
+ * Returns the schema type of an object. Types that belong to no group are in `meta/v1`. The discovery
  * documents of the core group have no `apiVersion`.
  */
 export function schemaTypeOfObject({ apiVersion = 'v1', kind }: Partial<ApiObject>): string {
@@ -104,7 +116,7 @@ export function schemaTypeOfObject({ apiVersion = 'v1', kind }: Partial<ApiObjec
   return isMeta ? `meta/v1.${kind}` : `${apiVersion}.${kind}`;
 }
 
-/** kind and apiVersion stand first, as everywhere. */
+/** Puts `kind` and `apiVersion` first, as in all other objects. */
 function withKind(object: JsonMap, kind: string, apiVersion: string): JsonMap {
   return { kind, apiVersion, ...object };
 }

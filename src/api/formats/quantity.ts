@@ -4,8 +4,8 @@ import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 
 /**
- * Amounts of resources ("100m", "1Gi", "1e3", "0.5"), exact (apimachinery's `resource.Quantity`).
- * Everything is kept as a whole number of nanos, the finest that the format can say.
+ * An exact resource amount such as "100m", "1Gi", "1e3" or "0.5" (apimachinery's `resource.Quantity`). It is
+ * stored as an integer number of nanos, the smallest unit of the format.
  */
 export interface Quantity {
   readonly nanos: bigint;
@@ -14,7 +14,7 @@ export interface Quantity {
 
 const nanosPerUnit = 1_000_000_000n;
 
-/** Suffix → nanos of one. */
+/** Each suffix with its multiplier in nanos. */
 const binarySuffixes: readonly (readonly [string, bigint])[] = ['Ei', 'Pi', 'Ti', 'Gi', 'Mi', 'Ki'].map(
   (suffix, index) => [suffix, nanosPerUnit * 1024n ** BigInt(6 - index)] as const,
 );
@@ -33,17 +33,20 @@ const decimalSuffixes: readonly (readonly [string, bigint])[] = [
 
 const shape = /^([+-]?)(\d*)(?:\.(\d*))?([eE][+-]?\d+|[KMGTPE]i|[numkMGTPE]|)$/;
 
-/** No exponent reaches further: what is larger is clamped anyway, and what is smaller rounds up to a nano. */
+/**
+ * The largest accepted exponent. Larger values would be clamped anyway, and smaller ones round up to one
+ * nano.
+ */
 const exponentMax = 60;
 
-/** What is said of text that is no quantity at all. */
+/** The error for text that does not have the syntax of a quantity. */
 export const quantityShapeMessage =
   "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'";
 
-/** The same few amounts come again and again. What is longer is rare, and may be long indeed. */
+/** A few short quantities recur constantly, so they are cached. Long ones are rare and can be very large. */
 const remembered = { lengthMax: 32 };
 
-/** Reads a quantity. Below one nano rounds away from zero, as the real parser does. */
+/** Parses a quantity. Fractions of a nano round away from zero, as in Kubernetes. */
 export const parseQuantity = memoized(remembered, (text): Result<Quantity, string> => {
   const match = shape.exec(text);
   if (match === null) return err(quantityShapeMessage);
@@ -72,20 +75,24 @@ export const parseQuantity = memoized(remembered, (text): Result<Quantity, strin
   return ok({ nanos: sign === '-' ? -nanos : nanos, format });
 });
 
-/** A quantity that is known to be one: from a validated object. @throws AssertionError when it is not */
+/**
+ * Parses a quantity from an object that has already been validated.
+ *
+ * @throws AssertionError if the quantity is invalid
+ */
 export function mustParseQuantity(text: string): Quantity {
   const result = parseQuantity(text);
   assert(result.ok, () => `not a quantity: ${text}`);
   return result.value;
 }
 
-/** The canonical text: no fraction, the largest suffix that keeps it whole. */
+/** Returns the canonical form: an integer with the largest suffix that needs no fraction. */
 export function formatQuantity(quantity: Quantity): string {
   const { nanos, format } = quantity;
   if (nanos === 0n) return '0';
   const magnitude = nanos < 0n ? -nanos : nanos;
   const sign = nanos < 0n ? '-' : '';
-  // A binary amount below 1024, or with a fraction, is shown in the decimal form.
+  // A binary quantity that is below 1024 or has a fraction is formatted in decimal form.
   if (format === 'BinarySI' && magnitude >= 1024n * nanosPerUnit && magnitude % nanosPerUnit === 0n) {
     const [suffix, scale] = binarySuffixes.find(([, one]) => magnitude % one === 0n) ?? ['', nanosPerUnit];
     return `${sign}${magnitude / scale}${suffix}`;
@@ -96,18 +103,18 @@ export function formatQuantity(quantity: Quantity): string {
   return `${sign}${magnitude / scale}e${exponent}`;
 }
 
-/** The same amount in its canonical text; text that is no quantity is returned as it is. */
+/** Returns the canonical form of a quantity. Invalid text is returned unchanged. */
 export function canonicalQuantity(text: string): string {
   return canonicalQuantityText(text) ?? text;
 }
 
-/** The same amount in its canonical text, undefined when it is none. */
+/** Returns the canonical form of a quantity, or undefined if it is invalid. */
 export const canonicalQuantityText = memoized(remembered, (text) => {
   const parsed = parseQuantity(text);
   return parsed.ok ? formatQuantity(parsed.value) : undefined;
 });
 
-/** A canonical text, rounded away from zero to thousandths: nothing counts resources more finely. */
+/** Rounds a canonical quantity away from zero to thousandths, the finest precision of resource accounting. */
 export function inThousandths(text: string): string {
   const parsed = /[un]$|e-/.test(text) ? parseQuantity(text) : undefined;
   if (parsed?.ok !== true) return text;
@@ -116,7 +123,7 @@ export function inThousandths(text: string): string {
   return formatQuantity({ nanos: (nanos / step + (nanos % step === 0n ? 0n : 1n)) * step, format });
 }
 
-/** Negative, zero or positive. */
+/** Returns a negative number if `a < b`, zero if they are equal, and a positive number otherwise. */
 export function compareQuantities(a: Quantity, b: Quantity): number {
   return a.nanos < b.nanos ? -1 : a.nanos > b.nanos ? 1 : 0;
 }
@@ -129,12 +136,12 @@ export function subtractQuantities(a: Quantity, b: Quantity): Quantity {
   return { nanos: a.nanos - b.nanos, format: a.nanos === 0n ? b.format : a.format };
 }
 
-/** Whole units, rounded up: how bytes and pods are counted (`Quantity.Value`). */
+/** Returns the value in whole units, rounded up, as used for bytes and pod counts (`Quantity.Value`). */
 export function quantityValue(quantity: Quantity): number {
   return Number(ceilDivide(quantity.nanos, nanosPerUnit));
 }
 
-/** Thousandths, rounded up: how CPU is counted (`Quantity.MilliValue`). */
+/** Returns the value in thousandths, rounded up, as used for CPU (`Quantity.MilliValue`). */
 export function quantityMilliValue(quantity: Quantity): number {
   return Number(ceilDivide(quantity.nanos, nanosPerUnit / 1000n));
 }

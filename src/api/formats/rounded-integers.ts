@@ -1,9 +1,10 @@
 /**
- * Detects 64-bit integers where they would be rounded: in the manifests that drydock's own commands read, and in
- * the typed fields of protobuf requests. Both are rejected. `large-integers.ts` covers where they are kept.
+ * Detects 64-bit integers where they would be rounded: in the manifests that drydock's own commands read, and
+ * in the typed fields of protobuf requests. Both are rejected. `large-integers.ts` covers the cases where
+ * they are preserved.
  */
 
-/** As it was written, and the field that it is the value of. */
+/** The source text of an integer that would be rounded, and the name of its field. */
 export interface RoundedInteger {
   readonly text: string;
   readonly key: string;
@@ -12,7 +13,10 @@ export interface RoundedInteger {
 const int64Limit = 2n ** 63n;
 const integerText = /^(?:[-+]?\d+|0x[\da-fA-F]+|0o[0-7]+)$/;
 
-/** Whether `text` is an int64 that is written otherwise once it was read. What is larger, or no integer, is a float to Go too. */
+/**
+ * Reports whether `text` is an int64 that does not survive a round trip through `Number`. Larger numbers and
+ * non-integers are floats in Go too.
+ */
 export function isRounded(text: string): boolean {
   const value = Number(text);
   if (Number.isSafeInteger(value) || Math.abs(value) > int64Limit || !integerText.test(text)) return false;
@@ -20,10 +24,16 @@ export function isRounded(text: string): boolean {
   return exact >= -int64Limit && exact < int64Limit && String(exact) !== String(value);
 }
 
-/** Floats, however they are written: charts say `maximum: 9223372036854775807`. */
+/**
+ * These schema keywords are floats however they are written. Helm charts contain `maximum:
+ * 9223372036854775807`.
+ */
 const schemaBounds: ReadonlySet<string> = new Set(['maximum', 'minimum', 'multipleOf']);
 
-/** Why an object of `kind` cannot be kept with these in it; undefined = it can. */
+/**
+ * Returns the error for an object of `kind` that contains these integers, or undefined if rounding is
+ * harmless.
+ */
 export function roundingProblem(rounded: readonly RoundedInteger[], kind: string): string | undefined {
   const lost = rounded.find(({ key }) => kind !== 'CustomResourceDefinition' || !schemaBounds.has(key));
   return lost && roundingSentence(lost.text);

@@ -4,7 +4,7 @@ import { Duration } from '../cel/values.ts';
 const second = 1_000_000_000n;
 const day = 24n * 3600n * second;
 
-/** In nanoseconds, by their short names and by how their long ones begin. */
+/** Units in nanoseconds. Each matches its abbreviation or a prefix of its full name. */
 const units: readonly (readonly [name: RegExp, nanos: bigint])[] = [
   [/^(ns$|nano)/, 1n],
   [/^([uµ]s$|micro)/, 1000n],
@@ -16,10 +16,13 @@ const units: readonly (readonly [name: RegExp, nanos: bigint])[] = [
   [/^(wk?$|week)/, 7n * day],
 ];
 
-/** What an int64 always holds. */
+/** Any number with this many digits fits in an int64. */
 const digitsMax = 18;
 
-/** A text of `format: duration`: one of Go's, or counts with units, as in `2 days`. Whatever stands between those is passed over. */
+/**
+ * Parses a string of `format: duration`: a Go duration, or counts with units such as `2 days`. Other text
+ * between the terms is ignored.
+ */
 export function parseSchemaDuration(text: string): Duration | undefined {
   const plain = parseDuration(text);
   if (plain !== undefined) return plain;
@@ -29,6 +32,6 @@ export function parseSchemaDuration(text: string): Duration | undefined {
     const unit = units.find(([name]) => name.test(word));
     if (unit !== undefined) nanos = (nanos ?? 0n) + BigInt(count) * unit[1];
   }
-  // It overflows as Go's does.
+  // Wraps around on overflow, as in Go.
   return nanos === undefined ? undefined : new Duration(BigInt.asIntN(64, nanos));
 }

@@ -45,20 +45,26 @@ const checks: Readonly<Record<string, (text: string) => boolean>> = {
   'k8s-long-name': (text) => dnsSubdomainProblems(text).length === 0,
 };
 
-/** Whether `text` is of a format that `format:` of a schema may name. Undefined: no such format is known. */
+/** Reports whether `text` is valid for a schema `format`. Returns undefined if the format is unknown. */
 export function hasStringFormat(format: string, text: string): boolean | undefined {
   const name = Object.hasOwn(checks, format) ? format : format.replaceAll('-', '');
   return Object.hasOwn(checks, name) ? checks[name]!(text) : undefined;
 }
 
-/** Laxer than RFC 3339: a fraction may follow any character, and a zone be any number of hours away. */
+/**
+ * More lenient than RFC 3339: any character may precede the fraction, and the zone offset is not
+ * range-checked.
+ */
 const timeOfDay = /^T(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:.\d+)?(?:Z|[+-]\d\d:\d\d)$/i;
 
 const loneLabel = /^[\d\p{L}\p{S}]-?[\d\p{L}\p{S}]*$/u;
 const innerLabel = /^(?!-)[-\d\p{L}\p{S}]+(?<!-)$/u;
 const topLabel = /^\p{L}{2,}$/u;
 
-/** Not that of RFC 1034: a name without dots has a hyphen only in its second place, and one with dots ends in letters. */
+/**
+ * Differs from RFC 1034: a name without dots may have a hyphen only as its second character, and the last
+ * label of a dotted name must be letters.
+ */
 function isHostname(text: string): boolean {
   if (text.length > 255 || utf8Length(text) > 255) return false;
   const labels = text.split('.');
@@ -70,7 +76,7 @@ function isHostname(text: string): boolean {
 const cardNumber =
   /^(?:4\d{12}(?:\d{3})?|5[1-5]\d{14}|6(?:011|5\d\d)\d{12}|3[47]\d{13}|3(?:0[0-5]|[68]\d)\d{11}|(?:2131|1800|35\d{3})\d{11})$/;
 
-/** Only the digits count, and Luhn's sum of them. */
+/** Ignores all characters but digits, and verifies the Luhn checksum. */
 function isCreditCard(text: string): boolean {
   const digits = text.replaceAll(/\D+/g, '');
   if (!cardNumber.test(digits)) return false;
@@ -78,7 +84,7 @@ function isCreditCard(text: string): boolean {
   return terms.reduce((sum, term) => sum + (term > 9 ? term - 9 : term), 0) % 10 === 0;
 }
 
-/** Date.parse lets the 31st of February pass as a day of March. */
+/** Checks the round trip, because `Date.parse` accepts February 31 as a day in March. */
 function isDate(text: string): boolean {
   const time = Date.parse(`${text}T00:00:00Z`);
   return (

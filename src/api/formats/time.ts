@@ -1,14 +1,14 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 
-/** Nearly every time that is written is now. */
+/** Caches the last result, because nearly every formatted time is the current time. */
 let latest = { seconds: Number.NaN, text: '' };
 
-/** The years 0000 to 9999: RFC 3339 has no others. A zone can lead beyond them. */
+/** RFC 3339 allows only the years 0000 to 9999. A zone offset can push a time outside this range. */
 const secondsMin = -62_167_219_200;
 const secondsMax = 253_402_300_799;
 
-/** RFC 3339 with whole seconds, as metav1.Time is written: `2026-11-23T15:04:05Z`. */
+/** Formats a metav1.Time, which is RFC 3339 with whole seconds: `2026-11-23T15:04:05Z`. */
 export function formatTime(millis: number): string {
   const seconds = Math.min(Math.max(Math.floor(millis / 1000), secondsMin), secondsMax);
   if (seconds !== latest.seconds)
@@ -16,14 +16,14 @@ export function formatTime(millis: number): string {
   return latest.text;
 }
 
-/** RFC 3339 with microseconds, as metav1.MicroTime is written: `2026-11-23T15:04:05.000000Z`. */
+/** Formats a metav1.MicroTime, which is RFC 3339 with microseconds: `2026-11-23T15:04:05.000000Z`. */
 export function formatMicroTime(millis: number): string {
   return `${new Date(Math.floor(millis)).toISOString().slice(0, 23)}000Z`;
 }
 
 const rfc3339 = /^(\d{4})-(\d{2})-(\d{2})[Tt](\d{2}):(\d{2}):(\d{2})(\.\d+)?([Zz]|[+-]\d{2}:\d{2})$/;
 
-/** Milliseconds of an RFC 3339 time (fractions below one are cut), or undefined when it is not one. */
+/** Parses an RFC 3339 time, truncated to milliseconds. Returns undefined if it is invalid. */
 export function parseTime(text: string): number | undefined {
   const match = rfc3339.exec(text);
   if (match === null) return undefined;
@@ -33,15 +33,15 @@ export function parseTime(text: string): number | undefined {
   return Number.isNaN(value) ? undefined : value;
 }
 
-/** The zero time of Go, which JSON shows as null. */
+/** Go's zero time, which is serialized as null. */
 const zeroMillis = -62_135_596_800_000;
 
-/** Almost every time there is: nothing about it needs a closer look. */
+/** Fast path: times that match these patterns are valid and already canonical. */
 const plainTime = /^[12]\d{3}-(?:0[1-9]|1[0-2])-(?:0[1-9]|1\d|2[0-8])T(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\dZ$/;
 const plainMicroTime =
   /^[12]\d{3}-(?:0[1-9]|1[0-2])-(?:0[1-9]|1\d|2[0-8])T(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d\.\d{6}Z$/;
 
-/** metav1.Time as it is written, null for the zero time. The error is the sentence of Go's time.Parse. */
+/** Returns the canonical form of a metav1.Time, or null for the zero time. Errors match Go's `time.Parse`. */
 export function canonicalTime(text: string): Result<string | null, string> {
   if (plainTime.test(text)) return ok(text);
   const problem = timeProblem(text, 0);
@@ -51,7 +51,7 @@ export function canonicalTime(text: string): Result<string | null, string> {
   return ok(text.length === 20 && text.endsWith('Z') ? text : formatTime(millis));
 }
 
-/** metav1.MicroTime: six digits of a second, no more and no less. */
+/** Returns the canonical form of a metav1.MicroTime, which must have exactly six fractional digits. */
 export function canonicalMicroTime(text: string): Result<string | null, string> {
   if (plainMicroTime.test(text)) return ok(text);
   const problem = timeProblem(text, 6);
@@ -62,7 +62,7 @@ export function canonicalMicroTime(text: string): Result<string | null, string> 
   return ok(text.endsWith('Z') ? text : `${formatTime(millis).slice(0, 19)}.${digits}Z`);
 }
 
-/** The parts of the layout 2006-01-02T15:04:05, what each takes, and the largest that it may be. */
+/** The elements of the layout 2006-01-02T15:04:05, each with its pattern and maximum value. */
 const layoutParts: readonly (readonly [part: string, takes: RegExp, name?: string, max?: number])[] = [
   ['2006', /^\d{4}/],
   ['-', /^-/],
@@ -77,7 +77,9 @@ const layoutParts: readonly (readonly [part: string, takes: RegExp, name?: strin
   ['05', /^\d{2}/, 'second', 59],
 ];
 
-/** Why `text` is no RFC 3339 time with so many digits of a second (0 = any number of them). */
+/**
+ * Validates an RFC 3339 time with exactly `digits` fractional digits, or any number of them if `digits` is 0.
+ */
 function timeProblem(text: string, digits: number): string | undefined {
   const fraction = digits === 0 ? '' : `.${'0'.repeat(digits)}`;
   const cannotParse = (rest: string, part: string): string =>

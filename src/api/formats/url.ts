@@ -1,17 +1,19 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 
-/** An absolute URL or an absolute path in its parts; a path alone has neither scheme nor host. */
+/** The parts of an absolute URL or an absolute path. For a path, the scheme and host are empty. */
 export interface UrlParts {
   readonly scheme: string;
-  /** With the port, without user and password. */
+  /** The host and port, without user information. */
   readonly host: string;
   readonly path: string;
-  /** Without the question mark. */
+  /** The query string, without the question mark. */
   readonly query: string;
 }
 
-/** Reads what Go's url.ParseRequestURI reads; the error is what it says after the text. */
+/**
+ * Parses like Go's `url.ParseRequestURI`. The error is Go's message without the prefix that quotes the input.
+ */
 export function parseUrl(text: string): Result<UrlParts, string> {
   if (text === '') return err('empty url');
   if (/\p{Cc}/u.test(text.replaceAll(/[\u{80}-\u{9f}]/gu, '')))

@@ -9,7 +9,7 @@ import { structNamed } from '../schema/library.ts';
 import { typeName, type FieldType, type Scalar } from '../schema/schema.ts';
 import type { ApiObject, NewObject } from '../types/meta.ts';
 
-/** A kind that may be created, and where it is served. */
+/** A kind that can be created, with its API group, version and resource. */
 export interface CreatableKind {
   readonly group: string;
   readonly version: string;
@@ -19,8 +19,9 @@ export interface CreatableKind {
 }
 
 /**
- * The first thing for which the API server would refuse an object, without asking one: kind, version, fields and their
- * types, and the kind's own rules. `who` creates it, and can create `kinds` alone.
+ * Validates an object offline and returns the first error that the API server would report. Checks the kind,
+ * version, field names and types, and the kind's validation rules. `creator` names the component that creates
+ * the object, which supports only `kinds`.
  */
 export function findManifestMistake(
   object: NewObject<ApiObject>,
@@ -137,7 +138,7 @@ function valueAt(object: unknown, path: ManifestMistake['path']): unknown {
   return path.reduce<unknown>((value, step) => (value as Record<string | number, unknown>)[step], object);
 }
 
-/** `spec.containers[0].name`. */
+/** Formats a path, for example as `spec.containers[0].name`. */
 function pathText(path: ManifestMistake['path']): string {
   return path
     .map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`))
@@ -145,7 +146,7 @@ function pathText(path: ManifestMistake['path']): string {
     .slice(1);
 }
 
-/** The other way round, as far as the field's name is one of a path. */
+/** The inverse of `pathText`, for field names that are plain paths. */
 function pathOf(field: string): ManifestMistake['path'] {
   return field
     .split(/[.[\]]+/)
@@ -155,13 +156,13 @@ function pathOf(field: string): ManifestMistake['path'] {
 
 const shownCharactersMax = 60;
 
-/** A value as it may stand in a sentence. */
+/** Formats a value for an error message, truncating it if it is long. */
 function shown(value: unknown): string {
   const text = JSON.stringify(value) ?? 'empty';
   return text.length > shownCharactersMax ? `${text.slice(0, shownCharactersMax)}…` : text;
 }
 
-/** Kubernetes' sentences about names end in a pattern; the example before it says more. */
+/** Removes the regular expression from a Kubernetes name error. The example before it is more helpful. */
 function withoutRegex(sentence: string): string {
   return sentence.replace(/,? *(or )?regex used for validation is '[^']*'/g, '').replace(' ()', '');
 }

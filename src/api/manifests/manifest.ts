@@ -6,17 +6,17 @@ import { roundingProblem } from '../formats/rounded-integers.ts';
 import type { ApiObject, NewObject } from '../types/meta.ts';
 import { lineOf, roundedIn, toPlain, yamlSentence, type YamlPath } from './yaml-positions.ts';
 
-/** No file of manifests has more; a bound against YAML that expands. */
+/** The maximum number of documents in a manifest file. Guards against YAML that expands. */
 const documentsMax = 10_000;
-/** What is wrong with an object, and where in it. */
+/** An error in an object, with the path of the offending field. */
 export interface ManifestMistake {
   readonly path: YamlPath;
   readonly sentence: string;
 }
 
 /**
- * The objects in a file of YAML documents or JSON, Lists taken apart, in file order. `check` may find fault with each.
- * The error is one sentence that names the file, the line and what to do.
+ * Parses YAML documents or JSON and returns the objects in file order, with Lists flattened. `check` can
+ * reject each object. An error is a single message with the file, the line and a remedy.
  */
 export function parseManifests(
   text: string,
@@ -41,7 +41,8 @@ export function parseManifests(
     if (value.value === null || value.value === undefined) continue;
     const found = manifestsIn(value.value, `${file}:${lineAt([])}`);
     if (!found.ok) return found;
-    // Of a List it is not known which item has them: a definition in it counts.
+    // In a List it is not known which item has the integers, so one CustomResourceDefinition exempts all
+    // items.
     const rounded = roundedIn(document);
     const losses = found.value.map(({ object }) => roundingProblem(rounded, object.kind));
     if (losses.length > 0 && !losses.includes(undefined)) return err(`${file}:${lineAt([])}: ${losses[0]}`);
@@ -56,13 +57,13 @@ export function parseManifests(
   return ok(objects);
 }
 
-/** An object and where in its document it is. */
+/** An object and its path within its document. */
 export interface Manifest {
   readonly object: NewObject<ApiObject>;
   readonly path: YamlPath;
 }
 
-/** The objects that a value is or, as a List, has. The error is one sentence; `place` says where the value is. */
+/** Returns the object that `value` is, or the items if it is a List. `location` prefixes error messages. */
 export function manifestsIn(value: unknown, place: string, path: YamlPath = []): Result<Manifest[], string> {
   if (!isMap(value)) {
     return err(

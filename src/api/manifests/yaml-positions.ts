@@ -8,7 +8,7 @@ import type { RoundedInteger } from '../formats/rounded-integers.ts';
 
 export type YamlPath = readonly (string | number)[];
 
-/** An anchor may be used so often before a document counts as an attack. */
+/** The maximum number of alias expansions. Guards against "billion laughs" documents. */
 const aliasesMax = 100;
 
 const remedies: Readonly<Partial<Record<ErrorCode, string>>> = {
@@ -23,7 +23,7 @@ const remedies: Readonly<Partial<Record<ErrorCode, string>>> = {
   UNEXPECTED_TOKEN: 'put a value that has brackets, commas or colons in quotes',
 };
 
-/** The parser's words for what has simpler ones. */
+/** Replaces the parser's messages with simpler ones. */
 const simpler: readonly (readonly [RegExp, string])[] = [
   [/^Flow sequence .*/, 'a [ without its ]'],
   [/^Flow map .*/, 'a { without its }'],
@@ -35,7 +35,7 @@ const simpler: readonly (readonly [RegExp, string])[] = [
   [/^Source contains multiple documents$/, 'a second document'],
 ];
 
-/** What is wrong with the syntax and what to do about it, in one sentence. */
+/** Returns a one-line message with the syntax error and a remedy. */
 export function yamlSentence({ code, message }: YAMLError): string {
   const said = message.split('\n')[0]!.replace(/(; please.*)? at line .*$/, '');
   const what = simpler.reduce((text, [pattern, words]) => text.replace(pattern, words), said);
@@ -43,7 +43,9 @@ export function yamlSentence({ code, message }: YAMLError): string {
   return `not valid YAML (${what}); fix the syntax there${remedy === undefined ? '' : `: ${remedy}`}`;
 }
 
-/** A document as plain values. The error is the end of a sentence, about what is at that offset in the text. */
+/**
+ * Converts a document to plain values. An error has a message without a location, and its offset in the text.
+ */
 export function toPlain(
   document: Document,
 ): Result<unknown, { readonly sentence: string; readonly offset: number }> {
@@ -66,7 +68,10 @@ export function toPlain(
   }
 }
 
-/** The line of the value at `path`, or of its key `key`; of the nearest thing around it that has one. */
+/**
+ * Returns the line of the value at `path`, or of its key `key`. Falls back to the nearest enclosing node that
+ * has a position.
+ */
 export function lineOf(document: Document, lines: LineCounter, path: YamlPath, key?: string): number {
   for (let length = path.length; length >= 0; length--) {
     const node: unknown = length === 0 ? document.contents : document.getIn(path.slice(0, length), true);
@@ -87,7 +92,7 @@ function rangeOf(node: unknown): readonly [number, number, number] | undefined {
   return range ?? undefined;
 }
 
-/** The integers that `document` has exactly, and its value has not. */
+/** Returns the integers in `document` that would be rounded by conversion to plain values. */
 export function roundedIn(document: Document): readonly RoundedInteger[] {
   const rounded: RoundedInteger[] = [];
   visit(document, {

@@ -4,7 +4,7 @@ import type { JsonMap } from '../formats/json.ts';
 import { qualifiedNameProblems } from '../validation/names.ts';
 import { eachAt } from '../pods/each.ts';
 
-/** Conditions in the form that newer kinds share (apimachinery's `ValidateConditions`). */
+/** Validates the metav1.Condition lists that newer kinds share (apimachinery's `ValidateConditions`). */
 
 const statuses = ['False', 'True', 'Unknown'];
 const reasonMaxBytes = 1024;
@@ -45,7 +45,7 @@ function checkReason(reason: string, path: string, errors: FieldErrors): void {
   if (reason.length > reasonMaxBytes) errors.tooLong(path, reasonMaxBytes);
 }
 
-/** What this server says about an object that it looks after. */
+/** A condition that the API server sets on an object that it reconciles itself. */
 export interface Condition {
   readonly type: string;
   readonly status: 'True' | 'False' | 'Unknown';
@@ -53,7 +53,9 @@ export interface Condition {
   readonly message: string;
 }
 
-/** `status` with a condition; it changes its time only when it changes. */
+/**
+ * Returns `status` with the condition set. `lastTransitionTime` changes only if the condition's status does.
+ */
 export function withCondition(status: JsonMap, condition: Condition, now: string): JsonMap {
   const conditions = listOf(status['conditions']).map(mapOf);
   const place = conditions.findIndex(({ type }) => type === condition.type);

@@ -11,11 +11,11 @@ import { allResourceFacts } from '../schema/resource-info.ts';
 
 export type Json = JsonMap;
 
-/** Discovery: what is served, derived from the resources so that it cannot say anything else. */
+/** Discovery documents are derived from the served resources, so the two cannot disagree. */
 
 export type GroupVersion = Pick<ServedResource, 'group' | 'version'>;
 
-/** GET /api. `serverAddress` is `host:port`. */
+/** Returns the response to GET /api. `serverAddress` is `host:port`. */
 export function apiVersions(serverAddress: string): Json {
   return {
     kind: 'APIVersions',
@@ -24,7 +24,7 @@ export function apiVersions(serverAddress: string): Json {
   };
 }
 
-/** GET /apis. */
+/** Returns the response to GET /apis. */
 export function apiGroupList(resources: readonly GroupVersion[]): Json {
   return {
     kind: 'APIGroupList',
@@ -33,13 +33,13 @@ export function apiGroupList(resources: readonly GroupVersion[]): Json {
   };
 }
 
-/** GET /apis/GROUP; undefined when the group is not served. */
+/** Returns the response to GET /apis/GROUP, or undefined if the group is not served. */
 export function apiGroup(resources: readonly GroupVersion[], group: string): Json | undefined {
   if (!groupsOf(resources).includes(group)) return undefined;
   return { kind: 'APIGroup', apiVersion: 'v1', ...groupOf(resources, group) };
 }
 
-/** GET /api/v1, /apis/GROUP/VERSION; undefined when it is not served. */
+/** Returns the response to GET /api/v1 or /apis/GROUP/VERSION, or undefined if the version is not served. */
 export function apiResourceList(
   resources: readonly ServedResource[],
   group: string,
@@ -76,10 +76,13 @@ export function apiResourceList(
   };
 }
 
-/** The versions of the aggregated form; they differ in name only. */
+/** The versions of aggregated discovery. They have the same fields. */
 export type AggregatedVersion = 'v2' | 'v2beta1';
 
-/** GET /api or /apis as APIGroupDiscoveryList: everything in one document. `stale`: those whose own servers do not answer. */
+/**
+ * Returns the aggregated discovery document (APIGroupDiscoveryList) for /api or /apis. `stale` lists the
+ * group versions whose extension API servers are unavailable.
+ */
 export function aggregatedDiscovery(
   resources: readonly ServedResource[],
   root: 'api' | 'apis',
@@ -103,7 +106,10 @@ export function aggregatedDiscovery(
   };
 }
 
-/** Tells clients whether objects of two versions are one and the same: a hash of how they are stored. */
+/**
+ * Returns `storageVersionHash`, a hash of the group, version and kind in which objects are stored. Clients
+ * use it to detect resources that share storage.
+ */
 function storageVersion(resource: ServedResource, resources: readonly ServedResource[]): Json {
   if (resource.storagePrefix === undefined) return {};
   const stored = resources.find(
@@ -137,10 +143,10 @@ function placeOf({ group, version }: ServedResource): Json {
   return { group, version };
 }
 
-/** Empty means the group and version that the entry stands in. */
+/** Empty strings mean the group and version that contain the entry. */
 const inContainingGroup = { group: '', version: '' };
 
-/** The group and version of a subresource's kind when they are not its parent's. */
+/** Returns the group and version of a subresource's kind if they differ from those of its parent. */
 function foreignKind(
   resource: ServedResource,
   subresource: Subresource,
@@ -157,7 +163,7 @@ function groupOf(resources: readonly GroupVersion[], name: string): Json {
   return { name, versions, preferredVersion: versions[0] };
 }
 
-/** Kubernetes' own groups in the order that it gives them, then all others by name. */
+/** Returns the built-in groups in the order that Kubernetes uses, followed by all others sorted by name. */
 function groupsOf(resources: readonly GroupVersion[]): readonly string[] {
   const own = [...new Set(allResourceFacts().map((one) => one.group))];
   const placeOf = (group: string): number => (own.includes(group) ? own.indexOf(group) : own.length);
@@ -166,7 +172,7 @@ function groupsOf(resources: readonly GroupVersion[]): readonly string[] {
     .toSorted((a, b) => placeOf(a) - placeOf(b) || compareStrings(a, b));
 }
 
-/** Newest first: v2 before v1. */
+/** Returns the versions of a group in priority order: v2 before v1. */
 function versionsOf(resources: readonly GroupVersion[], group: string): readonly string[] {
   const versions = new Set(resources.filter((one) => one.group === group).map((one) => one.version));
   return [...versions].toSorted(compareVersions);
@@ -176,7 +182,7 @@ function byName(resources: readonly ServedResource[]): readonly ServedResource[]
   return resources.toSorted((a, b) => compareStrings(a.resource, b.resource));
 }
 
-/** Those of custom resources are told as they come: the status first. */
+/** Sorts subresources by name. Those of custom resources keep their order, with `status` first. */
 function sortedSubresources(resource: ServedResource): readonly Subresource[] {
   if (resource.isCustom === true) return resource.subresources;
   return resource.subresources.toSorted((a, b) => compareStrings(a.name, b.name));

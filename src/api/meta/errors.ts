@@ -9,19 +9,19 @@ import { ApiError } from './status.ts';
 import type { Status, StatusCause, StatusDetails, StatusReason } from './status.ts';
 
 /**
- * The refusals of the API, with the codes, reasons and sentences that clients know: they decide by `reason`,
- * people read `message`. Each function returns the ApiError; the caller throws it or hands it on.
+ * Constructors for API errors, with the codes, reasons and messages of Kubernetes. Clients branch on
+ * `reason`, and users read `message`. Each function returns the ApiError for the caller to throw or pass on.
  */
 
-/** What errors need to know of a resource. */
+/** The part of a resource that error messages need. */
 export type ResourceName = Pick<Resource, 'group' | 'resource'>;
 
-/** 404: there is no object of that name. */
+/** 404: the object does not exist. */
 export function notFound(resource: ResourceName, name: string): ApiError {
   return failure(404, 'NotFound', `${qualified(resource)} "${name}" not found`, detailsOf(resource, name));
 }
 
-/** 409: an object of that name exists. */
+/** 409: an object with this name already exists. */
 export function alreadyExists(resource: ResourceName, name: string): ApiError {
   return failure(
     409,
@@ -31,23 +31,23 @@ export function alreadyExists(resource: ResourceName, name: string): ApiError {
   );
 }
 
-/** 409: an object of that name exists and is on its way out. */
+/** 409: an object with this name exists and is being deleted. */
 export function beingDeleted(resource: ResourceName, name: string): ApiError {
   const message = `object is being deleted: ${qualified(resource)} "${name}" already exists`;
   return failure(409, 'AlreadyExists', message, detailsOf(resource, name));
 }
 
-/** The reason of a Conflict when a write was based on an older version of the object. */
+/** The Conflict message for a write that was based on an older version of the object. */
 const staleObject =
   'the object has been modified; please apply your changes to the latest version and try again';
 
-/** 409: the write was based on another state of the object. */
+/** 409: the write conflicts with the current state of the object. */
 export function conflict(resource: ResourceName, name: string, why: string = staleObject): ApiError {
   const message = `Operation cannot be fulfilled on ${qualified(resource)} "${name}": ${why}`;
   return failure(409, 'Conflict', message, detailsOf(resource, name));
 }
 
-/** 409: applying would change fields that others own. */
+/** 409: server-side apply would change fields that other managers own. */
 export function applyConflict(conflicts: readonly Conflict[]): ApiError {
   const causes: StatusCause[] = [];
   const lines: string[] = [];
@@ -73,13 +73,13 @@ export function applyConflict(conflicts: readonly Conflict[]): ApiError {
   return failure(409, 'Conflict', message, { causes });
 }
 
-/** Updaters are told apart by the version in which they wrote. */
+/** Describes a field manager. Managers of Update operations are also distinguished by API version. */
 function managerText({ manager = '', operation, apiVersion, subresource }: ManagedFieldsEntry): string {
   const below = subresource === undefined ? '' : ` with subresource ${JSON.stringify(subresource)}`;
   return `${JSON.stringify(manager)}${below}${operation === 'Update' ? ` using ${apiVersion}` : ''}`;
 }
 
-/** 422: the object breaks rules of its kind. `kind` is the Kind, not the resource. */
+/** 422: the object failed validation. `kind` is the kind, not the resource name. */
 export function invalid(
   kind: { readonly group: string; readonly kind: string },
   name: string,
@@ -87,7 +87,7 @@ export function invalid(
 ): ApiError {
   const errors = toldOf(all);
   const qualifiedKind = kind.group === '' ? kind.kind : `${kind.kind}.${kind.group}`;
-  // Two paths to the same complaint are one complaint (apimachinery's aggregate).
+  // Identical messages are reported once, as in apimachinery's aggregate errors.
   const sentences = [...new Set(errors.map(fieldErrorText))];
   const [only] = sentences;
   const list = sentences.length === 1 ? (only ?? '') : `[${sentences.join(', ')}]`;
@@ -104,14 +104,14 @@ export function invalid(
   });
 }
 
-/** The first of them, until the bound is reached. */
+/** Returns the leading errors, up to and including the one that exceeds the length limit. */
 function toldOf(errors: readonly FieldError[]): readonly FieldError[] {
   let length = 0;
   const last = errors.findIndex((error) => (length += fieldErrorText(error).length) > complaintsLengthMax);
   return last === -1 ? errors : errors.slice(0, last + 1);
 }
 
-/** 422: what a patch makes of the object is not an object of its kind. */
+/** 422: the result of a patch is not a valid object of its kind. */
 export function invalidPatch(shown: string, why: string): ApiError {
   return invalid({ group: '', kind: '' }, '', [
     { type: 'Invalid', field: 'patch', value: shown, detail: why },
@@ -123,23 +123,23 @@ export function rejectedPatch(): ApiError {
   return failure(422, 'Invalid', 'the server rejected our request due to an error in our request', {});
 }
 
-/** 500 without a reason: how the real server answers to a few mistakes of the client. */
+/** 500 without a reason, which is how kube-apiserver responds to a few client errors. */
 export function unclassified(message: string): ApiError {
   const { reason: _, ...status } = failure(500, 'Unknown', message).status;
   return new ApiError(status);
 }
 
-/** 400: the request cannot be understood. */
+/** 400: the request is malformed. */
 export function badRequest(message: string): ApiError {
   return failure(400, 'BadRequest', message);
 }
 
-/** 401: nobody vouches for the caller. */
+/** 401: the caller is not authenticated. */
 export function unauthorized(): ApiError {
   return failure(401, 'Unauthorized', 'Unauthorized');
 }
 
-/** 403: the caller may not, or the rule of an admission step forbids it. `why` completes `… is forbidden: `. */
+/** 403: authorization or admission denied the request. `why` follows `… is forbidden: `. */
 export function forbidden(
   resource: ResourceName,
   name: string,
@@ -157,12 +157,12 @@ export function forbidden(
   );
 }
 
-/** 403: the caller may not ask for a path that is no resource. */
+/** 403: the caller is not authorized for a non-resource URL. */
 export function forbiddenPath(why: string): ApiError {
   return failure(403, 'Forbidden', `forbidden: ${why}`, {});
 }
 
-/** 403: new objects are refused in a namespace that is being deleted. */
+/** 403: objects cannot be created in a namespace that is being deleted. */
 export function namespaceTerminating(resource: ResourceName, name: string, namespace: string): ApiError {
   const why = `unable to create new content in namespace ${namespace} because it is being terminated`;
   return forbidden(resource, name, why, [
@@ -174,17 +174,17 @@ export function namespaceTerminating(resource: ResourceName, name: string, names
   ]);
 }
 
-/** 404: no such resource in a group and version that exist. */
+/** 404: the group and version exist, but have no such resource. */
 export function unknownResource(): ApiError {
   return failure(404, 'NotFound', 'the server could not find the requested resource', {});
 }
 
-/** 403: the kind's last objects are on their way out. */
+/** 403: the CustomResourceDefinition of this resource is being deleted. */
 export function definitionTerminating(resource: ResourceName, name: string): ApiError {
   return forbidden(resource, name, 'create not allowed while custom resource definition is terminating');
 }
 
-/** 405: the resource exists but does not do that. */
+/** 405: the resource does not support the HTTP method. */
 export function methodNotAllowed(): ApiError {
   return failure(
     405,
@@ -194,31 +194,36 @@ export function methodNotAllowed(): ApiError {
   );
 }
 
-/** 406: the media type would do, but not with the parameters (`as=`, `g=`, `v=`) that the client insists on. */
+/** 406: the media type is supported, but not with the requested parameters (`as=`, `g=`, `v=`). */
 export function notAcceptable(accepted: readonly string[]): ApiError {
   const message = `only the following media types are accepted: ${accepted.join(', ')}`;
   return failure(406, 'NotAcceptable', message);
 }
 
-/** 405: the resource is served, and its lists, but this cannot be done with them. */
+/** 405: the resource and its lists are served, but do not support this verb. */
 export function notSupported(resource: ResourceName, verb: Verb): ApiError {
   const message = `${verb} is not supported on resources of kind "${qualified(resource)}"`;
   return failure(405, 'MethodNotAllowed', message, detailsOf(resource, ''));
 }
 
-/** 406: none of the media types the client accepts is produced here; refused before the resource is asked. */
+/**
+ * 406: the route produces none of the accepted media types. Returned before the request reaches the resource.
+ */
 export function noRepresentation(offered: readonly string[]): ApiError {
   const message = `406: Not Acceptable\n\nAvailable representations: ${offered.join(', ')}`;
   return failure(406, 'NotAcceptable', message, {});
 }
 
-/** 409: a POST of a name that cannot be made unique. Retry: the next random suffix may be free. */
+/** 409: `generateName` did not produce a unique name. A retry uses a new random suffix and may succeed. */
 export function generateNameConflict(resource: ResourceName, name: string): ApiError {
   const message = `The  "${name}" of ${qualified(resource)} already exists; the server was unable to generate a unique name`;
   return failure(409, 'AlreadyExists', message, { ...detailsOf(resource, name), retryAfterSeconds: 1 });
 }
 
-/** 410: the requested version is no longer kept. `continueToken` lets a list go on without consistency. */
+/**
+ * 410: the requested resource version has been compacted. `continueToken` lets a list continue without a
+ * consistent snapshot.
+ */
 export function expired(message: string, continueToken?: string): ApiError {
   return new ApiError({
     ...failure(410, 'Expired', message).status,
@@ -226,49 +231,52 @@ export function expired(message: string, continueToken?: string): ApiError {
   });
 }
 
-/** 413: the body is larger than the server takes. */
+/** 413: the request body exceeds the size limit. */
 export function requestEntityTooLarge(limitBytes: number): ApiError {
   return requestEntityTooLargeBecause(`limit is ${limitBytes}`);
 }
 
-/** 413 for another reason than the number of bytes. */
+/** 413 for a limit other than the body size. */
 export function requestEntityTooLargeBecause(why: string): ApiError {
   return failure(413, 'RequestEntityTooLarge', `Request entity too large: ${why}`);
 }
 
-/** 415: the body is in a form the server cannot read. */
+/** 415: the server cannot decode the media type of the body. */
 export function unsupportedMediaType(accepted: readonly string[]): ApiError {
   const message =
     'the body of the request was in an unknown format - accepted media types include: ' + accepted.join(', ');
   return failure(415, 'UnsupportedMediaType', message);
 }
 
-/** 415: a route that takes few types (PATCH) was given another; refused before the resource is asked. */
+/**
+ * 415: a route that accepts only certain media types (PATCH) received another. Returned before the request
+ * reaches the resource.
+ */
 export function unsupportedPatchType(): ApiError {
   return failure(415, 'UnsupportedMediaType', '415: Unsupported Media Type', {});
 }
 
-/** 429: try again after `retryAfterSeconds`. */
+/** 429: the client should retry after `retryAfterSeconds`. */
 export function tooManyRequests(message: string, retryAfterSeconds: number): ApiError {
   return failure(429, 'TooManyRequests', message, { retryAfterSeconds });
 }
 
-/** 500: something broke here, not at the caller. */
+/** 500: an internal server error. */
 export function internal(cause: string): ApiError {
   return failure(500, 'InternalError', `Internal error occurred: ${cause}`, { causes: [{ message: cause }] });
 }
 
-/** 503: not now. */
+/** 503: the server is temporarily unavailable. */
 export function serviceUnavailable(message: string): ApiError {
   return failure(503, 'ServiceUnavailable', message);
 }
 
-/** 504: the request took too long; the outcome is unknown. */
+/** 504: the request timed out, and its outcome is unknown. */
 export function timeout(message: string, retryAfterSeconds: number): ApiError {
   return failure(504, 'Timeout', `Timeout: ${message}`, { retryAfterSeconds });
 }
 
-/** 504: a version from the future; the client may have spoken to a member that is ahead. */
+/** 504: the resource version is in the future. The client may have read it from a member that is ahead. */
 export function timeoutTooLargeResourceVersion(requested: number, current: number): ApiError {
   return failure(504, 'Timeout', `Timeout: Too large resource version: ${requested}, current: ${current}`, {
     causes: [{ reason: 'ResourceVersionTooLarge', message: 'Too large resource version' }],
@@ -276,7 +284,10 @@ export function timeoutTooLargeResourceVersion(requested: number, current: numbe
   });
 }
 
-/** The Status of a deed that has no object to answer with: a DELETE (200), a binding (201, no details). */
+/**
+ * Returns the Status for an operation that has no object to return: a DELETE (200) or a binding (201, no
+ * details).
+ */
 export function success(details?: StatusDetails, code = 200): Status {
   return {
     kind: 'Status',
@@ -301,12 +312,12 @@ function failure(code: number, reason: StatusReason, message: string, details?: 
   });
 }
 
-/** `pods`, `deployments.apps`. */
+/** Returns the group-qualified resource name, such as `pods` or `deployments.apps`. */
 function qualified(resource: ResourceName): string {
   return resource.group === '' ? resource.resource : `${resource.resource}.${resource.group}`;
 }
 
-/** `kind` in details is the plural resource, as the real server has it. */
+/** Builds Status details. As in kube-apiserver, `kind` holds the plural resource name. */
 function detailsOf(resource: ResourceName, name: string): StatusDetails {
   return {
     ...(name === '' ? {} : { name }),

@@ -1,12 +1,15 @@
 import type { Lease } from '../types/coordination.ts';
 
 /**
- * One turn of a leader: from when its Lease names it until it names somebody else, or nobody. As the API server and its clients
- * write it: `NAMESPACE/NAME/TRANSITIONS/HOLDER`.
+ * Identifies one leadership term, which lasts until the Lease names another holder or none. The wire format
+ * is `NAMESPACE/NAME/TRANSITIONS/HOLDER`.
  */
 export type LeaseTurn = string;
 
-/** With this header a client says in which turn it writes; the write is refused once that is over. */
+/**
+ * Header that carries the writer's fencing token. The API server rejects the write if that leadership term
+ * has ended.
+ */
 export const leaseTurnHeader = 'drydock-lease-turn';
 
 export function leaseTurnOf({ metadata, spec }: Lease): LeaseTurn {

@@ -7,9 +7,11 @@ import { matchesLabelSelector } from './selector.ts';
 import type { Labels } from './selector.ts';
 import type { LabelSelector } from '../types/meta.ts';
 
-/** The rules for selectors inside of objects (apimachinery's `ValidateLabelSelector`). An absent one is valid. */
+/**
+ * Validates label selectors in objects (apimachinery's `ValidateLabelSelector`). An absent selector is valid.
+ */
 
-/** `labels` at `field`: keys are qualified names, values are label values. */
+/** Checks that the keys of `labels` are qualified names and that the values are valid label values. */
 export function checkLabels(labels: unknown, field: string, errors: FieldErrors): void {
   if (!isMap(labels)) return;
   for (const key of Object.keys(labels)) {
@@ -33,7 +35,7 @@ export function hasKnownOperator({ operator }: JsonMap): boolean {
   return ['In', 'NotIn', 'Exists', 'DoesNotExist'].includes(textOf(operator));
 }
 
-/** Whether a requirement has values if its operator takes some, and only then. */
+/** Checks that a requirement has values if and only if its operator needs them. */
 export function checkValueCount({ operator, values }: JsonMap, field: string, errors: FieldErrors): void {
   const isEmpty = listOf(values).length === 0;
   if (isEmpty && (operator === 'In' || operator === 'NotIn'))
@@ -42,7 +44,7 @@ export function checkValueCount({ operator, values }: JsonMap, field: string, er
     errors.forbidden(`${field}.values`, "may not be specified when `operator` is 'Exists' or 'DoesNotExist'");
 }
 
-/** All but whether its operator is known. */
+/** Validates a requirement, except for whether its operator is known. */
 export function checkLabelRequirement(requirement: JsonMap, field: string, errors: FieldErrors): void {
   checkValueCount(requirement, field, errors);
   errors.problems(`${field}.key`, requirement['key'], qualifiedNameProblems(textOf(requirement['key'])));
@@ -56,7 +58,10 @@ export function isEmptySelector(selector: JsonMap): boolean {
   return Object.keys(mapOf(matchLabels)).length === 0 && listOf(matchExpressions).length === 0;
 }
 
-/** What a selector makes of labels; `broken` where it cannot be asked. An absent selector selects nothing. */
+/**
+ * Reports whether a selector matches `labels`, or 'broken' if the selector is invalid. An absent selector
+ * matches nothing.
+ */
 export function selects(selector: unknown, labels: unknown): boolean | 'broken' {
   if (!isMap(selector)) return false;
   const errors = new FieldErrors();
@@ -65,7 +70,10 @@ export function selects(selector: unknown, labels: unknown): boolean | 'broken' 
   return matchesLabelSelector(selector as LabelSelector, mapOf(labels) as Labels);
 }
 
-/** `a=b,c in (d,e),!f`, as tables and scales show a selector; '' selects everything, or nothing if it is absent. */
+/**
+ * Formats a selector for tables and Scale objects: `a=b,c in (d,e),!f`. Empty and absent selectors both give
+ * ''.
+ */
 export function selectorText(selector: unknown): string {
   const { matchLabels, matchExpressions } = mapOf(selector);
   const parts = Object.entries(mapOf(matchLabels)).map(([key, value]) => [key, `${key}=${textOf(value)}`]);

@@ -6,15 +6,15 @@ import type { JsonMap } from '../formats/json.ts';
 import { checkLabels } from './label-selector.ts';
 import { pathSegmentProblems, qualifiedNameProblems } from '../validation/names.ts';
 
-/** The rules for metadata (apimachinery's `validation.ValidateObjectMeta`). */
+/** The kind-specific rules for validating metadata (apimachinery's `validation.ValidateObjectMeta`). */
 export interface ObjectMetaRules {
   readonly namespaced: boolean;
-  /** Finalizers need no slash in their names: so it is for all but Kubernetes' older kinds. */
+  /** Allows finalizer names without a domain prefix. True for all but the older built-in kinds. */
   readonly plainFinalizers?: boolean;
   nameProblems(name: string): string[];
 }
 
-/** What identifies an object, and how it ends: that is decided by who deletes it. */
+/** The fields that identify an object, and the deletion fields, which only a DELETE request may set. */
 const immutableFields = [
   'name',
   'namespace',
@@ -24,13 +24,13 @@ const immutableFields = [
   'deletionGracePeriodSeconds',
 ];
 
-/** All annotations together. */
+/** The limit on the total size of all annotations. */
 const annotationsMaxBytes = 256 * 1024;
 
-/** Of an entry of managedFields, in bytes. */
+/** Length limits in bytes for the fields of a managedFields entry. */
 const managerBounds = Object.entries({ manager: 128, subresource: 256 });
 
-/** Finalizers that need no domain. */
+/** Finalizers that need no domain prefix. */
 export const standardFinalizers: ReadonlySet<string> = new Set([
   'kubernetes',
   'orphan',
@@ -43,7 +43,7 @@ export function validateObjectMeta(object: JsonMap, rules: ObjectMetaRules): Fie
   const name = textOf(metadata['name']);
   const generateName = textOf(metadata['generateName']);
   if (generateName !== '') {
-    // The suffix is added later: a base that ends in "-" is fine.
+    // A suffix is appended later, so the prefix may end in "-".
     const base = generateName.endsWith('-') ? `${generateName.slice(0, -1)}a` : generateName;
     for (const detail of rules.nameProblems(base)) {
       errors.push({ type: 'Invalid', field: 'metadata.generateName', value: generateName, detail });
@@ -68,7 +68,7 @@ export function validateObjectMeta(object: JsonMap, rules: ObjectMetaRules): Fie
     const detail = 'must be greater than or equal to 0';
     errors.push({ type: 'Invalid', field: 'metadata.generation', value: generation, detail });
   }
-  // Not pushed: there may be more of them than a function takes arguments.
+  // Avoids `push(...errors)`, because the number of errors can exceed the limit on function arguments.
   return [
     ...errors,
     ...validateLabels(metadata['labels'], 'metadata.labels'),
@@ -79,7 +79,10 @@ export function validateObjectMeta(object: JsonMap, rules: ObjectMetaRules): Fie
   ];
 }
 
-/** The same, and what may not change. A name that was taken stays good. */
+/**
+ * Validates metadata on update, including immutable fields. An existing name only has to be a valid path
+ * segment.
+ */
 export function validateObjectMetaUpdate(
   object: JsonMap,
   old: JsonMap,
@@ -108,14 +111,17 @@ export function validateObjectMetaUpdate(
   return [...errors, ...validateObjectMeta(object, { ...rules, nameProblems: pathSegmentProblems })];
 }
 
-/** `object` as a subresource writes it that has no say in the metadata: of that only who owns the fields changes. */
+/**
+ * Returns `object` with the metadata of `old`, except for `managedFields`. Used by subresources that may not
+ * change metadata.
+ */
 export function withMetadataOf(object: JsonMap, old: JsonMap): JsonMap {
   const { managedFields } = mapOf(object['metadata']);
   const { managedFields: _, ...metadata } = mapOf(old['metadata']);
   return { ...object, metadata: managedFields === undefined ? metadata : { ...metadata, managedFields } };
 }
 
-/** Of the metadata of a claim's template only labels and annotations are taken over. */
+/** Validates the metadata of a claim template, which may set only labels and annotations. */
 export function checkTemplateMeta(metadata: JsonMap, path: string, errors: FieldErrors): void {
   const { annotations, labels, ...others } = metadata;
   errors.addAll(validateAnnotations(annotations, `${path}.annotations`));
@@ -207,7 +213,7 @@ function validateFinalizers(finalizers: unknown, mayBePlain: boolean): FieldErro
   return [...shape, ...qualified];
 }
 
-/** How many bytes `text` takes in UTF-8. */
+/** Returns the length of `text` in UTF-8 bytes. */
 export function utf8Length(text: string): number {
   let length = 0;
   for (const character of text) {
@@ -217,7 +223,10 @@ export function utf8Length(text: string): number {
   return length;
 }
 
-/** The bytes of `data` (text) and `binaryData` (base64) together, keys included for neither. */
+/**
+ * Returns the total size in bytes of the values in `data` (text) and `binaryData` (base64). Keys are not
+ * counted.
+ */
 export function dataLength(data: unknown, binaryData: unknown): number {
   let size = 0;
   for (const value of Object.values(mapOf(data))) size += utf8Length(textOf(value));
