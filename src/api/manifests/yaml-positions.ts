@@ -25,14 +25,14 @@ const remedies: Readonly<Partial<Record<ErrorCode, string>>> = {
 
 /** Replaces the parser's messages with simpler ones. */
 const simpler: readonly (readonly [RegExp, string])[] = [
-  [/^Flow sequence .*/, 'a [ without its ]'],
-  [/^Flow map .*/, 'a { without its }'],
-  [/^Unexpected flow-seq-start.*/, 'an unexpected ['],
-  [/^Missing closing (.)quote$/, 'a $1 without its end'],
-  [/^Nested mappings are not allowed in compact mappings$/, 'a second colon in one line'],
-  [/^Block collections are not allowed within flow collections$/, 'a key without a comma before it'],
-  [/^Map keys must be unique$/, 'a key that is there already'],
-  [/^Source contains multiple documents$/, 'a second document'],
+  [/^Flow sequence .*/, 'unclosed ['],
+  [/^Flow map .*/, 'unclosed {'],
+  [/^Unexpected flow-seq-start.*/, 'unexpected ['],
+  [/^Missing closing (.)quote$/, 'unclosed $1'],
+  [/^Nested mappings are not allowed in compact mappings$/, 'two colons on one line'],
+  [/^Block collections are not allowed within flow collections$/, 'missing comma before a key'],
+  [/^Map keys must be unique$/, 'duplicate key'],
+  [/^Source contains multiple documents$/, 'more than one document'],
 ];
 
 /** Returns a one-line message with the syntax error and a remedy. */
