@@ -11,7 +11,7 @@ import { expect, it } from 'vitest';
  * starts again. The page cache survives a kill, so this does not show that fsync works; the simulator does.
  */
 
-const build = resolve(import.meta.dirname, '../../dist/src');
+const build = resolve(import.meta.dirname, '../../../dist/src');
 const kills = 12;
 
 const from = (path: string): string => JSON.stringify(pathToFileURL(join(build, path)).href);
@@ -20,9 +20,9 @@ const from = (path: string): string => JSON.stringify(pathToFileURL(join(build, 
 const program = `
 import { writeSync } from 'node:fs';
 import { createOsPlatform } from ${from('platform/os/os-platform.js')};
-import { Member } from ${from('etcd/member.js')};
+import { Member } from ${from('etcd/member/member.js')};
 import { LmdbBackends } from ${from('platform/os/lmdb-backend.js')};
-import { LocalEtcdClient } from ${from('etcd/local-client.js')};
+import { LocalEtcdClient } from ${from('etcd/client/local-client.js')};
 import { encodeUtf8, decodeUtf8 } from ${from('base/bytes.js')};
 
 const [directory, life] = process.argv.slice(1);
