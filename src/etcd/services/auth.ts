@@ -1,11 +1,12 @@
 import { byteStringOf, bytesOfByteString } from '../../base/protobuf.ts';
-import type { GrpcMethods, ServerCall } from '../../grpc/service.ts';
+import type { GrpcMethod, GrpcMethods, ServerCall } from '../../grpc/service.ts';
 import type { AuthRequest } from '../../mvcc/auth/auth-request.ts';
 import type { AuthErrorCode } from '../../mvcc/auth/auth-types.ts';
 import type { MessageType } from '../../grpc/message-type.ts';
 import type { Passwords } from '../auth/passwords.ts';
 import type { TokenProvider } from '../auth/token-provider.ts';
 import { fromAuthError } from '../errors.ts';
+import type { EtcdServer } from '../member/etcd-server.ts';
 import * as pb from '../proto/rpc.ts';
 import { type Answer, byTable } from './unary-method.ts';
 import type { ServiceContext } from './service.ts';
@@ -18,97 +19,43 @@ export interface AuthServiceOptions {
   readonly tokens: TokenProvider;
 }
 
-/** etcdserverpb.Auth. Changes go through the log; what is read is as new as a linearizable read. */
-export function authService(context: ServiceContext, { passwords, tokens }: AuthServiceOptions): GrpcMethods {
+type MethodsByName = Readonly<Record<string, GrpcMethod>>;
+
+/** Returns the methods of etcdserverpb.Auth. Changes go through the log, and reads are linearizable. */
+export function authService(context: ServiceContext, options: AuthServiceOptions): GrpcMethods {
+  const methods = {
+    ...authMethods(context, options),
+    ...userMethods(context, options.passwords),
+    ...roleMethods(context),
+  };
+  return new Map(Object.entries(methods).map(([name, method]) => [`/etcdserverpb.Auth/${name}`, method]));
+}
+
+function authMethods(context: ServiceContext, options: AuthServiceOptions): MethodsByName {
   const { member } = context;
+  return {
+    AuthEnable: mutation(context, pb.AuthEnableRequest, pb.AuthEnableResponse, () => ({ type: 'enable' })),
+    AuthDisable: mutation(context, pb.AuthDisableRequest, pb.AuthDisableResponse, () => ({
+      type: 'disable',
+    })),
+    AuthStatus: query(context, pb.AuthStatusRequest, pb.AuthStatusResponse, (_, call) => {
+      requireAdmin(context, call);
+      return { enabled: member.auth.enabled, authRevision: member.auth.revision };
+    }),
+    Authenticate: byTable(context, pb.AuthenticateRequest, pb.AuthenticateResponse, ({ name, password }) =>
+      authenticate(member, options, name, password),
+    ),
+  };
+}
 
-  function refuse(code: AuthErrorCode | undefined): void {
-    if (code !== undefined) throw fromAuthError(code);
-  }
-
-  /** A method that is one change of users, roles or permissions. */
-  function change<Q extends object>(
-    request: MessageType<Q>,
-    response: MessageType<{ readonly header: unknown }>,
-    toChange: (request: Q, call: ServerCall) => AuthRequest | Promise<AuthRequest>,
-  ): ReturnType<typeof byTable> {
-    return byTable(context, request, response, async (asked, call) => {
-      // Before a password is hashed: whoever is nobody shall cost nothing.
-      refuse(member.auth.checkNamed(context.authenticate(call)));
-      const changed = await toChange(asked, call);
-      const auth = context.authenticate(call);
-      return { facts: await member.propose({ type: 'auth', request: changed }, { auth }) };
-    });
-  }
-
-  /** A method that looks at users or roles. */
-  function look<Q extends object, S extends object>(
-    request: MessageType<Q>,
-    response: MessageType<S>,
-    answer: (request: Q, call: ServerCall) => Partial<S>,
-  ): ReturnType<typeof byTable> {
-    return byTable(context, request, response, async (asked, call) => {
-      await member.linearizableRead();
-      return { body: answer(asked, call) };
-    });
-  }
-
-  function requireAdmin(call: ServerCall): void {
-    refuse(member.auth.checkAdmin(context.authenticate(call)));
-  }
-
-  /**
-   * The password is compared here, outside of the log, which would wait for it. So the user may have changed until the log has
-   * the request: then all is done again (etcd's Authenticate).
-   */
-  async function authenticate(name: string, password: string): Promise<Answer<{ readonly token: string }>> {
-    await member.linearizableRead();
-    for (let attempt = 1; ; attempt++) {
-      const checked = member.auth.revision;
-      await checkPassword(name, password);
-      const request = { type: 'authenticate', name, tokenPrefix: tokens.prefix() } as const;
-      const applied = await member.propose({ type: 'auth', request });
-      if (member.auth.revision === checked) {
-        const token = await tokens.issue(name, checked, applied.response.token);
-        return { body: { token }, facts: applied };
-      }
-      if (attempt >= authenticateAttemptsMax) throw fromAuthError('auth-revision-old');
-    }
-  }
-
-  async function checkPassword(name: string, password: string): Promise<void> {
-    if (!member.auth.enabled) throw fromAuthError('auth-not-enabled');
-    const user = member.auth.user(name);
-    if (user === undefined) throw fromAuthError('authentication-failed');
-    if (user.noPassword) throw fromAuthError('password-for-no-password-user');
-    if (!(await passwords.matches(password, user.passwordHash))) throw fromAuthError('authentication-failed');
-  }
-
-  return new Map([
-    [
-      '/etcdserverpb.Auth/AuthEnable',
-      change(pb.AuthEnableRequest, pb.AuthEnableResponse, () => ({ type: 'enable' })),
-    ],
-    [
-      '/etcdserverpb.Auth/AuthDisable',
-      change(pb.AuthDisableRequest, pb.AuthDisableResponse, () => ({ type: 'disable' })),
-    ],
-    [
-      '/etcdserverpb.Auth/AuthStatus',
-      look(pb.AuthStatusRequest, pb.AuthStatusResponse, (_, call) => {
-        requireAdmin(call);
-        return { enabled: member.auth.enabled, authRevision: member.auth.revision };
-      }),
-    ],
-    [
-      '/etcdserverpb.Auth/Authenticate',
-      byTable(context, pb.AuthenticateRequest, pb.AuthenticateResponse, ({ name, password }) =>
-        authenticate(name, password),
-      ),
-    ],
-    [
-      '/etcdserverpb.Auth/UserAdd',
-      change(pb.AuthUserAddRequest, pb.AuthUserAddResponse, async ({ name, password, options }) => {
+function userMethods(context: ServiceContext, passwords: Passwords): MethodsByName {
+  const { member } = context;
+  return {
+    UserAdd: mutation(
+      context,
+      pb.AuthUserAddRequest,
+      pb.AuthUserAddResponse,
+      async ({ name, password, options }) => {
         const noPassword = options?.noPassword ?? false;
         // A hash that a client sends is not trusted: etcd makes its own as well.
         return {
@@ -117,96 +64,88 @@ export function authService(context: ServiceContext, { passwords, tokens }: Auth
           noPassword,
           passwordHash: noPassword ? '' : await passwords.hash(password),
         };
-      }),
-    ],
-    [
-      '/etcdserverpb.Auth/UserGet',
-      look(pb.AuthUserGetRequest, pb.AuthUserGetResponse, ({ name }, call) => {
-        refuse(member.auth.checkUserGet(name, context.authenticate(call)));
-        const user = member.auth.user(name);
-        if (user === undefined) throw fromAuthError('user-not-found');
-        return { roles: user.roles };
-      }),
-    ],
-    [
-      '/etcdserverpb.Auth/UserList',
-      look(pb.AuthUserListRequest, pb.AuthUserListResponse, (_, call) => {
-        requireAdmin(call);
-        return { users: member.auth.userNames() };
-      }),
-    ],
-    [
-      '/etcdserverpb.Auth/UserDelete',
-      change(pb.AuthUserDeleteRequest, pb.AuthUserDeleteResponse, ({ name }) => ({
-        type: 'user-delete',
+      },
+    ),
+    UserGet: query(context, pb.AuthUserGetRequest, pb.AuthUserGetResponse, ({ name }, call) => {
+      throwIfDenied(member.auth.checkUserGet(name, context.authenticate(call)));
+      const user = member.auth.user(name);
+      if (user === undefined) throw fromAuthError('user-not-found');
+      return { roles: user.roles };
+    }),
+    UserList: query(context, pb.AuthUserListRequest, pb.AuthUserListResponse, (_, call) => {
+      requireAdmin(context, call);
+      return { users: member.auth.userNames() };
+    }),
+    UserDelete: mutation(context, pb.AuthUserDeleteRequest, pb.AuthUserDeleteResponse, ({ name }) => ({
+      type: 'user-delete',
+      name,
+    })),
+    UserChangePassword: mutation(
+      context,
+      pb.AuthUserChangePasswordRequest,
+      pb.AuthUserChangePasswordResponse,
+      async ({ name, password }) => ({
+        type: 'user-change-password',
         name,
-      })),
-    ],
-    [
-      '/etcdserverpb.Auth/UserChangePassword',
-      change(
-        pb.AuthUserChangePasswordRequest,
-        pb.AuthUserChangePasswordResponse,
-        async ({ name, password }) => ({
-          type: 'user-change-password',
-          name,
-          // As in etcd an empty password closes the door: nothing fits afterwards.
-          passwordHash: password === '' ? '' : await passwords.hash(password),
-        }),
-      ),
-    ],
-    [
-      '/etcdserverpb.Auth/UserGrantRole',
-      change(pb.AuthUserGrantRoleRequest, pb.AuthUserGrantRoleResponse, ({ user, role }) => ({
+        // As in etcd an empty password closes the door: nothing fits afterwards.
+        passwordHash: password === '' ? '' : await passwords.hash(password),
+      }),
+    ),
+    UserGrantRole: mutation(
+      context,
+      pb.AuthUserGrantRoleRequest,
+      pb.AuthUserGrantRoleResponse,
+      ({ user, role }) => ({
         type: 'user-grant-role',
         name: user,
         role,
-      })),
-    ],
-    [
-      '/etcdserverpb.Auth/UserRevokeRole',
-      change(pb.AuthUserRevokeRoleRequest, pb.AuthUserRevokeRoleResponse, ({ name, role }) => ({
+      }),
+    ),
+    UserRevokeRole: mutation(
+      context,
+      pb.AuthUserRevokeRoleRequest,
+      pb.AuthUserRevokeRoleResponse,
+      ({ name, role }) => ({
         type: 'user-revoke-role',
         name,
         role,
-      })),
-    ],
-    [
-      '/etcdserverpb.Auth/RoleAdd',
-      change(pb.AuthRoleAddRequest, pb.AuthRoleAddResponse, ({ name }) => ({ type: 'role-add', name })),
-    ],
-    [
-      '/etcdserverpb.Auth/RoleGet',
-      look(pb.AuthRoleGetRequest, pb.AuthRoleGetResponse, ({ role: name }, call) => {
-        refuse(member.auth.checkRoleGet(name, context.authenticate(call)));
-        const role = member.auth.role(name);
-        if (role === undefined) throw fromAuthError('role-not-found');
-        return {
-          perm: role.permissions.map(({ type, key, rangeEnd }) => ({
-            permType: type,
-            key: bytesOfByteString(key),
-            rangeEnd: bytesOfByteString(rangeEnd),
-          })),
-        };
       }),
-    ],
-    [
-      '/etcdserverpb.Auth/RoleList',
-      look(pb.AuthRoleListRequest, pb.AuthRoleListResponse, (_, call) => {
-        requireAdmin(call);
-        return { roles: member.auth.roleNames() };
-      }),
-    ],
-    [
-      '/etcdserverpb.Auth/RoleDelete',
-      change(pb.AuthRoleDeleteRequest, pb.AuthRoleDeleteResponse, ({ role }) => ({
-        type: 'role-delete',
-        name: role,
-      })),
-    ],
-    [
-      '/etcdserverpb.Auth/RoleGrantPermission',
-      change(pb.AuthRoleGrantPermissionRequest, pb.AuthRoleGrantPermissionResponse, ({ name, perm }) => ({
+    ),
+  };
+}
+
+function roleMethods(context: ServiceContext): MethodsByName {
+  const { member } = context;
+  return {
+    RoleAdd: mutation(context, pb.AuthRoleAddRequest, pb.AuthRoleAddResponse, ({ name }) => ({
+      type: 'role-add',
+      name,
+    })),
+    RoleGet: query(context, pb.AuthRoleGetRequest, pb.AuthRoleGetResponse, ({ role: name }, call) => {
+      throwIfDenied(member.auth.checkRoleGet(name, context.authenticate(call)));
+      const role = member.auth.role(name);
+      if (role === undefined) throw fromAuthError('role-not-found');
+      return {
+        perm: role.permissions.map(({ type, key, rangeEnd }) => ({
+          permType: type,
+          key: bytesOfByteString(key),
+          rangeEnd: bytesOfByteString(rangeEnd),
+        })),
+      };
+    }),
+    RoleList: query(context, pb.AuthRoleListRequest, pb.AuthRoleListResponse, (_, call) => {
+      requireAdmin(context, call);
+      return { roles: member.auth.roleNames() };
+    }),
+    RoleDelete: mutation(context, pb.AuthRoleDeleteRequest, pb.AuthRoleDeleteResponse, ({ role }) => ({
+      type: 'role-delete',
+      name: role,
+    })),
+    RoleGrantPermission: mutation(
+      context,
+      pb.AuthRoleGrantPermissionRequest,
+      pb.AuthRoleGrantPermissionResponse,
+      ({ name, perm }) => ({
         type: 'role-grant-permission',
         name,
         permission: perm && {
@@ -214,20 +153,93 @@ export function authService(context: ServiceContext, { passwords, tokens }: Auth
           key: byteStringOf(perm.key),
           rangeEnd: byteStringOf(perm.rangeEnd),
         },
-      })),
-    ],
-    [
-      '/etcdserverpb.Auth/RoleRevokePermission',
-      change(
-        pb.AuthRoleRevokePermissionRequest,
-        pb.AuthRoleRevokePermissionResponse,
-        ({ role, key, rangeEnd }) => ({
-          type: 'role-revoke-permission',
-          name: role,
-          key: byteStringOf(key),
-          rangeEnd: byteStringOf(rangeEnd),
-        }),
-      ),
-    ],
-  ]);
+      }),
+    ),
+    RoleRevokePermission: mutation(
+      context,
+      pb.AuthRoleRevokePermissionRequest,
+      pb.AuthRoleRevokePermissionResponse,
+      ({ role, key, rangeEnd }) => ({
+        type: 'role-revoke-permission',
+        name: role,
+        key: byteStringOf(key),
+        rangeEnd: byteStringOf(rangeEnd),
+      }),
+    ),
+  };
+}
+
+/** Returns a method that proposes one change to users, roles or permissions. */
+function mutation<Q extends object>(
+  context: ServiceContext,
+  request: MessageType<Q>,
+  response: MessageType<{ readonly header: unknown }>,
+  toChange: (request: Q, call: ServerCall) => AuthRequest | Promise<AuthRequest>,
+): GrpcMethod {
+  const { member } = context;
+  return byTable(context, request, response, async (decoded, call) => {
+    // Rejects anonymous callers first, so that they cannot make the server hash a password.
+    throwIfDenied(member.auth.checkNamed(context.authenticate(call)));
+    const change = await toChange(decoded, call);
+    const auth = context.authenticate(call);
+    return { facts: await member.propose({ type: 'auth', request: change }, { auth }) };
+  });
+}
+
+/** Returns a method that reads users or roles after a linearizable read. */
+function query<Q extends object, S extends object>(
+  context: ServiceContext,
+  request: MessageType<Q>,
+  response: MessageType<S>,
+  read: (request: Q, call: ServerCall) => Partial<S>,
+): GrpcMethod {
+  return byTable(context, request, response, async (decoded, call) => {
+    await context.member.linearizableRead();
+    return { body: read(decoded, call) };
+  });
+}
+
+function requireAdmin(context: ServiceContext, call: ServerCall): void {
+  throwIfDenied(context.member.auth.checkAdmin(context.authenticate(call)));
+}
+
+function throwIfDenied(code: AuthErrorCode | undefined): void {
+  if (code !== undefined) throw fromAuthError(code);
+}
+
+/**
+ * Checks a password and issues a token (etcd's Authenticate). The comparison is slow, so it runs before the
+ * proposal instead of during apply. If users or roles change in between, the whole sequence is retried.
+ */
+async function authenticate(
+  member: EtcdServer,
+  { passwords, tokens }: AuthServiceOptions,
+  name: string,
+  password: string,
+): Promise<Answer<{ readonly token: string }>> {
+  await member.linearizableRead();
+  for (let attempt = 1; ; attempt++) {
+    const checked = member.auth.revision;
+    await checkPassword(member, passwords, name, password);
+    const request = { type: 'authenticate', name, tokenPrefix: tokens.prefix() } as const;
+    const applied = await member.propose({ type: 'auth', request });
+    if (member.auth.revision === checked) {
+      const token = await tokens.issue(name, checked, applied.response.token);
+      return { body: { token }, facts: applied };
+    }
+    if (attempt >= authenticateAttemptsMax) throw fromAuthError('auth-revision-old');
+  }
+}
+
+async function checkPassword(
+  member: EtcdServer,
+  passwords: Passwords,
+  name: string,
+  password: string,
+): Promise<void> {
+  if (!member.auth.enabled) throw fromAuthError('auth-not-enabled');
+  const user = member.auth.user(name);
+  if (user === undefined) throw fromAuthError('authentication-failed');
+  if (user.noPassword) throw fromAuthError('password-for-no-password-user');
+  if (!(await passwords.matches(password, user.passwordHash))) throw fromAuthError('authentication-failed');
 }
