@@ -55,10 +55,11 @@ export interface MemberOptions {
 
 export const segmentBytesDefault = 16 * 1024 * 1024;
 
-/** `options` with etcd's defaults for what it leaves open. */
-export function withDefaults(
-  options: MemberOptions,
-): Required<Omit<MemberOptions, 'listenPeer' | 'autoCompaction' | 'observer'>> {
+export type ResolvedOptions = MemberOptions &
+  Required<Omit<MemberOptions, 'listenPeer' | 'autoCompaction' | 'observer'>>;
+
+/** Returns `options` with etcd's defaults filled in. */
+export function withDefaults(options: MemberOptions): ResolvedOptions {
   return {
     advertiseClientUrls: [],
     tickMillis: 100,
@@ -85,7 +86,7 @@ export function withDefaults(
  * A write through a follower takes two round trips of the leader's, and a sync. With more than a third of the request timeout
  * for each, the leader is of no use to the others' clients.
  */
-export function roundTicksMaxOf(options: ReturnType<typeof withDefaults>): number {
+export function roundTicksMaxOf(options: ResolvedOptions): number {
   const { electionTicks, requestTimeoutMillis, tickMillis } = options;
   return Math.max(electionTicks, Math.ceil(requestTimeoutMillis / 3 / tickMillis));
 }

@@ -5,7 +5,7 @@ import type { Address } from '../../platform/network.ts';
 import { memberId, type MemberId } from '../../raft/types.ts';
 import type { DataIdentity } from '../storage/data-directory.ts';
 import type { ClusterMember } from './membership.ts';
-import type { Peer } from '../peer/peers.ts';
+import type { Peer } from '../peer/protocol.ts';
 
 /** One store member as the cluster's configuration names it. */
 export interface ConfiguredMember {

@@ -7,14 +7,7 @@ import { findByPeerUrl, foundersOfCluster, hasStarted, peerUrlsOf, type ClusterC
 import { DataDirectoryError, LostDataError } from '../storage/data-directory.ts';
 import type { ClusterMember } from './membership.ts';
 import { isClusterIntroduction } from '../peer/message-validation.ts';
-import { peerProtocol, type MembersQuestion } from '../peer/peers.ts';
-
-/** What a member tells one who does not know the cluster yet. */
-export interface ClusterIntroduction {
-  readonly type: 'cluster';
-  readonly clusterId: string;
-  readonly members: readonly ClusterMember[];
-}
+import { peerProtocol, type ClusterIntroduction, type MembersQuestion } from '../peer/protocol.ts';
 
 const answerMillisMax = 5000;
 /** How long a joining member asks around: long for members that are down, briefly once one has answered that it knows of nobody. */

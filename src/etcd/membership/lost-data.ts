@@ -12,7 +12,7 @@ import type { Entry, MemberId } from '../../raft/types.ts';
 import { hasStarted, type ClusterConfig } from './cluster.ts';
 import { askMembers } from './joining.ts';
 import type { ClusterMember } from './membership.ts';
-import type { Peer } from '../peer/peers.ts';
+import type { Peer } from '../peer/protocol.ts';
 import { decodeProposal } from '../member/proposal-codec.ts';
 
 /** The minimum interval between two queries to one peer. */

@@ -1,7 +1,5 @@
 import type { Message } from '../../raft/messages.ts';
-import type { ClusterIntroduction } from '../membership/joining.ts';
-import type { PeerMessage, Wire } from './peers.ts';
-import type { TransferMessage } from './snapshot-transfer.ts';
+import type { ClusterIntroduction, PeerMessage, TransferMessage, Wire } from './protocol.ts';
 
 /**
  * What comes over a link is anything until it is looked at: the shapes of what members say to each other. Members are trusted

@@ -2,82 +2,25 @@ import type { Link, LinkEvents } from '../../platform/links.ts';
 import type { Address, Listener } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
-import type { Message } from '../../raft/messages.ts';
 import type { MemberId } from '../../raft/types.ts';
 import { type PeerMeter, PeerMeters } from './metrics.ts';
 import { isRelease } from '../membership/cluster-version.ts';
 import { isObject, isPeerMessage } from './message-validation.ts';
-import { packMessage, unpackMessage, type PackedMessage } from './codec.ts';
-
-/** What members say to each other once they know each other. */
-export type PeerMessage =
-  | { readonly type: 'raft'; readonly message: Message }
-  /** A follower passes to the leader, who alone keeps lease time, what its clients ask of a lease. */
-  | {
-      readonly type: 'lease-ask';
-      readonly requestId: string;
-      readonly ask: 'renew' | 'remaining';
-      readonly leaseId: bigint;
-    }
-  /** `seconds`: the new time to live, or what remains of it; -1: no such lease. */
-  | { readonly type: 'lease-answer'; readonly requestId: string; readonly seconds: number }
-  /** What others hash at the same revision, for the corruption check. */
-  | { readonly type: 'hash-ask'; readonly requestId: string; readonly revision: number }
-  | {
-      readonly type: 'hash-answer';
-      readonly requestId: string;
-      readonly hash?: number;
-      readonly compactRevision?: number;
-    }
-  | { readonly type: 'promote-ask'; readonly requestId: string; readonly memberId: MemberId }
-  | {
-      readonly type: 'promote-answer';
-      readonly requestId: string;
-      readonly refusal?: { readonly code: string; readonly message: string };
-    };
-
-export type Wire =
-  | Exclude<PeerMessage, { type: 'raft' }>
-  | { readonly type: 'raft'; readonly packed: PackedMessage };
-
-/** The first message on a link. `purpose` is what the rest of it is for. */
-export interface Hello {
-  readonly type: 'hello';
-  readonly protocol: string;
-  readonly clusterId: string;
-  readonly memberId: MemberId;
-  /** Which release it is: all together decide the version of the cluster. The first ones did not say it. */
-  readonly release?: string;
-  readonly purpose: 'messages' | 'snapshot';
-}
-
-/** Why a link is not wanted; the last message on it. `removed`: this member was removed from the cluster for good. */
-export interface Refusal {
-  readonly type: 'refused';
-  readonly removed: boolean;
-  readonly reason: string;
-}
-
-/** One who does not know the cluster yet asks who is in it (etcd's GET /members on a peer URL). */
-export interface MembersQuestion {
-  readonly type: 'members';
-  readonly protocol: string;
-}
-
-/** Both versions are in the name, so that a newer member can still speak to an older one, or be refused with a reason. */
-export const peerProtocol = 'drydock-peer/2';
+import { packMessage, unpackMessage } from './codec.ts';
+import {
+  peerProtocol,
+  type Hello,
+  type Peer,
+  type PeerMessage,
+  type Refusal,
+  type Wire,
+} from './protocol.ts';
 
 /** More than this waiting in a link, and messages for it are dropped: Raft sends again what matters. */
 const bufferedBytesMax = 64 * 1024 * 1024;
 const reconnectMillis = 200;
 /** How long one who is refused has to read why. */
 const refusedMillis = 1000;
-
-export interface Peer {
-  readonly address: Address;
-  /** Whom its certificate must name; absent: nobody is asked. */
-  readonly user: string | undefined;
-}
 
 export interface PeersOptions {
   readonly clusterId: string;

@@ -5,7 +5,7 @@ import type { Logger } from '../../platform/logger.ts';
 import type { MemberId } from '../../raft/types.ts';
 import type { HashAnswer } from '../member/corruption-check.ts';
 import { EtcdError, timeoutError, tooManyRequestsError } from '../errors.ts';
-import type { PeerMessage } from './peers.ts';
+import type { PeerMessage } from './protocol.ts';
 
 /** What members say to each other besides Raft's own messages. */
 export type Conversation = Exclude<PeerMessage, { readonly type: 'raft' }>;

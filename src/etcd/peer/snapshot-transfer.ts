@@ -8,22 +8,7 @@ import type { MsgSnap } from '../../raft/messages.ts';
 import type { MemberId } from '../../raft/types.ts';
 import { WalError } from '../../wal/errors.ts';
 import { isTransferMessage } from './message-validation.ts';
-import { peerProtocol, type Hello, type Peer, type Refusal } from './peers.ts';
-
-/**
- * A snapshot on its way from the leader to a member whose log is too far behind: the whole backend, on a link of its own, so
- * that neither heartbeats nor entries wait behind it.
- */
-export type TransferMessage =
-  | { readonly type: 'begin'; readonly message: MsgSnap }
-  | {
-      readonly type: 'records';
-      /** main, sub, record; again and again, ascending. */
-      readonly records: readonly (number | Uint8Array)[];
-    }
-  | { readonly type: 'values'; readonly values: readonly (readonly [string, Uint8Array])[] }
-  /** `crc` is over all records in order. */
-  | { readonly type: 'end'; readonly count: number; readonly crc: number };
+import { peerProtocol, type Hello, type Peer, type Refusal, type TransferMessage } from './protocol.ts';
 
 type Answer = { readonly type: 'received' } | Refusal;
 

@@ -4,7 +4,7 @@ import type { Link, LinkEvents } from '../../platform/links.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { MsgSnap } from '../../raft/messages.ts';
 import type { MemberId, SnapshotMetadata } from '../../raft/types.ts';
-import type { Peer } from './peers.ts';
+import type { Peer } from './protocol.ts';
 import { receiveSnapshot, sendSnapshot } from './snapshot-transfer.ts';
 
 export interface SnapshotsOptions {

@@ -5,7 +5,7 @@ import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import type { Revision, WatchEvents } from '../../../src/etcd/client/client.ts';
 import type { AuthRequest } from '../../../src/mvcc/auth/auth-request.ts';
 import { noMember } from '../../../src/raft/types.ts';
-import { peerProtocol } from '../../../src/etcd/peer/peers.ts';
+import { peerProtocol } from '../../../src/etcd/peer/protocol.ts';
 import { StoreCluster } from '../store-cluster.ts';
 
 const put = (key: string, value: string) => ({ key, value: encodeUtf8(value) });

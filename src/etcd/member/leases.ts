@@ -1,0 +1,88 @@
+import type { Lease } from '../../mvcc/lessor.ts';
+import type { LeaseId } from '../../mvcc/types.ts';
+import { leaderChangedError, stoppedError } from '../errors.ts';
+import { isOlder, leaseCheckpointsSince } from '../membership/cluster-version.ts';
+import type { LeaseAsk, PeerQuestions } from '../peer/requests.ts';
+import type { MemberContext } from './context.ts';
+import type { EtcdServer } from './etcd-server.ts';
+import { LeaseKeeper } from './lease-expiry.ts';
+import type { RaftDriver } from './raft-driver.ts';
+import type { Request } from './request.ts';
+
+/** A member's lease operations. Only the leader tracks expiry, so a follower forwards renewals and TTL queries. */
+export class MemberLeases {
+  readonly expiry: LeaseKeeper;
+  readonly #context: MemberContext;
+  readonly #server: EtcdServer;
+  readonly #raft: RaftDriver;
+  readonly #peerRequests: PeerQuestions;
+
+  constructor(context: MemberContext, server: EtcdServer, raft: RaftDriver, peerRequests: PeerQuestions) {
+    const { platform, meters } = context;
+    this.#context = context;
+    this.#server = server;
+    this.#raft = raft;
+    this.#peerRequests = peerRequests;
+    this.expiry = new LeaseKeeper({
+      clock: platform.clock,
+      faults: platform.faults,
+      confirmLeadership: () => server.linearizableRead(),
+      revoke: (id) => {
+        meters.leasesExpired.add();
+        return this.#proposeAsLeader({ type: 'lease-revoke', id });
+      },
+      checkpoint: (checkpoints) => this.#proposeAsLeader({ type: 'lease-checkpoint', checkpoints }),
+      tellsRemaining: () =>
+        server.clusterVersion !== undefined && !isOlder(server.clusterVersion, leaseCheckpointsSince),
+    });
+  }
+
+  async keepAlive(id: LeaseId): Promise<number> {
+    return await this.#callLeader(id, 'renew');
+  }
+
+  async timeToLive(id: LeaseId): ReturnType<EtcdServer['leaseTimeToLive']> {
+    await this.#server.linearizableRead();
+    const lease = this.#server.store.lease(id);
+    if (lease === undefined) return undefined;
+    const remainingTtl = await this.#callLeader(id, 'remaining');
+    return remainingTtl < 0 ? undefined : { grantedTtl: lease.ttlSeconds, remainingTtl };
+  }
+
+  /** Returns a random positive int63 that no existing lease uses. */
+  newId(): LeaseId {
+    for (;;) {
+      let id = 0n;
+      for (const byte of this.#context.platform.random.bytes(8)) id = (id << 8n) | BigInt(byte);
+      id &= 0x7fff_ffff_ffff_ffffn;
+      if (id !== 0n && this.#server.store.lease(id as LeaseId) === undefined) return id as LeaseId;
+    }
+  }
+
+  list(): readonly Lease[] {
+    return this.expiry.soonestFirst(this.#server.store.leases());
+  }
+
+  /** Serves a renewal or a TTL query on the leader. Resolves with the TTL in seconds. */
+  serve(id: LeaseId, operation: LeaseAsk): Promise<number> {
+    return operation === 'renew' ? this.#renew(id) : this.expiry.remaining(id);
+  }
+
+  async #callLeader(id: LeaseId, operation: LeaseAsk): Promise<number> {
+    if (this.#context.lifecycle.stopped) throw stoppedError();
+    if (this.#raft.leading) return await this.serve(id, operation);
+    return await this.#peerRequests.lease(this.#raft.requireLeader(), id, operation);
+  }
+
+  async #renew(id: LeaseId): Promise<number> {
+    const ttlSeconds = await this.expiry.renew(id);
+    if (ttlSeconds > 0) this.#context.meters.leasesRenewed.add();
+    return ttlSeconds;
+  }
+
+  #proposeAsLeader(request: Request): Promise<unknown> {
+    return this.#raft.leading
+      ? this.#server.propose(request, { auth: this.#server.auth.rootInfo() })
+      : Promise.reject(leaderChangedError());
+  }
+}

@@ -1,0 +1,68 @@
+import type { Backend, BackendView } from '../../mvcc/backend.ts';
+import type { ConfState, Index, SnapshotMetadata } from '../../raft/types.ts';
+import type { DurableLog } from '../storage/durable-log.ts';
+import { StateMachine } from '../storage/state-machine.ts';
+import type { MemberContext } from './context.ts';
+import { HistoryWork } from './history-tasks.ts';
+import { MemberWatches } from './watches.ts';
+
+/**
+ * A member's log and applied state. Installing a leader's snapshot replaces the state machine, so other
+ * parts must read `machine` on each use instead of retaining it.
+ */
+export class LocalState {
+  readonly log: DurableLog;
+  readonly watches: MemberWatches;
+  readonly history: HistoryWork;
+  /** The Raft configuration as of the last applied entry. */
+  confState: ConfState;
+  /** The index at which the log was last truncated. */
+  snapshotIndex: Index;
+  readonly #context: MemberContext;
+  #machine: StateMachine;
+
+  constructor(context: MemberContext, log: DurableLog, backend: Backend) {
+    this.#context = context;
+    this.log = log;
+    this.#machine = new StateMachine(backend);
+    this.#monitor(backend);
+    this.snapshotIndex = (log.storage.firstIndex() - 1) as Index;
+    this.confState = this.#machine.applied.confState;
+    this.watches = new MemberWatches(context.platform, this.#machine.store);
+    this.history = new HistoryWork(context.platform.clock, () => this.#machine);
+  }
+
+  get machine(): StateMachine {
+    return this.#machine;
+  }
+
+  get appliedIndex(): Index {
+    return this.#machine.applied.index;
+  }
+
+  /** Returns a consistent view of the applied state. The caller closes it. */
+  view(): BackendView {
+    return this.#context.meters.countView(this.#machine.backend.view());
+  }
+
+  /** Opens an empty backend to receive the leader's snapshot at `index`. */
+  async openSnapshotBackend(index: number): Promise<Backend> {
+    const backend = await this.log.openReceiving(this.#context.options.backends, index);
+    this.#monitor(backend);
+    return backend;
+  }
+
+  /** Switches to the backend of an installed snapshot. Watches resume from their current revisions. */
+  replace(backend: Backend, metadata: SnapshotMetadata): void {
+    this.#machine = new StateMachine(backend);
+    this.confState = metadata.confState;
+    this.snapshotIndex = metadata.index;
+    this.watches.move(this.#machine.store);
+  }
+
+  #monitor(backend: Backend): void {
+    const { lifecycle, meters } = this.#context;
+    void backend.failed.then((error) => lifecycle.fail(error));
+    backend.onDurable = (millis) => meters.backendCommitSeconds.observe(millis / 1000);
+  }
+}

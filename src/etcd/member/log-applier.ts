@@ -1,0 +1,197 @@
+import { assert } from '../../base/assert.ts';
+import { ok } from '../../base/result.ts';
+import { decodeConfChange } from '../../raft/conf-change.ts';
+import type { Ready } from '../../raft/ready.ts';
+import type { Entry, Snapshot } from '../../raft/types.ts';
+import { fromMembershipError } from '../errors.ts';
+import type { ConfChanges } from '../membership/conf-changes.ts';
+import { MemberRemovedError } from '../storage/data-directory.ts';
+import { apply } from './applier.ts';
+import type { MemberContext } from './context.ts';
+import type { CorruptionCheck } from './corruption-check.ts';
+import type { LeaseKeeper } from './lease-expiry.ts';
+import type { LocalState } from './local-state.ts';
+import { decodeProposal } from './proposal-codec.ts';
+import type { RaftDriver } from './raft-driver.ts';
+import type { Request } from './request.ts';
+import type { Transport } from './transport.ts';
+import type { VersionMonitor } from './version-monitor.ts';
+
+/** The parts of a member that applying an entry or a snapshot affects. */
+export interface LogApplierParts {
+  readonly state: LocalState;
+  readonly raft: RaftDriver;
+  readonly transport: Transport;
+  readonly leases: LeaseKeeper;
+  readonly confChanges: ConfChanges;
+  readonly version: VersionMonitor;
+  readonly corruption: CorruptionCheck;
+}
+
+/**
+ * Advances the state machine with committed entries and leaders' snapshots, and truncates the log behind it.
+ * applier.ts has the deterministic effect of each request. This class adds the effects that are local to one
+ * member, such as completing a client's call, tracking a lease or connecting to a new peer.
+ */
+export class LogApplier {
+  readonly #context: MemberContext;
+  readonly #parts: LogApplierParts;
+
+  constructor(context: MemberContext, parts: LogApplierParts) {
+    this.#context = context;
+    this.#parts = parts;
+  }
+
+  /** Applies a non-empty batch of committed entries in one backend commit. */
+  applyEntries(entries: readonly Entry[]): void {
+    const { platform, options, meters } = this.#context;
+    const { state, raft } = this.#parts;
+    const { faults } = platform;
+    meters.beginApplying();
+    for (const entry of entries) this.#applyEntry(entry);
+    faults.reach('apply.before-commit');
+    state.machine.commit();
+    faults.reach('apply.after-commit');
+    const last = entries.at(-1)!;
+    raft.proposals.termApplied(last.term);
+    raft.reads.applied(last.index);
+    state.watches.progress();
+    const sinceSnapshot = state.appliedIndex - state.snapshotIndex;
+    if (sinceSnapshot >= options.snapshotEntries || faults.rare('log.truncate-early')) this.#truncateLog();
+  }
+
+  /** Replaces the log and the state with a leader's snapshot. */
+  async installSnapshot(snapshot: Snapshot, ready: Ready): Promise<void> {
+    const { platform, id, options, lifecycle } = this.#context;
+    const { state, raft, transport, version } = this.#parts;
+    const { metadata } = snapshot;
+    assert(metadata.index > state.appliedIndex, 'snapshot must be ahead of the applied index');
+    const backend = transport.snapshots.take(metadata.index);
+    await state.machine.backend.close();
+    platform.faults.reach('snapshot.install.before-log');
+    await state.log.install(metadata, ready.hardState);
+    if (ready.entries.length > 0) await state.log.append(ready.entries, undefined, true);
+    if (lifecycle.stopped) return;
+    platform.faults.reach('snapshot.installed');
+    state.replace(backend, metadata);
+    transport.updatePeers();
+    version.checkRelease();
+    options.observer?.installed(id, snapshot, state.machine.store);
+    raft.reads.applied(metadata.index);
+  }
+
+  #applyEntry(entry: Entry): void {
+    const { id, options } = this.#context;
+    const { state } = this.#parts;
+    if (entry.type === 'conf-change') this.#applyConfChange(entry);
+    else if (entry.data.length === 0) this.#applyTermStart(entry);
+    else this.#applyProposal(entry);
+    state.machine.advance(entry, state.confState);
+    options.observer?.applied(id, entry, state.machine.store, state.confState);
+  }
+
+  #applyProposal(entry: Entry): void {
+    const { platform, meters } = this.#context;
+    const { state, raft, leases } = this.#parts;
+    const { life, sequence, auth, request } = decodeProposal(entry.data);
+    const result = apply(state.machine, request, auth, entry);
+    meters.applied(request.type, result.ok);
+    if (result.ok) this.#afterSuccess(request);
+    // The lease survives the revocation if the caller may not write its keys.
+    if (request.type === 'lease-revoke' && state.machine.store.lease(request.id) === undefined) {
+      leases.revoked(request.id);
+      if (result.ok) meters.leasesRevoked.add();
+    }
+    if (life !== raft.incarnation) return;
+    platform.faults.reach('proposal.before-answer');
+    raft.proposals.applied(sequence, result);
+  }
+
+  #afterSuccess(request: Request): void {
+    const { meters } = this.#context;
+    const { transport, leases, version } = this.#parts;
+    switch (request.type) {
+      case 'lease-grant':
+        leases.granted(request.id, request.ttlSeconds);
+        meters.leasesGranted.add();
+        meters.leaseTtlSeconds.observe(request.ttlSeconds);
+        break;
+      case 'compact':
+        this.#startScrub();
+        break;
+      case 'member-update':
+        transport.updatePeers();
+        break;
+      case 'cluster-version':
+        version.checkRelease();
+        break;
+      case 'downgrade':
+        version.reconcile();
+        break;
+      default:
+    }
+  }
+
+  #startScrub(): void {
+    const { platform, meters } = this.#context;
+    const { history } = this.#parts.state;
+    history.scrub();
+    meters.lastCompactionSeconds = Math.floor(platform.clock.wallMillis() / 1000);
+    void meters.time(meters.compactionMillis, () => history.scrubbed(), 1);
+  }
+
+  /**
+   * Handles the empty entry that starts a term. Its leader has now applied everything that earlier leaders
+   * committed, so it takes up the leader's duties.
+   */
+  #applyTermStart(entry: Entry): void {
+    const { tickMillis, electionTicks } = this.#context.options;
+    const { state, raft, leases, corruption, version } = this.#parts;
+    if (!raft.leading || raft.node.term !== entry.term) return;
+    leases.promote(state.machine.store.leases(), tickMillis * electionTicks);
+    corruption.start();
+    version.reconcile();
+  }
+
+  /** Applies a membership change. Every member skips a change that has become invalid since it was proposed. */
+  #applyConfChange(entry: Entry): void {
+    const { platform, id, options, lifecycle } = this.#context;
+    const { state, raft, transport, confChanges, version } = this.#parts;
+    const change = decodeConfChange(entry.data);
+    const { membership } = state.machine;
+    const checked = change.context === undefined ? ok(undefined) : membership.check(change);
+    if (!checked.ok) {
+      confChanges.applied(change, fromMembershipError(checked.error));
+      return;
+    }
+    state.confState = raft.node.applyConfChange(change);
+    platform.faults.reach('apply.conf-change');
+    membership.apply(change);
+    transport.updatePeers();
+    confChanges.applied(change);
+    version.reconcile();
+    if (change.type === 'remove' && change.member === id) {
+      // Waits one tick, so that the response to the removal is sent first.
+      platform.clock.setTimer(options.tickMillis, () =>
+        lifecycle.fail(new MemberRemovedError('this member was removed from the cluster')),
+      );
+    }
+  }
+
+  /** Flushes the backend, then drops the applied entries, apart from those retained for slow followers. */
+  #truncateLog(): void {
+    const { options, lifecycle } = this.#context;
+    const { state, raft } = this.#parts;
+    const { disk } = raft;
+    if (disk.truncating) return;
+    const { machine } = state;
+    const { applied } = machine;
+    state.snapshotIndex = applied.index;
+    disk.truncate(async () => {
+      await machine.backend.flush();
+      // A leader's snapshot may have replaced the state during the flush, or be about to.
+      if (lifecycle.stopped || state.machine !== machine || disk.installing) return;
+      await state.log.compact(applied, options.catchUpEntries);
+    });
+  }
+}

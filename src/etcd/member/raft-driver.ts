@@ -1,0 +1,281 @@
+import { toHex } from '../../base/bytes.ts';
+import { inMicrotask } from '../../base/microtask.ts';
+import type { Timer } from '../../platform/clock.ts';
+import type { Message, MsgStorageAppend, MsgStorageApply } from '../../raft/messages.ts';
+import { RawNode } from '../../raft/raw-node.ts';
+import type { Ready } from '../../raft/ready.ts';
+import { noMember, type Entry, type MemberId, type Snapshot } from '../../raft/types.ts';
+import { noLeaderError, requestTooLargeError, stoppedError, tooManyRequestsError } from '../errors.ts';
+import { DiskQueue } from '../storage/disk-queue.ts';
+import type { MemberContext } from './context.ts';
+import type { Done, ProposeOptions } from './etcd-server.ts';
+import { LinearizableReads } from './linearizable-reads.ts';
+import type { LocalState } from './local-state.ts';
+import { roundTicksMaxOf } from './options.ts';
+import { encodeProposal, lifeMax } from './proposal-codec.ts';
+import { Proposals } from './proposals.ts';
+import type { Applied, Request } from './request.ts';
+
+/** Carries out the effects of Raft's Readys, apart from writing the log. */
+export interface ReadyHandler {
+  send(message: Message): void;
+  apply(entries: readonly Entry[]): void;
+  /** Replaces the log and the state with a leader's snapshot. */
+  install(snapshot: Snapshot, ready: Ready): Promise<void>;
+  lostLeadership(): void;
+}
+
+/**
+ * Runs the Raft node (etcd's raftNode): ticks it, feeds it proposals and ReadIndex requests, and processes
+ * its Readys.
+ */
+export class RaftDriver {
+  readonly node: RawNode;
+  readonly disk: DiskQueue;
+  readonly proposals: Proposals;
+  readonly reads: LinearizableReads;
+  /** Tags this process's proposals, so that an entry from before a restart cannot complete a new request. */
+  readonly incarnation: number;
+  /** A prefix for request IDs that is unique to this member and incarnation. */
+  readonly idPrefix: string;
+  readonly #context: MemberContext;
+  readonly #state: LocalState;
+  readonly #handler: ReadyHandler;
+  #nextSequence = 0;
+  #driveQueued = false;
+  #wasLeading = false;
+  #tick: Timer | undefined;
+
+  constructor(context: MemberContext, state: LocalState, handler: ReadyHandler) {
+    const { platform, id, options, meters, lifecycle } = context;
+    this.#context = context;
+    this.#state = state;
+    this.#handler = handler;
+    this.node = createNode(context, state);
+    const nonce = platform.random.bytes(6);
+    this.incarnation = nonce.reduce((value, byte) => value * 256 + byte, 0) % lifeMax;
+    this.idPrefix = `${id}-${toHex(nonce)}`;
+    this.proposals = new Proposals(platform.clock, options.requestTimeoutMillis, meters.proposalsFailed);
+    this.disk = new DiskQueue({
+      log: state.log,
+      install: (snapshot, ready) => handler.install(snapshot, ready),
+      written: (ready, append) => this.#onWritten(ready, append),
+      failed: (error) => lifecycle.fail(error),
+    });
+    this.reads = new LinearizableReads({
+      clock: platform.clock,
+      timeoutMillis: options.requestTimeoutMillis,
+      contextPrefix: this.idPrefix,
+      applied: state.appliedIndex,
+      meters,
+      ask: (readContext) => {
+        this.node.readIndex(readContext);
+      },
+    });
+  }
+
+  get leading(): boolean {
+    return this.node.role === 'leader';
+  }
+
+  /** Returns the current leader. @throws EtcdError if none is known */
+  requireLeader(): MemberId {
+    const { leader } = this.node;
+    if (leader === noMember) throw noLeaderError();
+    return leader;
+  }
+
+  start(): void {
+    this.#scheduleTick();
+    // A sole voter need not wait for an election timeout.
+    const { voters } = this.#state.confState;
+    if (voters.length === 1 && voters[0] === this.#context.id) this.node.campaign();
+    this.drive();
+  }
+
+  stopTicking(): void {
+    this.#tick?.cancel();
+  }
+
+  /** Queues a proposal. Calls `done` once it has been applied locally or has failed. */
+  submit<R extends Request>(request: R, { auth, encoded }: ProposeOptions, done: Done<Applied<R>>): void {
+    const { platform, options, lifecycle } = this.#context;
+    if (lifecycle.stopped) {
+      done.failed(stoppedError());
+      return;
+    }
+    if (platform.faults.rare('proposal.refused')) {
+      done.failed(tooManyRequestsError());
+      return;
+    }
+    const sequence = this.#nextSequence++;
+    const bytes = encodeProposal(this.incarnation, sequence, request, auth, encoded);
+    if (bytes.length > options.requestBytesMax) {
+      done.failed(requestTooLargeError());
+      return;
+    }
+    this.proposals.add(sequence, bytes, done as Done<Applied>);
+    this.queueDrive();
+  }
+
+  /** Queues a linearizable read. Calls `done` once the local state is recent enough to serve it. */
+  whenReadable(done: Done<void>): void {
+    if (this.#context.lifecycle.stopped) {
+      done.failed(stoppedError());
+      return;
+    }
+    this.reads.wait(done);
+    this.queueDrive();
+  }
+
+  /**
+   * Wraps a call into Raft that is made during a client request. Request handlers contain exceptions, but
+   * after one in Raft the member's state cannot be trusted, so the member stops. All other calls into Raft
+   * run outside requests, where an exception is already fatal.
+   */
+  stopIfThrows<T>(run: () => T): T {
+    try {
+      return run();
+    } catch (error) {
+      this.#context.lifecycle.fail(
+        new Error(`unexpected exception in Raft: ${String(error)}`, { cause: error }),
+      );
+      throw error;
+    }
+  }
+
+  /** Schedules `drive` in a microtask, so that all input that arrives until then is processed as one batch. */
+  queueDrive(): void {
+    if (this.#driveQueued) return;
+    this.#driveQueued = true;
+    inMicrotask(this.#runQueuedDrive);
+  }
+
+  /**
+   * Processes Readys until Raft has none. The next Ready does not wait for the disk, because a completed
+   * write is reported back to Raft as a message.
+   */
+  drive(): void {
+    const { lifecycle } = this.#context;
+    if (lifecycle.stopped) return;
+    this.#flushRequests();
+    while (!lifecycle.stopped && this.node.hasReady()) {
+      this.#handle(this.node.ready());
+      this.#flushRequests();
+    }
+  }
+
+  readonly #runQueuedDrive = (): void => {
+    this.#driveQueued = false;
+    this.drive();
+  };
+
+  #scheduleTick(): void {
+    const { platform, options, meters } = this.#context;
+    const { clock } = platform;
+    const dueMillis = clock.monotonicMillis() + options.tickMillis;
+    this.#tick = clock.setTimer(options.tickMillis, () => {
+      // As in etcd, a heartbeat that is sent a whole interval late counts as failed.
+      const lateMillis = clock.monotonicMillis() - dueMillis;
+      if (this.leading && lateMillis > options.tickMillis) meters.heartbeatSendFailures.add();
+      this.node.tick();
+      if (this.leading && platform.faults.rare('leader.transfer')) this.#transferToRandomVoter();
+      this.#scheduleTick();
+      this.drive();
+    });
+  }
+
+  /** Injects a fault: the cluster must tolerate a leadership transfer to any voter. */
+  #transferToRandomVoter(): void {
+    const { platform, id } = this.#context;
+    const others = this.#state.confState.voters.filter((voter) => voter !== id);
+    if (others.length > 0) this.node.transferLeader(others[platform.random.integer(others.length)]!);
+  }
+
+  #handle(ready: Ready): void {
+    for (const message of ready.messagesBeforeSync) this.#handler.send(message);
+    if (ready.softState !== undefined) this.#onRoleChanged();
+    this.#context.platform.faults.reach('ready.before-write');
+    if (ready.append !== undefined) this.disk.write(ready, ready.append);
+    if (ready.apply !== undefined) this.#apply(ready.apply);
+    for (const state of ready.readStates) this.reads.confirmed(state);
+  }
+
+  /** Delivers the messages that had to wait until the Ready's write was durable. */
+  #onWritten(ready: Ready, { responses }: MsgStorageAppend): void {
+    const { platform, id, options } = this.#context;
+    platform.faults.reach('ready.written');
+    options.observer?.saved(id, ready);
+    for (const response of responses) {
+      if (response.to === id) this.node.step(response);
+      else this.#handler.send(response as Message);
+    }
+    this.queueDrive();
+  }
+
+  /** Applies entries, and acknowledges them to Raft once the backend has drained, which gives backpressure. */
+  #apply({ entries, responses }: MsgStorageApply): void {
+    this.#handler.apply(entries);
+    void this.#state.machine.backend.drained().then(() => {
+      if (this.#context.lifecycle.stopped) return;
+      for (const response of responses) this.node.step(response);
+      this.queueDrive();
+    });
+  }
+
+  /** Passes queued proposals and reads to Raft. */
+  #flushRequests(): void {
+    if (this.#context.lifecycle.stopped) return;
+    if (this.proposals.areWaiting) this.proposals.handOver(this.node.term, this.#batchProposer());
+    this.reads.startRound();
+  }
+
+  /** Returns the function that proposes the entries of one batch. Fault points may end the batch early. */
+  #batchProposer(): (bytes: Uint8Array) => 'accepted' | 'dropped' {
+    const { faults } = this.#context.platform;
+    let batchEnded: boolean | undefined;
+    return (bytes) => {
+      batchEnded ??= faults.rare('proposal.dropped');
+      if (batchEnded) return 'dropped';
+      const outcome = this.node.propose(bytes);
+      faults.reach('proposal.handed-over');
+      batchEnded = faults.rare('proposal.one-at-a-time');
+      return outcome;
+    };
+  }
+
+  #onRoleChanged(): void {
+    const { platform, id, options } = this.#context;
+    const { role, term, leader } = this.node;
+    options.observer?.roleChanged(id, role, term, leader);
+    platform.logger.info('raft role', { role, term, leader });
+    const leading = role === 'leader';
+    if (this.#wasLeading && !leading) this.#handler.lostLeadership();
+    this.#wasLeading = leading;
+    // The ReadIndex request in flight was sent to another leader, or to none.
+    this.reads.abandonRound();
+  }
+}
+
+function createNode({ platform, id, options }: MemberContext, state: LocalState): RawNode {
+  const { observer } = options;
+  const traced = observer?.traced;
+  return new RawNode({
+    id,
+    electionTicks: options.electionTicks,
+    heartbeatTicks: 1,
+    preVote: true,
+    checkQuorum: true,
+    roundTicksMax: roundTicksMaxOf(options),
+    asyncStorageWrites: true,
+    maxSizePerMessageBytes: 1024 * 1024,
+    inflightMessagesMax: 512,
+    uncommittedBytesMax: 1024 * 1024 * 1024,
+    storage: state.log.storage,
+    applied: state.appliedIndex,
+    randomInteger: (bound) => platform.random.integer(bound),
+    ...(traced === undefined
+      ? {}
+      : { traceSpec: (traceState, event) => traced.call(observer, traceState, event) }),
+  });
+}

@@ -1,0 +1,239 @@
+import { must } from '../../base/assert.ts';
+import type { Message } from '../../raft/messages.ts';
+import { bootstrapIndex } from '../../raft/storage.ts';
+import type { MemberId } from '../../raft/types.ts';
+import { peerOf } from '../membership/cluster.ts';
+import { startedBefore } from '../membership/joining.ts';
+import { EmptyLogGuard, withPendingPublications } from '../membership/lost-data.ts';
+import type { ClusterMember } from '../membership/membership.ts';
+import { Introductions } from '../membership/peer-discovery.ts';
+import { Peers } from '../peer/peers.ts';
+import type { ClusterIntroduction, Peer, PeerMessage } from '../peer/protocol.ts';
+import { PeerQuestions, type PeerQuestionsOptions } from '../peer/requests.ts';
+import { Snapshots } from '../peer/snapshots.ts';
+import { LostDataError, MemberRemovedError } from '../storage/data-directory.ts';
+import type { Opening } from './bootstrap.ts';
+import type { MemberContext } from './context.ts';
+import type { LocalState } from './local-state.ts';
+import type { RaftDriver } from './raft-driver.ts';
+
+export interface TransportHandler {
+  /** Serves the requests of other members. */
+  readonly requests: PeerQuestionsOptions['answers'];
+  /** Called when a peer has completed its handshake, which includes its release. */
+  readonly peerConnected: () => void;
+}
+
+/**
+ * Connects the Raft node to the other members. Carries Raft messages, snapshots and peer requests, and stops
+ * the member if its peers' messages prove that it has lost data.
+ */
+export class Transport {
+  readonly peers: Peers;
+  readonly requests: PeerQuestions;
+  readonly snapshots: Snapshots;
+  readonly #context: MemberContext;
+  readonly #state: LocalState;
+  readonly #raft: RaftDriver;
+  readonly #bootstrappedAlone: boolean;
+  readonly #discovery: Introductions;
+  readonly #emptyLogGuard: EmptyLogGuard;
+
+  constructor(
+    context: MemberContext,
+    state: LocalState,
+    raft: RaftDriver,
+    opening: Opening,
+    handler: TransportHandler,
+  ) {
+    const { platform, options } = context;
+    this.#context = context;
+    this.#state = state;
+    this.#raft = raft;
+    this.#bootstrappedAlone = opening.identity.bootstrappedAlone === true;
+    this.#discovery = this.#createDiscovery(opening.introduced);
+    this.#emptyLogGuard = this.#createEmptyLogGuard();
+    this.peers = this.#createPeers(handler);
+    this.requests = new PeerQuestions({
+      clock: platform.clock,
+      logger: platform.logger,
+      timeoutMillis: options.requestTimeoutMillis,
+      idPrefix: raft.idPrefix,
+      send: (to, message) => this.peers.send(to, message),
+      answers: handler.requests,
+    });
+    this.snapshots = this.#createSnapshots();
+  }
+
+  /** Connects to the current members and disconnects from all others. */
+  updatePeers(): void {
+    const peers = new Map<MemberId, Peer>();
+    for (const member of this.#discovery.members()) {
+      const peer = peerOf(member);
+      if (peer !== undefined) peers.set(member.id, peer);
+      else {
+        const urls = member.peerUrls.join(' ');
+        this.#context.platform.logger.warn('member has no usable peer URL', { member: member.id, urls });
+      }
+    }
+    this.peers.setMembers(peers);
+  }
+
+  send(message: Message): void {
+    const { platform, id, options } = this.#context;
+    const { faults } = platform;
+    options.observer?.sent?.(id, message);
+    faults.reach('peers.before-send');
+    if (message.type === 'MsgSnap') void this.snapshots.send(message);
+    else if (faults.rare('peers.drop')) this.#raft.node.reportUnreachable(message.to);
+    else {
+      this.peers.send(message.to, { type: 'raft', message });
+      // Raft tolerates lost and duplicated messages, except that a duplicated proposal is applied twice.
+      if (message.type !== 'MsgProp' && faults.rare('peers.twice'))
+        this.peers.send(message.to, { type: 'raft', message });
+    }
+    faults.reach('peers.after-send');
+  }
+
+  #receive(from: MemberId, envelope: PeerMessage): void {
+    this.#context.platform.faults.reach('peers.received');
+    if (envelope.type !== 'raft') {
+      this.requests.receive(from, envelope);
+      return;
+    }
+    const { message } = envelope;
+    if (message.to !== this.#context.id || message.from !== from) return;
+    if (!this.#emptyLogGuard.admits(from)) return;
+    const { node } = this.#raft;
+    const { lastIndex, term } = node;
+    // A heartbeat's commit index never exceeds what this member has acknowledged to that leader.
+    if (message.type === 'MsgHeartbeat' && message.term >= term && message.commit > lastIndex) {
+      this.#stopOnLostData(
+        `it acknowledged entry ${message.commit} to the leader, but its log ends at ${lastIndex}`,
+      );
+      return;
+    }
+    node.step(message);
+    this.#raft.queueDrive();
+  }
+
+  /** Handles a peer that has this cluster's ID but is not among the known members. */
+  #onUnknownPeer(peer: MemberId): void {
+    const [only, ...others] = this.#state.machine.membership.members();
+    // No member can be added without the only voter, so the peer is from a history that this member has lost.
+    // Where peers must present a member's certificate, an unknown one proves nothing.
+    const knowsAllMembers =
+      this.#raft.leading && others.length === 0 && this.#state.appliedIndex === this.#raft.node.lastIndex;
+    if (this.#bootstrappedAlone && knowsAllMembers && only?.user === undefined) {
+      this.#stopOnLostData(`member ${peer} belongs to this cluster, but the log has no record of it`);
+    } else this.#discovery.lookUp(peer);
+  }
+
+  #stopOnLostData(evidence: string): void {
+    const { id, options, lifecycle } = this.#context;
+    lifecycle.fail(new LostDataError(options.dataDirectory, { memberId: id, name: options.name }, evidence));
+  }
+
+  #peer(id: MemberId): Peer | undefined {
+    const member = this.#discovery.members().find((one) => one.id === id);
+    return member && peerOf(member);
+  }
+
+  #createDiscovery(initial: readonly ClusterMember[]): Introductions {
+    const { platform, clusterId, lifecycle } = this.#context;
+    return new Introductions({
+      platform,
+      clusterId,
+      first: initial,
+      known: () => this.#state.machine.membership.members(),
+      isRemoved: (member) => this.#state.machine.membership.isRemoved(member),
+      changed: () => {
+        if (!lifecycle.stopped) this.updatePeers();
+      },
+    });
+  }
+
+  #createEmptyLogGuard(): EmptyLogGuard {
+    const { platform, id, clusterId, options, lifecycle } = this.#context;
+    return new EmptyLogGuard({
+      platform,
+      cluster: options.cluster,
+      clusterId,
+      self: id,
+      peer: (member) => this.#peer(member),
+      isLogEmpty: () => this.#raft.node.lastIndex <= bootstrapIndex,
+      lost: (peer) => {
+        const peerName = this.#state.machine.membership.get(peer)?.name || peer;
+        lifecycle.fail(startedBefore(options.dataDirectory, options.name, id, peerName));
+      },
+    });
+  }
+
+  #createPeers(handler: TransportHandler): Peers {
+    const { platform, id, clusterId, options, lifecycle } = this.#context;
+    const state = this.#state;
+    const raft = this.#raft;
+    return new Peers(platform, {
+      clusterId,
+      self: id,
+      release: options.release,
+      listen: options.listenPeer ?? [
+        must(options.cluster.members.find(({ name }) => name === options.name)).peerAddress,
+      ],
+      peer: (member) => this.#peer(member),
+      isRemoved: (member) => state.machine.membership.isRemoved(member),
+      receive: (from, message) => this.#receive(from, message),
+      receiveSnapshot: (_from, link) => this.snapshots.receive(link),
+      answerMembers: (): ClusterIntroduction => ({
+        type: 'cluster',
+        clusterId,
+        members: withPendingPublications(
+          state.machine.membership.members(),
+          state.log.entries(state.appliedIndex + 1),
+        ),
+      }),
+      unreachable: (member) => raft.node.reportUnreachable(member),
+      reachable: () => {
+        raft.node.reportReachable();
+        raft.queueDrive();
+      },
+      stranger: (member) => this.#onUnknownPeer(member),
+      greeted: (member) => {
+        // Queries the peer now, so that its first Raft message is not dropped.
+        this.#emptyLogGuard.admits(member);
+        handler.peerConnected();
+      },
+      removed: (reason) => lifecycle.fail(new MemberRemovedError(reason)),
+    });
+  }
+
+  #createSnapshots(): Snapshots {
+    const { platform, id, clusterId, options, lifecycle } = this.#context;
+    const state = this.#state;
+    const raft = this.#raft;
+    return new Snapshots({
+      platform,
+      clusterId,
+      self: id,
+      release: options.release,
+      peer: (member) => this.#peer(member),
+      present: () => ({ applied: state.machine.applied, view: state.view() }),
+      sent: (to, received) => {
+        const meter = this.peers.meters.of(to);
+        (received ? meter.snapshotsSent : meter.snapshotsNotSent).add();
+        if (lifecycle.stopped) return;
+        raft.node.reportSnapshot(to, received);
+        raft.drive();
+      },
+      open: (index) => state.openSnapshotBackend(index),
+      received: (message) => {
+        this.peers.meters.of(message.from).snapshotsReceived.add();
+        if (lifecycle.stopped || !this.#emptyLogGuard.admits(message.from)) return;
+        raft.node.step(message);
+        raft.drive();
+      },
+      installing: () => raft.disk.installing,
+      failed: (error) => lifecycle.fail(error),
+    });
+  }
+}
