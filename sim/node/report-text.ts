@@ -8,9 +8,11 @@ import type { TimedReport } from './scenario-run.ts';
 import { sourceText, type ScenarioSource } from './source.ts';
 import type { SweepReport, Tallied } from './sweep.ts';
 
-/** Fewer runs of the swarm may miss something by chance. */
+/**
+ * Swarm sweeps with fewer seeds than this may miss a probe at random, so they are not required to hit all.
+ */
 const seedsThatSeeAll = 200;
-/** Failures told in full; the rest by their seeds. */
+/** Number of failures reported in full. The rest are listed by seed. */
 const failuresShownMax = 5;
 
 export function renderRun(scenario: Scenario, report: TimedReport): string {
@@ -26,7 +28,7 @@ export function renderRun(scenario: Scenario, report: TimedReport): string {
   return lines.join('\n');
 }
 
-/** A run in real time. */
+/** Formats the report of a run on real processes. */
 export function renderReal(scenario: Scenario, report: RealReport): string {
   const { violations, notJudged, notes, folder, faults, events, simulatedMillis, realMillis } = report;
   const judged = scenario.expect.always.filter((name) => !notJudged.includes(name));
@@ -70,7 +72,7 @@ export function renderSweep(source: ScenarioSource, report: SweepReport): string
   return `${[...lines, ...renderFailures(source, report)].join('\n')}\n`;
 }
 
-/** The failed seeds of a sweep, what broke, and how to see it again. */
+/** Formats the failed seeds of a sweep, with their violations and the commands that reproduce them. */
 export function renderFailures(
   source: ScenarioSource,
   { seeds, passed, failed }: SweepReport,
@@ -91,7 +93,7 @@ export function renderFailures(
   return lines;
 }
 
-/** What a sweep of the swarm should have come to see and did not: it proves less than it seems to. */
+/** Returns the probes that a large swarm sweep should have hit but did not. Each one is a gap in coverage. */
 export function missedProbes(source: ScenarioSource, { seeds, probes: seen }: SweepReport): typeof probes {
   if (source.type !== 'swarm' || seeds < seedsThatSeeAll) return [];
   return probes.filter(({ name }) => seen[name]!.runs === 0);
@@ -106,7 +108,7 @@ export function brokenLines({ violations }: TimedReport): readonly string[] {
   });
 }
 
-/** How many of all there are were come by, and which were not. */
+/** Formats how many of the counted points were reached, and lists those that were not. */
 function reachedLine(what: string, counts: Tallied): string {
   const never = Object.entries(counts).flatMap(([name, { runs }]) => (runs === 0 ? [name] : []));
   const all = Object.keys(counts).length;

@@ -50,7 +50,7 @@ import {
 
 const flagSet = new FlagSet<FlagName>(flagGroups);
 
-/** `drydock apiserver`: one API server before a store, with kube-apiserver's own flags. */
+/** Adds `drydock apiserver`, which runs one API server with the flags of kube-apiserver. */
 export function addApiServerCommand(program: Command): void {
   const command = program
     .command('apiserver')
@@ -75,13 +75,16 @@ Examples:
         return;
       }
       await runUntilSignal((...shutdown) => runApiServer(command, version ?? defaultVersion, ...shutdown));
-      // A store that was being dialled would hold the process until its time is up.
+      // A pending connection attempt to the store would keep the process alive until it times out.
       process.exit(0);
     });
   addComponentFlags(command, flagSet);
 }
 
-/** As Go does. With half of it a small heap was collected every 1,400 writes, at a tenth of their cost. */
+/**
+ * The same as Go's default. At 50, a small heap was collected every 1,400 writes, which took a tenth of their
+ * CPU time.
+ */
 const heapGrowthPercent = 100;
 const inlinedBytesMax = 150;
 
@@ -138,7 +141,7 @@ async function runApiServer(
     processFacts,
     storageMediaType: flags['storage-media-type'] as StorageMediaType,
     ...authorization,
-    // As the real server: nobody's word would be everybody's.
+    // As in kube-apiserver: with AlwaysAllow, anonymous requests would have full access.
     anonymousAuth: !modes.includes('AlwaysAllow') && anonymousAuth,
     ...othersTokens,
     maxRequestsInflight: inflightOf(flags),

@@ -11,7 +11,7 @@ import { readServerConfig } from '../../host/server/open-server.ts';
 import { issueServerCertificates } from '../../host/server/server-files.ts';
 import { certificatesBelow, renewAgentCertificates } from '../../host/admin/host-certificates.ts';
 
-/** They are renewed long before: one that is so near its end will not be. */
+/** Automatic renewal happens much earlier, so a certificate this close to expiry is not being renewed. */
 const worryingDays = 14;
 
 interface CertsOptions {
@@ -19,7 +19,7 @@ interface CertsOptions {
   readonly agentDir?: string;
 }
 
-/** `drydock certs`: those of this host. */
+/** Adds `drydock certs`, which lists and renews the certificates of this host. */
 export function addCertsCommand(program: Command): void {
   const certs = program.command('certs').description('show and renew the certificates of this host');
   const withFolders = (command: Command): Command =>

@@ -4,7 +4,7 @@ import { stdoutColors } from '../../host/terminal/colors.ts';
 import { UserError } from '../../base/user-error.ts';
 import { checkHost, type Finding } from '../../host/admin/host-checks.ts';
 
-/** `drydock check`: whether this host is fit, before anything is installed on it. */
+/** Adds `drydock check`, which runs preflight checks on a host before installation. */
 export function addCheckCommand(program: Command): void {
   program
     .command('check')

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 
 import { installCni, type CniOptions } from '../../host/cni-install.ts';
 
-/** `drydock cni`: makes drydock's pod network the one of a container runtime. */
+/** Adds `drydock cni`, which configures a container runtime to use drydock's pod network. */
 export function addCniCommand(program: Command): void {
   program
     .command('cni')

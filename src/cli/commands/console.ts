@@ -10,7 +10,7 @@ import { readKubeconfig, usualKubeconfig } from '../../host/files/kubeconfig-fil
 import { integerOption } from '../../host/options.ts';
 import { consoleAccount, readerToken } from '../../host/admin/console-token.ts';
 
-/** `drydock console`: the address of the web console, and a token for it. */
+/** Adds `drydock console`, which prints the URL of the web console and a token for it. */
 export function addConsoleCommand(program: Command): void {
   const { name, namespace } = consoleAccount;
   program

@@ -34,7 +34,10 @@ type Flags = FlagValues<FlagName>;
 
 const flagSet = new FlagSet<FlagName>(flagGroups);
 
-/** `drydock controller-manager`: the controllers before any API server, in kube-controller-manager's place or beside it. */
+/**
+ * Adds `drydock controller-manager`, which runs the controllers against any API server, either instead of
+ * kube-controller-manager or alongside it.
+ */
 export function addControllerManagerCommand(program: Command): void {
   const command = program
     .command('controller-manager')
@@ -98,7 +101,12 @@ async function runControllerManager(given: ExplicitFlags<FlagName>, signal: Abor
   }
 }
 
-/** What `--controllers` says. `tokencleaner` is `token-cleaner-controller`, as it was called once. @throws UserError */
+/**
+ * Resolves `--controllers` to a list of controllers. Legacy names are accepted too, such as `tokencleaner`
+ * for `token-cleaner-controller`.
+ *
+ * @throws UserError
+ */
 export function chosenControllers(words: readonly string[]): readonly Controller[] {
   const plain = (name: string): string => name.replace(/-controller$/, '').replaceAll('-', '');
   const chosen = new Set(
@@ -117,7 +125,7 @@ export function chosenControllers(words: readonly string[]): readonly Controller
   return [...chosen];
 }
 
-/** `trusted`: whom this process itself believes about the API server. */
+/** `apiServerCa` is the CA with which this process verifies the API server. It is the default root CA. */
 async function readClusterFacts(flags: Flags, trusted: string): Promise<ClusterFacts> {
   const tokenFlag = 'service-account-private-key-file';
   const tokenKey = fileOf(flags, tokenFlag);

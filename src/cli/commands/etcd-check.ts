@@ -7,7 +7,9 @@ import { LmdbBackends } from '../../platform/os/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { UserError } from '../../base/user-error.ts';
 
-/** `drydock etcd check DIR`: looks at every record of a data directory on which nothing runs. Exit code 1 when it is damaged. */
+/**
+ * Adds `drydock etcd check DIR`, which verifies a data directory offline and exits with 1 if it is corrupt.
+ */
 export function addEtcdCheckCommand(etcd: Command): void {
   etcd
     .command('check')

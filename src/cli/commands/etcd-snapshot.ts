@@ -13,7 +13,7 @@ import { readInitialCluster } from '../flags/etcd/flags.ts';
 import { usageError } from '../../host/options.ts';
 import { readSnapshotContent } from '../../host/admin/snapshots.ts';
 
-/** `drydock etcd snapshot`: what to do with a file that `etcdctl snapshot save` has written. */
+/** Adds `drydock etcd snapshot`, which restores files written by `etcdctl snapshot save`. */
 export function addEtcdSnapshotCommand(etcd: Command): void {
   const snapshot = etcd
     .command('snapshot')
@@ -68,7 +68,7 @@ Examples:
           `${directory}: ${records} records restored; start it with \`drydock etcd --data-dir ${options.dataDir ?? directory}\`\n`,
         );
       } catch (error) {
-        // Half a state must not look like a member's.
+        // Remove the partial restore, so that it cannot be mistaken for a member's data.
         if (made) rmSync(directory, { recursive: true, force: true });
         else for (const entry of readdirSync(directory)) rmSync(join(directory, entry), { recursive: true });
         if (!(error instanceof SnapshotFileError)) throw error;

@@ -26,7 +26,7 @@ import { hostsOf, readClientTls, readPeerTls } from '../flags/etcd/tls.ts';
 import { usageError } from '../../host/options.ts';
 import { readServiceOptions } from '../flags/etcd/service-options.ts';
 
-/** `drydock etcd`: one store member that speaks etcd's protocols, with etcd's own flags. */
+/** Adds `drydock etcd`, which runs one store member with etcd's protocols and flags. */
 export function addEtcdCommand(program: Command): void {
   const command = program
     .command('etcd')
@@ -59,11 +59,11 @@ Examples:
     )
     .action(async () => {
       await runUntilSignal((signal) => runEtcd(command, signal));
-      // A member that was being dialled would hold the process until its time is up.
+      // A pending connection attempt to a peer would keep the process alive until it times out.
       process.exit(0);
     });
   addEtcdFlags(command);
-  // What stands behind `snapshot restore` is its own: `--data-dir` is a flag of the member too.
+  // Flags after `snapshot restore` belong to the subcommand, although the member also has a `--data-dir`.
   program.enablePositionalOptions();
   command.enablePositionalOptions();
   const parseOptions = command.parseOptions.bind(command);
@@ -72,7 +72,7 @@ Examples:
   addEtcdSnapshotCommand(command);
 }
 
-/** What dies between two collections may take as much as what lives. */
+/** Lets the heap grow to twice its live size between collections. */
 const heapGrowthPercent = 100;
 
 async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
@@ -102,7 +102,7 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
   }
   const dataDirectory = resolve(String(flags['data-dir'] ?? `${name}.etcd`));
   const plainDisk = new OsDisk();
-  // Before --auto-tls writes its certificates into the directory.
+  // Check this before --auto-tls writes its certificates into the directory.
   await rejectEtcdDirectory(plainDisk, dataDirectory);
   const hasData = await Wal.exists(plainDisk, `${dataDirectory}/wal`);
   const clientTls = clientSecure
@@ -147,7 +147,7 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
   };
   const disk = flags['unsafe-no-fsync'] === true ? withoutSync(platform.disk) : platform.disk;
   const starting = EtcdService.start({ ...platform, disk }, options);
-  // Who waits for others to join them may be asked to end before it serves.
+  // A termination signal can arrive while the member is still waiting for its peers at startup.
   const service = await Promise.race([starting, aborted(signal).then(() => undefined)]).catch(
     (error: unknown) => {
       throw error instanceof TokenOptionsError ? usageError(`--auth-token: ${error.message}`) : error;

@@ -27,7 +27,7 @@ interface ExplainOptions {
   readonly json?: boolean;
 }
 
-/** `drydock explain pod NAME`: why a pod is on its node, and why it is not on the others. */
+/** Adds `drydock explain pod NAME`, which explains the scheduling decision for a pod. */
 export function addExplainCommand(program: Command): void {
   program
     .command('explain')
@@ -90,7 +90,7 @@ async function decideNow(name: string, options: ExplainOptions): Promise<Decisio
   try {
     const pod = await client.resource(pods).get(name, namespace);
     const { schedulerName = 'default-scheduler' } = pod.spec;
-    // Without a configuration nobody knows what another scheduler would do: the usual one stands in.
+    // If no profile has the pod's scheduler name, its real behavior is unknown, so use the first profile.
     const profile = profiles.get(schedulerName) ?? [...profiles.values()][0]!;
     return await lookAgain(platform, client, pod, profile);
   } catch (error) {

@@ -8,7 +8,7 @@ import { parseWords, withBuiltLayout } from '../../host/runtime/image-build.ts';
 import { architecture } from '../../host/machine.ts';
 import { imagesBelow, told, withLayout, writeOutput } from '../../host/admin/agent-images.ts';
 
-/** `drydock image`: the images of this machine's agents, without a registry. */
+/** Adds `drydock image`, which manages the images of this host's agents without a registry. */
 export function addImageCommand(program: Command): void {
   const image = program
     .command('image')
@@ -47,7 +47,7 @@ Examples:
       const unnamed = env.find((variable) => !/^[^=]+=/.test(variable));
       if (unnamed !== undefined) throw new UserError(`--env ${unnamed} has no value: write NAME=VALUE`);
       const config = {
-        // Without one, programs are not found by name.
+        // Without a PATH, the runtime cannot find programs by name.
         Env: [
           ...(env.some((variable) => variable.startsWith('PATH=')) ? [] : [`PATH=${defaultPath}`]),
           ...env,

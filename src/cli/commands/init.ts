@@ -12,7 +12,7 @@ import { writeFileAtomically } from '../../host/files/atomic-file.ts';
 import { kubeconfig } from '../../host/files/kubeconfig.ts';
 import { addPlanOptions } from '../flags/plan-options.ts';
 
-/** `drydock init`: everything that `drydock up` writes before it starts a process, and no process. */
+/** Adds `drydock init`, which writes the same files as `drydock up` but starts no processes. */
 export function addInitCommand(program: Command): void {
   addPlanOptions(
     program

@@ -6,7 +6,10 @@ import type { Command } from 'commander';
 
 import { serveMaelstrom } from '../../../sim/live/maelstrom/serve.ts';
 
-/** `drydock maelstrom`: a member of the store as a node of Maelstrom, so that its checkers judge it. */
+/**
+ * Adds `drydock maelstrom`, which runs a store member as a Maelstrom node so that Maelstrom's checkers can
+ * test it.
+ */
 export function addMaelstromCommand(program: Command): void {
   program
     .command('maelstrom')

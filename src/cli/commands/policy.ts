@@ -8,7 +8,7 @@ import { checkPolicy } from '../../../bench/scheduling/policy-check.ts';
 import { readPolicy } from '../../../bench/scheduling/load-policy.ts';
 import { textTable } from '../output/tables.ts';
 
-/** `drydock policy`: scheduling policies of one's own. */
+/** Adds `drydock policy`, which creates, checks and lists scheduling policies. */
 export function addPolicyCommand(program: Command): void {
   const policy = program.command('policy').description('write and check scheduling policies of your own');
   policy

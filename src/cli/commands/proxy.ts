@@ -15,7 +15,7 @@ import { cleanUp, runStandaloneProxy, type StandaloneProxyOptions } from '../../
 
 const flagSet = new FlagSet<FlagName>(flagGroups);
 
-/** `drydock proxy`: the routing of Services on one node of any cluster, with kube-proxy's own flags and configuration. */
+/** Adds `drydock proxy`, which routes Services on one node of any cluster, in place of kube-proxy. */
 export function addProxyCommand(program: Command): void {
   const command = program
     .command('proxy')

@@ -16,12 +16,12 @@ import { integerOption } from '../../host/options.ts';
 import { readSchedulerConfiguration } from '../flags/scheduler-configuration-file.ts';
 import { flagGroups, type FlagName } from '../flags/scheduler-flag-table.ts';
 
-/** `drydock explain` reads a file at once. */
+/** The limit exists because `drydock explain` reads the whole file into memory. */
 const decisionLogMegabytesMax = 400;
 
 const flagSet = new FlagSet<FlagName>(flagGroups);
 
-/** `drydock scheduler`: one scheduler before an API server, with kube-scheduler's own flags and configuration. */
+/** Adds `drydock scheduler`, which runs one scheduler against any API server, in place of kube-scheduler. */
 export function addSchedulerCommand(program: Command): void {
   const command = program
     .command('scheduler')

@@ -4,7 +4,7 @@ import { administrator, askServer, type AdministratorOptions } from '../../host/
 import { membersPath } from '../../cluster/join/join-service.ts';
 import { addAdministratorOption } from '../flags/administrator-option.ts';
 
-/** `drydock server remove`: one server less, for good. */
+/** Adds `drydock server remove`, which permanently removes a server from the cluster. */
 export function addServerRemoveCommand(server: Command): void {
   addAdministratorOption(
     server

@@ -10,7 +10,7 @@ import { refuseRunning, serverConfigFile } from '../../host/server/server-files.
 import { addAdministratorOption } from '../flags/administrator-option.ts';
 import { readSnapshotContent, restore, saveSnapshot } from '../../host/admin/snapshots.ts';
 
-/** `drydock snapshot`: a copy of everything that the cluster knows, and a cluster that begins with it. */
+/** Adds `drydock snapshot`, which backs up and restores the cluster's state. */
 export function addSnapshotCommand(program: Command): void {
   const snapshot = program
     .command('snapshot')

@@ -13,7 +13,7 @@ import {
   type ServerStatus,
 } from '../../host/admin/cluster-status.ts';
 
-/** `drydock status`: a cluster at a glance: who leads the store, how far each server is, what runs, and what keeps the rest. */
+/** Adds `drydock status`, which summarizes a cluster's store members, nodes, rollouts and blocked pods. */
 export function addStatusCommand(program: Command): void {
   program
     .command('status')
@@ -52,7 +52,7 @@ interface StatusOptions extends ClusterLocation {
   readonly json?: boolean;
 }
 
-/** Why nothing can be shown, when no server answers. */
+/** Returns the error message for a cluster in which no server responds. */
 function silence(dataDirectory: string, statuses: readonly ServerStatus[]): string {
   const alive = statuses.filter(({ pid }) => pid !== undefined);
   if (alive.length === 0) {

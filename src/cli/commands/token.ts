@@ -14,7 +14,7 @@ import {
 } from '../../host/server/join-tokens.ts';
 import { addAdministratorOption } from '../flags/administrator-option.ts';
 
-/** `drydock token`: by which machines join. */
+/** Adds `drydock token`, which manages the tokens that hosts use to join the cluster. */
 export function addTokenCommand(program: Command): void {
   const token = program
     .command('token')
@@ -75,7 +75,7 @@ Examples:
       .description('let nobody join by a token any more; who has joined stays')
       .argument('<id>', 'its first part'),
   ).action(async (given: string, options: AdministratorOptions) => {
-    // Whoever has the whole token at hand need not cut it.
+    // Accept a whole token as well as its ID.
     const [id = given] = given.split('.');
     if (!(await deleteJoinToken(administrator(options).client, id))) {
       throw new UserError(`there is no token ${id}: \`drydock token list\` shows those that there are`);

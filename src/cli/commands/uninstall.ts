@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { UserError } from '../../base/user-error.ts';
 import { installedPaths, uninstall } from '../../host/admin/uninstall.ts';
 
-/** `drydock uninstall`: this host as it was before. */
+/** Adds `drydock uninstall`, which removes the server and the agent from this host. */
 export function addUninstallCommand(program: Command): void {
   program
     .command('uninstall')

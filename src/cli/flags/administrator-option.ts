@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 
-/** The flag by which commands for a cluster's administrator find it. */
+/** Adds `--kubeconfig`, which selects the cluster for an administrative command. */
 export function addAdministratorOption(command: Command): Command {
   return command.option(
     '--kubeconfig <file>',

@@ -2,10 +2,10 @@ import type { DecisionRecord, RejectedNodes, ScoredNode } from '../../scheduler/
 import type { LoggedDecision } from '../../host/files/decision-log.ts';
 import { textTable } from './tables.ts';
 
-/** Names that are told of many. */
+/** Maximum number of node names listed per rejection reason. */
 const namesMax = 4;
 
-/** A decision in words and tables. */
+/** Formats a scheduling decision as a summary followed by score and rejection tables. */
 export function explanation(record: DecisionRecord | LoggedDecision): string {
   const { pod, node, scheduler, nodeCount, feasibleCount, tieCount, scored, rejected } = record;
   const when = 'time' in record ? `decided at ${record.time}` : 'decided now';
@@ -31,7 +31,10 @@ function choiceOf(tieCount: number, feasibleCount: number): string {
   return tieCount === 1 ? ', and it has the best score' : `, ${tieCount} of them with the best score`;
 }
 
-/** One column for each plugin that tells these nodes apart; what is the same for all is in one. */
+/**
+ * Formats one column per plugin whose score differs between the nodes. The other plugins are summed in one
+ * column.
+ */
 function scoreTable(scored: readonly ScoredNode[], feasibleCount: number): string {
   const names = Object.keys(scored[0]!.plugins);
   const differs = (name: string): boolean =>

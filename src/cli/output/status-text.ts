@@ -2,10 +2,10 @@ import { looksInWords, podLooks } from '../../console/looks.ts';
 import { textTable } from './tables.ts';
 import type { ClusterStatus } from '../../host/admin/cluster-status.ts';
 
-/** Pods and workloads that are named; of more there is the number. */
+/** Maximum number of rows or names in a list. The rest are only counted. */
 const rowsMax = 10;
 
-/** What `drydock status` prints. */
+/** Formats the output of `drydock status`. */
 export function statusText({ servers, work }: ClusterStatus): string {
   const members = textTable(
     ['SERVER', 'PID', 'API', 'STORE', 'TERM', 'REVISION', 'LAG'],

@@ -1,8 +1,8 @@
 import { stderrColors } from '../../host/terminal/colors.ts';
 
 /**
- * Progress of a long command: one line per step, saying what it waits for and how long it took. On a
- * terminal the running step is shown with a spinner and its latest detail; elsewhere plain lines.
+ * Displays the progress of a long command as one line per step, with the step's duration. On a terminal, the
+ * running step also shows a spinner and its latest detail.
  */
 export class Steps {
   readonly #out: NodeJS.WriteStream;
@@ -12,12 +12,14 @@ export class Steps {
     this.#out = out;
   }
 
-  /** Milliseconds since the first step began. */
+  /** Milliseconds since this object was created. */
   get elapsedMillis(): number {
     return performance.now() - this.#startedAt;
   }
 
-  /** Runs `work`; it may tell how far it is. A failure is marked and passed on. */
+  /**
+   * Runs `work` as one step. `work` can report progress through `detail`. An error is marked and rethrown.
+   */
   async run<T>(title: string, work: (detail: (text: string) => void) => Promise<T>): Promise<T> {
     const startedAt = performance.now();
     const took = (): string => stderrColors.dim(`${((performance.now() - startedAt) / 1000).toFixed(2)} s`);

@@ -7,7 +7,7 @@ import type { ApiObject } from '../../api/types/meta.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
 
-/** A plain table, columns aligned, no frame: what kubectl users are used to. */
+/** Formats a table with aligned columns and no borders, like kubectl. */
 export function textTable(head: readonly string[], rows: readonly (readonly unknown[])[]): string {
   const none = {
     top: '',
@@ -35,7 +35,9 @@ export function textTable(head: readonly string[], rows: readonly (readonly unkn
   return table.toString().replace(/ +$/gm, '');
 }
 
-/** Objects as the API server's own Table shows them (`kubectl get`), with the chosen columns. */
+/**
+ * Formats the selected columns of objects as `kubectl get` would, using the API server's Table conversion.
+ */
 function objectTable(
   resource: string,
   objects: readonly ApiObject[],

@@ -22,12 +22,12 @@ import { parseServerUrl } from '../../cluster/join/discovery.ts';
 import { defaultDataDirectory, machineName } from '../machine-address.ts';
 import { kubeconfigFile } from '../server/server-files.ts';
 
-/** Somebody who may do everything, and the server that he asks. */
+/** A connection to one server with administrator credentials. */
 export interface Administrator {
   readonly platform: Platform;
   readonly client: ApiClient;
   readonly server: Address;
-  /** The cluster's authority, as PEM. */
+  /** The cluster's CA certificate, in PEM. */
   readonly ca: string;
 }
 
@@ -35,7 +35,11 @@ export interface AdministratorOptions {
   readonly kubeconfig?: string;
 }
 
-/** @throws UserError when there is no kubeconfig, or none that can be read */
+/**
+ * Connects with the kubeconfig from the options, $KUBECONFIG or this host's server, in that order.
+ *
+ * @throws UserError if the kubeconfig is missing or invalid
+ */
 export function administrator(options: AdministratorOptions): Administrator {
   const own = join(defaultDataDirectory('server'), kubeconfigFile);
   const path = options.kubeconfig ?? (process.env['KUBECONFIG'] || own);
@@ -59,7 +63,11 @@ export function administrator(options: AdministratorOptions): Administrator {
   return { platform, client, server: address, ca };
 }
 
-/** Asks one of drydock's own paths, and gives the answer as JSON says it. @throws UserError with the server's sentence, or NetworkError */
+/**
+ * Sends a request to one of drydock's own endpoints and parses the JSON response.
+ *
+ * @throws UserError with the server's message, or NetworkError
+ */
 export async function askServer(
   who: Administrator,
   method: 'GET' | 'DELETE',
@@ -68,7 +76,7 @@ export async function askServer(
   return JSON.parse(decodeUtf8(await readAll(await openAnswer(who, method, path))));
 }
 
-/** The same for an answer of any length, whose body must be read. */
+/** Like `requestJson`, but returns the response unread. The caller must consume the body. */
 export async function openAnswer(
   { platform, server }: Administrator,
   method: 'GET' | 'DELETE',

@@ -15,7 +15,10 @@ export function writeOutput(layout: string, output: string): void {
   else cpSync(layout, output, { recursive: true });
 }
 
-/** By the agents' names. */
+/**
+ * Opens the image store of the agent in `dataDir`, or of every agent directly below it. Returns [name, store]
+ * pairs.
+ */
 export async function imagesBelow(dataDir: string): Promise<readonly (readonly [string, ImageStore])[]> {
   const directory = resolve(dataDir);
   const isAgent = (folder: string): boolean => existsSync(join(folder, 'agent.json'));

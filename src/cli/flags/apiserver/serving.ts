@@ -7,7 +7,7 @@ import { http2StreamsMax } from '../../../host/http2.ts';
 import { listValue } from '../flag-set.ts';
 import { usageError, integerOption } from '../../../host/options.ts';
 
-/** One block of addresses, or one of each family. */
+/** Reads `--service-cluster-ip-range`: one CIDR, or one per IP family. */
 export function readServiceRanges(flags: ApiServerFlags): readonly string[] {
   const cidrs = listValue(flags['service-cluster-ip-range']);
   const families = cidrs.map((cidr) => AddressRange.of(cidr)?.family);
@@ -19,7 +19,7 @@ export function readServiceRanges(flags: ApiServerFlags): readonly string[] {
   throw usageError('--service-cluster-ip-range: give one range, or two of different families: IPv4,IPv6');
 }
 
-/** `30000-32767`, or `30000+2767`. */
+/** Parses a port range of the form `30000-32767` or `30000+2767`. */
 export function nodePortsOf(text: string): PortRange {
   const [, from = '', sign = '', to = ''] = /^(\d+)([-+])(\d+)$/.exec(text) ?? [];
   const last = sign === '+' ? Number(from) + Number(to) : Number(to);
@@ -40,7 +40,7 @@ export function streamsMaxOf({ 'http2-max-streams-per-connection': streams }: Ap
   return integerOption('--http2-max-streams-per-connection', String(streams), 1, 2 ** 31);
 }
 
-/** Where others reach who listens on all addresses: at the first that is not this machine's alone. */
+/** Returns `bindAddress` or, if it is a wildcard, the host's first external IPv4 address. */
 export function reachable(bindAddress: string): string {
   if (bindAddress !== '0.0.0.0' && bindAddress !== '::' && bindAddress !== '') return bindAddress;
   const addresses = Object.values(networkInterfaces()).flatMap((found) => found ?? []);

@@ -90,7 +90,7 @@ export function readServiceOptions(flags: EtcdFlags, setup: MemberSetup): EtcdSe
   };
 }
 
-/** The `--initial-*` flags. They need not fit the member once it has data. */
+/** Reads the `--initial-*` flags. They need not include this member once it has data. */
 function readCluster(name: string, flags: EtcdFlags, hasData: boolean): ClusterConfig {
   const token = String(flags['initial-cluster-token']);
   const state = flags['initial-cluster-state'] === 'existing' ? 'existing' : 'new';
@@ -112,13 +112,16 @@ function readCluster(name: string, flags: EtcdFlags, hasData: boolean): ClusterC
   return { token, state, members, bootstrapOnly: true };
 }
 
-/** etcd's default of 2 GiB; no limit for a negative one. */
+/**
+ * Converts `--quota-backend-bytes`: 0 selects etcd's default of 2 GiB, and a negative value disables the
+ * quota.
+ */
 function quota(bytes: number): number {
   if (bytes < 0) return 0;
   return bytes === 0 ? 2 * 1024 * 1024 * 1024 : bytes;
 }
 
-/** Empty: all, as `*`. */
+/** Parses a comma-separated allow-list. An empty list means `*`. */
 function namesIn(list: string | boolean | undefined): ReadonlySet<string> {
   const names = String(list ?? '')
     .split(',')
