@@ -34,11 +34,14 @@ export function renderReal(scenario: Scenario, report: RealReport): string {
   const judged = scenario.expect.always.filter((name) => !notJudged.includes(name));
   const counted = Object.entries(faults).map(([name, times]) => `${name} ${times}`);
   const rows: readonly (readonly [string, string])[] = [
-    ['played', `${(simulatedMillis / 1000).toFixed(1)} s of ${(realMillis / 1000).toFixed(1)} s in all`],
-    ['observed', `${events} calls, answers and changes`],
+    ['played', `${(simulatedMillis / 1000).toFixed(1)} s of ${(realMillis / 1000).toFixed(1)} s total`],
+    ['observed', `${events} requests, responses and changes`],
     ['faults', counted.join(', ') || 'none'],
     ['held', judged.filter((name) => !violations.some((one) => one.checker === name)).join(', ')],
-    ['not judged', notJudged.length === 0 ? 'nothing' : `${notJudged.join(', ')} (they look inside members)`],
+    [
+      'unchecked',
+      notJudged.length === 0 ? 'nothing' : `${notJudged.join(', ')} (these need the members' internal state)`,
+    ],
     ...notes.map((note): [string, string] => ['note', note]),
     ...(folder === undefined ? [] : [['data', folder] as const]),
   ];
@@ -68,7 +71,7 @@ export function renderSweep(source: ScenarioSource, report: SweepReport): string
     reachedLine('rare branches', report.branches),
   ];
   for (const { name: probe, about } of missed)
-    lines.push(stdoutColors.red(`✘ never seen in ${seeds} seeds: ${probe}: ${about}`));
+    lines.push(stdoutColors.red(`✘ probe not hit in ${seeds} seeds: ${probe}: ${about}`));
   return `${[...lines, ...renderFailures(source, report)].join('\n')}\n`;
 }
 
@@ -83,7 +86,7 @@ export function renderFailures(
     lines.push(
       stdoutColors.red(`✘ seed ${run.seed}`),
       ...brokenLines(run),
-      `  again: npx drydock sim ${where}; smaller: npx drydock sim shrink ${where}`,
+      `  reproduce: drydock sim ${where}; shrink: drydock sim shrink ${where}`,
     );
   }
   if (failed.length > failuresShownMax) {
@@ -103,7 +106,7 @@ export function brokenLines({ violations }: TimedReport): readonly string[] {
   return violations.map(({ checker, atMillis, where, message }) => {
     const place = where === undefined ? '' : ` on ${where}`;
     return stdoutColors.red(
-      `  broken     ${checker} at ${(atMillis / 1000).toFixed(3)} s${place}: ${message}`,
+      `  violated   ${checker} at ${(atMillis / 1000).toFixed(3)} s${place}: ${message}`,
     );
   });
 }

@@ -54,8 +54,13 @@ const flagSet = new FlagSet<FlagName>(flagGroups);
 export function addApiServerCommand(program: Command): void {
   const command = program
     .command('apiserver')
-    .description("run one API server before an etcd; takes kube-apiserver's own flags")
-    .addOption(new Option('--version [version]', 'tell the version; with vX.Y.Z: say that it is this one'))
+    .description('run a standalone API server; accepts the flags of kube-apiserver')
+    .addOption(
+      new Option(
+        '--version [version]',
+        'print the version and exit; with a value vX.Y.Z, report that version to clients instead',
+      ),
+    )
     .addHelpText(
       'after',
       `
@@ -109,7 +114,7 @@ async function runApiServer(
   const serviceCidrs = readServiceRanges(flags);
 
   if (flags['client-ca-file'] === undefined) {
-    logger.info('no --client-ca-file: the administrator has a kubeconfig', {
+    logger.info('--client-ca-file is not set, using the generated administrator kubeconfig', {
       path: join(String(flags['cert-dir']), administratorFile),
     });
   }

@@ -21,21 +21,21 @@ interface CertsOptions {
 
 /** Adds `drydock certs`, which lists and renews the certificates of this host. */
 export function addCertsCommand(program: Command): void {
-  const certs = program.command('certs').description('show and renew the certificates of this host');
+  const certs = program.command('certs').description('list and renew the certificates of this host');
   const withFolders = (command: Command): Command =>
     command
-      .option('--server-dir <dir>', "the server's data, if not where it is by default")
-      .option('--agent-dir <dir>', "the agent's");
+      .option('--server-dir <dir>', 'data directory of the server, if it is not the default')
+      .option('--agent-dir <dir>', 'data directory of the agent, if it is not the default');
 
   withFolders(
     certs
       .command('check')
-      .description(`list them; exit 1 when one ends within ${worryingDays} days`)
+      .description(`list the certificates; exit with status 1 if one expires within ${worryingDays} days`)
       .option('--json', 'print JSON'),
   ).action((options: CertsOptions & { readonly json?: boolean }) => {
     const found = foldersOf(options).flatMap((folder) => certificatesBelow(join(folder, 'pki')));
     if (found.length === 0)
-      throw new UserError('this host has no certificates: it runs neither a server nor an agent');
+      throw new UserError('no certificates found: this host has no server or agent data directory');
     process.stdout.write(
       options.json === true
         ? `${JSON.stringify(found, null, 2)}\n`
@@ -46,24 +46,28 @@ export function addCertsCommand(program: Command): void {
     );
     const old = found.find(({ days }) => days < worryingDays);
     if (old !== undefined) {
-      throw new UserError(`${old.file} ends in ${old.days} days: \`drydock certs rotate\` renews it`);
+      throw new UserError(`${old.file} expires in ${old.days} days: renew it with \`drydock certs rotate\``);
     }
   });
 
   withFolders(
     certs
       .command('rotate')
-      .description('renew them now; what runs shows the new ones within seconds, and needs no restart'),
+      .description(
+        'renew the certificates now; running processes load them within seconds, without a restart',
+      ),
   ).action(async (options: CertsOptions) => {
     const [serverFolder, agentFolder] = foldersOf(options) as [string, string];
     const server = readServerConfig(serverFolder);
     const agent = readAgentConfig(agentFolder);
     if (server === undefined && agent === undefined) {
-      throw new UserError('this host has no certificates: it runs neither a server nor an agent');
+      throw new UserError('no certificates found: this host has no server or agent data directory');
     }
     if (server !== undefined) {
       await issueServerCertificates(await loadAuthority(server.pkiDirectory), serverFolder, server);
-      process.stdout.write(`${serverFolder}: renewed, and the administrator's in its kubeconfig too\n`);
+      process.stdout.write(
+        `${serverFolder}: renewed, including the administrator certificate in the kubeconfig\n`,
+      );
     }
     if (agent !== undefined) {
       await renewAgentCertificates(agent);

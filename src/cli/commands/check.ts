@@ -9,9 +9,12 @@ export function addCheckCommand(program: Command): void {
   program
     .command('check')
     .description(
-      'see whether this host can run a server and an agent, and what would help; exit 1 if it cannot',
+      'check whether this host can run a server and an agent, and suggest fixes; exit with status 1 if it cannot',
     )
-    .option('--server <url>', 'also: whether this server can be reached, and its clock is the same')
+    .option(
+      '--server <url>',
+      "also check that this server is reachable and that its clock agrees with this host's",
+    )
     .option('--json', 'print JSON')
     .action(async (options: { readonly server?: string; readonly json?: boolean }) => {
       const findings = await checkHost(options.server);
@@ -20,14 +23,14 @@ export function addCheckCommand(program: Command): void {
       );
       const failed = findings.filter(({ verdict }) => verdict === 'failed');
       if (failed.length > 0)
-        throw new UserError(`this host is not fit: ${failed.map(({ what }) => what).join(', ')}`);
+        throw new UserError(`preflight checks failed: ${failed.map(({ what }) => what).join(', ')}`);
     });
 }
 
 function render(findings: readonly Finding[]): string {
   const signs = {
     good: stdoutColors.green('ok  '),
-    lacking: stdoutColors.yellow('less'),
+    lacking: stdoutColors.yellow('warn'),
     failed: stdoutColors.red('no  '),
   };
   return findings

@@ -6,12 +6,18 @@ import { installCni, type CniOptions } from '../../host/cni-install.ts';
 export function addCniCommand(program: Command): void {
   program
     .command('cni')
-    .description(
-      'write the CNI plugins and the configuration with which containerd uses the pod network of drydock',
+    .description("install the CNI plugins and configuration that make containerd use drydock's pod network")
+    .requiredOption('--pod-cidr <cidrs...>', 'pod CIDR of this node; give one per IP family for dual stack')
+    .option(
+      '--bin-dir <dir>',
+      'directory in which the container runtime looks for CNI plugins',
+      '/opt/cni/bin',
     )
-    .requiredOption('--pod-cidr <blocks...>', 'the node’s addresses for pods: one block of each family')
-    .option('--bin-dir <dir>', 'where the container runtime looks for plugins', '/opt/cni/bin')
-    .option('--conf-dir <dir>', 'where it looks for their configuration', '/etc/cni/net.d')
+    .option(
+      '--conf-dir <dir>',
+      'directory in which the container runtime looks for CNI configuration',
+      '/etc/cni/net.d',
+    )
     .addHelpText(
       'after',
       `

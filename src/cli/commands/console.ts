@@ -15,12 +15,10 @@ export function addConsoleCommand(program: Command): void {
   const { name, namespace } = consoleAccount;
   program
     .command('console')
-    .description(
-      'print the address of the web console, and a token with which one sees everything and changes nothing',
-    )
-    .option('--data-dir <dir>', 'of `drydock up`', '.drydock')
-    .option('--kubeconfig <file>', 'an administrator of the cluster, instead of the one in --data-dir')
-    .option('--hours <n>', 'how long the token counts', '12')
+    .description('print the URL of the web console and a read-only token for it')
+    .option('--data-dir <dir>', 'data directory of `drydock up`', '.drydock')
+    .option('--kubeconfig <file>', 'administrator kubeconfig to use instead of the one in --data-dir')
+    .option('--hours <n>', 'token lifetime in hours', '12')
     .addHelpText(
       'after',
       `

@@ -41,7 +41,9 @@ const flagSet = new FlagSet<FlagName>(flagGroups);
 export function addControllerManagerCommand(program: Command): void {
   const command = program
     .command('controller-manager')
-    .description("run the controllers before an API server; takes kube-controller-manager's usual flags")
+    .description(
+      'run the controllers against an API server; accepts the common flags of kube-controller-manager',
+    )
     .addHelpText(
       'after',
       `
@@ -93,7 +95,7 @@ async function runControllerManager(given: ExplicitFlags<FlagName>, signal: Abor
   addContainmentMetrics(metrics, connection.platform.containment);
   const pages = { '/metrics': () => metrics.text() };
   const listener = await serveComponentPages('kube-controller-manager', connection, flags, pages);
-  logger.info('controlling', { controllers: chosen.length });
+  logger.info('starting controllers', { controllers: chosen.length });
   try {
     await manager.run(signal);
   } finally {
@@ -116,7 +118,7 @@ export function chosenControllers(words: readonly string[]): readonly Controller
     const controller = controllers.find(({ name }) => plain(name) === plain(word));
     if (controller === undefined) {
       throw usageError(
-        `--controllers: there is no ${word}; there are ${controllers.map(({ name }) => name).join(', ')}`,
+        `invalid --controllers: unknown controller "${word}"; expected one of ${controllers.map(({ name }) => name).join(', ')}`,
       );
     }
     if (word.startsWith('-')) chosen.delete(controller);
@@ -141,7 +143,7 @@ async function readSigner(flags: Flags): Promise<SignCertificate | undefined> {
   const [cert, key] = [fileOf(flags, 'cluster-signing-cert-file'), fileOf(flags, 'cluster-signing-key-file')];
   if (cert === undefined && key === undefined) return undefined;
   if (cert === undefined || key === undefined)
-    throw usageError('--cluster-signing-cert-file and --cluster-signing-key-file go together');
+    throw usageError('--cluster-signing-cert-file and --cluster-signing-key-file must be specified together');
   checkTlsParts([['cluster-signing-key-file', { cert, key }]]);
   return certificateSignerOf(await authorityOf(cert, key));
 }
@@ -149,6 +151,6 @@ async function readSigner(flags: Flags): Promise<SignCertificate | undefined> {
 function readClusterCidrs(flags: Flags): readonly string[] {
   const cidrs = listValue(flags['cluster-cidr']);
   if (cidrs.length === 0 || cidrs.some((cidr) => legacyCidrProblems(cidr).length > 0))
-    throw usageError('--allocate-node-cidrs needs a --cluster-cidr like 10.244.0.0/16');
+    throw usageError('--allocate-node-cidrs requires a valid --cluster-cidr, such as 10.244.0.0/16');
   return cidrs;
 }

@@ -14,9 +14,9 @@ export function addEtcdCheckCommand(etcd: Command): void {
   etcd
     .command('check')
     .description(
-      'verify a data directory offline: every record of the log and of the backend, and that they agree',
+      'verify a data directory offline: check every WAL and backend record, and that the two are consistent',
     )
-    .argument('<dir>', 'the data directory of a member that does not run')
+    .argument('<dir>', 'data directory of a stopped member')
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
@@ -31,6 +31,6 @@ Examples:
       process.stdout.write(
         options.json === true ? `${JSON.stringify(report, null, 2)}\n` : formatReport(report),
       );
-      if (!report.sound) throw new UserError(`${directory} is damaged`);
+      if (!report.sound) throw new UserError(`data directory ${directory} is corrupt`);
     });
 }

@@ -17,21 +17,31 @@ import { readSnapshotContent } from '../../host/admin/snapshots.ts';
 export function addEtcdSnapshotCommand(etcd: Command): void {
   const snapshot = etcd
     .command('snapshot')
-    .description('begin anew from what `etcdctl snapshot save` has saved');
+    .description('manage snapshot files written by `etcdctl snapshot save`');
   snapshot
     .command('restore')
-    .description('make a data directory for one member of a new cluster that begins with the saved state')
-    .argument('<file>', 'what `etcdctl snapshot save` has written')
-    .option('--name <text>', "the new member's name", 'default')
-    .option('--data-dir <dir>', 'the directory to make (default NAME.etcd)')
-    .option('--initial-cluster <text>', 'NAME=URL,… of the new members (default: this one alone)')
-    .option('--initial-cluster-token <text>', 'tells the new cluster from the old one', 'etcd-cluster')
+    .description('restore a snapshot into a data directory for one member of a new cluster')
+    .argument('<file>', 'snapshot file written by `etcdctl snapshot save`')
+    .option('--name <text>', 'name of the restored member', 'default')
+    .option('--data-dir <dir>', 'data directory to create (default: NAME.etcd)')
+    .option(
+      '--initial-cluster <text>',
+      'members of the new cluster, as NAME=URL,... (default: only this member)',
+    )
+    .option(
+      '--initial-cluster-token <text>',
+      'token that distinguishes the new cluster from the old one',
+      'etcd-cluster',
+    )
     .option(
       '--initial-advertise-peer-urls <text>',
-      'where other members are told to find it',
+      'peer URLs of this member, advertised to the rest of the cluster',
       'http://localhost:2380',
     )
-    .option('--skip-hash-check', 'take a file without its hash: one copied from a data directory')
+    .option(
+      '--skip-hash-check',
+      'do not verify the integrity hash; required for a file copied from a data directory',
+    )
     .addHelpText(
       'after',
       `
@@ -46,7 +56,7 @@ Examples:
       await rejectEtcdDirectory(platform.disk, directory);
       const made = !existsSync(directory);
       if (!made && readdirSync(directory).length > 0) {
-        throw new UserError(`${directory} is not empty: name a --data-dir that is not there yet`);
+        throw new UserError(`${directory} is not empty: specify a new or empty --data-dir`);
       }
       const cluster = options.initialCluster ?? `${options.name}=${options.initialAdvertisePeerUrls}`;
       const members = [...readInitialCluster(cluster)].map(([name, urls]) => ({
@@ -55,7 +65,9 @@ Examples:
         peerUrls: urls.map(({ text }) => text),
       }));
       if (!members.some(({ name }) => name === options.name)) {
-        throw usageError(`--initial-cluster ${cluster} does not name --name ${options.name}`);
+        throw usageError(
+          `--initial-cluster ${cluster} does not include this member (--name ${options.name})`,
+        );
       }
       const content = readSnapshotContent(file, options.skipHashCheck === true);
       try {

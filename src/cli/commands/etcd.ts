@@ -33,11 +33,9 @@ export function addEtcdCommand(program: Command): void {
     .version(
       `etcd Version: ${etcdVersion}\nServer: drydock`,
       '--version',
-      'tell the version of etcd that this is',
+      'print the etcd version that this server implements, and exit',
     )
-    .description(
-      "run a store member that etcdctl and every other etcd client can use; takes etcd's own flags",
-    )
+    .description('run a store member for etcdctl and any other etcd client; accepts the flags of etcd')
     .addHelpText(
       'after',
       `
@@ -85,19 +83,21 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
   const peerUrls = readUrls('listen-peer-urls', String(flags['listen-peer-urls']));
   const metricsUrls = readUrls('listen-metrics-urls', String(flags['listen-metrics-urls'] ?? ''));
   const secure = (flag: string, urls: readonly EtcdUrl[]): boolean => {
-    if (urls.length === 0) throw usageError(`--${flag} names no URL`);
+    if (urls.length === 0) throw usageError(`--${flag} requires at least one URL`);
     if (urls.some((url) => url.secure !== urls[0]!.secure)) {
-      throw usageError(`--${flag} mixes http and https: choose one`);
+      throw usageError(`invalid --${flag}: all URLs must use the same scheme, http or https`);
     }
     return urls[0]!.secure;
   };
   const clientSecure = secure('listen-client-urls', clientUrls);
   if (clientHttpUrls.some((url) => url.secure !== clientSecure)) {
-    throw usageError('--listen-client-http-urls and --listen-client-urls mix http and https: choose one');
+    throw usageError(
+      '--listen-client-http-urls and --listen-client-urls must use the same scheme, http or https',
+    );
   }
   if (!clientSecure && metricsUrls.some((url) => url.secure)) {
     throw usageError(
-      '--listen-metrics-urls with https needs https in --listen-client-urls: it shows its certificate',
+      'https in --listen-metrics-urls requires https in --listen-client-urls, because they share a certificate',
     );
   }
   const dataDirectory = resolve(String(flags['data-dir'] ?? `${name}.etcd`));
@@ -119,7 +119,7 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
   ] as const) {
     for (const { secure: encrypted, text, address } of urls) {
       if (!encrypted && !isLoopback(address.host)) {
-        logger.warn('anyone who reaches this address gets in: use https and certificates', {
+        logger.warn('listening without TLS on a non-loopback address, use https and client certificates', {
           flag,
           url: text,
         });
@@ -132,7 +132,7 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
     ...(peerTls === undefined ? { plainLinks: true } : { tls: peerTls }),
   });
   if (flags['unsafe-no-fsync'] === true)
-    logger.warn('--unsafe-no-fsync: a power loss loses acknowledged writes');
+    logger.warn('--unsafe-no-fsync is set, a power failure will lose acknowledged writes');
   const options: EtcdServiceOptions = {
     ...readServiceOptions(flags, {
       name,
@@ -150,7 +150,7 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
   // A termination signal can arrive while the member is still waiting for its peers at startup.
   const service = await Promise.race([starting, aborted(signal).then(() => undefined)]).catch(
     (error: unknown) => {
-      throw error instanceof TokenOptionsError ? usageError(`--auth-token: ${error.message}`) : error;
+      throw error instanceof TokenOptionsError ? usageError(`invalid --auth-token: ${error.message}`) : error;
     },
   );
   if (service === undefined) return;

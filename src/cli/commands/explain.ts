@@ -31,16 +31,26 @@ interface ExplainOptions {
 export function addExplainCommand(program: Command): void {
   program
     .command('explain')
-    .description('tell why a pod is on its node, or on none, and why it is not on the others')
+    .description('explain why a pod was scheduled to its node and not to others, or why it is unschedulable')
     .argument('<kind>', '`pod`, or `pod/NAME`')
-    .argument('[name]', 'its name')
-    .option('-n, --namespace <name>', 'its namespace', 'default')
-    .option('--data-dir <dir>', 'of `drydock up`, whose schedulers write down what they decide', '.drydock')
-    .option('--log <file>', 'another decision log: of `drydock scheduler`, or of a replay')
-    .option('--now', 'not what was decided, but what would be now')
-    .option('--kubeconfig <file>', 'the same for any cluster of Kubernetes; nothing is changed there')
-    .option('--config <file>', 'with --now: by the profiles of this KubeSchedulerConfiguration')
-    .option('--policy <name>', 'with --now: by this policy')
+    .argument('[name]', 'name of the pod')
+    .option('-n, --namespace <name>', 'namespace of the pod', 'default')
+    .option(
+      '--data-dir <dir>',
+      "data directory of `drydock up`, which contains its schedulers' decision logs",
+      '.drydock',
+    )
+    .option('--log <file>', 'decision log to read instead, from `drydock scheduler` or a replay')
+    .option(
+      '--now',
+      'evaluate the pod against the current cluster state instead of reading the logged decision',
+    )
+    .option(
+      '--kubeconfig <file>',
+      'evaluate the pod in this Kubernetes cluster, without changing anything; implies --now',
+    )
+    .option('--config <file>', 'evaluate with the profiles of this KubeSchedulerConfiguration; implies --now')
+    .option('--policy <name>', 'evaluate with this scheduling policy; implies --now')
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
@@ -53,7 +63,7 @@ Examples:
     .action(async (kind: string, name: string | undefined, options: ExplainOptions) => {
       const [type = '', podName = name ?? ''] = kind.split('/');
       if (!['pod', 'pods', 'po'].includes(type) || podName === '') {
-        throw new UserError('only pods are explained: drydock explain pod NAME', { exitCode: 2 });
+        throw new UserError('only pods can be explained: use drydock explain pod NAME', { exitCode: 2 });
       }
       const record = await recordFor(podName, options);
       const text = options.json === true ? JSON.stringify(record, null, 2) : explanation(record);
@@ -68,7 +78,7 @@ async function recordFor(name: string, options: ExplainOptions): Promise<Decisio
   const found = findDecision(log === undefined ? logsOf(options.dataDir) : [log], `${namespace}/${name}`);
   if (found !== undefined) return found;
   if (log === undefined) return decideNow(name, options);
-  throw new UserError(`${log} says nothing about ${namespace}/${name}: try --now`);
+  throw new UserError(`${log} has no decision for ${namespace}/${name}: try --now`);
 }
 
 function logsOf(dataDirectory: string): readonly string[] {

@@ -12,7 +12,7 @@ import { imagesBelow, told, withLayout, writeOutput } from '../../host/admin/age
 export function addImageCommand(program: Command): void {
   const image = program
     .command('image')
-    .description('images of the agents on this machine: pods find them without a registry')
+    .description('manage the images of the agents on this host, so that pods can use them without a registry')
     .addHelpText(
       'after',
       `
@@ -26,26 +26,26 @@ Examples:
   const withAgents = (command: Command): Command =>
     command.option(
       '--data-dir <dir>',
-      "an agent's data, or the folder above several: then all of them",
+      'data directory of an agent, or a parent directory to select all agents in it',
       '.drydock',
     );
-  withAgents(image.command('build <folder>'))
-    .description('make an image whose root is a folder: for the agents, or as a file; nothing is downloaded')
-    .requiredOption('--tag <name>', 'what pods call it')
+  withAgents(image.command('build <dir>'))
+    .description('build an image with a directory as its root file system, without downloading anything')
+    .requiredOption('--tag <name>', 'image name that pods refer to')
     .option(
       '--output <path>',
-      'write an OCI layout there, not to the agents: a tar if it ends so, else a folder',
+      'write an OCI layout here instead of importing into the agents: a tar archive if the path ends in .tar, otherwise a directory',
     )
-    .option('--entrypoint <words>', 'its program: words, or a JSON list of them', parseWords)
-    .option('--cmd <words>', 'arguments for when a pod gives none, in the same form', parseWords)
-    .option('--env <name=value>', 'a variable; again for more', collect, [])
-    .option('--user <user>', 'who runs it: a name or number, with :GROUP if you like; default: root')
-    .option('--workdir <path>', 'where it starts; default: /')
-    .option('--stop-signal <signal>', 'what asks it to end; default: SIGTERM')
+    .option('--entrypoint <command>', 'entrypoint, as space-separated words or a JSON array', parseWords)
+    .option('--cmd <args>', 'default arguments, in the same form as --entrypoint', parseWords)
+    .option('--env <name=value>', 'environment variable; repeatable', collect, [])
+    .option('--user <user>', 'user name or UID to run as, optionally followed by :GROUP (default: root)')
+    .option('--workdir <path>', 'working directory (default: /)')
+    .option('--stop-signal <signal>', 'signal that stops the container (default: SIGTERM)')
     .action(async (folder: string, options: BuildOptions) => {
       const { tag, output, entrypoint, cmd, env, user, workdir, stopSignal } = options;
       const unnamed = env.find((variable) => !/^[^=]+=/.test(variable));
-      if (unnamed !== undefined) throw new UserError(`--env ${unnamed} has no value: write NAME=VALUE`);
+      if (unnamed !== undefined) throw new UserError(`invalid --env "${unnamed}": expected NAME=VALUE`);
       const config = {
         // Without a PATH, the runtime cannot find programs by name.
         Env: [
@@ -65,13 +65,13 @@ Examples:
       });
     });
   withAgents(image.command('import <path>'))
-    .description('take an image from an OCI layout: a folder, or a tar of one (docker save, skopeo, buildah)')
-    .option('--name <name>', 'what pods call it, instead of the name that it says itself')
+    .description('import an image from an OCI layout directory or tar archive (docker save, skopeo, buildah)')
+    .option('--name <name>', 'image name that pods refer to (default: the name in the layout)')
     .action(async (path: string, options: { dataDir: string; name?: string }) => {
       await withLayout(resolve(path), (layout) => importInto(options.dataDir, layout, options.name));
     });
   withAgents(image.command('list'))
-    .description('what is there')
+    .description('list the images of each agent')
     .action(async ({ dataDir }: { dataDir: string }) => {
       for (const [agent, images] of await imagesBelow(dataDir)) {
         for (const { id, tags, sizeBytes } of images.list()) {
@@ -81,7 +81,7 @@ Examples:
       }
     });
   withAgents(image.command('remove <name>'))
-    .description('remove an image, by name or id')
+    .description('remove an image by name or ID')
     .action(async (name: string, { dataDir }: { dataDir: string }) => {
       for (const [, images] of await imagesBelow(dataDir)) await images.remove(name);
     });

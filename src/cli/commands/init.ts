@@ -17,7 +17,7 @@ export function addInitCommand(program: Command): void {
   addPlanOptions(
     program
       .command('init')
-      .description('write the plan, certificates and configuration of a cluster, and start nothing'),
+      .description('write the plan, certificates and configuration of a local cluster without starting it'),
   )
     .addHelpText(
       'after',

@@ -14,9 +14,9 @@ export function addMaelstromCommand(program: Command): void {
   program
     .command('maelstrom')
     .description(
-      'be a node of Maelstrom (jepsen-io/maelstrom): others judge the store with their own checker',
+      'run a store member as a Maelstrom node (jepsen-io/maelstrom), to test it with an independent checker',
     )
-    .option('--data-dir <dir>', 'keep the data here (default: a new folder, removed at the end)')
+    .option('--data-dir <dir>', 'data directory (default: a temporary directory that is removed on exit)')
     .addHelpText(
       'after',
       `

@@ -10,39 +10,42 @@ import { textTable } from '../output/tables.ts';
 
 /** Adds `drydock policy`, which creates, checks and lists scheduling policies. */
 export function addPolicyCommand(program: Command): void {
-  const policy = program.command('policy').description('write and check scheduling policies of your own');
+  const policy = program.command('policy').description('create, check and list scheduling policies');
   policy
     .command('new')
-    .description('write a policy to begin with, and examples that it has to get right')
-    .argument('<name>', 'of the policy and its file: lower-case letters, digits and dashes')
+    .description('create a policy file from a template, with examples that it must pass')
+    .argument('<name>', 'name of the policy and its file: lowercase letters, digits and dashes')
     .action((name: string) => {
       if (!/^[a-z][a-z0-9-]*$/.test(name)) {
-        throw new UserError(`${name} is no name: use lower-case letters, digits and dashes, a letter first`, {
-          exitCode: 2,
-        });
+        throw new UserError(
+          `invalid policy name "${name}": use lowercase letters, digits and dashes, starting with a letter`,
+          {
+            exitCode: 2,
+          },
+        );
       }
       const path = `${name}.ts`;
       if (existsSync(path))
-        throw new UserError(`${path} is there already: choose another name, or remove it`);
+        throw new UserError(`${path} already exists: choose another name or remove the file`);
       writeFileSync(path, templateOf(name), { flag: 'wx' });
       process.stdout.write(
-        `${path} is written. Next:\n  drydock policy check ./${path}\n  drydock bench compare --policies kube-default,./${path} --seeds 1..10\n`,
+        `Created ${path}. Next steps:\n  drydock policy check ./${path}\n  drydock bench compare --policies kube-default,./${path} --seeds 1..10\n`,
       );
     });
   policy
     .command('check')
-    .description('see that a policy keeps what it promises, and gets its examples right')
-    .argument('<path>', 'such as ./mine.ts')
+    .description('check that a policy meets the policy contract and passes its examples')
+    .argument('<path>', 'policy file, such as ./mine.ts')
     .action(async (path: string) => {
       const own = await readPolicy(path);
       const problems = checkPolicy(own.policy, own.examples);
       for (const problem of problems) process.stdout.write(`✘ ${problem}\n`);
-      if (problems.length > 0) throw new UserError(`${path} does not keep what policies promise`);
-      process.stdout.write(`✔ ${path} keeps what policies promise\n`);
+      if (problems.length > 0) throw new UserError(`${path} failed the policy checks`);
+      process.stdout.write(`✔ ${path} passed the policy checks\n`);
     });
   policy
     .command('list')
-    .description('list the policies that there are')
+    .description('list the built-in policies')
     .action(() => {
       const rows = policies.map(({ name, plugins, tieBreak, sampling }) => {
         const scorers = plugins

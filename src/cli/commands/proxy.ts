@@ -19,7 +19,9 @@ const flagSet = new FlagSet<FlagName>(flagGroups);
 export function addProxyCommand(program: Command): void {
   const command = program
     .command('proxy')
-    .description("route Services on one node of any cluster; takes kube-proxy's own flags and configuration")
+    .description(
+      'route Services on one node of any cluster; accepts the flags and configuration of kube-proxy',
+    )
     .addHelpText(
       'after',
       `
@@ -56,7 +58,9 @@ async function runProxy(given: ExplicitFlags<FlagName>, signal: AbortSignal): Pr
 function readProxyOptions(flags: FlagValues<FlagName>): Omit<StandaloneProxyOptions, 'nodeName'> {
   const wanted = String(flags['proxy-mode'] ?? '');
   if (!['', 'nftables', 'userspace'].includes(wanted))
-    throw usageError(`--proxy-mode ${wanted}: there are nftables, which does the same, and userspace`);
+    throw usageError(
+      `invalid --proxy-mode "${wanted}": expected nftables (which replaces iptables and ipvs) or userspace`,
+    );
   const podCidrs = listValue(flags['cluster-cidr']).map((text) => {
     const prefix = parseIpPrefix(text);
     if (prefix !== undefined) return prefix;
@@ -76,6 +80,6 @@ function readListenAddress(flags: FlagValues<FlagName>, flag: FlagName): Address
   const text = String(flags[flag]);
   if (text === '') return undefined;
   const [, host, port] = /^\[?([^\]]*)\]?:(\d+)$/.exec(text) ?? [];
-  if (host === undefined) throw usageError(`--${flag} ${text}: write HOST:PORT`);
+  if (host === undefined) throw usageError(`invalid --${flag} "${text}": expected HOST:PORT`);
   return { host, port: Number(port) };
 }

@@ -25,7 +25,9 @@ const flagSet = new FlagSet<FlagName>(flagGroups);
 export function addSchedulerCommand(program: Command): void {
   const command = program
     .command('scheduler')
-    .description("run one scheduler before an API server; takes kube-scheduler's own flags and configuration")
+    .description(
+      'run a scheduler against an API server; accepts the flags and configuration of kube-scheduler',
+    )
     .addHelpText(
       'after',
       `
@@ -59,7 +61,7 @@ async function runScheduler(given: ExplicitFlags<FlagName>, signal: AbortSignal)
   });
   const onDecision = decisionLogOf(flags);
   const record = recordingOf(flags, logger);
-  logger.info('scheduling', { profiles: [...profiles.keys()].join(',') });
+  logger.info('starting scheduler', { profiles: [...profiles.keys()].join(',') });
   try {
     await new Scheduler(platform, {
       client,

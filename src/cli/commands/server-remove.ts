@@ -9,8 +9,8 @@ export function addServerRemoveCommand(server: Command): void {
   addAdministratorOption(
     server
       .command('remove')
-      .description('take a server out of the cluster for good, whether it runs or not; it stops if it does')
-      .argument('<name>', 'as `drydock status` names it'),
+      .description('permanently remove a server from the cluster; if it is running, it stops')
+      .argument('<name>', 'name of the server, as shown by `drydock status`'),
   )
     .addHelpText(
       'after',
@@ -23,7 +23,7 @@ another takes its place:
     .action(async (name: string, options: AdministratorOptions) => {
       await askServer(administrator(options), 'DELETE', `${membersPath}/${encodeURIComponent(name)}`);
       process.stdout.write(
-        `${name} is no server of the cluster any more; \`drydock uninstall\` on it removes its data\n`,
+        `removed server ${name} from the cluster; run \`drydock uninstall\` on it to delete its data\n`,
       );
     });
 }

@@ -14,13 +14,13 @@ import { readSnapshotContent, restore, saveSnapshot } from '../../host/admin/sna
 export function addSnapshotCommand(program: Command): void {
   const snapshot = program
     .command('snapshot')
-    .description('save all that the cluster knows into a file, and begin anew from one');
+    .description("back up the cluster's state to a file, or restore it from one");
 
   addAdministratorOption(
     snapshot
       .command('save')
-      .description('write a snapshot, while everything runs; the file holds every Secret: keep it like one')
-      .argument('<file>', 'where to; it must not be there yet'),
+      .description('save a snapshot of the running cluster; the file contains all Secrets, so protect it')
+      .argument('<file>', 'file to write, which must not exist'),
   ).action(async (file: string, options: AdministratorOptions) => {
     const bytes = await saveSnapshot(file, options);
     process.stdout.write(`${file}: ${bytes} bytes saved\n`);
@@ -28,9 +28,9 @@ export function addSnapshotCommand(program: Command): void {
 
   snapshot
     .command('restore')
-    .description('let the cluster begin anew with what a snapshot holds, with this server as its first')
-    .argument('<file>', 'what `drydock snapshot save` or `etcdctl snapshot save` has written')
-    .option('--data-dir <dir>', 'of the server, which must not run')
+    .description('restore the cluster from a snapshot, with this server as its only member')
+    .argument('<file>', 'snapshot file written by `drydock snapshot save` or `etcdctl snapshot save`')
+    .option('--data-dir <dir>', 'data directory of the server, which must be stopped')
     .addHelpText(
       'after',
       `
@@ -45,11 +45,11 @@ Agents find the cluster again by themselves. The data that were there stay besid
       const config = readServerConfig(directory);
       if (config === undefined) {
         throw new UserError(
-          `${directory} is not a server's (it has no ${serverConfigFile}): name its --data-dir`,
+          `${directory} is not a server data directory (${serverConfigFile} is missing): specify --data-dir`,
         );
       }
       await refuseRunning(directory, 'server');
       const { records, replaced } = await restore(directory, config, readSnapshotContent(file, false), file);
-      process.stdout.write(`${records} records restored; what was there is in ${replaced}\n`);
+      process.stdout.write(`${records} records restored; the previous data is in ${replaced}\n`);
     });
 }

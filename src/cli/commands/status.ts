@@ -17,13 +17,13 @@ import {
 export function addStatusCommand(program: Command): void {
   program
     .command('status')
-    .description('show a cluster: its servers and who leads, nodes, rollouts, and pods that wait')
+    .description('show the status of a cluster: servers, store leader, nodes, rollouts and blocked pods')
     .option(
       '--data-dir <dir>',
-      'the data directory of `drydock up` (default .drydock, or the server of this host)',
+      "data directory of `drydock up` (default: .drydock if it exists, otherwise this host's server)",
     )
-    .option('--kubeconfig <file>', 'another cluster of several hosts')
-    .option('--leader-pid', "print only the process id of the leader's server")
+    .option('--kubeconfig <file>', 'administrator kubeconfig of a multi-host cluster to show instead')
+    .option('--leader-pid', 'print only the PID of the server that is the store leader')
     .option('--json', 'print JSON')
     .action(async (options: StatusOptions) => {
       const { dataDir = '.drydock' } = options;
@@ -34,7 +34,7 @@ export function addStatusCommand(program: Command): void {
         const leader = servers.find(({ role }) => role === 'leader');
         if (leader?.pid === undefined)
           throw new UserError(
-            `no server of ${dataDir} says that it leads: ask again when a majority of its servers is up`,
+            `no server of ${dataDir} is the leader: retry when a majority of the servers is running`,
           );
         process.stdout.write(`${leader.pid}\n`);
         return;
@@ -56,8 +56,8 @@ interface StatusOptions extends ClusterLocation {
 function silence(dataDirectory: string, statuses: readonly ServerStatus[]): string {
   const alive = statuses.filter(({ pid }) => pid !== undefined);
   if (alive.length === 0) {
-    return `no server of ${dataDirectory} runs: start the cluster with \`drydock up --data-dir ${dataDirectory}\``;
+    return `no server of ${dataDirectory} is running: start the cluster with \`drydock up --data-dir ${dataDirectory}\``;
   }
-  const processes = alive.map(({ name, pid }) => `${name} (process ${pid})`).join(', ');
-  return `no server of ${dataDirectory} answers, though ${processes} ${alive.length === 1 ? 'runs' : 'run'}: look into ${join(dataDirectory, 'logs')}`;
+  const processes = alive.map(({ name, pid }) => `${name} (PID ${pid})`).join(', ');
+  return `no server of ${dataDirectory} responds, although ${processes} ${alive.length === 1 ? 'is' : 'are'} running: see the logs in ${join(dataDirectory, 'logs')}`;
 }

@@ -18,15 +18,15 @@ import { addAdministratorOption } from '../flags/administrator-option.ts';
 export function addTokenCommand(program: Command): void {
   const token = program
     .command('token')
-    .description('make, list and delete the tokens by which machines join');
+    .description('create, list and delete the tokens that hosts use to join the cluster');
 
   addAdministratorOption(
     token
       .command('create')
-      .description('make a token and print the command to run on the new machine')
-      .option('--server', 'for one more server; without it for an agent')
-      .option('--hours <n>', 'how long it counts; 0: until it is deleted', String(tokenHoursDefault))
-      .option('--quiet', 'print the token alone, for scripts'),
+      .description('create a join token and print the command to run on the new host')
+      .option('--server', 'create a token for a server instead of an agent')
+      .option('--hours <n>', 'token lifetime in hours; 0 means it never expires', String(tokenHoursDefault))
+      .option('--quiet', 'print only the token, for scripts'),
   )
     .addHelpText(
       'after',
@@ -49,7 +49,7 @@ Examples:
   addAdministratorOption(
     token
       .command('list')
-      .description('list the tokens, without their secrets')
+      .description('list the join tokens, without their secrets')
       .option('--json', 'print JSON'),
   ).action(async (options: AdministratorOptions & { json?: boolean }) => {
     const tokens = (await listJoinTokens(administrator(options).client)).map(
@@ -63,7 +63,7 @@ Examples:
       options.json === true
         ? `${JSON.stringify(tokens, null, 2)}\n`
         : `${textTable(
-            ['ID', 'LETS JOIN', 'ENDS'],
+            ['ID', 'JOINS', 'ENDS'],
             tokens.map(({ id, joiner, ends }) => [id, `${joiner}s`, ends]),
           )}\n`,
     );
@@ -72,14 +72,14 @@ Examples:
   addAdministratorOption(
     token
       .command('delete')
-      .description('let nobody join by a token any more; who has joined stays')
-      .argument('<id>', 'its first part'),
+      .description('delete a join token; hosts that have already joined are not affected')
+      .argument('<id>', 'token ID (the part before the first dot), or the whole token'),
   ).action(async (given: string, options: AdministratorOptions) => {
     // Accept a whole token as well as its ID.
     const [id = given] = given.split('.');
     if (!(await deleteJoinToken(administrator(options).client, id))) {
-      throw new UserError(`there is no token ${id}: \`drydock token list\` shows those that there are`);
+      throw new UserError(`token ${id} not found: \`drydock token list\` shows the existing tokens`);
     }
-    process.stdout.write(`nobody joins by ${id} any more\n`);
+    process.stdout.write(`deleted token ${id}\n`);
   });
 }

@@ -7,12 +7,12 @@ import { installedPaths, uninstall } from '../../host/admin/uninstall.ts';
 export function addUninstallCommand(program: Command): void {
   program
     .command('uninstall')
-    .description('remove from this host all that `drydock server` and `drydock agent` have made on it')
+    .description('remove everything that `drydock server` and `drydock agent` created on this host')
     .option(
       '--container-runtime-endpoint <socket>',
-      "where containerd listens, if the agent's pods are there and it is at no usual place",
+      'containerd socket, if the agent uses containerd at a non-default path',
     )
-    .option('--yes', 'do it; without it only what would be removed is shown')
+    .option('--yes', 'perform the removal; without this flag, only list what would be removed')
     .addHelpText(
       'after',
       `
@@ -24,11 +24,11 @@ The program itself stays; so does a --data-dir that was named: remove that yours
     .action(async (options: { readonly yes?: boolean; readonly containerRuntimeEndpoint?: string }) => {
       const found = installedPaths();
       if (found.length === 0) {
-        process.stdout.write('nothing of drydock is on this host\n');
+        process.stdout.write('nothing to uninstall on this host\n');
         return;
       }
       if (options.yes !== true) {
-        throw new UserError(`would remove ${found.join(', ')} for good: say --yes to do it`);
+        throw new UserError(`this would permanently remove ${found.join(', ')}: pass --yes to confirm`);
       }
       await uninstall(options.containerRuntimeEndpoint);
       process.stdout.write(`removed ${found.join(', ')}\n`);

@@ -4,6 +4,6 @@ import type { Command } from 'commander';
 export function addAdministratorOption(command: Command): Command {
   return command.option(
     '--kubeconfig <file>',
-    "which cluster, and as whom (default: $KUBECONFIG, else that of this host's server)",
+    "administrator kubeconfig of the cluster (default: $KUBECONFIG, otherwise that of this host's server)",
   );
 }

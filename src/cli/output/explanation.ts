@@ -13,12 +13,13 @@ export function explanation(record: DecisionRecord | LoggedDecision): string {
   const unseen = nodeCount - rejectedCount - feasibleCount;
   const sentences =
     node === null
-      ? [`${pod}: no node of ${nodeCount} suits it, ${when} by ${scheduler}.`]
+      ? [`${pod}: none of ${nodeCount} nodes is feasible, ${when} by ${scheduler}.`]
       : [
           `${pod}: ${node}, ${when} by ${scheduler}.`,
-          `${feasibleCount} of ${nodeCount} ${feasibleCount === 1 ? 'node suits' : 'nodes suit'} it${choiceOf(tieCount, feasibleCount)}.`,
+          `${feasibleCount} of ${nodeCount} ${feasibleCount === 1 ? 'nodes is' : 'nodes are'} feasible${choiceOf(tieCount, feasibleCount)}.`,
         ];
-  if (unseen > 0) sentences.push(`${unseen} were not looked at, for enough had been found.`);
+  if (unseen > 0)
+    sentences.push(`${unseen} were not evaluated, because enough feasible nodes had been found.`);
   return [
     sentences.join(' '),
     ...(scored.length > 0 ? ['', scoreTable(scored, feasibleCount)] : []),
@@ -28,7 +29,9 @@ export function explanation(record: DecisionRecord | LoggedDecision): string {
 
 function choiceOf(tieCount: number, feasibleCount: number): string {
   if (feasibleCount === 1) return '';
-  return tieCount === 1 ? ', and it has the best score' : `, ${tieCount} of them with the best score`;
+  return tieCount === 1
+    ? ', and this one has the best score'
+    : `, and ${tieCount} of them share the best score`;
 }
 
 /**
@@ -49,12 +52,12 @@ function scoreTable(scored: readonly ScoredNode[], feasibleCount: number): strin
   ]);
   const table = textTable(['NODE', 'SCORE', ...telling, ...(same.length > 0 ? ['ALL OTHERS'] : [])], rows);
   const more = feasibleCount - scored.length;
-  return more > 0 ? `${table}\n… and ${more} more that suit it` : table;
+  return more > 0 ? `${table}\n… and ${more} more feasible nodes` : table;
 }
 
 function rejectionTable(rejected: readonly RejectedNodes[]): string {
   return textTable(
-    ['NODES', 'WHY NOT', 'PLUGIN', 'WHICH'],
+    ['NODES', 'REASON', 'PLUGIN', 'WHICH'],
     rejected.map(({ plugin, reasons, nodeCount, nodes }) => {
       const named = nodes.slice(0, namesMax).join(', ');
       const more = nodeCount > namesMax ? `, … (${nodeCount - namesMax} more)` : '';

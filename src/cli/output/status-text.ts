@@ -13,13 +13,14 @@ export function statusText({ servers, work }: ClusterStatus): string {
       name,
       pid ?? '-',
       address,
-      role === 'silent' ? 'does not answer' : role,
+      role === 'silent' ? 'unreachable' : role,
       term ?? '-',
       revision ?? '-',
       lag ?? '-',
     ]),
   );
-  if (work === undefined) return `${members}\n\nNo server answers requests: a majority must be up.`;
+  if (work === undefined)
+    return `${members}\n\nThe API is unavailable: a majority of the servers must be running.`;
   const { nodesReady, nodeCount, tunnelled, pods, rollouts, needing } = work;
   const counts = podLooks
     .filter((look) => pods[look] > 0)
@@ -31,7 +32,9 @@ export function statusText({ servers, work }: ClusterStatus): string {
   if (tunnelled.length > 0) {
     const more = tunnelled.length - rowsMax;
     const names = `${tunnelled.slice(0, rowsMax).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
-    parts.push(`Reached by their agents' tunnels, for the kubelet's port is closed to the servers: ${names}`);
+    parts.push(
+      `Nodes reached through agent tunnels, because the servers cannot connect to the kubelet port: ${names}`,
+    );
   }
   if (rollouts.length > 0)
     parts.push(
@@ -49,7 +52,7 @@ export function statusText({ servers, work }: ClusterStatus): string {
   if (needing.length > 0)
     parts.push(
       listed(
-        ['POD', 'WHAT KEEPS IT'],
+        ['POD', 'REASON'],
         needing.map(({ pod, why }) => [pod, why]),
       ),
     );

@@ -45,7 +45,7 @@ export function administrator(options: AdministratorOptions): Administrator {
   const path = options.kubeconfig ?? (process.env['KUBECONFIG'] || own);
   if (!existsSync(path)) {
     throw new UserError(
-      `there is no ${path}: run this on a host with a \`drydock server\` as the user who started it, or name a --kubeconfig`,
+      `kubeconfig ${path} not found: specify --kubeconfig, or run this on a server host as the user who started \`drydock server\``,
     );
   }
   const { server, ca, client: tls, token } = readKubeconfig('kubeconfig', path);
@@ -87,5 +87,5 @@ export async function openAnswer(
   if (response.status === 200) return response;
   const text = decodeUtf8(await readAll(response));
   const message = text.startsWith('{') ? textOf(mapOf(JSON.parse(text))['message']) : text.trim();
-  throw new UserError(`${apiUrl(server)} refuses: ${message}`);
+  throw new UserError(`${apiUrl(server)} rejected the request: ${message}`);
 }

@@ -10,7 +10,7 @@ import { openImages } from '../runtime/node-runtime.ts';
 
 export function writeOutput(layout: string, output: string): void {
   const isArchive = output.endsWith('.tar');
-  if (!isArchive && existsSync(output)) throw new UserError(`${output} is there already: remove it first`);
+  if (!isArchive && existsSync(output)) throw new UserError(`${output} already exists: remove it first`);
   if (isArchive) execFileSync('tar', ['-cf', output, '-C', layout, 'oci-layout', 'index.json', 'blobs']);
   else cpSync(layout, output, { recursive: true });
 }
@@ -25,7 +25,7 @@ export async function imagesBelow(dataDir: string): Promise<readonly (readonly [
   const below = existsSync(directory) ? readdirSync(directory).map((name) => join(directory, name)) : [];
   const agents = isAgent(directory) ? [directory] : below.filter(isAgent);
   if (agents.length === 0) {
-    throw new UserError(`there is no agent in ${directory}: name its folder with --data-dir`);
+    throw new UserError(`no agent found in ${directory}: specify its data directory with --data-dir`);
   }
   const platform = createOsPlatform({ hostname: 'drydock-image' });
   return await Promise.all(
@@ -44,7 +44,7 @@ export async function withLayout(path: string, work: (layout: string) => Promise
     await work(layout);
   } catch (error) {
     if (error instanceof UserError) throw error;
-    throw new UserError(`cannot read ${path}: ${error instanceof Error ? error.message : String(error)}`, {
+    throw new UserError(`failed to read ${path}: ${error instanceof Error ? error.message : String(error)}`, {
       cause: error,
     });
   } finally {

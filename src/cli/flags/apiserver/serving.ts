@@ -13,10 +13,12 @@ export function readServiceRanges(flags: ApiServerFlags): readonly string[] {
   const families = cidrs.map((cidr) => AddressRange.of(cidr)?.family);
   for (const [i, family] of families.entries()) {
     if (family === undefined)
-      throw usageError(`--service-cluster-ip-range: ${cidrs[i]} is no range with room for services`);
+      throw usageError(
+        `invalid --service-cluster-ip-range "${cidrs[i]}": expected a CIDR with room for Service addresses`,
+      );
   }
   if (cidrs.length === 1 || (cidrs.length === 2 && families[0] !== families[1])) return cidrs;
-  throw usageError('--service-cluster-ip-range: give one range, or two of different families: IPv4,IPv6');
+  throw usageError('invalid --service-cluster-ip-range: expected one CIDR, or one IPv4 and one IPv6 CIDR');
 }
 
 /** Parses a port range of the form `30000-32767` or `30000+2767`. */
@@ -24,7 +26,7 @@ export function nodePortsOf(text: string): PortRange {
   const [, from = '', sign = '', to = ''] = /^(\d+)([-+])(\d+)$/.exec(text) ?? [];
   const last = sign === '+' ? Number(from) + Number(to) : Number(to);
   if (from === '' || Number(from) < 1 || last > 65_535 || last < Number(from))
-    throw usageError(`--service-node-port-range: ${text} is no range of ports like 30000-32767`);
+    throw usageError(`invalid --service-node-port-range "${text}": expected a range such as 30000-32767`);
   return { from: Number(from), to: last };
 }
 

@@ -107,7 +107,7 @@ function readCluster(name: string, flags: EtcdFlags, hasData: boolean): ClusterC
     peerUrls: urls.map((url) => url.text),
   }));
   if (!hasData && !members.some((member) => member.name === name)) {
-    throw usageError(`--initial-cluster ${text} does not name this member (--name ${name})`);
+    throw usageError(`--initial-cluster ${text} does not include this member (--name ${name})`);
   }
   return { token, state, members, bootstrapOnly: true };
 }
