@@ -4,28 +4,28 @@ import type { Struct } from '../schema/schema.ts';
 import type { ApiObject } from '../types/meta.ts';
 
 /**
- * api/: Kubernetes' API machinery, pure. What a kind is, how its bytes are read, what it defaults to, which
- * objects are valid, how it is selected, patched, tabulated and described.
+ * src/api is the Kubernetes API machinery: how each kind is decoded, defaulted, validated, selected, patched,
+ * printed as a table and described. This file defines what a served resource is.
  *
- * Boundary: synchronous functions over plain JSON; sees only `base`. It knows neither HTTP nor the store,
- * tells no time and draws no randomness: whoever needs those passes them in.
+ * Everything here is a synchronous function over plain JSON and imports only `base`. It does not depend on
+ * HTTP or the store. Callers pass in the current time and any randomness.
  *
- * Invariants
- *   K1  Objects are never changed in place; every function that changes something returns another object.
- *   K2  A kind is one file in kinds/ and one line in resources.ts. Discovery, OpenAPI, tables, decoding and
- *       selectors are derived from that line and the schema, so they cannot disagree with what is served.
- *   K3  Only what works end to end is listed: a resource or verb that is not served is absent everywhere.
- *   K4  applyDefaults is idempotent, and prepareForUpdate of an unchanged object is that object.
+ * Invariants:
+ * - Objects are immutable. A function that changes an object returns a new one.
+ * - A kind is one file in kinds/ and one line in resources.ts. Discovery, OpenAPI, tables, decoding and
+ *   selectors are derived from that line and the schema, so they cannot disagree with what is served.
+ * - Only what works end to end is listed. A resource or verb that is not served is absent everywhere.
+ * - `applyDefaults` is idempotent, and `prepareForUpdate` returns an unchanged object as it is.
  */
 
 export type Verb = 'create' | 'delete' | 'deletecollection' | 'get' | 'list' | 'patch' | 'update' | 'watch';
 
-/** A served kind as documents tell of it: where it is, what it is called, and what can be done. */
+/** A resource as discovery and OpenAPI describe it: its group, version, names and verbs. */
 export interface ServedResource {
   /** Empty for the core group. */
   readonly group: string;
   readonly version: string;
-  /** Plural, as in the path. */
+  /** The plural name, as used in URL paths. */
   readonly resource: string;
   readonly singular: string;
   readonly kind: string;
@@ -34,22 +34,25 @@ export interface ServedResource {
   readonly categories: readonly string[];
   readonly verbs: readonly Verb[];
   readonly subresources: readonly Subresource[];
-  /** undefined = nothing of it is ever stored. */
+  /** The prefix of its keys in the store. Undefined for virtual resources, which are never stored. */
   readonly storagePrefix: string | undefined;
-  /** How its objects are stored, where not as this version has them (autoscaling/v1 as v2): pure, and back again without loss. */
+  /**
+   * Pure, lossless conversions to and from the storage version, if that is a different one (autoscaling/v1 is
+   * stored as v2).
+   */
   readonly storedAs?: {
     toStored(object: ApiObject): ApiObject;
     fromStored(object: ApiObject): ApiObject;
   };
-  /** Of a custom resource: the version in which it is stored, served or not. */
+  /** The storage version of a custom resource, which need not be served. */
   readonly storageVersion?: string;
-  /** Defined by a client (a CustomResourceDefinition): there is no protobuf of it, and items of lists say their kind. */
+  /** True for a custom resource. It has no protobuf encoding, and its list items include their kind. */
   readonly isCustom?: boolean;
-  /** Of its lists; absent = the kind and `List`. */
+  /** The kind of its lists. Defaults to the kind followed by `List`. */
   readonly listKind?: string;
-  /** The schema of a custom resource as its definition publishes it; absent = anything goes. */
+  /** The schema that the definition of a custom resource publishes. If absent, any content is allowed. */
   readonly publishedSchema?: JsonMap;
-  /** Of a custom resource: the fields that select, for OpenAPI to tell. */
+  /** The selectable fields of a custom resource, which OpenAPI publishes. */
   readonly selectableFields?: readonly string[];
 }
 
@@ -60,30 +63,33 @@ export function listKindOf({
   return listKind;
 }
 
-/** A served kind whose objects are stored, and how it behaves. */
+/** A served resource whose objects are stored, together with its behavior. */
 export interface Resource extends ServedResource {
-  /** Keys are `prefix/namespace/name` or `prefix/name`; no trailing slash. */
+  /** Keys are `prefix/namespace/name` or `prefix/name`. The prefix has no trailing slash. */
   readonly storagePrefix: string;
-  /** The type of its objects. */
+  /** The schema type of its objects. */
   readonly schema: Struct;
-  /** How a webhook makes one version of another; absent = nobody is asked. */
+  /** The conversion webhook. Absent if versions are converted without one. */
   readonly conversion?: Conversion;
-  /** What its subresource `scale` shows and sets; absent = it has none. */
+  /** The fields behind the `scale` subresource. Absent if there is no such subresource. */
   readonly scaling?: Scaling;
-  /** A warning for everybody who uses the kind. */
+  /** A deprecation warning for every request to the resource. */
   readonly deprecation?: string;
   readonly columns: readonly Column[];
-  /** Field selector labels beyond what every kind has (metadata.name, and metadata.namespace if namespaced). */
+  /** Field selector labels in addition to metadata.name and, for namespaced kinds, metadata.namespace. */
   readonly selectableFields: readonly string[];
-  /** Reads a selectable field, metadata.* included; absent fields are ''. undefined: it is none. */
+  /**
+   * Returns a reader for a selectable field, including metadata.*, or undefined if the field is not
+   * selectable. The reader returns '' for an absent field.
+   */
   fieldReader(label: string): ((object: ApiObject) => string) | undefined;
-  /** One row's cells, in the order of `columns`. `nowMillis` is what ages are measured against. */
+  /** Returns the cells of one table row in the order of `columns`. Ages are relative to `nowMillis`. */
   cellsOf(object: ApiObject, nowMillis: number): readonly unknown[];
   readonly rowConditionsOf?: (object: ApiObject) => readonly RowCondition[] | undefined;
   readonly strategy: Strategy;
 }
 
-/** What a row of a table says besides its cells: that its object has come to an end. */
+/** A table row condition, which marks the object as completed. */
 export interface RowCondition {
   readonly type: 'Completed';
   readonly status: 'True';
@@ -92,28 +98,30 @@ export interface RowCondition {
 }
 
 export interface Conversion {
-  /** `example.com/v1`: in which version objects are stored. */
+  /** The apiVersion in which objects are stored, such as `example.com/v1`. */
   readonly storedVersion: string;
-  /** The `webhook` of the definition's spec.conversion. */
+  /** The `spec.conversion.webhook` of the definition. */
   readonly webhook: JsonMap;
 }
 
-/** `pods/status`, `replicationcontrollers/scale`. */
+/** A subresource such as `pods/status` or `replicationcontrollers/scale`. */
 export interface Subresource {
   readonly name: string;
-  /** Of the body; group and version are those of the kind, which need not be its parent's. */
+  /**
+   * The kind of the body. `group` and `version` belong to this kind and can differ from those of the parent.
+   */
   readonly kind: string;
   readonly group: string;
   readonly version: string;
   readonly verbs: readonly Verb[];
 }
 
-/** Where a kind says how many there should be, and are. */
+/** Locates the desired and current replica counts of a kind. */
 export interface Scaling {
-  /** The names of the fields that lead to each number. */
+  /** The field paths of the two counts. */
   readonly specReplicas: readonly string[];
   readonly statusReplicas: readonly string[];
-  /** The selector of those that count, as text: `app=web`. */
+  /** Returns the label selector for the replicas as text, such as `app=web`. */
   selectorOf(object: ApiObject): string;
 }
 
@@ -126,13 +134,13 @@ export interface Column {
   readonly priority: number;
 }
 
-/** Takes a sentence for a `Warning` header. */
+/** Receives the text of a `Warning` header. */
 export type Warn = (sentence: string) => void;
 
-/** What the server knows when an object is written. */
+/** The context of a write request. */
 export interface WriteContext {
   readonly nowMillis: number;
-  /** Who writes; absent where nobody does, and an object is only looked at. */
+  /** The requesting user. Absent if the object is only validated, outside any request. */
   readonly user?: {
     readonly name: string;
     readonly uid: string;
@@ -142,38 +150,49 @@ export interface WriteContext {
 }
 
 /**
- * How a kind behaves (registry/rest's strategies). The order on create is: applyDefaults, prepareForCreate,
- * validate; on update: applyDefaults, prepareForUpdate (or prepareForStatusUpdate), validateUpdate.
+ * The behavior of a kind, like the strategies in Kubernetes' registry/rest. A create calls applyDefaults,
+ * prepareForCreate and validate. An update calls applyDefaults, prepareForUpdate (or prepareForStatusUpdate)
+ * and validateUpdate.
  *
  * The registry owns the rest of the metadata: name, namespace, uid, creationTimestamp, resourceVersion and
  * the deletion fields.
  */
 export interface Strategy {
-  /** Whether a PUT of a name that does not exist creates it. */
+  /** Whether a PUT creates the object if it does not exist. */
   readonly allowCreateOnUpdate: boolean;
-  /** Whether an update without resourceVersion is taken. */
+  /** Whether an update without a resourceVersion is accepted. */
   readonly allowUnconditionalUpdate: boolean;
   /**
-   * How many seconds the object lingers after a DELETE; 0 removes it at once. Absent = the kind has no
-   * graceful deletion. `requestedSeconds` is what the client asked for.
+   * Returns the grace period of a DELETE in seconds, where 0 removes the object immediately.
+   * `requestedSeconds` is the client's value. Absent if the kind does not support graceful deletion.
    */
   gracefulDeletion?(object: ApiObject, requestedSeconds: number | undefined): number;
   /**
-   * What becomes of the objects that it owns when a DELETE does not say (DefaultGarbageCollectionPolicy).
-   * Absent = they go after it; `none`: the garbage collector does not look at the kind, whatever a DELETE says.
+   * What happens to dependents if a DELETE sets no propagation policy (DefaultGarbageCollectionPolicy). If
+   * absent, they are deleted in the background. With `none`, the kind is not garbage collected, whatever the
+   * request specifies.
    */
   readonly dependents?: 'orphan' | 'none';
-  /** Told to those whose DELETE does not say it, where what becomes of them would surprise. */
+  /** A warning for a DELETE without a propagation policy, for kinds whose default is surprising. */
   readonly dependentsWarning?: string;
-  /** What becomes of an object when it is first asked to go: finalizers of its kind, a status that says so. */
+  /**
+   * Updates an object on its first DELETE, for example with the finalizers of its kind or a terminating
+   * status.
+   */
   prepareForDelete?(object: ApiObject, nowMillis: number): ApiObject;
-  /** Clears what a client may not set (status), sets generation 1 where the kind counts them. */
+  /**
+   * Clears the fields that a client may not set (status), and sets generation 1 if the kind tracks
+   * generations.
+   */
   prepareForCreate(object: ApiObject, context: WriteContext): ApiObject;
-  /** Keeps the old status, and the old generation or its successor when the spec changed. */
+  /** Keeps the old status, and increments the generation if the spec changed. */
   prepareForUpdate(object: ApiObject, old: ApiObject): ApiObject;
-  /** Keeps everything but the status (and the metadata that status writers may set). */
+  /** Keeps everything from `old` except the status and the metadata that status writers may set. */
   prepareForStatusUpdate?(object: ApiObject, old: ApiObject, context: WriteContext): ApiObject;
-  /** What a subresource that writes a part of the object makes of it, and what is wrong with that. */
+  /**
+   * Applies a write to a subresource that updates part of the object. Returns the result and its validation
+   * errors.
+   */
   updatePart?(
     subresource: string,
     object: ApiObject,
@@ -181,24 +200,24 @@ export interface Strategy {
     context: WriteContext,
   ): { readonly object: ApiObject; readonly problems: readonly FieldError[] };
   validate(object: ApiObject): readonly FieldError[];
-  /** `warn` hears of what is wrong and forgiven, for it was so before. */
+  /** `warn` receives errors that are tolerated because the old object already had them (ratcheting). */
   validateUpdate(object: ApiObject, old: ApiObject, warn?: Warn): readonly FieldError[];
   validateStatusUpdate?(object: ApiObject, old: ApiObject, warn?: Warn): readonly FieldError[];
   /**
-   * Fills in what Kubernetes documents as defaults. Idempotent. `complete` came out of here before: what `object` shares with it has
-   * its defaults.
+   * Applies the documented Kubernetes defaults. Idempotent. `complete` is an earlier result of this function,
+   * so the parts that `object` shares with it can be skipped.
    */
   applyDefaults(object: ApiObject, complete?: ApiObject): ApiObject;
-  /** Warnings for the creator or updater: sentences for `Warning` headers. `old` is what an update changed. */
+  /** Returns the `Warning` header texts for a create or update. On update, `old` is the previous object. */
   warningsOf?(object: ApiObject, old?: ApiObject): readonly string[];
 }
 
-/** `v1`, `apps/v1`: what objects of the resource carry as apiVersion. */
+/** Returns the apiVersion of the resource's objects, such as `v1` or `apps/v1`. */
 export function apiVersionOf(resource: Pick<Resource, 'group' | 'version'>): string {
   return resource.group === '' ? resource.version : `${resource.group}/${resource.version}`;
 }
 
-/** 'apps/v1' → apps, v1; 'v1' → '', v1. */
+/** Splits an apiVersion. The group of `v1` is ''. */
 export function splitGroupVersion(groupVersion: string): {
   readonly group: string;
   readonly version: string;
@@ -207,7 +226,7 @@ export function splitGroupVersion(groupVersion: string): {
   return { group: groupVersion.slice(0, Math.max(slash, 0)), version: groupVersion.slice(slash + 1) };
 }
 
-/** The key of an object in the store. */
+/** Returns the key of an object in the store. */
 export function storageKey(resource: Resource, namespace: string, name: string): string {
   return resource.namespaced
     ? `${resource.storagePrefix}/${namespace}/${name}`

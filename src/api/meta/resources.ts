@@ -54,7 +54,7 @@ import { volumeAttributesClasses } from '../kinds/volumeattributesclasses.ts';
 import { mutatingWebhooks, validatingWebhooks } from '../kinds/webhookconfigurations.ts';
 import type { Resource } from './resource.ts';
 
-/** Every kind that is served: one line each, sorted by group and name as discovery lists them. */
+/** All built-in resources, sorted by group and name as discovery lists them. */
 export const builtinResources: readonly Resource[] = [
   configMaps,
   endpoints,
@@ -118,7 +118,7 @@ export const builtinResources: readonly Resource[] = [
   priorityLevelConfigurations,
 ];
 
-/** The served resource of that place, if any. */
+/** Returns the resource with this group, version and plural name, if it is served. */
 export function findResource(
   resources: readonly Resource[],
   group: string,

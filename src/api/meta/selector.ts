@@ -5,26 +5,26 @@ import type { Resource } from './resource.ts';
 import type { ApiObject, LabelSelector, SelectorRequirement } from '../types/meta.ts';
 
 /**
- * Label and field selectors: `app=web,tier in (a,b),!x` and `spec.nodeName=n1,status.phase!=Failed`.
- * The sentences of errors are those of apimachinery's labels and fields packages.
+ * Label selectors (`app=web,tier in (a,b),!x`) and field selectors (`spec.nodeName=n1,status.phase!=Failed`).
+ * Error messages match apimachinery's labels and fields packages.
  */
 
 export type Labels = Readonly<Record<string, string>>;
 
-/** Whether an object with these labels is selected. */
+/** Reports whether a selector matches these labels. */
 export type LabelMatcher = (labels: Labels | undefined) => boolean;
 
-/** Whether an object is selected by its fields. */
+/** Reports whether a field selector matches the object. */
 export type FieldMatcher = (object: ApiObject) => boolean;
 
-/** The matcher of a `labelSelector` parameter; the error is the sentence of the 400. */
+/** Parses a `labelSelector` query parameter. The error is the message for a 400 response. */
 export function parseLabelSelector(text: string): Result<LabelMatcher, string> {
   const requirements = new LabelSelectorParser(text).parse();
   if (!requirements.ok) return requirements;
   return ok((labels) => requirements.value.every((requirement) => meets(requirement, labels ?? {})));
 }
 
-/** The same for the selectors in objects; both parts must hold. */
+/** Reports whether `labels` satisfy both `matchLabels` and `matchExpressions` of a selector. */
 export function matchesLabelSelector(selector: LabelSelector, labels: Labels | undefined): boolean {
   const own = labels ?? {};
   return (
@@ -33,7 +33,7 @@ export function matchesLabelSelector(selector: LabelSelector, labels: Labels | u
   );
 }
 
-/** Whether labels meet one requirement. An absent label meets NotIn, as in the API. */
+/** Reports whether labels satisfy one requirement. As in Kubernetes, an absent label satisfies NotIn. */
 function meets({ key, operator, values = [] }: SelectorRequirement, labels: Labels): boolean {
   const has = Object.hasOwn(labels, key);
   const value = has ? labels[key]! : '';
@@ -59,7 +59,10 @@ function isInt64(text: string): boolean {
   return /^[+-]?\d+$/.test(text) && BigInt.asIntN(64, BigInt(text)) === BigInt(text);
 }
 
-/** `=`, `==`, `!=`, `<`, `>`, `in`, `notin`, `,`, `(`, `)`, `!`, or a word; '' is the end. */
+/**
+ * One of `=`, `==`, `!=`, `<`, `>`, `in`, `notin`, `,`, `(`, `)` and `!`, or an identifier. '' marks the end
+ * of input.
+ */
 interface Token {
   readonly text: string;
   readonly isWord: boolean;
@@ -139,7 +142,7 @@ class LabelSelectorParser {
     }
   }
 
-  /** The value after `=`; an empty one is a value too. */
+  /** Parses the value after `=`, which may be empty. */
   #exactValue(): Result<string, string> {
     const next = this.#look();
     if (next.text === '' || next.text === ',') return ok('');
@@ -202,22 +205,22 @@ function problemText(field: string, value: string, problems: readonly string[]):
   return `${field}: Invalid value: ${JSON.stringify(value)}: ${problems.join('; ')}`;
 }
 
-/** `metadata.name=x`. */
+/** One term of a field selector, such as `metadata.name=x`. */
 export interface FieldRequirement {
   readonly field: string;
   readonly negated: boolean;
   readonly value: string;
 }
 
-/** What a kind must say for its objects to be selected by fields. */
+/** The part of a resource that field selectors need. */
 export type Selectable = Pick<Resource, 'kind' | 'fieldReader' | 'selectableFields'>;
 
-/** The matcher of a `fieldSelector` parameter; the error is the sentence of the 400. */
+/** Parses a `fieldSelector` query parameter. The error is the message for a 400 response. */
 export function parseFieldSelector(text: string, resource: Selectable): Result<FieldMatcher, string> {
   const requirements = parseFieldRequirements(text);
   if (!requirements.ok) return requirements;
   const checks: FieldMatcher[] = [];
-  // Asked of each change for each watcher: the one field that matters is read, not all there are.
+  // The matcher runs for every event and every watcher, so it reads only the selected fields.
   for (const { field, negated, value } of requirements.value) {
     const read = resource.fieldReader(field);
     if (read === undefined) return err(unknownFieldText(field, resource));
@@ -226,7 +229,7 @@ export function parseFieldSelector(text: string, resource: Selectable): Result<F
   return ok((object) => checks.every((holds) => holds(object)));
 }
 
-/** Each kind that has fields of its own words this itself. */
+/** Returns the error for an unsupported field. In Kubernetes, the wording depends on the kind. */
 function unknownFieldText(field: string, { kind, selectableFields }: Selectable): string {
   if (selectableFields.length === 0)
     return `"${field}" is not a known field selector: only "metadata.name", "metadata.namespace"`;
@@ -235,14 +238,16 @@ function unknownFieldText(field: string, { kind, selectableFields }: Selectable)
   return `field label not supported${whose}: ${field}`;
 }
 
-/** The one value that a field must have for a selector to match at all, as `spec.nodeName=node-1` says it. */
+/** A field that must have one exact value for a selector to match, as in `spec.nodeName=node-1`. */
 export interface FieldPin {
   readonly field: string;
   readonly value: string;
   readonly read: (object: ApiObject) => string;
 }
 
-/** The first pin of a `fieldSelector` parameter; undefined: it has none, or is none. */
+/**
+ * Returns the first equality term of a `fieldSelector` parameter, or undefined if it has none or is invalid.
+ */
 export function fieldPinOf(text: string, resource: Selectable): FieldPin | undefined {
   const requirements = parseFieldRequirements(text);
   const pinned = requirements.ok ? requirements.value.find(({ negated }) => !negated) : undefined;
@@ -250,7 +255,9 @@ export function fieldPinOf(text: string, resource: Selectable): FieldPin | undef
   return read && { field: pinned.field, value: pinned.value, read };
 }
 
-/** What a `fieldSelector` parameter asks for, whatever the resource; nothing where it is none. */
+/**
+ * Returns the terms of a `fieldSelector` parameter without checking the field names. Empty if it is invalid.
+ */
 export function fieldRequirementsOf(text: string): readonly FieldRequirement[] {
   if (text === '') return [];
   const requirements = parseFieldRequirements(text);
@@ -271,12 +278,12 @@ export function parseFieldRequirements(text: string): Result<FieldRequirement[],
   return ok(requirements);
 }
 
-/** At commas that no backslash escapes. */
+/** Splits at unescaped commas. */
 function splitTerms(text: string): string[] {
   return text.match(/(?:[^\\,]|\\[\s\S]?)+/g) ?? [];
 }
 
-/** `\\`, `\,` and `\=` stand for the character; a bare `=` is not allowed in a value. */
+/** Unescapes `\\`, `\,` and `\=`. An unescaped `=` is not allowed in a value. */
 function unescapeValue(value: string): Result<string, string> {
   for (const [special] of value.matchAll(/=|\\.?/gsu)) {
     if (special === '=') return err('unescaped character in value: 61');

@@ -1,4 +1,6 @@
-/** metav1.Status: how the API says what went wrong (and, rarely, what went right). */
+/**
+ * metav1.Status: the body of an error response, and of the few successful responses that return no object.
+ */
 export interface Status {
   readonly apiVersion: 'v1';
   readonly kind: 'Status';
@@ -46,7 +48,7 @@ export interface StatusCause {
   readonly field?: string;
 }
 
-/** A refused API request, on the server and, decoded again, at the client. */
+/** A failed API request. The server throws it, and the client decodes it from the response. */
 export class ApiError extends Error {
   override readonly name = 'ApiError';
   readonly status: Status;
@@ -65,7 +67,7 @@ export class ApiError extends Error {
   }
 }
 
-/** Whether `error` is an ApiError with that reason: `isApiError(error, 'NotFound')`. */
+/** Reports whether `error` is an ApiError with the given reason: `isApiError(error, 'NotFound')`. */
 export function isApiError(error: unknown, reason: StatusReason): error is ApiError {
   return error instanceof ApiError && error.reason === reason;
 }

@@ -1,18 +1,18 @@
-/** A member of the store, as `/debug/store/members` tells it. */
+/** A member of the store, as `/debug/store/members` reports it. */
 export interface StoreMember {
   readonly name: string;
-  /** Where the API server beside it listens. */
+  /** The address of the API server that runs alongside the member. */
   readonly address: string;
-  /** `silent`: it does not answer. */
+  /** `silent` means that the member did not respond. */
   readonly role: 'leader' | 'follower' | 'silent';
   readonly term?: number;
   readonly revision?: number;
   readonly applied?: number;
-  /** Entries of the log that another member has applied and this one has not yet. */
+  /** The number of log entries that the most advanced member has applied and this one has not. */
   readonly lag?: number;
 }
 
-/** What each member says of itself; without `status` it says nothing. */
+/** The status response of one member. `status` is absent if the member did not respond. */
 export interface MemberAnswer {
   readonly name: string;
   readonly address: string;

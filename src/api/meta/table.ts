@@ -2,7 +2,7 @@ import { apiVersionOf } from './resource.ts';
 import type { Column, Resource, RowCondition } from './resource.ts';
 import type { ApiObject, ListMeta } from '../types/meta.ts';
 
-/** What a kind must say to be shown as a Table. */
+/** The part of a resource that is needed to print it as a Table. */
 export type Tabular = Pick<
   Resource,
   'group' | 'version' | 'kind' | 'columns' | 'cellsOf' | 'rowConditionsOf'
@@ -12,12 +12,12 @@ export type Tabular = Pick<
 export type MetaVersion = 'meta.k8s.io/v1' | 'meta.k8s.io/v1beta1';
 
 export interface TableOptions {
-  /** Default meta.k8s.io/v1. */
+  /** Defaults to meta.k8s.io/v1. */
   readonly apiVersion?: MetaVersion;
   readonly includeObject: 'None' | 'Metadata' | 'Object';
-  /** What ages are measured against, in milliseconds. */
+  /** The current time in milliseconds, from which ages are computed. */
   readonly now: number;
-  /** Later events of a watch leave the column definitions out. Default true. */
+  /** Whether to include column definitions, which later events of a watch omit. Defaults to true. */
   readonly columnDefinitions?: boolean;
 }
 
@@ -36,7 +36,7 @@ export interface TableRow {
   readonly object?: unknown;
 }
 
-/** The objects as rows, in their order. */
+/** Returns a Table with one row per object, in order. */
 export function toTable(
   resource: Tabular,
   objects: readonly ApiObject[],
@@ -55,7 +55,7 @@ export function toTable(
   };
 }
 
-/** An object's row, but for the object itself. */
+/** Returns the row for an object, without its `object` field. */
 export function rowOf(resource: Tabular, object: ApiObject, nowMillis: number): TableRow {
   const cells = resource.cellsOf(object, nowMillis);
   const conditions = resource.rowConditionsOf?.(object);
@@ -77,7 +77,7 @@ function rowObject(
   }
 }
 
-/** The PartialObjectMetadata of an object. */
+/** Returns the PartialObjectMetadata of an object. */
 export function partialMetadata(
   object: ApiObject,
   apiVersion: MetaVersion = 'meta.k8s.io/v1',

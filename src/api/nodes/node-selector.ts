@@ -2,14 +2,14 @@ import type { Labels } from '../meta/selector.ts';
 import type { SelectorRequirement } from '../types/meta.ts';
 import type { NodeAffinity, NodeSelectorTerm } from '../types/node.ts';
 
-/** Which nodes pods may be on, by their nodeSelector and node affinity (component-helpers' nodeaffinity). */
+/** The parts of a node that nodeSelector and node affinity match on (component-helpers' nodeaffinity). */
 
 export interface NodeIdentity {
   readonly name: string;
   readonly labels: Labels;
 }
 
-/** nodeSelector: every pair must be a label of the node. */
+/** Reports whether the node has every label in `nodeSelector`. */
 export function isSelected(nodeSelector: Labels, node: NodeIdentity): boolean {
   for (const key in nodeSelector) {
     if (labelOf(node, key) !== nodeSelector[key]) return false;
@@ -17,13 +17,13 @@ export function isSelected(nodeSelector: Labels, node: NodeIdentity): boolean {
   return true;
 }
 
-/** Required node affinity: one of the terms must match. */
+/** Reports whether the node satisfies the required node affinity: at least one term must match. */
 export function isRequired(affinity: NodeAffinity | undefined, node: NodeIdentity): boolean {
   const required = affinity?.requiredDuringSchedulingIgnoredDuringExecution;
   return required === undefined || required.nodeSelectorTerms.some((term) => matchesNodeTerm(term, node));
 }
 
-/** All requirements of a term must hold; a term without any matches nothing. */
+/** Reports whether all requirements of a term hold. An empty term matches no node. */
 export function matchesNodeTerm(
   { matchExpressions = [], matchFields = [] }: NodeSelectorTerm,
   node: NodeIdentity,
@@ -36,7 +36,7 @@ export function matchesNodeTerm(
 }
 
 function labelOf(node: NodeIdentity, key: string): string | undefined {
-  // A label may be called what every object inherits: "constructor".
+  // A label key can be the name of an inherited property, such as "constructor".
   return Object.hasOwn(node.labels, key) ? node.labels[key] : undefined;
 }
 

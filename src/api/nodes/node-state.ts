@@ -1,6 +1,6 @@
 import type { Node } from '../types/node.ts';
 
-/** Whether its kubelet says so, and has been heard of lately. */
+/** Reports whether the Ready condition is True, which requires a recent heartbeat from a healthy kubelet. */
 export function isNodeReady({ status }: Node): boolean {
   return status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'True';
 }

@@ -1,23 +1,23 @@
 import { equalJson } from '../formats/json.ts';
 import type { Taint, Toleration } from '../types/node.ts';
 
-/** Whether one toleration covers a taint (component-helpers' `ToleratesTaint`). */
+/** Reports whether a toleration matches a taint (component-helpers' `ToleratesTaint`). */
 export function tolerates(toleration: Toleration, taint: Taint): boolean {
-  // Absent and empty mean the same: every effect, every key.
+  // An absent or empty effect or key matches any.
   if ((toleration.effect ?? '') !== '' && toleration.effect !== taint.effect) return false;
   if ((toleration.key ?? '') !== '' && toleration.key !== taint.key) return false;
   if (toleration.operator === 'Exists') return true;
-  // Without a key only `Exists` says what is meant.
+  // An empty key is valid only with `Exists`.
   return (toleration.key ?? '') !== '' && (toleration.value ?? '') === (taint.value ?? '');
 }
 
-/** Whether any of `tolerations` covers the taint. */
+/** Reports whether any of `tolerations` matches the taint. */
 export function isTolerated(taint: Taint, tolerations: readonly Toleration[]): boolean {
   for (const toleration of tolerations) if (tolerates(toleration, taint)) return true;
   return false;
 }
 
-/** Whether a taint of the node keeps pods away that tolerate no more than this. */
+/** Reports whether any NoSchedule or NoExecute taint is not tolerated. */
 export function isRepelled(tolerations: readonly Toleration[], taints: readonly Taint[]): boolean {
   for (const taint of taints) {
     if (taint.effect !== 'PreferNoSchedule' && !isTolerated(taint, tolerations)) return true;
@@ -25,10 +25,10 @@ export function isRepelled(tolerations: readonly Toleration[], taints: readonly 
   return false;
 }
 
-/** Each is compared with each: more than this stay as they are. */
+/** Deduplication is quadratic, so longer lists are returned unchanged. */
 const comparedMax = 1_000;
 
-/** Without those that another one covers; of equal ones the first stays (MergeTolerations). */
+/** Removes tolerations that another one covers, keeping the first of equal ones (`MergeTolerations`). */
 export function withoutNeedless(all: readonly Toleration[]): readonly Toleration[] {
   if (all.length > comparedMax) return all;
   const kept: Toleration[] = [];

@@ -7,33 +7,37 @@ import { isTooDeep, nestingMax } from '../formats/nesting.ts';
 import { parseExactJson } from '../schema/json-reader.ts';
 
 /**
- * RFC 6902, changing nothing that it is given, as laxly as the real server does it (evanphx/json-patch):
- * `replace` also makes what is not there, an absent value is null, indexes may count from the end, and whatever stands
- * before the first slash of a path is ignored.
+ * JSON Patch (RFC 6902). The inputs are not modified. It is as lenient as kube-apiserver
+ * (evanphx/json-patch): `replace` also creates a missing field, an absent value is null, negative indexes
+ * count from the end, and text before the first slash of a path is ignored.
  */
 
-/** A value, wrapped because it may be anything; undefined when there is none. */
+/** An optional value, wrapped because the value itself can be anything. */
 type Outcome = { readonly value: unknown } | undefined;
 
 type Container = unknown[] | Record<string, unknown>;
 
-/** What all copies of a patch together may hold, as JSON: a short patch must not make a huge object. */
+/**
+ * The limit on the total JSON size of all copied values, so that a short patch cannot create a huge object.
+ */
 const copiedCharactersMax = 3 * 1024 * 1024;
 
-/** The document after all operations (`{ op, path, value, from }`); undefined when one of them does not apply. */
+/** Applies the operations (`{ op, path, value, from }`) and returns the result, or undefined if one fails. */
 export function applyOperations(original: unknown, operations: readonly unknown[]): Outcome {
   const result = tryOperations(original, operations);
   return result.ok ? { value: result.value } : undefined;
 }
 
-/** The same; the error is the operation that does not apply. */
+/** Like `applyOperations`, but the error is the operation that failed. */
 export function tryOperations(original: unknown, operations: readonly unknown[]): Result<unknown, unknown> {
   const draft = new Draft(original);
   for (const operation of operations) if (!isMap(operation) || !draft.apply(operation)) return err(operation);
   return ok(draft.document);
 }
 
-/** A document while it is patched. Each container is copied when it is first changed, and changed in place from then on. */
+/**
+ * A document that is being patched. Each container is copied on its first change and then modified in place.
+ */
 class Draft {
   document: unknown;
   readonly #own = new Set<unknown>();
@@ -43,7 +47,7 @@ class Draft {
     this.document = original;
   }
 
-  /** Whether the operation applies. */
+  /** Applies one operation and reports whether it succeeded. */
   apply(operation: JsonMap): boolean {
     const path = stepsOf(operation['path']);
     if (path === undefined) return false;
@@ -73,14 +77,14 @@ class Draft {
   #move(from: readonly string[], path: readonly string[]): boolean {
     const source = read(this.document, from);
     if (source === undefined) return false;
-    // To see whether it fits further down costs as much as to copy it.
+    // Checking the depth at a deeper path costs as much as a copy, so it counts against the copy limit.
     if (path.length > from.length && this.#textToCopy(source.value, path) === undefined) return false;
     return this.#remove(from) && this.#add(path, source.value);
   }
 
   #copy(from: readonly string[], path: readonly string[]): boolean {
     const source = read(this.document, from);
-    // Copying what is not there gives null, where there is a place for it.
+    // Copying a missing field of an existing map yields null.
     if (source === undefined && !this.#isInMap(from)) return false;
     const text = this.#textToCopy(source?.value ?? null, path);
     return text !== undefined && this.#add(path, parseExactJson(text));
@@ -100,7 +104,7 @@ class Draft {
     const [container, step] = this.#open(path) ?? [];
     if (container === undefined || step === undefined) return false;
     if (!Array.isArray(container)) return put(container, step, value);
-    // From the end is counted with the new item in its place.
+    // A negative index counts from the end of the list after the insertion.
     const index = step === '-' ? container.length : indexOf(step, container.length, container.length + 1);
     if (index !== undefined) container.splice(index, 0, value);
     return index !== undefined;
@@ -123,7 +127,7 @@ class Draft {
     return true;
   }
 
-  /** The container that `path` ends in, ready to be changed, and the last step. */
+  /** Returns a writable copy of the parent container of `path`, and the last path segment. */
   #open(path: readonly string[]): readonly [Container, string] | undefined {
     let container = this.#owned(this.document);
     if (container === undefined || path.length === 0) return undefined;
@@ -149,7 +153,7 @@ function fits(value: unknown, path: readonly string[]): boolean {
   return !isTooDeep(value, nestingMax - path.length);
 }
 
-/** Sets a key of a map, or an item that a list has; false if it has none there. */
+/** Sets a map key or an existing list item. Returns false if the list has no such index. */
 function put(container: Container, step: string, value: unknown): boolean {
   if (Array.isArray(container)) {
     const index = indexOf(step, container.length);
@@ -161,7 +165,7 @@ function put(container: Container, step: string, value: unknown): boolean {
   return true;
 }
 
-/** RFC 6901: `/metadata/annotations/example.com~1name`. */
+/** Parses a JSON Pointer (RFC 6901) such as `/metadata/annotations/example.com~1name`. */
 function stepsOf(path: unknown): readonly string[] | undefined {
   if (typeof path !== 'string') return undefined;
   return path
@@ -186,7 +190,7 @@ function read(document: unknown, path: readonly string[]): Outcome {
   return { value };
 }
 
-/** A list index in [0, length], as Go reads numbers; negative ones count from `end`. */
+/** Parses a list index in [0, length] with Go's integer syntax. A negative index counts back from `end`. */
 function indexOf(step: string, length: number, end = length): number | undefined {
   if (!/^[+-]?\d+$/.test(step)) return undefined;
   const number = Number(step);

@@ -1,8 +1,11 @@
 import { isMap } from '../formats/json.ts';
 
-/** RFC 7386: maps merge, null deletes, everything else replaces. Changes nothing in place. */
+/**
+ * Applies a JSON Merge Patch (RFC 7386): maps merge, null deletes, and other values replace. Does not modify
+ * its inputs.
+ */
 export function applyMergePatch(original: unknown, patch: unknown): unknown {
-  // The real server takes null fields out of the items of lists, too.
+  // kube-apiserver also removes null fields from list items.
   if (Array.isArray(patch)) return patch.map((item: unknown) => applyMergePatch(undefined, item));
   if (!isMap(patch)) return patch;
   const result = new Map<string, unknown>(isMap(original) ? Object.entries(original) : []);

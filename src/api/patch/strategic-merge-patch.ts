@@ -7,14 +7,14 @@ import type { FieldType, Struct } from '../schema/schema.ts';
 import { charge, withinBudget } from '../validation/work-budget.ts';
 
 /**
- * Kubernetes' strategic merge patch (apimachinery/pkg/util/strategicpatch): a merge patch that knows from the
- * schema which lists are sets keyed by a field, so that a patch of one container leaves the others alone.
+ * Strategic merge patch (apimachinery/pkg/util/strategicpatch). It is a merge patch that uses the schema to
+ * merge lists by a key field, so that patching one container leaves the others unchanged.
  *
- * Directives in a patch:
- *   $patch: replace | delete                what happens to the map it stands in, or the list item
- *   $retainKeys: [keys]                     the map keeps these keys only
- *   $setElementOrder/LIST: [items]          the order of the merged list
- *   $deleteFromPrimitiveList/LIST: [values] values to take out of a list of scalars
+ * Directives:
+ * - `$patch: replace | delete` replaces or deletes the enclosing map or list item.
+ * - `$retainKeys: [keys]` removes all other keys from the map.
+ * - `$setElementOrder/LIST: [items]` sets the order of the merged list.
+ * - `$deleteFromPrimitiveList/LIST: [values]` removes values from a list of scalars.
  */
 
 const patchDirective = '$patch';
@@ -24,12 +24,12 @@ const deletePrefix = '$deleteFromPrimitiveList/';
 
 const workPerCharacter = 0.01;
 
-/** How a value is merged: what the schema says of it, as far as it says anything. */
+/** How a field is merged, as far as the schema specifies it. */
 interface Shape {
   readonly struct: Struct | undefined;
-  /** Set for lists that merge. */
+  /** True for a list that is merged instead of replaced. */
   readonly merges: boolean;
-  /** Set for maps that do not. */
+  /** True for a map that is replaced instead of merged. */
   readonly replaces: boolean;
   readonly mergeKey: string | undefined;
   readonly element: FieldType | undefined;
@@ -43,9 +43,9 @@ const unknownShape: Shape = {
   element: undefined,
 };
 
-/** Why a patch cannot be merged. Thrown inside this file only, and turned into a Result at its door. */
+/** A patch that cannot be merged. Thrown only within this file: `strategicMerge` converts it to a Result. */
 export class PatchProblem extends Error {
-  /** Whether the patch is put together wrongly; otherwise it does not fit the object. */
+  /** True if the patch itself is malformed, false if it only does not apply to the object. */
   readonly isMalformed: boolean;
 
   constructor(message: string, isMalformed: boolean) {
@@ -54,14 +54,15 @@ export class PatchProblem extends Error {
   }
 }
 
-/** The patched object. */
+/** Applies a strategic merge patch and returns the patched object. */
 export function strategicMerge(
   original: JsonMap,
   patch: JsonMap,
   struct: Struct,
 ): Result<JsonMap, PatchProblem> {
   try {
-    // A list of the patch may name one item again and again, and each time all of that item is merged.
+    // Needs a budget, because a list in the patch can repeat one item and each repetition merges the whole
+    // item.
     const merged = withinBudget(() => mergeMap(original, patch, struct));
     return ok(merged ?? fail('the patch takes too much work to merge', true));
   } catch (problem) {
@@ -122,7 +123,7 @@ function mergeMap(original: JsonMap, patch: JsonMap, struct: Struct | undefined)
       result.set(key, value);
     }
   }
-  // An order without a patch of the list only sorts what is there.
+  // A $setElementOrder without a patch for the list only reorders the existing items.
   for (const [key, order] of Object.entries(patch)) {
     if (!key.startsWith(orderPrefix)) continue;
     const name = key.slice(orderPrefix.length);
@@ -143,7 +144,10 @@ function isDirective(key: string): boolean {
   );
 }
 
-/** The keys that a map keeps; undefined = all. What the patch itself sets must be among them. */
+/**
+ * Returns the keys in $retainKeys, or undefined to keep all keys. They must include every key that the patch
+ * sets.
+ */
 function retainedKeys(patch: JsonMap): ReadonlySet<unknown> | undefined {
   const retained = patch[retainKeysDirective];
   if (retained === undefined) return undefined;
@@ -155,7 +159,10 @@ function retainedKeys(patch: JsonMap): ReadonlySet<unknown> | undefined {
   return keys;
 }
 
-/** Where there was none, nothing is merged: a port may come for TCP and for UDP, though its number is the key. */
+/**
+ * Builds a list that the original does not have. Items are not merged, so a port number, which is the merge
+ * key, can occur for both TCP and UDP.
+ */
 function newList(patch: readonly unknown[], { merges, mergeKey }: Shape, order: unknown): unknown[] {
   const items = patch.filter((item) => mapOf(item)[patchDirective] === undefined).map(withoutDirectives);
   if (order === undefined || !merges) return items;
@@ -179,7 +186,7 @@ function mergeList(
   if (keyless !== undefined) fail(`map: ${goText(keyless)} does not contain declared merge key: ${mergeKey}`);
   const isDeletion = (item: unknown): boolean => isKeyed(item) && item[patchDirective] === 'delete';
   const gone = placesIn(patch.filter(isDeletion), mergeKey);
-  // Older lists may hold the same key twice; all of them go.
+  // An existing list can contain duplicate keys. A deletion removes all of them.
   const result = original.filter((item) => !gone.has(identityOf(item, mergeKey)));
   const places = placesIn(result, mergeKey);
   const kept = patch.filter((item) => !isDeletion(item));
@@ -196,7 +203,7 @@ function mergeList(
   return ordered(result, wanted, original, mergeKey);
 }
 
-/** The items of the patch must come in the order that the patch itself asks for. */
+/** Checks that the items of the patch are in the order that its $setElementOrder specifies. */
 function checkOrder(
   patch: readonly unknown[],
   order: readonly unknown[],
@@ -216,8 +223,8 @@ function checkOrder(
 }
 
 /**
- * Items that `order` names come in that order; the others keep their place among them as it was in the live
- * list, as far as both can be had (strategicpatch's `mergeSortedSlice`).
+ * Sorts the items that `order` lists into that order. The other items keep their relative position from the
+ * live list where possible (strategicpatch's `mergeSortedSlice`).
  */
 function ordered(
   items: readonly unknown[],
@@ -245,7 +252,7 @@ function ordered(
   return [...result, ...others.slice(next).map(({ item }) => item)];
 }
 
-/** What tells the items of a list apart. */
+/** Returns the identity of a list item: its merge key, or else its whole value. */
 function identityOf(item: unknown, mergeKey: string | undefined): string {
   const identity =
     mergeKey !== undefined && isMap(item) ? `k${stringifyJson(item[mergeKey])}` : stringifyJson(item);
@@ -253,12 +260,12 @@ function identityOf(item: unknown, mergeKey: string | undefined): string {
   return identity;
 }
 
-/** Where each identity first stands. */
+/** Maps each identity to the index of its first occurrence. */
 function placesIn(list: readonly unknown[], mergeKey: string | undefined): Map<string, number> {
   return new Map(list.map((item, index) => [identityOf(item, mergeKey), index] as const).toReversed());
 }
 
-/** New parts of a patch may carry directives that have nothing to act on. */
+/** Removes directives from a newly added value, where they have nothing to act on. */
 function withoutDirectives(value: unknown): unknown {
   return isMap(value) ? mergeMap({}, value, undefined) : value;
 }
@@ -288,7 +295,9 @@ function fail(message: string, isMalformed = false): never {
   throw new PatchProblem(message, isMalformed);
 }
 
-/** A value as Go prints it: `map[a:1 b:[x y]]`. Errors of the real server show patches so. */
+/**
+ * Formats a value as Go's %v does: `map[a:1 b:[x y]]`. kube-apiserver's errors quote patches in this form.
+ */
 export function goText(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(goText).join(' ')}]`;
   if (isMap(value)) {

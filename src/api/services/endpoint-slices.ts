@@ -1,9 +1,9 @@
 import type { EndpointSlice } from '../types/service.ts';
 
-/** Tells whose endpoints a slice has. */
+/** The label that names the Service of an EndpointSlice. */
 const serviceNameLabel = 'kubernetes.io/service-name';
 
-/** The slices of each service, by its key. */
+/** Groups EndpointSlices by the `namespace/name` of their Service. */
 export function groupByService(
   slices: readonly EndpointSlice[],
 ): ReadonlyMap<string, readonly EndpointSlice[]> {

@@ -7,23 +7,29 @@ export const bootstrapTokenType = 'bootstrap.kubernetes.io/token';
 export const bootstrapTokenNamespace = 'kube-system';
 export const bootstrapTokenPrefix = 'bootstrap-token-';
 
-/** By which machines join: `ID.SECRET`. */
+/** A token of the form `ID.SECRET` with which nodes join the cluster. */
 export interface BootstrapToken {
-  /** Six letters and digits, known to all. */
+  /** The public part: six letters and digits. */
   readonly id: string;
-  /** Sixteen, known to few. */
+  /** The secret part: sixteen letters and digits. */
   readonly secret: string;
-  /** Until when it counts, by the wall clock; absent = for ever. What is no time is long over. */
+  /**
+   * The wall-clock expiration time, or undefined if the token never expires. An unparsable time counts as
+   * expired.
+   */
   readonly expiryMillis: number | undefined;
-  /** Whether it counts as a user's. */
+  /** Whether the token can be used as a bearer token. */
   readonly authenticates: boolean;
-  /** Whether it signs what the cluster tells strangers. */
+  /** Whether the token can sign the public cluster-info ConfigMap. */
   readonly signs: boolean;
-  /** Besides `system:bootstrappers`. */
+  /** Groups in addition to `system:bootstrappers`. */
   readonly groups: readonly string[];
 }
 
-/** The token in a secret `bootstrap-token-ID`; undefined when there is none, or one of another name. */
+/**
+ * Reads the token from a Secret named `bootstrap-token-ID`. Returns undefined if the Secret has no token or
+ * its name does not match the ID.
+ */
 export function readBootstrapToken(object: unknown): BootstrapToken | undefined {
   const { type, data, metadata } = mapOf(object);
   const of = (key: string): string => decodeUtf8(decodeBase64(textOf(mapOf(data)[key])) ?? emptyBytes);

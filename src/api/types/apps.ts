@@ -2,7 +2,7 @@ import type { ApiObject, Condition, LabelSelector } from './meta.ts';
 import type { PodTemplateSpec } from './pod.ts';
 import type { PersistentVolumeClaim } from './storage.ts';
 
-/** The kinds of apps/v1, as far as drydock's own parts read them. */
+/** The apps/v1 kinds, limited to the fields that drydock's components use. */
 
 export interface ReplicaSet extends ApiObject {
   readonly spec: {
@@ -14,7 +14,7 @@ export interface ReplicaSet extends ApiObject {
   readonly status?: ReplicaSetStatus;
 }
 
-/** Of replication controllers too, which do not count terminating pods. */
+/** Also the status of a ReplicationController, which has no `terminatingReplicas`. */
 export interface ReplicaSetStatus {
   readonly replicas: number;
   readonly fullyLabeledReplicas?: number;
@@ -25,7 +25,7 @@ export interface ReplicaSetStatus {
   readonly conditions?: readonly Condition[];
 }
 
-/** A number of pods, or a share of all: `2`, `"25%"`. */
+/** A number of pods or a percentage, such as `2` or `"25%"`. */
 export type IntOrPercent = number | string;
 
 export interface Deployment extends ApiObject {
@@ -61,13 +61,18 @@ export interface DeploymentCondition extends Condition {
   readonly lastUpdateTime?: string;
 }
 
-/** A template that a daemon set or a stateful set had, as a strategic merge patch of its owner. */
+/**
+ * One revision of the template of a DaemonSet or StatefulSet, stored as a strategic merge patch for its
+ * owner.
+ */
 export interface ControllerRevision extends ApiObject {
   readonly data?: unknown;
   readonly revision: number;
 }
 
-/** What daemon sets and stateful sets share: their past templates are kept as ControllerRevisions. */
+/**
+ * The fields common to DaemonSets and StatefulSets, which keep their template history as ControllerRevisions.
+ */
 export interface RevisionedOwner extends ApiObject {
   readonly spec: {
     readonly selector: LabelSelector;

@@ -1,7 +1,7 @@
 import type { ApiObject, Condition, LabelSelector } from './meta.ts';
 import type { ResourceList } from './node.ts';
 
-/** autoscaling/v2 and the metrics that it scales by, as far as drydock's own parts read them. */
+/** The autoscaling/v2 and metrics kinds, limited to the fields that drydock's components use. */
 
 export interface HorizontalPodAutoscaler extends ApiObject {
   readonly spec: {
@@ -20,14 +20,14 @@ export interface HorizontalPodAutoscaler extends ApiObject {
   };
 }
 
-/** An object of the autoscaler's namespace. */
+/** A reference to an object in the namespace of the autoscaler. */
 export interface ObjectName {
   readonly apiVersion?: string;
   readonly kind: string;
   readonly name: string;
 }
 
-/** One of the sources, which `type` names. */
+/** A metric to scale on. `type` names the one source that is set. */
 export interface MetricSpec {
   readonly type: 'Resource' | 'ContainerResource' | 'Pods' | 'Object' | 'External';
   readonly resource?: { readonly name: string; readonly target: MetricTarget };
@@ -50,20 +50,20 @@ export interface MetricName {
   readonly selector?: LabelSelector;
 }
 
-/** One of these. */
+/** The target of a metric. Exactly one field is set. */
 export interface MetricTarget {
   readonly value?: string;
   readonly averageValue?: string;
-  /** Percent of what the pods request. */
+  /** A percentage of the resource requests of the pods. */
   readonly averageUtilization?: number;
 }
 
 export interface ScalingRules {
   readonly stabilizationWindowSeconds?: number;
-  /** Default Max: what changes most. */
+  /** Defaults to Max, which selects the policy that allows the largest change. */
   readonly selectPolicy?: 'Max' | 'Min' | 'Disabled';
   readonly policies?: readonly ScalingPolicy[];
-  /** How far from the target is near enough, as a quantity: `0.1`. */
+  /** The relative deviation from the target that does not cause scaling, as a quantity such as `0.1`. */
   readonly tolerance?: string;
 }
 
@@ -76,7 +76,7 @@ export interface ScalingPolicy {
 /** metrics.k8s.io/v1beta1. */
 export interface PodMetrics extends ApiObject {
   readonly timestamp: string;
-  /** Over how long it was measured: `15s`. */
+  /** The measurement interval, such as `15s`. */
   readonly window: string;
   readonly containers: readonly { readonly name: string; readonly usage: ResourceList }[];
 }

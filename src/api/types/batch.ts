@@ -1,7 +1,7 @@
 import type { ApiObject, Condition, LabelSelector, ObjectMeta } from './meta.ts';
 import type { PodTemplateSpec } from './pod.ts';
 
-/** The kinds of batch/v1, as far as drydock's own parts read them. */
+/** The batch/v1 kinds, limited to the fields that drydock's components use. */
 
 export interface Job extends ApiObject {
   readonly spec: JobSpec;
@@ -47,7 +47,7 @@ export interface JobStatus {
   readonly terminating?: number;
   readonly succeeded?: number;
   readonly failed?: number;
-  /** `0,3-5`. */
+  /** A list of indexes and ranges, such as `0,3-5`. */
   readonly completedIndexes?: string;
   readonly failedIndexes?: string;
   readonly uncountedTerminatedPods?: {

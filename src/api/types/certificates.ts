@@ -1,17 +1,17 @@
 import type { ApiObject, Condition } from './meta.ts';
 
-/** Requests for certificates, and who may do what, as far as drydock's own parts read them. */
+/** Certificate requests and reviews, limited to the fields that drydock's components use. */
 
 /** certificates.k8s.io/v1. */
 export interface CertificateSigningRequest extends ApiObject {
   readonly spec: {
-    /** PKCS #10 in PEM in base64. */
+    /** A PEM-encoded PKCS #10 request, in base64. */
     readonly request: string;
     readonly signerName: string;
     readonly usages?: readonly string[];
-    /** At least 600. */
+    /** The requested validity period. At least 600. */
     readonly expirationSeconds?: number;
-    /** Who asks, as the API server knows him. */
+    /** The requesting user. Set by the API server. */
     readonly username?: string;
     readonly uid?: string;
     readonly groups?: readonly string[];
@@ -19,18 +19,20 @@ export interface CertificateSigningRequest extends ApiObject {
   };
   readonly status?: {
     readonly conditions?: readonly CertificateCondition[];
-    /** PEM in base64. */
+    /** The PEM-encoded certificate, in base64. */
     readonly certificate?: string;
   };
 }
 
 export interface CertificateCondition extends Condition {
-  /** Approved, Denied, Failed. */
+  /** Approved, Denied or Failed. */
   readonly type: string;
   readonly lastUpdateTime?: string;
 }
 
-/** authorization.k8s.io/v1: whether somebody may do something. Asked by creating it, and answered at once. */
+/**
+ * authorization.k8s.io/v1: checks whether a user may perform an action. The create response has the result.
+ */
 export interface SubjectAccessReview extends ApiObject {
   readonly spec: {
     readonly user?: string;
@@ -48,7 +50,7 @@ export interface SubjectAccessReview extends ApiObject {
   readonly status?: { readonly allowed: boolean };
 }
 
-/** authentication.k8s.io/v1: whose a token is. Asked by creating it, and answered at once. */
+/** authentication.k8s.io/v1: authenticates a token. The create response has the result. */
 export interface TokenReview extends ApiObject {
   readonly spec: { readonly token: string };
   readonly status?: {

@@ -35,18 +35,18 @@ export interface ResourceQuota extends ApiObject {
 
 export interface Secret extends ApiObject {
   readonly type?: string;
-  /** Base64. */
+  /** The values are base64-encoded. */
   readonly data?: Readonly<Record<string, string>>;
 }
 
 export interface ConfigMap extends ApiObject {
   readonly data?: Readonly<Record<string, string>>;
-  /** Base64. */
+  /** The values are base64-encoded. */
   readonly binaryData?: Readonly<Record<string, string>>;
   readonly immutable?: boolean;
 }
 
-/** core/v1 Event. Named so that it does not hide the store's Event. */
+/** core/v1 Event. The name avoids a clash with the store's Event. */
 export interface CoreEvent extends ApiObject {
   readonly involvedObject: ObjectReference;
   readonly reason?: string;

@@ -1,12 +1,12 @@
 import type { ApiObject, ObjectMeta } from './meta.ts';
 
-/** resource.k8s.io/v1, as far as drydock's own parts read it. */
+/** The resource.k8s.io/v1 kinds, limited to the fields that drydock's components use. */
 
 export interface ResourceClaim extends ApiObject {
   readonly spec: Readonly<Record<string, unknown>>;
   readonly status?: {
     readonly allocation?: unknown;
-    /** Who may use it now. */
+    /** The consumers that may currently use the claim. */
     readonly reservedFor?: readonly {
       readonly apiGroup?: string;
       readonly resource: string;

@@ -1,9 +1,9 @@
 import type { ManagedFieldsEntry } from '../managed/entries.ts';
 
 /**
- * The Kubernetes kinds drydock's own parts read and write, as TypeScript sees their JSON. Only fields that
- * drydock uses are listed; objects keep every other field they came with. Objects are never changed in
- * place: whoever wants another one builds it (`{ ...pod, status }`).
+ * This directory has TypeScript types for the JSON of the Kubernetes kinds that drydock's components read and
+ * write. They list only the fields that drydock uses; objects keep all other fields at run time. Objects are
+ * immutable, so changes are made on a copy (`{ ...pod, status }`).
  */
 
 export interface ObjectMeta {
@@ -12,9 +12,9 @@ export interface ObjectMeta {
   /** Absent on cluster-scoped kinds. */
   readonly namespace?: string;
   readonly uid: string;
-  /** Opaque; the store's revision of the last change. */
+  /** The store revision of the last change. Opaque to clients. */
   readonly resourceVersion: string;
-  /** Counts changes of the spec. */
+  /** Incremented on each change of the spec. */
   readonly generation?: number;
   /** RFC 3339, whole seconds. */
   readonly creationTimestamp: string;
@@ -24,7 +24,7 @@ export interface ObjectMeta {
   readonly annotations?: Readonly<Record<string, string>>;
   readonly ownerReferences?: readonly OwnerReference[];
   readonly finalizers?: readonly string[];
-  /** Who owns which field. */
+  /** Field ownership for server-side apply. */
   readonly managedFields?: readonly ManagedFieldsEntry[];
 }
 
@@ -37,14 +37,14 @@ export interface OwnerReference {
   readonly blockOwnerDeletion?: boolean;
 }
 
-/** What every stored object has. */
+/** The fields that every stored object has. */
 export interface ApiObject {
   readonly apiVersion: string;
   readonly kind: string;
   readonly metadata: ObjectMeta;
 }
 
-/** An object as a client sends it: the server fills in the rest of the metadata. */
+/** An object as a client creates it. The server fills in the rest of the metadata. */
 export type NewObject<T extends ApiObject> = Omit<T, 'metadata'> & {
   readonly metadata: Partial<ObjectMeta>;
 };

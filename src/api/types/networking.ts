@@ -24,18 +24,18 @@ export interface PolicyPeer {
 
 export interface PolicyPort {
   readonly protocol?: 'TCP' | 'UDP' | 'SCTP';
-  /** A number, or the name of a container's port. Absent: all. */
+  /** A port number or the name of a container port. If absent, all ports match. */
   readonly port?: number | string;
   readonly endPort?: number;
 }
 
-/** Blocks of which Services get their addresses; one of each family. */
+/** The CIDRs from which Service addresses are allocated, at most one per IP family. */
 export interface ServiceCidr extends ApiObject {
   readonly spec?: { readonly cidrs?: readonly string[] };
   readonly status?: { readonly conditions?: readonly Condition[] };
 }
 
-/** That a Service has an address; it is named after that. */
+/** Records that an address is allocated to a Service. The name of the object is the address. */
 export interface IpAddress extends ApiObject {
   readonly spec?: { readonly parentRef?: { readonly resource: string; readonly name: string } };
 }

@@ -21,7 +21,7 @@ export interface Toleration {
 export interface Node extends ApiObject {
   readonly spec: {
     readonly podCIDR?: string;
-    /** One of each family; the first is podCIDR. */
+    /** At most one CIDR per IP family. The first equals `podCIDR`. */
     readonly podCIDRs?: readonly string[];
     readonly unschedulable?: boolean;
     readonly taints?: readonly Taint[];
@@ -32,7 +32,7 @@ export interface Node extends ApiObject {
     readonly conditions?: readonly Condition[];
     readonly addresses?: readonly { readonly type: string; readonly address: string }[];
     readonly volumesAttached?: readonly { readonly name: string; readonly devicePath: string }[];
-    /** By its kubelet: they must not be detached. */
+    /** The volumes that the kubelet is using, which must not be detached. */
     readonly volumesInUse?: readonly string[];
     readonly daemonEndpoints?: { readonly kubeletEndpoint?: { readonly Port: number } };
     readonly nodeInfo?: Readonly<Record<string, string>>;

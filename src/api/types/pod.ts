@@ -2,7 +2,10 @@ import type { ApiObject, Condition, LabelSelector, ObjectMeta } from './meta.ts'
 import type { NodeAffinity, ResourceList, Toleration } from './node.ts';
 import type { ResourceFieldReference, VolumeMount } from './volumes.ts';
 
-/** Of pods that are there: a node is near them if its label `topologyKey` has the value that theirs has. */
+/**
+ * Selects existing pods. A node is co-located with such a pod if it has the same value for the label
+ * `topologyKey` as the pod's node.
+ */
 export interface PodAffinityTerm {
   readonly topologyKey: string;
   readonly labelSelector?: LabelSelector;
@@ -49,14 +52,14 @@ export interface EnvVar {
   };
 }
 
-/** One value of a ConfigMap or a Secret. */
+/** Selects one key of a ConfigMap or Secret. */
 export interface KeyReference {
   readonly name: string;
   readonly key: string;
   readonly optional?: boolean;
 }
 
-/** All values of a ConfigMap or a Secret, each under its key. */
+/** Imports every key of a ConfigMap or Secret as an environment variable. */
 export interface EnvFrom {
   readonly prefix?: string;
   readonly configMapRef?: { readonly name: string; readonly optional?: boolean };
@@ -85,7 +88,7 @@ export interface Container {
   }[];
   readonly readinessProbe?: Probe;
   readonly livenessProbe?: Probe;
-  /** Until it succeeds the others are not asked. */
+  /** The other probes do not run until this one succeeds. */
   readonly startupProbe?: Probe;
   readonly lifecycle?: Lifecycle;
   readonly volumeMounts?: readonly VolumeMount[];
@@ -97,16 +100,16 @@ export interface Container {
   readonly imagePullPolicy?: string;
   readonly terminationMessagePath?: string;
   readonly terminationMessagePolicy?: string;
-  /** Instead of its pod's. `Always` makes an init container a sidecar. */
+  /** Overrides the restart policy of the pod. `Always` makes an init container a sidecar. */
   readonly restartPolicy?: string;
-  /** Ends after which it is started again whatever the policy. */
+  /** Exit codes that cause a restart regardless of the restart policy. */
   readonly restartPolicyRules?: readonly {
     readonly action: 'Restart' | 'RestartAllContainers';
     readonly exitCodes: { readonly operator: 'In' | 'NotIn'; readonly values?: readonly number[] };
   }[];
 }
 
-/** What happens around a container's life. */
+/** The lifecycle hooks and stop signal of a container. */
 export interface Lifecycle {
   readonly postStart?: LifecycleHandler;
   readonly preStop?: LifecycleHandler;
@@ -125,16 +128,16 @@ export interface ExecAction {
   readonly command?: readonly string[];
 }
 
-/** One of them is set. */
+/** A lifecycle hook. Exactly one field is set. */
 export interface LifecycleHandler {
   readonly exec?: ExecAction;
   readonly httpGet?: HttpGetAction;
   readonly sleep?: { readonly seconds: number };
-  /** Accepted by the API, and never done. */
+  /** Accepted by the API, but never executed. */
   readonly tcpSocket?: object;
 }
 
-/** Of a container; what it does not say its pod's says. */
+/** The security context of a container. Unset fields fall back to the pod's security context. */
 export interface SecurityContext {
   readonly privileged?: boolean;
   readonly runAsUser?: number;
@@ -152,9 +155,9 @@ export interface PodSecurityContext {
   readonly runAsGroup?: number;
   readonly runAsNonRoot?: boolean;
   readonly supplementalGroups?: readonly number[];
-  /** The group that its volumes belong to. */
+  /** The group that owns the volumes of the pod. */
   readonly fsGroup?: number;
-  /** `OnRootMismatch`: not again where the folder itself has it. */
+  /** With `OnRootMismatch`, ownership is not changed if the root directory of the volume already matches. */
   readonly fsGroupChangePolicy?: string;
   readonly seccompProfile?: { readonly type: string; readonly localhostProfile?: string };
   readonly appArmorProfile?: { readonly type: string; readonly localhostProfile?: string };
@@ -171,7 +174,7 @@ export interface Probe {
   readonly periodSeconds?: number;
   readonly successThreshold?: number;
   readonly failureThreshold?: number;
-  /** Instead of the pod's, when a liveness or startup probe ends the container. */
+  /** Overrides the pod's grace period when a failed liveness or startup probe stops the container. */
   readonly terminationGracePeriodSeconds?: number;
 }
 
@@ -179,7 +182,7 @@ export interface PodSpec {
   readonly containers: readonly Container[];
   readonly initContainers?: readonly Container[];
   readonly volumes?: readonly { readonly name: string; readonly [source: string]: unknown }[];
-  /** Devices; of a template each pod gets a claim of its own. */
+  /** Device claims. With a template, each pod gets its own claim. */
   readonly resourceClaims?: readonly {
     readonly name: string;
     readonly resourceClaimName?: string;
@@ -193,14 +196,14 @@ export interface PodSpec {
   readonly topologySpreadConstraints?: readonly TopologySpreadConstraint[];
   readonly schedulingGates?: readonly { readonly name: string }[];
   readonly tolerations?: readonly Toleration[];
-  /** Added while it runs, by `kubectl debug`. */
+  /** Containers added to the running pod, for example by `kubectl debug`. */
   readonly ephemeralContainers?: readonly Container[];
   readonly hostnameOverride?: string;
   readonly hostUsers?: boolean;
   readonly runtimeClassName?: string;
-  /** Of all its containers together. */
+  /** Pod-level resources, shared by all containers. */
   readonly resources?: Container['resources'];
-  /** What its runtime costs. */
+  /** The resource overhead of the pod's runtime. */
   readonly overhead?: ResourceList;
   readonly restartPolicy?: 'Always' | 'OnFailure' | 'Never';
   readonly terminationGracePeriodSeconds?: number;
@@ -226,7 +229,7 @@ export interface PodSpec {
     readonly options?: readonly { readonly name?: string; readonly value?: string }[];
   };
   readonly enableServiceLinks?: boolean;
-  /** Conditions that somebody else sets, and without which the pod is not ready. */
+  /** Additional conditions, set by external controllers, that must be true for the pod to be ready. */
   readonly readinessGates?: readonly { readonly conditionType: string }[];
   readonly automountServiceAccountToken?: boolean;
 }
@@ -255,7 +258,7 @@ export interface ContainerStatus {
   readonly image: string;
   readonly imageID: string;
   readonly containerID?: string;
-  /** What it has now; the spec says what it shall have. */
+  /** The resources that are currently applied. The spec has the desired ones. */
   readonly resources?: { readonly requests?: ResourceList; readonly limits?: ResourceList };
   /** The requests that the node has granted to the container. */
   readonly allocatedResources?: ResourceList;
@@ -276,7 +279,7 @@ export interface PodStatus {
   readonly containerStatuses?: readonly ContainerStatus[];
   readonly qosClass?: 'Guaranteed' | 'Burstable' | 'BestEffort';
   readonly nominatedNodeName?: string;
-  /** The claims that were made for the pod. */
+  /** The ResourceClaims that were generated for the pod. */
   readonly resourceClaimStatuses?: readonly { readonly name: string; readonly resourceClaimName?: string }[];
   readonly observedGeneration?: number;
 }

@@ -12,7 +12,7 @@ export interface PodDisruptionBudget extends ApiObject {
 
 export interface DisruptionStatus {
   readonly observedGeneration?: number;
-  /** When each pod was evicted that is not seen to be gone yet, by its name. */
+  /** The eviction time by pod name, for evicted pods whose deletion has not been observed yet. */
   readonly disruptedPods?: Readonly<Record<string, string>>;
   readonly disruptionsAllowed: number;
   readonly currentHealthy?: number;

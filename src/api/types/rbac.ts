@@ -4,15 +4,15 @@ import type { ApiObject, LabelSelector } from './meta.ts';
 export interface PolicyRule {
   readonly verbs: readonly string[];
   readonly apiGroups?: readonly string[];
-  /** `pods`, `pods/log`; a star stands for any, also for the part before the slash. */
+  /** Resources such as `pods` or `pods/log`. `*` matches any resource, also before the slash. */
   readonly resources?: readonly string[];
-  /** None = any name. */
+  /** If empty, any name matches. */
   readonly resourceNames?: readonly string[];
   readonly nonResourceURLs?: readonly string[];
 }
 
 export interface ClusterRole extends ApiObject {
   readonly rules?: readonly PolicyRule[];
-  /** Its rules are those of the roles that any of these selects. */
+  /** If set, `rules` is the union of the rules of all ClusterRoles that match any selector. */
   readonly aggregationRule?: { readonly clusterRoleSelectors?: readonly LabelSelector[] };
 }

@@ -14,7 +14,7 @@ export interface Service extends ApiObject {
     readonly type?: 'ClusterIP' | 'NodePort' | 'LoadBalancer' | 'ExternalName';
     readonly clusterIP?: string;
     readonly clusterIPs?: readonly string[];
-    /** Of its addresses, in their order. */
+    /** The family of each address in `clusterIPs`, in the same order. */
     readonly ipFamilies?: readonly ('IPv4' | 'IPv6')[];
     readonly trafficDistribution?: 'PreferClose' | 'PreferSameZone' | 'PreferSameNode';
     readonly ports?: readonly ServicePort[];
@@ -40,9 +40,9 @@ export interface Service extends ApiObject {
 /** discovery.k8s.io/v1. */
 export interface EndpointSlice extends ApiObject {
   readonly addressType: 'IPv4' | 'IPv6' | 'FQDN';
-  /** null = none, as Go writes it. */
+  /** Go serializes an empty list as null. */
   readonly endpoints: readonly Endpoint[] | null;
-  /** null = none, too. */
+  /** Null if there are no ports. */
   readonly ports?:
     | readonly {
         readonly name?: string;
@@ -62,7 +62,7 @@ export interface Endpoint {
   };
   readonly hostname?: string;
   readonly nodeName?: string;
-  /** For whom it is meant: what is nearby. */
+  /** Topology hints: the zones and nodes whose traffic should use this endpoint. */
   readonly hints?: {
     readonly forZones?: readonly { readonly name: string }[];
     readonly forNodes?: readonly { readonly name: string }[];
@@ -71,7 +71,7 @@ export interface Endpoint {
   readonly zone?: string;
 }
 
-/** core/v1: what EndpointSlices took the place of. */
+/** core/v1 Endpoints, the predecessor of EndpointSlice. */
 export interface Endpoints extends ApiObject {
   readonly subsets?: readonly EndpointSubset[];
 }
