@@ -1,7 +1,7 @@
 import { Ajv, type ValidateFunction } from 'ajv';
 import { LineCounter, parseDocument } from 'yaml';
 
-import { lineOf, toPlain, yamlSentence, type YamlPath } from '../../src/api/manifests/yaml-positions.ts';
+import { lineOf, toPlain, yamlErrorMessage, type YamlPath } from '../../src/api/manifests/yaml-positions.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
 import { durationMillis } from '../actions/action.ts';
 import type { Bounds } from '../checkers/bounds.ts';
@@ -97,7 +97,7 @@ export function parseScenario(
   // What follows the first mistake in the syntax follows from it.
   const [syntax] = document.errors;
   if (syntax !== undefined) {
-    mistakeAt(lines.linePos(syntax.pos[0]).line, yamlSentence(syntax));
+    mistakeAt(lines.linePos(syntax.pos[0]).line, yamlErrorMessage(syntax));
     return refuse();
   }
   const plain = toPlain(document);

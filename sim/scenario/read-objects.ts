@@ -1,5 +1,5 @@
-import { findManifestMistake } from '../../src/api/manifests/manifest-check.ts';
-import { manifestsIn, parseManifests, type ManifestMistake } from '../../src/api/manifests/manifest.ts';
+import { validateManifest } from '../../src/api/manifests/manifest-check.ts';
+import { manifestsIn, parseManifests, type ManifestError } from '../../src/api/manifests/manifest.ts';
 import type { YamlPath } from '../../src/api/manifests/yaml-positions.ts';
 import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
@@ -26,8 +26,8 @@ export function readObjects(
 ): { readonly objects: readonly NewObject<ApiObject>[]; readonly mistakes: readonly ObjectMistake[] } {
   const seen = new Set<string>();
   const namespaces = new Set(builtinNamespaces);
-  const check = (object: NewObject<ApiObject>): ManifestMistake | undefined =>
-    findManifestMistake(object, creatableKinds, 'a scenario') ?? findMisfit(object, seen, namespaces);
+  const check = (object: NewObject<ApiObject>): ManifestError | undefined =>
+    validateManifest(object, creatableKinds, 'a scenario') ?? findMisfit(object, seen, namespaces);
   const objects: NewObject<ApiObject>[] = [];
   const mistakes: ObjectMistake[] = [];
   for (const [i, item] of items.entries()) {
@@ -51,7 +51,7 @@ export interface ObjectMistake {
   readonly text: string;
 }
 
-type Check = (object: NewObject<ApiObject>) => ManifestMistake | undefined;
+type Check = (object: NewObject<ApiObject>) => ManifestError | undefined;
 
 function readManifest(
   path: string,
@@ -90,7 +90,7 @@ function findMisfit(
   { kind, metadata }: NewObject<ApiObject>,
   seen: Set<string>,
   namespaces: Set<string>,
-): ManifestMistake | undefined {
+): ManifestError | undefined {
   const { name } = metadata;
   const namespaced = creatableKinds.some((one) => one.kind === kind && one.namespaced);
   const namespace = namespaced ? (metadata.namespace ?? 'default') : '';

@@ -1,4 +1,4 @@
-import type { LeaseTurn } from '../api/meta/fencing-token.ts';
+import type { FencingToken } from '../api/meta/fencing-token.ts';
 import type { ApiList, ApiObject, NewObject, WatchEvent } from '../api/types/meta.ts';
 
 /**
@@ -92,7 +92,7 @@ export interface ApiClient {
   /** The same as whoever the token is of, asked for with each request: nothing else is shown. */
   withToken?(token: () => string): ApiClient;
   /** The same for one turn of a leader: once that is over its writes are refused with a Conflict, however late they come. */
-  inTurn?(turn: LeaseTurn): ApiClient;
+  inTurn?(turn: FencingToken): ApiClient;
   /**
    * A client with another request timeout, for leases. It shares the choice of server with this client, so a
    * lease renewal that times out also moves this client's watches to the next server.

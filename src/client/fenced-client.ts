@@ -1,5 +1,5 @@
 import type { ApiObject } from '../api/types/meta.ts';
-import type { LeaseTurn } from '../api/meta/fencing-token.ts';
+import type { FencingToken } from '../api/meta/fencing-token.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { ApiClient, ResourceClient, ResourceRef } from './api-client.ts';
 
@@ -11,7 +11,7 @@ import type { ApiClient, ResourceClient, ResourceRef } from './api-client.ts';
 export function createFencedClient(
   unfenced: ApiClient,
   signal: AbortSignal,
-  turn: LeaseTurn | undefined,
+  turn: FencingToken | undefined,
   prepare: () => Promise<void> | undefined = () => undefined,
 ): ApiClient {
   const pass = async (): Promise<void> => {

@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { decodeUtf8, emptyBytes, encodeUtf8 } from '../base/bytes.ts';
 import { urlComponent } from '../base/percent.ts';
-import { leaseTurnHeader } from '../api/meta/fencing-token.ts';
+import { fencingTokenHeader } from '../api/meta/fencing-token.ts';
 import { apiVersionOf } from '../api/meta/resource.ts';
 import { ApiError } from '../api/meta/status.ts';
 import type { Status, StatusReason } from '../api/meta/status.ts';
@@ -57,7 +57,7 @@ export function createApiClient(platform: Platform, options: ApiClientOptions): 
         const request = { method: 'GET', path, headers: { ...headers(), accept }, body: emptyBytes };
         return decodeAnswer(await route.pool.exchange(request, true, route.timeoutMillis));
       },
-      inTurn: (turn) => clientWith(route, { ...more, [leaseTurnHeader]: turn }, token),
+      inTurn: (turn) => clientWith(route, { ...more, [fencingTokenHeader]: turn }, token),
       withToken: (other) =>
         clientWith({ ...route, pool: poolOf(options.tls === 'none' ? 'none' : 'unnamed') }, more, other),
       withTimeout: (timeoutMillis) => clientWith({ ...route, timeoutMillis }, more, token),

@@ -1,5 +1,5 @@
-import { leaseTurnOf } from '../api/meta/fencing-token.ts';
-import type { LeaseTurn } from '../api/meta/fencing-token.ts';
+import { fencingTokenOf } from '../api/meta/fencing-token.ts';
+import type { FencingToken } from '../api/meta/fencing-token.ts';
 import { assert, must } from '../base/assert.ts';
 import { deferred } from '../base/deferred.ts';
 import { ApiError, isApiError } from '../api/meta/status.ts';
@@ -42,7 +42,7 @@ export interface LeaderElectorOptions {
 
 export interface LeaderCallbacks {
   /** Leads until `signal` aborts, and resolves when it has stopped. What it writes belongs to `turn`. */
-  onStartedLeading(signal: AbortSignal, turn: LeaseTurn): Promise<void>;
+  onStartedLeading(signal: AbortSignal, turn: FencingToken): Promise<void>;
   onStoppedLeading?(): void;
 }
 
@@ -113,7 +113,7 @@ export class LeaderElector {
     const stop = (): void => leading.abort();
     if (signal.aborted) stop();
     else signal.addEventListener('abort', stop);
-    const turn = leaseTurnOf(must(this.#observed, 'who leads has seen the lease'));
+    const turn = fencingTokenOf(must(this.#observed, 'who leads has seen the lease'));
     this.#leading = true;
     leading.signal.addEventListener('abort', () => {
       this.#leading = false;
@@ -130,7 +130,7 @@ export class LeaderElector {
   }
 
   /** Renews until `leading` aborts; aborts it when the deadline passes, another holder is seen, or the lease was made anew. */
-  async #renew(leading: AbortController, turn: LeaseTurn, acquiredAtMillis: number): Promise<void> {
+  async #renew(leading: AbortController, turn: FencingToken, acquiredAtMillis: number): Promise<void> {
     const { clock } = this.#platform;
     const { renewDeadlineMillis, retryPeriodMillis } = this.#timing;
     const deadline = (sentAtMillis: number) =>
@@ -145,7 +145,7 @@ export class LeaderElector {
         timer.cancel();
         timer = deadline(sentAtMillis);
       }
-      if (this.#observed !== undefined && leaseTurnOf(this.#observed) !== turn) leading.abort();
+      if (this.#observed !== undefined && fencingTokenOf(this.#observed) !== turn) leading.abort();
     }
     timer.cancel();
   }

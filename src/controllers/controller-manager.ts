@@ -1,4 +1,4 @@
-import type { LeaseTurn } from '../api/meta/fencing-token.ts';
+import type { FencingToken } from '../api/meta/fencing-token.ts';
 import { toHex } from '../base/bytes.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { EventRecorder } from '../client/event-recorder.ts';
@@ -82,7 +82,7 @@ export class ControllerManager {
   }
 
   /** Caches are made anew for each term: what was learned while not leading is worth nothing. */
-  async #lead(signal: AbortSignal, turn: LeaseTurn | undefined): Promise<void> {
+  async #lead(signal: AbortSignal, turn: FencingToken | undefined): Promise<void> {
     const platform = this.#platform;
     const { timing, rootCa, signCertificate, tokenKeys, clusterCidrs, protectsNodeNames } = this.#options;
     const facts = { rootCa, signCertificate, tokenKeys, clusterCidrs, protectsNodeNames };

@@ -23,7 +23,7 @@
 import { must } from '../base/assert.ts';
 import { toHex } from '../base/bytes.ts';
 import { equalJson } from '../api/formats/json.ts';
-import type { LeaseTurn } from '../api/meta/fencing-token.ts';
+import type { FencingToken } from '../api/meta/fencing-token.ts';
 import { ApiError } from '../api/meta/status.ts';
 import type { Node } from '../api/types/node.ts';
 import type { Pod } from '../api/types/pod.ts';
@@ -99,7 +99,7 @@ export class Scheduler {
   }
 
   /** An exception that no single pod accounts for leaves the core in doubt: scheduling restarts with new caches. */
-  #lead(signal: AbortSignal, turn: LeaseTurn | undefined): Promise<void> {
+  #lead(signal: AbortSignal, turn: FencingToken | undefined): Promise<void> {
     const schedule = async (): Promise<void> => {
       const term = new AbortController();
       const stop = (): void => term.abort();
@@ -138,7 +138,7 @@ class SchedulingTerm {
     platform: Platform,
     options: SchedulerOptions,
     signal: AbortSignal,
-    turn: LeaseTurn | undefined,
+    turn: FencingToken | undefined,
   ) {
     this.#platform = platform;
     this.#options = options;

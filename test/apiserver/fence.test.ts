@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { leaseTurnHeader, leaseTurnOf } from '../../src/api/meta/fencing-token.ts';
+import { fencingTokenHeader, fencingTokenOf } from '../../src/api/meta/fencing-token.ts';
 import type { Lease } from '../../src/api/types/coordination.ts';
 import { Harness } from './harness.ts';
 import type { Json } from './harness.ts';
@@ -19,7 +19,9 @@ function held(holderIdentity: string, leaseTransitions: number): Json {
 }
 
 /** Writes as the leader that a lease names. */
-const as = (lease: Json) => ({ headers: { [leaseTurnHeader]: leaseTurnOf(lease as unknown as Lease) } });
+const as = (lease: Json) => ({
+  headers: { [fencingTokenHeader]: fencingTokenOf(lease as unknown as Lease) },
+});
 const named = (name: string, data: Json = {}): Json => ({ metadata: { name }, data });
 
 async function change(h: Harness, { spec }: Json): Promise<void> {
@@ -71,7 +73,7 @@ describe('a write in the name of a leader', () => {
     await h.must('POST', leases, a);
     await h.must('POST', maps, named('one'), as(a));
     expect((await h.call('POST', maps, named('one'), as(a))).json['reason']).toBe('AlreadyExists');
-    const wrong = await h.call('POST', maps, named('two'), { headers: { [leaseTurnHeader]: 'boss' } });
+    const wrong = await h.call('POST', maps, named('two'), { headers: { [fencingTokenHeader]: 'boss' } });
     expect([wrong.status, wrong.json['message']]).toEqual([
       400,
       'no turn of a lease: "boss"; NAMESPACE/NAME/TRANSITIONS/HOLDER is one',

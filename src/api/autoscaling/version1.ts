@@ -1,7 +1,7 @@
 import { isMap, listOf, mapOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import type { Conversion } from '../kinds/define-version.ts';
-import { embeddedJson } from '../formats/nesting.ts';
+import { parseEmbeddedJson } from '../formats/nesting.ts';
 import { canonicalize } from '../schema/canonical.ts';
 import { fromInternalForm, internalForm } from '../schema/internal-form.ts';
 import { fromOldMetric, fromOldState, toOldMetric, toOldState } from './v1-metrics.ts';
@@ -118,5 +118,5 @@ function inForm(value: unknown, type: string): JsonMap | undefined {
 
 /** What nobody can read says nothing. */
 function parsed(text: unknown): unknown {
-  return typeof text === 'string' ? embeddedJson(text) : undefined;
+  return typeof text === 'string' ? parseEmbeddedJson(text) : undefined;
 }

@@ -1,5 +1,5 @@
 import { humanDuration } from '../formats/duration.ts';
-import { escapedAsByGo, sortedJson, textOf } from '../formats/json.ts';
+import { escapeJsonLikeGo, sortedJson, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { isJsonNumber } from '../formats/large-integers.ts';
 import type { Column } from '../meta/resource.ts';
@@ -87,5 +87,5 @@ function cellOf(type: string, read: JsonPath, object: JsonMap, nowMillis: number
 function shown(value: unknown): string {
   if (value === null) return '<no value>';
   if (typeof value === 'string') return value;
-  return escapedAsByGo(sortedJson(value));
+  return escapeJsonLikeGo(sortedJson(value));
 }

@@ -50,7 +50,7 @@ export function setOwn(map: Record<string, unknown>, key: string, value: unknown
  * Escapes the characters that Go's JSON encoder escapes for HTML safety. This is visible where JSON is
  * embedded in a message.
  */
-export function escapedAsByGo(json: string): string {
+export function escapeJsonLikeGo(json: string): string {
   return json.replace(/[<>&\u2028\u2029]/g, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 

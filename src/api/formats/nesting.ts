@@ -5,16 +5,16 @@
 export const nestingMax = 256;
 
 /** Reports whether `value` nests deeper than `depthMax`. A cyclic value does. */
-export function isTooDeep(value: unknown, room = nestingMax): boolean {
-  if (typeof value !== 'object' || value === null) return room < 0;
-  return room <= 0 || Object.values(value).some((inner) => isTooDeep(inner, room - 1));
+export function isTooDeep(value: unknown, depthMax = nestingMax): boolean {
+  if (typeof value !== 'object' || value === null) return depthMax < 0;
+  return depthMax <= 0 || Object.values(value).some((inner) => isTooDeep(inner, depthMax - 1));
 }
 
 /**
  * Parses JSON that is embedded in a field, such as an annotation. Returns undefined if it is invalid or too
  * deep.
  */
-export function embeddedJson(text: string): unknown {
+export function parseEmbeddedJson(text: string): unknown {
   try {
     const value: unknown = JSON.parse(text);
     return isTooDeep(value) ? undefined : value;

@@ -23,18 +23,18 @@ export function decodeProtobuf(bytes: Uint8Array, type: string): Result<Decoded,
     const why = 'provided data does not appear to be a protobuf message, expected prefix [107 56 115 0]';
     return err(unrecognized(why, bytes, type));
   }
-  const wanted = kindOfType(type);
+  const expected = kindOfType(type);
   try {
     const { apiVersion, kind, raw } = readUnknown(bytes);
     const isVersioned = !type.startsWith('meta/');
-    if (kind !== wanted.kind || (isVersioned && !isReadAs(apiVersion, wanted))) {
-      return err(wrongKind(apiVersion, kind, wanted));
+    if (kind !== expected.kind || (isVersioned && !isReadAs(apiVersion, expected))) {
+      return err(wrongKind(apiVersion, kind, expected));
     }
     return ok({
       object: withKind(
         readMessage(structNamed(type), raw, true),
         kind,
-        isVersioned ? wanted.apiVersion : apiVersion,
+        isVersioned ? expected.apiVersion : apiVersion,
       ),
       warnings: [],
     });
@@ -46,7 +46,7 @@ export function decodeProtobuf(bytes: Uint8Array, type: string): Result<Decoded,
 
 /** Reused between calls because its buffer grows on demand. It is replaced after a very large object. */
 let writer = new ProtoWriter(16 * 1024);
-const keptBytesMax = 1024 * 1024;
+const retainedBytesMax = 1024 * 1024;
 
 /** Encodes a canonical `object` as a body. `type` is a schema type such as 'v1.Pod'. */
 export function encodeProtobuf(object: JsonMap, type: string): Uint8Array {
@@ -59,7 +59,7 @@ export function encodeProtobuf(object: JsonMap, type: string): Uint8Array {
     typeof object['kind'] === 'string' ? object['kind'] : kind,
     () => writeStruct(writer, struct, object),
   );
-  if (bytes.length > keptBytesMax) writer = new ProtoWriter(16 * 1024);
+  if (bytes.length > retainedBytesMax) writer = new ProtoWriter(16 * 1024);
   return bytes;
 }
 
@@ -71,10 +71,10 @@ export function encodeProtobuf(object: JsonMap, type: string): Uint8Array {
  */
 export function decodeProtobufObject(
   bytes: Uint8Array,
-  versionOf = (said: string): string => said,
+  versionOf = (envelopeVersion: string): string => envelopeVersion,
 ): ApiObject {
-  const { apiVersion: said, kind, raw } = readUnknown(bytes);
-  const apiVersion = versionOf(said);
+  const { apiVersion: envelopeVersion, kind, raw } = readUnknown(bytes);
+  const apiVersion = versionOf(envelopeVersion);
   const object = readMessage(structNamed(`${apiVersion}.${kind}`), raw);
   return withKind(object, kind, apiVersion) as unknown as ApiObject;
 }

@@ -44,10 +44,10 @@ export const quantityShapeMessage =
   "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'";
 
 /** A few short quantities recur constantly, so they are cached. Long ones are rare and can be very large. */
-const remembered = { lengthMax: 32 };
+const cacheLimits = { lengthMax: 32 };
 
 /** Parses a quantity. Fractions of a nano round away from zero, as in Kubernetes. */
-export const parseQuantity = memoized(remembered, (text): Result<Quantity, string> => {
+export const parseQuantity = memoized(cacheLimits, (text): Result<Quantity, string> => {
   const match = shape.exec(text);
   if (match === null) return err(quantityShapeMessage);
   const [, sign, whole = '', fraction = '', suffix = ''] = match;
@@ -109,13 +109,13 @@ export function canonicalQuantity(text: string): string {
 }
 
 /** Returns the canonical form of a quantity, or undefined if it is invalid. */
-export const canonicalQuantityText = memoized(remembered, (text) => {
+export const canonicalQuantityText = memoized(cacheLimits, (text) => {
   const parsed = parseQuantity(text);
   return parsed.ok ? formatQuantity(parsed.value) : undefined;
 });
 
 /** Rounds a canonical quantity away from zero to thousandths, the finest precision of resource accounting. */
-export function inThousandths(text: string): string {
+export function roundToMilli(text: string): string {
   const parsed = /[un]$|e-/.test(text) ? parseQuantity(text) : undefined;
   if (parsed?.ok !== true) return text;
   const { nanos, format } = parsed.value;

@@ -36,9 +36,9 @@ const schemaBounds: ReadonlySet<string> = new Set(['maximum', 'minimum', 'multip
  */
 export function roundingProblem(rounded: readonly RoundedInteger[], kind: string): string | undefined {
   const lost = rounded.find(({ key }) => kind !== 'CustomResourceDefinition' || !schemaBounds.has(key));
-  return lost && roundingSentence(lost.text);
+  return lost && roundingMessage(lost.text);
 }
 
-export function roundingSentence(integer: string): string {
+export function roundingMessage(integer: string): string {
   return `the integer ${integer} is beyond 2^53, and drydock cannot keep it exactly`;
 }

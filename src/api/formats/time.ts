@@ -86,18 +86,18 @@ function timeProblem(text: string, digits: number): string | undefined {
     `parsing time ${JSON.stringify(text)} as "2006-01-02T15:04:05${fraction}Z07:00": ` +
     `cannot parse ${JSON.stringify(rest)} as "${part}"`;
   let rest = text;
-  for (const [part, takes, name, max = 99] of layoutParts) {
-    const [taken] = takes.exec(rest) ?? [];
-    if (taken === undefined) return cannotParse(rest, part);
-    const value = Number(taken);
+  for (const [part, pattern, name, max = 99] of layoutParts) {
+    const [matched] = pattern.exec(rest) ?? [];
+    if (matched === undefined) return cannotParse(rest, part);
+    const value = Number(matched);
     if (name !== undefined && (value > max || (value === 0 && max <= 31 && max !== 23))) {
       return `parsing time ${JSON.stringify(text)}: ${name} out of range`;
     }
-    rest = rest.slice(taken.length);
+    rest = rest.slice(matched.length);
   }
-  const [taken = ''] = (digits === 0 ? /^\.\d+/ : new RegExp(`^\\.\\d{${digits}}`)).exec(rest) ?? [];
-  if (digits > 0 && taken === '') return cannotParse(rest, fraction);
-  rest = rest.slice(taken.length);
+  const [matched = ''] = (digits === 0 ? /^\.\d+/ : new RegExp(`^\\.\\d{${digits}}`)).exec(rest) ?? [];
+  if (digits > 0 && matched === '') return cannotParse(rest, fraction);
+  rest = rest.slice(matched.length);
   const [zone] = /^(?:Z|[+-]\d{2}:\d{2})/.exec(rest) ?? [];
   if (zone === undefined) return cannotParse(rest, 'Z07:00');
   if (zone.length < rest.length) {

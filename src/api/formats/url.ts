@@ -20,9 +20,9 @@ export function parseUrl(text: string): Result<UrlParts, string> {
     return err('net/url: invalid control character in URL');
   const [, prefix = '', rest = ''] = /^(?:([a-zA-Z][-+.a-zA-Z0-9]*):)?(.*)$/s.exec(text) ?? [];
   const scheme = prefix.toLowerCase();
-  const question = rest.indexOf('?');
-  const before = question < 0 ? rest : rest.slice(0, question);
-  const query = question < 0 ? '' : rest.slice(question + 1);
+  const queryStart = rest.indexOf('?');
+  const before = queryStart < 0 ? rest : rest.slice(0, queryStart);
+  const query = queryStart < 0 ? '' : rest.slice(queryStart + 1);
   if (scheme === '' && !rest.startsWith('/')) return err('invalid URI for request');
   const bad = /%(?![0-9a-fA-F]{2}).{0,2}/.exec(before);
   if (bad !== null) return err(`invalid URL escape ${JSON.stringify(bad[0])}`);
@@ -31,7 +31,8 @@ export function parseUrl(text: string): Result<UrlParts, string> {
   const host = authority.slice(authority.lastIndexOf('@') + 1);
   const port = /^(?:\[[^\]]*\]|[^:]*)(.*)$/s.exec(host)![1]!;
   if (!/^(?::\d*)?$/.test(port)) return err(`invalid port ${JSON.stringify(port)} after host`);
-  const stranger = /[ <>"\\^`{|}]/.exec(host);
-  if (stranger !== null) return err(`invalid character ${JSON.stringify(stranger[0])} in host name`);
+  const invalidCharacter = /[ <>"\\^`{|}]/.exec(host);
+  if (invalidCharacter !== null)
+    return err(`invalid character ${JSON.stringify(invalidCharacter[0])} in host name`);
   return ok({ scheme, host, path, query });
 }

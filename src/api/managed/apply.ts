@@ -1,8 +1,8 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
-import { equalJson, escapedAsByGo, isMap, mapOf, sortedJson, textOf } from '../formats/json.ts';
+import { equalJson, escapeJsonLikeGo, isMap, mapOf, sortedJson, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
-import { embeddedJson } from '../formats/nesting.ts';
+import { parseEmbeddedJson } from '../formats/nesting.ts';
 import type { Struct } from '../schema/schema.ts';
 import { compareObjects, fieldSetOf } from './comparison.ts';
 import { entriesOf, fieldsOf, identityOf, sorted, withEntries } from './entries.ts';
@@ -101,7 +101,7 @@ function applyOnce(
 function fieldsOfLastApplied(live: JsonMap, struct: Struct, apiVersion: string): FieldSet | undefined {
   const text = lastAppliedOf(live);
   if (text === '') return undefined;
-  const last = embeddedJson(text);
+  const last = parseEmbeddedJson(text);
   if (!isMap(last) || last['apiVersion'] !== apiVersion) return undefined;
   const { changed, removed } = compareObjects(last, live, struct);
   return fieldSetOf(last, struct).difference(changed).difference(removed);
@@ -113,7 +113,7 @@ function withLastApplied(object: JsonMap, applied: JsonMap): JsonMap {
   const metadata = mapOf(object['metadata']);
   const annotations = mapOf(metadata['annotations']);
   const json = sortedJson(withoutLastApplied(applied));
-  const text = `${escapedAsByGo(json)}\n`;
+  const text = `${escapeJsonLikeGo(json)}\n`;
   return {
     ...object,
     metadata: { ...metadata, annotations: { ...annotations, [lastAppliedAnnotation]: text } },

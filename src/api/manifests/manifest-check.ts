@@ -1,7 +1,7 @@
 import { must } from '../../base/assert.ts';
 import { suggestion } from '../../base/nearest.ts';
 import { fieldErrorBody, type FieldError } from '../validation/field-error.ts';
-import type { ManifestMistake } from './manifest.ts';
+import type { ManifestError } from './manifest.ts';
 import { apiVersionOf } from '../meta/resource.ts';
 import { builtinResources, findResource } from '../meta/resources.ts';
 import { canonicalize, findMistake, type Mistake } from '../schema/canonical.ts';
@@ -23,34 +23,34 @@ export interface CreatableKind {
  * version, field names and types, and the kind's validation rules. `creator` names the component that creates
  * the object, which supports only `kinds`.
  */
-export function findManifestMistake(
+export function validateManifest(
   object: NewObject<ApiObject>,
   kinds: readonly CreatableKind[],
-  who: string,
-): ManifestMistake | undefined {
+  creator: string,
+): ManifestError | undefined {
   const { kind, apiVersion, metadata } = object;
-  const refuse = (path: ManifestMistake['path'], why: string): ManifestMistake => ({
+  const reject = (path: ManifestError['path'], why: string): ManifestError => ({
     path,
     sentence: `${kind} ${metadata.name ?? metadata.generateName}: ${why}`,
   });
   const known = kinds.find((one) => one.kind === kind);
   if (known === undefined) {
     const names = kinds.map((one) => one.kind);
-    return refuse(
+    return reject(
       ['kind'],
-      `${who} cannot apply this kind; use ${names.join(', ')}${suggestion(kind, names)}`,
+      `${creator} cannot apply this kind; use ${names.join(', ')}${suggestion(kind, names)}`,
     );
   }
   const version = apiVersionOf(known);
   if (apiVersion !== version) {
-    return refuse(['apiVersion'], `there is no ${kind} in ${apiVersion}; write apiVersion: ${version}`);
+    return reject(['apiVersion'], `there is no ${kind} in ${apiVersion}; write apiVersion: ${version}`);
   }
   const type = typeName(known.group, known.version, kind);
-  const mistake = findMistake(object, type);
-  if (mistake !== undefined) return refuse(mistake.path, fieldSentence(mistake, object, type));
+  const invalidField = findMistake(object, type);
+  if (invalidField !== undefined) return reject(invalidField.path, fieldMessage(invalidField, object, type));
   const [error] = ruleErrors(object, known, type);
   if (error === undefined) return undefined;
-  return refuse(pathOf(error.field), ruleSentence(error));
+  return reject(pathOf(error.field), validationMessage(error));
 }
 
 function ruleErrors(object: NewObject<ApiObject>, known: CreatableKind, type: string) {
@@ -59,28 +59,29 @@ function ruleErrors(object: NewObject<ApiObject>, known: CreatableKind, type: st
   if (resource === undefined || !canonical.ok) return [];
   const { strategy } = resource;
   const { metadata } = object;
-  const placed = {
+  const namespaced = {
     ...canonical.value.value,
     metadata: known.namespaced ? { ...metadata, namespace: metadata.namespace ?? 'default' } : metadata,
   } as ApiObject;
-  return strategy.validate(strategy.prepareForCreate(strategy.applyDefaults(placed), { nowMillis: 0 }));
+  return strategy.validate(strategy.prepareForCreate(strategy.applyDefaults(namespaced), { nowMillis: 0 }));
 }
 
-function ruleSentence(error: FieldError): string {
+function validationMessage(error: FieldError): string {
   if (error.type === 'Required') {
     return `${error.field} is required${error.detail === '' ? '' : ` (${error.detail})`}; add it`;
   }
   return `${error.field}: ${withoutRegex(fieldErrorBody(error))}; correct it`;
 }
 
-function fieldSentence({ path, isUnknownField }: Mistake, object: unknown, root: string): string {
-  const place = pathText(path);
+function fieldMessage({ path, isUnknownField }: Mistake, object: unknown, root: string): string {
+  const fieldPath = pathText(path);
   const type = typeAt(root, isUnknownField ? path.slice(0, -1) : path);
-  if (!isUnknownField) return `${place} is ${shown(valueAt(object, path))}; write ${wordsOf(type)}`;
-  return `unknown field ${place}; correct its name or remove it${suggestion(String(path.at(-1)), fieldsOf(type))}`;
+  if (!isUnknownField)
+    return `${fieldPath} is ${formatValue(valueAt(object, path))}; write ${describeType(type)}`;
+  return `unknown field ${fieldPath}; correct its name or remove it${suggestion(String(path.at(-1)), fieldsOf(type))}`;
 }
 
-const scalarWords: Readonly<Record<Scalar, string>> = {
+const scalarDescriptions: Readonly<Record<Scalar, string>> = {
   string: 'text, in quotes if it looks like a number or true or false',
   bool: 'true or false',
   int32: 'a whole number',
@@ -96,10 +97,10 @@ const scalarWords: Readonly<Record<Scalar, string>> = {
   any: 'any value',
 };
 
-function wordsOf(type: FieldType): string {
+function describeType(type: FieldType): string {
   switch (type.kind) {
     case 'scalar':
-      return scalarWords[type.scalar];
+      return scalarDescriptions[type.scalar];
     case 'list':
       return 'a list';
     case 'map':
@@ -111,7 +112,7 @@ function wordsOf(type: FieldType): string {
   }
 }
 
-function typeAt(root: string, path: ManifestMistake['path']): FieldType {
+function typeAt(root: string, path: ManifestError['path']): FieldType {
   const struct = structNamed(root);
   return path.reduce<FieldType>(
     (type, step) => {
@@ -134,12 +135,12 @@ function fieldsOf(type: FieldType): readonly string[] {
   return type.kind === 'struct' ? type.struct.fields.map(({ name }) => name) : [];
 }
 
-function valueAt(object: unknown, path: ManifestMistake['path']): unknown {
+function valueAt(object: unknown, path: ManifestError['path']): unknown {
   return path.reduce<unknown>((value, step) => (value as Record<string | number, unknown>)[step], object);
 }
 
 /** Formats a path, for example as `spec.containers[0].name`. */
-function pathText(path: ManifestMistake['path']): string {
+function pathText(path: ManifestError['path']): string {
   return path
     .map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`))
     .join('')
@@ -147,7 +148,7 @@ function pathText(path: ManifestMistake['path']): string {
 }
 
 /** The inverse of `pathText`, for field names that are plain paths. */
-function pathOf(field: string): ManifestMistake['path'] {
+function pathOf(field: string): ManifestError['path'] {
   return field
     .split(/[.[\]]+/)
     .filter((step) => step !== '')
@@ -157,7 +158,7 @@ function pathOf(field: string): ManifestMistake['path'] {
 const shownCharactersMax = 60;
 
 /** Formats a value for an error message, truncating it if it is long. */
-function shown(value: unknown): string {
+function formatValue(value: unknown): string {
   const text = JSON.stringify(value) ?? 'empty';
   return text.length > shownCharactersMax ? `${text.slice(0, shownCharactersMax)}…` : text;
 }

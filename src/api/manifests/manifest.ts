@@ -4,12 +4,12 @@ import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { roundingProblem } from '../formats/rounded-integers.ts';
 import type { ApiObject, NewObject } from '../types/meta.ts';
-import { lineOf, roundedIn, toPlain, yamlSentence, type YamlPath } from './yaml-positions.ts';
+import { lineOf, roundedIn, toPlain, yamlErrorMessage, type YamlPath } from './yaml-positions.ts';
 
 /** The maximum number of documents in a manifest file. Guards against YAML that expands. */
 const documentsMax = 10_000;
 /** An error in an object, with the path of the offending field. */
-export interface ManifestMistake {
+export interface ManifestError {
   readonly path: YamlPath;
   readonly sentence: string;
 }
@@ -21,7 +21,7 @@ export interface ManifestMistake {
 export function parseManifests(
   text: string,
   file: string,
-  check: (object: NewObject<ApiObject>) => ManifestMistake | undefined = () => undefined,
+  check: (object: NewObject<ApiObject>) => ManifestError | undefined = () => undefined,
 ): Result<NewObject<ApiObject>[], string> {
   const lines = new LineCounter();
   const documents = parseAllDocuments(text, { lineCounter: lines, logLevel: 'error' });
@@ -33,7 +33,7 @@ export function parseManifests(
   for (const document of documents) {
     const [problem] = document.errors;
     if (problem !== undefined) {
-      return err(`${file}:${lines.linePos(problem.pos[0]).line}: ${yamlSentence(problem)}`);
+      return err(`${file}:${lines.linePos(problem.pos[0]).line}: ${yamlErrorMessage(problem)}`);
     }
     const lineAt = (path: YamlPath): number => lineOf(document, lines, path);
     const value = toPlain(document);
@@ -64,23 +64,27 @@ export interface Manifest {
 }
 
 /** Returns the object that `value` is, or the items if it is a List. `location` prefixes error messages. */
-export function manifestsIn(value: unknown, place: string, path: YamlPath = []): Result<Manifest[], string> {
+export function manifestsIn(
+  value: unknown,
+  location: string,
+  path: YamlPath = [],
+): Result<Manifest[], string> {
   if (!isMap(value)) {
     return err(
-      `${place}: expected an object with apiVersion, kind and metadata; remove this document or complete it`,
+      `${location}: expected an object with apiVersion, kind and metadata; remove this document or complete it`,
     );
   }
   for (const field of ['apiVersion', 'kind'] as const) {
     if (typeof value[field] !== 'string' || value[field] === '') {
       const example = field === 'apiVersion' ? '`apiVersion: v1`' : '`kind: Pod`';
-      return err(`${place}: the object has no ${field}; add one, such as ${example}`);
+      return err(`${location}: the object has no ${field}; add one, such as ${example}`);
     }
   }
   const kind = String(value['kind']);
   if (kind.endsWith('List') && Array.isArray(value['items'])) {
     const manifests: Manifest[] = [];
     for (const [index, item] of value['items'].entries()) {
-      const found = manifestsIn(item, `${place} (item ${index + 1})`, [...path, 'items', index]);
+      const found = manifestsIn(item, `${location} (item ${index + 1})`, [...path, 'items', index]);
       if (!found.ok) return found;
       manifests.push(...found.value);
     }
@@ -89,10 +93,10 @@ export function manifestsIn(value: unknown, place: string, path: YamlPath = []):
   const metadata = value['metadata'];
   const name = isMap(metadata) ? metadata['name'] : undefined;
   if (typeof name === 'number' || typeof name === 'boolean') {
-    return err(`${place}: the ${kind}'s metadata.name is ${name}; put it in quotes, since a name is text`);
+    return err(`${location}: the ${kind}'s metadata.name is ${name}; put it in quotes, since a name is text`);
   }
   if (!isMap(metadata) || (!isName(metadata['name']) && !isName(metadata['generateName']))) {
-    return err(`${place}: the ${kind} has no metadata.name; add one, such as \`metadata: { name: web }\``);
+    return err(`${location}: the ${kind} has no metadata.name; add one, such as \`metadata: { name: web }\``);
   }
   return ok([{ object: value as unknown as NewObject<ApiObject>, path }]);
 }

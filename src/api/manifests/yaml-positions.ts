@@ -24,7 +24,7 @@ const remedies: Readonly<Partial<Record<ErrorCode, string>>> = {
 };
 
 /** Replaces the parser's messages with simpler ones. */
-const simpler: readonly (readonly [RegExp, string])[] = [
+const simplerMessages: readonly (readonly [RegExp, string])[] = [
   [/^Flow sequence .*/, 'unclosed ['],
   [/^Flow map .*/, 'unclosed {'],
   [/^Unexpected flow-seq-start.*/, 'unexpected ['],
@@ -36,9 +36,12 @@ const simpler: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Returns a one-line message with the syntax error and a remedy. */
-export function yamlSentence({ code, message }: YAMLError): string {
-  const said = message.split('\n')[0]!.replace(/(; please.*)? at line .*$/, '');
-  const what = simpler.reduce((text, [pattern, words]) => text.replace(pattern, words), said);
+export function yamlErrorMessage({ code, message }: YAMLError): string {
+  const original = message.split('\n')[0]!.replace(/(; please.*)? at line .*$/, '');
+  const what = simplerMessages.reduce(
+    (text, [pattern, replacement]) => text.replace(pattern, replacement),
+    original,
+  );
   const remedy = remedies[code];
   return `not valid YAML (${what}); fix the syntax there${remedy === undefined ? '' : `: ${remedy}`}`;
 }

@@ -58,10 +58,10 @@ export interface Condition {
  */
 export function withCondition(status: JsonMap, condition: Condition, now: string): JsonMap {
   const conditions = listOf(status['conditions']).map(mapOf);
-  const place = conditions.findIndex(({ type }) => type === condition.type);
-  const old = conditions[place];
+  const index = conditions.findIndex(({ type }) => type === condition.type);
+  const old = conditions[index];
   const time = old?.['status'] === condition.status ? old['lastTransitionTime'] : now;
   const next = { ...condition, lastTransitionTime: time };
   if (equalJson(mapOf(old), next)) return status;
-  return { ...status, conditions: place < 0 ? [...conditions, next] : conditions.with(place, next) };
+  return { ...status, conditions: index < 0 ? [...conditions, next] : conditions.with(index, next) };
 }

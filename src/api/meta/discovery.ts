@@ -89,15 +89,15 @@ export function aggregatedDiscovery(
   formVersion: AggregatedVersion = 'v2',
   stale: readonly GroupVersion[] = [],
 ): Json {
-  const places = [...resources, ...stale];
-  const groups = root === 'api' ? [''] : groupsOf(places);
+  const groupVersions = [...resources, ...stale];
+  const groups = root === 'api' ? [''] : groupsOf(groupVersions);
   return {
     kind: 'APIGroupDiscoveryList',
     apiVersion: `apidiscovery.k8s.io/${formVersion}`,
     metadata: {},
     items: groups.map((group) => ({
       metadata: group === '' ? {} : { name: group },
-      versions: versionsOf(places, group).map((version) => {
+      versions: versionsOf(groupVersions, group).map((version) => {
         const served = resources.filter((one) => one.group === group && one.version === version);
         if (served.length === 0) return { version, freshness: 'Stale' };
         return { version, resources: byName(served).map(aggregated), freshness: 'Current' };

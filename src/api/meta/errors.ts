@@ -85,12 +85,12 @@ export function invalid(
   name: string,
   all: readonly FieldError[],
 ): ApiError {
-  const errors = toldOf(all);
+  const errors = truncateErrors(all);
   const qualifiedKind = kind.group === '' ? kind.kind : `${kind.kind}.${kind.group}`;
   // Identical messages are reported once, as in apimachinery's aggregate errors.
-  const sentences = [...new Set(errors.map(fieldErrorText))];
-  const [only] = sentences;
-  const list = sentences.length === 1 ? (only ?? '') : `[${sentences.join(', ')}]`;
+  const messages = [...new Set(errors.map(fieldErrorText))];
+  const [only] = messages;
+  const list = messages.length === 1 ? (only ?? '') : `[${messages.join(', ')}]`;
   const causes: readonly StatusCause[] = errors.map((error) => ({
     reason: fieldErrorReason(error),
     message: fieldErrorBody(error),
@@ -105,7 +105,7 @@ export function invalid(
 }
 
 /** Returns the leading errors, up to and including the one that exceeds the length limit. */
-function toldOf(errors: readonly FieldError[]): readonly FieldError[] {
+function truncateErrors(errors: readonly FieldError[]): readonly FieldError[] {
   let length = 0;
   const last = errors.findIndex((error) => (length += fieldErrorText(error).length) > complaintsLengthMax);
   return last === -1 ? errors : errors.slice(0, last + 1);

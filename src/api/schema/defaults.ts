@@ -1,6 +1,6 @@
 import { isMap, setOwn } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
-import { inThousandths } from '../formats/quantity.ts';
+import { roundToMilli } from '../formats/quantity.ts';
 import { reachableFrom } from './library.ts';
 import type { Field, FieldType, Struct } from './schema.ts';
 import { isLeftOut } from './zero.ts';
@@ -57,7 +57,7 @@ function defaulted(type: FieldType, value: unknown, complete?: unknown): unknown
         const item = value[key];
         const next =
           isResourceList(type) && typeof item === 'string'
-            ? inThousandths(item)
+            ? roundToMilli(item)
             : defaulted(type.element, item);
         if (next !== item) setOwn((result ??= { ...value }), key, next);
       }

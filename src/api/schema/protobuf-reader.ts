@@ -4,7 +4,7 @@ import { ProtoError, ProtoReader, wire } from '../../base/protobuf.ts';
 import { setOwn } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { canonicalQuantityText, quantityShapeMessage } from '../formats/quantity.ts';
-import { roundingSentence } from '../formats/rounded-integers.ts';
+import { roundingMessage } from '../formats/rounded-integers.ts';
 import { formatTime } from '../formats/time.ts';
 import { readJson } from './json-reader.ts';
 import { isKnownType, structNamed } from './library.ts';
@@ -190,7 +190,7 @@ function readScalar(type: ScalarType, reader: ProtoReader, depth: number): unkno
 
 function readInt64(reader: ProtoReader): number {
   const value = reader.int64Exact();
-  if (typeof value === 'bigint' && isExact) throw new ProtoError(roundingSentence(String(value)));
+  if (typeof value === 'bigint' && isExact) throw new ProtoError(roundingMessage(String(value)));
   return Number(value);
 }
 

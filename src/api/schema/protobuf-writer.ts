@@ -3,7 +3,7 @@ import { must } from '../../base/assert.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import { ProtoWriter } from '../../base/protobuf.ts';
-import { escapedAsByGo, isMap } from '../formats/json.ts';
+import { escapeJsonLikeGo, isMap } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { stringifyJson } from '../formats/large-integers.ts';
 import { parseTime } from '../formats/time.ts';
@@ -147,7 +147,7 @@ function writeScalar(writer: ProtoWriter, number: number, type: ScalarType, valu
       if (typeof value === 'string') writeTime(writer, value, Number(value.slice(20, 26)) * 1000);
       break;
     default:
-      if (value !== null) writer.elementBytes(1, encodeUtf8(escapedAsByGo(stringifyJson(value))));
+      if (value !== null) writer.elementBytes(1, encodeUtf8(escapeJsonLikeGo(stringifyJson(value))));
   }
   writer.end(start);
 }

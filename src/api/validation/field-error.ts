@@ -1,4 +1,4 @@
-import { escapedAsByGo } from '../formats/json.ts';
+import { escapeJsonLikeGo } from '../formats/json.ts';
 import { stringifyJson } from '../formats/large-integers.ts';
 
 /** What kind of rule a field broke; decides the words before the detail (apimachinery's `field.ErrorType`). */
@@ -62,5 +62,5 @@ export function fieldErrorText(error: FieldError): string {
 function showValue(value: unknown): string {
   if (value === undefined || value === null) return 'null';
   const text = stringifyJson(value);
-  return typeof value === 'string' ? text : escapedAsByGo(text);
+  return typeof value === 'string' ? text : escapeJsonLikeGo(text);
 }

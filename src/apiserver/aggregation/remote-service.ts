@@ -1,6 +1,6 @@
 import { equalJson, listOf, mapOf, textOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
-import { embeddedJson } from '../../api/formats/nesting.ts';
+import { parseEmbeddedJson } from '../../api/formats/nesting.ts';
 import type { ServedResource, Subresource, Verb } from '../../api/meta/resource.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import { decodeBase64 } from '../../base/base64.ts';
@@ -253,6 +253,6 @@ function parseResourceList(text: string, group: string, version: string): readon
 }
 
 function jsonIn(text: string): JsonMap | undefined {
-  const json = embeddedJson(text);
+  const json = parseEmbeddedJson(text);
   return json === undefined ? undefined : mapOf(json);
 }

@@ -2,7 +2,7 @@ import { success } from '../../api/meta/errors.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import { trackUpdate } from '../../api/managed/tracking.ts';
 import type { Writer } from '../../api/managed/tracking.ts';
-import { leaseTurnHeader } from '../../api/meta/fencing-token.ts';
+import { fencingTokenHeader } from '../../api/meta/fencing-token.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import { structNamed } from '../../api/schema/library.ts';
 import type { Struct } from '../../api/schema/schema.ts';
@@ -127,7 +127,7 @@ export class ResourceCall {
   }
 
   #optionsOf(dryRun: boolean, fieldManager: string): WriteOptions {
-    const turn = this.request.headers[leaseTurnHeader];
+    const turn = this.request.headers[fencingTokenHeader];
     return {
       dryRun,
       user: this.user,

@@ -1,6 +1,6 @@
 import { badRequest, conflict } from '../../api/meta/errors.ts';
-import { leaseTurnOf } from '../../api/meta/fencing-token.ts';
-import type { LeaseTurn } from '../../api/meta/fencing-token.ts';
+import { fencingTokenOf } from '../../api/meta/fencing-token.ts';
+import type { FencingToken } from '../../api/meta/fencing-token.ts';
 import type { Lease } from '../../api/types/coordination.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import { encodeUtf8, equalBytes } from '../../base/bytes.ts';
@@ -23,7 +23,7 @@ export interface Fence {
 const fencesPrefix = '/registry/leaseturns/';
 
 /** Of what a client said in the header `leaseTurnHeader`. @throws ApiError BadRequest */
-export function fenceOf(turn: LeaseTurn): Fence {
+export function fenceOf(turn: FencingToken): Fence {
   const [namespace, name, transitions, holder] = turn.split('/');
   if (!namespace || !name || !transitions || !holder) {
     throw badRequest(`no turn of a lease: ${JSON.stringify(turn)}; NAMESPACE/NAME/TRANSITIONS/HOLDER is one`);
@@ -52,10 +52,10 @@ function turnsOf(object: ApiObject): readonly Claim[] {
   const lease = object as Lease;
   if (lease.spec?.leaseTransitions === undefined) return [];
   const { namespace, name } = lease.metadata;
-  return [{ key: `${fencesPrefix}${namespace}/${name}`, value: leaseTurnOf(lease) }];
+  return [{ key: `${fencesPrefix}${namespace}/${name}`, value: fencingTokenOf(lease) }];
 }
 
 /** As claims are written. */
-function encodeValue(turn: LeaseTurn): Uint8Array {
+function encodeValue(turn: FencingToken): Uint8Array {
   return encodeUtf8(JSON.stringify(turn));
 }

@@ -1,5 +1,5 @@
 import type { JsonMap } from '../../api/formats/json.ts';
-import { escapedAsByGo } from '../../api/formats/json.ts';
+import { escapeJsonLikeGo } from '../../api/formats/json.ts';
 import { stringifyJson } from '../../api/formats/large-integers.ts';
 import { decodeProtobufObject, encodeProtobuf, schemaTypeOfObject } from '../../api/formats/protobuf.ts';
 import type { Resource } from '../../api/meta/resource.ts';
@@ -106,7 +106,7 @@ const mayBeLargeInteger = /\d{16}/;
  */
 export function storedJsonOf(object: Partial<ApiObject>): string {
   const text = stringifyJson(object);
-  return object.kind === 'ControllerRevision' ? escapedAsByGo(text) : text;
+  return object.kind === 'ControllerRevision' ? escapeJsonLikeGo(text) : text;
 }
 
 const newline = 10;

@@ -1,7 +1,7 @@
 import { relative } from 'node:path';
 
 import { parseManifests } from '../../api/manifests/manifest.ts';
-import { findManifestMistake } from '../../api/manifests/manifest-check.ts';
+import { validateManifest } from '../../api/manifests/manifest-check.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import type { ReplicationController } from '../../api/types/core.ts';
 import type { ApiObject, NewObject } from '../../api/types/meta.ts';
@@ -36,7 +36,7 @@ export function readManifest(file: string): readonly NewObject<ApiObject>[] {
   const text =
     readInput(file) ?? refuse(`--manifest ${shown} does not exist: name a YAML file with Kubernetes objects`);
   const kinds = Object.values(applicable);
-  const parsed = parseManifests(text, shown, (object) => findManifestMistake(object, kinds, '`drydock up`'));
+  const parsed = parseManifests(text, shown, (object) => validateManifest(object, kinds, '`drydock up`'));
   if (!parsed.ok) return refuse(parsed.error);
   if (parsed.value.length === 0) {
     return refuse(`${shown} holds no objects: put one Kubernetes object in each of its YAML documents`);
