@@ -9,7 +9,7 @@ import { requires } from '../requirements.ts';
 
 const built = join(import.meta.dirname, '../../dist/src');
 
-/** A node's name service as a process in the node's namespace. */
+/** Runs a node's DNS server as a process in the node's network namespace. */
 const program = `
   const load = (path) => import('${built}/' + path);
   const [{ DnsServer }, { ClusterZone }, { ObjectStore }, { OsDatagrams }, { createOsPlatform }] = await Promise.all(

@@ -15,7 +15,7 @@ import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { silent } from '../kubelet/worlds.ts';
 import { serviceOf, sliceOf } from '../proxy/objects.ts';
 
-/** A real resolver (c-ares) asks. */
+/** These tests use a real resolver (c-ares) as the client. */
 describe('the cluster’s names', () => {
   const platform = createOsPlatform({ hostname: 'dns', logger: silent });
   const resolver = new Resolver({ timeout: 2000, tries: 1 });

@@ -7,11 +7,11 @@ import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { silent } from '../kubelet/worlds.ts';
 
 /**
- * Machines as network namespaces, on one cable: 10.77.0.11, .12, … All names begin with a random prefix of their own; the machine's own
- * network is not touched.
+ * Test hosts as network namespaces on one bridge, with the addresses 10.77.0.11, .12 and so on. All names
+ * have a random prefix, and the machine's own network is not changed.
  */
 export class TestHosts implements Disposable {
-  /** Six characters. */
+  /** The six-character prefix of all names. */
   readonly prefix = `t${randomBytes(3).toString('hex').slice(0, 5)}`;
   readonly platform = createOsPlatform({ hostname: 'test', logger: silent });
   readonly hosts: readonly NetworkCommands[];
@@ -48,7 +48,7 @@ export class TestHosts implements Disposable {
     return `10.77.0.${11 + host}`;
   }
 
-  /** Answers each connection to a port in a namespace with `NAME CLIENT`: who answers, and whom it sees. */
+  /** Starts a server in a namespace that responds to each connection with `NAME CLIENT_ADDRESS`. */
   async serve(namespacePath: string, port: number, name: string): Promise<void> {
     await this.runNode(
       namespacePath,
@@ -59,7 +59,7 @@ export class TestHosts implements Disposable {
     );
   }
 
-  /** Runs a program of Node's in a namespace until the end. Resolves when it has written something. */
+  /** Runs a Node.js program in a namespace until the hosts are disposed. Resolves on its first output. */
   async runNode(namespacePath: string, ...program: readonly string[]): Promise<void> {
     const words = program.length === 1 ? ['-e', ...program] : program;
     const child = spawn('nsenter', [`--net=${namespacePath}`, process.execPath, ...words], {

@@ -1,11 +1,11 @@
 import { spawnSync } from 'node:child_process';
 
-/** What a server answers to somebody in a namespace; `refused` or `timeout` when none does. */
+/** Connects from a namespace and returns the server's response, or `refused` or `timeout`. */
 export async function ask(namespacePath: string, host: string, port: number): Promise<string> {
   return (await askOften(namespacePath, host, port, 1))[0]!;
 }
 
-/** The same over several connections, one after the other. */
+/** Like `fetchFrom`, but over `times` consecutive connections. */
 export async function askOften(
   namespacePath: string,
   host: string,

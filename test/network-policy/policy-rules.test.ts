@@ -44,7 +44,7 @@ describe('NetworkPolicies as nftables', () => {
     { ...podOf('host', '10.77.0.1', { app: 'client' }), spec: { hostNetwork: true, containers: [] } },
   ];
   const namespaces = ['default', 'ops'].map(namespaceOf);
-  /** Chains without the table's name. */
+  /** Returns the generated chains, keyed without the table's name. */
   const chainsOf = (...policies: readonly NetworkPolicy[]): Record<string, readonly string[]> =>
     Object.fromEntries(
       [...policyObjects({ policies, pods, namespaces }, 'node-1').chains].map(([name, rules]) => [

@@ -12,7 +12,7 @@ function sliceWith(...endpoints: readonly Endpoint[]): EndpointSlice {
   return { ...sliceOf([]), endpoints };
 }
 
-/** Addresses for all and for this node alone. */
+/** Returns the selected addresses for the policies Cluster and Local. */
 function chosen(...endpoints: readonly Endpoint[]): readonly string[] {
   const { cluster, local } = selectEndpoints('', 'TCP', [sliceWith(...endpoints)], place);
   return [cluster, local].map((each) => each.map(({ ip }) => ip).join(' '));

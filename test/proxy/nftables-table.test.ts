@@ -9,7 +9,7 @@ const place = { podCidrs: ['10.244.1.0/24'], serviceCidrs: ['10.96.0.0/16'] };
 const near = { ip: '10.244.1.2', port: 8080, isLocal: true } as const;
 const far = { ip: '10.244.2.2', port: 8080 };
 
-/** The scripts of changes, one after the other, without the name of the table. */
+/** Returns the scripts for a sequence of changes, without the table's name. */
 function scriptsOf(...steps: readonly (ProxyRule | string)[]): string {
   const table = new NftablesTable(place);
   table.script();
@@ -121,7 +121,10 @@ describe('the nftables of a Service', () => {
   });
 });
 
-/** What a script leaves. Stricter than the kernel: no element is added twice, and nothing taken that is not there. */
+/**
+ * Applies a script to a model of the table. It is stricter than the kernel: adding an element twice or
+ * deleting a missing one fails.
+ */
 function play(state: Set<string>, script: string): void {
   for (const line of script.split('\n').filter((each) => each !== '')) {
     const [verb = '', what = '', ...rest] = line.split(' ');
@@ -162,7 +165,7 @@ it('by changes comes to the same as by writing everything', () => {
         const removed = isRemoved && isThere ? [rule.key] : [];
         play(state, table.change({ set: isRemoved ? [] : [rule], removed }));
       }
-      // The last one lets go of chains that were left for a moment.
+      // An empty change deletes the chains whose removal was deferred.
       play(state, table.change({ set: [], removed: [] }));
       const whole = new Set<string>();
       const services = table.script();

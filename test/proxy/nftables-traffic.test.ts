@@ -14,7 +14,7 @@ import { serviceOf, sliceOf } from './objects.ts';
 
 const podCidrsOf = (node: number) => [`10.244.${node + 1}.0/24`, `fd00:244:${node + 1}::/64`] as const;
 
-/** Two nodes with a pod each that serves, a third host outside of the cluster, and a pod that only asks. */
+/** The setup has two nodes with one server pod each, a client pod, and a third host outside the cluster. */
 describe('Services through nftables', requires('test-hosts'), () => {
   let machines: TestHosts;
   let backends: readonly NftablesBackend[];
@@ -25,7 +25,7 @@ describe('Services through nftables', requires('test-hosts'), () => {
   const vip = '10.96.0.10';
   const node = '10.77.0.11';
 
-  /** The objects as each node's proxy sees them. */
+  /** Applies a Service and its endpoints to each node's proxy. */
   async function show(service: Service, pods: readonly PodAddress[]): Promise<void> {
     const nodeOf = (ip: string): string => (ip === far.ips[0] ? 'h2' : 'h1');
     const isV6 = service.spec.clusterIP!.includes(':');

@@ -17,7 +17,10 @@ export function serviceOf(spec: Partial<Service['spec']> = {}, name = 'web'): Se
   };
 }
 
-/** Endpoints in short: `127.20.0.2` is ready, `!127.20.0.2` is not, `~127.20.0.2` serves and terminates. */
+/**
+ * Builds a slice from shorthand: `127.20.0.2` is ready, `!127.20.0.2` is not, and `~127.20.0.2` is serving
+ * but terminating.
+ */
 export function sliceOf(
   endpoints: readonly string[],
   ports: EndpointSlice['ports'] = [{ port: 8080 }],

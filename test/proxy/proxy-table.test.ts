@@ -6,7 +6,7 @@ import { buildProxyTable, diffProxyTables } from '../../src/proxy/proxy-table.ts
 import type { ProxyTable } from '../../src/proxy/proxy-table.ts';
 import { ruleOf, serviceOf, sliceOf } from './objects.ts';
 
-/** A table in lines: `127.96.0.10:80/TCP default/web -> 127.20.0.2:8080`. */
+/** Formats each rule as a line such as `127.96.0.10:80/TCP default/web -> 127.20.0.2:8080`. */
 function linesOf(table: ProxyTable): string[] {
   return table.map(({ key, service, endpoints, affinitySeconds }) => {
     const targets = endpoints.map(({ ip, port }) => `${ip}:${port}`).join(' ');

@@ -8,7 +8,7 @@ import { FakeApiClient } from '../kubelet/fake-api-client.ts';
 import { simWorld } from '../kubelet/worlds.ts';
 import { serviceOf, sliceOf } from './objects.ts';
 
-/** Writes down what it is told. */
+/** Records the calls that it receives. */
 class RecordingBackend implements ProxyBackend {
   readonly calls: string[] = [];
 
@@ -40,7 +40,7 @@ it('tells its backend the differences, after both caches have synced, and closes
       sliceOf(['127.20.0.2', '127.20.0.3']) as NewObject<EndpointSlice>,
     );
     await platform.clock.sleep(1_000);
-    // A change that the table does not show is not told.
+    // A change that does not affect the table does not reach the backend.
     api.put<Service>('services', { ...serviceOf(), status: { note: 1 } } as NewObject<Service>);
     await platform.clock.sleep(1_000);
 

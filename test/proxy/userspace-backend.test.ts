@@ -16,7 +16,7 @@ type ProxyWorld = World & { readonly platform: Platform };
 const service = { host: '127.97.0.10', port: 23_480 };
 const ignore: StreamEvents = { data() {}, drained() {}, ended() {}, closed() {} };
 
-/** Connects, sends, ends, and resolves with what came back until the other side ended or broke. */
+/** Connects, sends `text` and half-closes. Resolves with everything received until the connection closes. */
 async function talk(platform: Platform, text: string, address = service): Promise<string> {
   const chunks: Uint8Array[] = [];
   const done = deferred<void>();
@@ -33,7 +33,7 @@ async function talk(platform: Platform, text: string, address = service): Promis
   return decodeUtf8(concatBytes(chunks));
 }
 
-/** Answers with its name, then all it was sent, once the client has ended: so it needs the half close. */
+/** Starts a server that responds with its address and the input, but only after the client half-closes. */
 async function startEcho(platform: Platform, host: string, port = 8080): Promise<Listener> {
   return await platform.network.streams.listen({ host, port }, (stream) => {
     const chunks: Uint8Array[] = [];
@@ -128,7 +128,7 @@ function proxySuite(name: string, make: () => Promise<ProxyWorld>): void {
     it('closes at once when there are no endpoints', () =>
       inWorld(async (platform, backend) => {
         await backend.apply({ set: [rule([])], removed: [] });
-        // The break may come before the connection is through: both are "at once".
+        // The reset may arrive before or after the connection is established.
         expect(await talk(platform, 'hello').catch((error: unknown) => (error as NetworkError).code)).toMatch(
           /^(ECONNRESET)?$/,
         );
@@ -217,7 +217,8 @@ function proxySuite(name: string, make: () => Promise<ProxyWorld>): void {
         client.destroy();
         await listener.close();
         expect(equalBytes(concatBytes(chunks), payload)).toBe(true);
-        // The kernel's buffers take their part on a real host; the relay itself takes next to nothing.
+        // On a real host the kernel's buffers can absorb the response, so backpressure is checked only in
+        // simulation.
         if (name === 'sim') expect(aheadBytes).toBeLessThan(size);
       }));
   });

@@ -3,7 +3,7 @@ import { expect, it, vi } from 'vitest';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { ChannelSocket } from '../../src/streaming/channel-socket.ts';
 
-/** A short text message whose mask changes nothing. */
+/** Builds a short text frame with an all-zero mask. */
 function frameOf(text: string): Uint8Array {
   return Uint8Array.of(0x81, 0x80 | text.length, 0, 0, 0, 0, ...encodeUtf8(text));
 }

@@ -5,7 +5,7 @@ import { Relay } from '../../src/proxy/relay.ts';
 import { Tunnel } from '../../src/streaming/tunnel.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 
-/** One whose reader is behind. */
+/** Returns a stream whose write buffer is always full. */
 function slowStream() {
   return {
     remoteHost: 'there',
@@ -18,7 +18,7 @@ function slowStream() {
   };
 }
 
-/** Each gives the events of one side, of which `other` is the other. */
+/** Each function connects `other` to a second stream and returns that stream's handlers. */
 const joints: Readonly<Record<string, (other: ByteStream) => Promise<StreamEvents>>> = {
   async tunnel(other) {
     const tunnel = new Tunnel();

@@ -8,7 +8,7 @@ import { HeaderReader, HeaderWriter } from '../../src/streaming/spdy-headers.ts'
 
 describe('SPDY headers', () => {
   it('are compressed with the dictionary that everybody has', () => {
-    // The checksum of the dictionary stands in the stream: RFC 1950, DICTID.
+    // The stream contains the dictionary's checksum (RFC 1950, DICTID).
     const bytes = new HeaderWriter().write({ streamtype: 'error' });
     expect([...bytes.subarray(2, 6)]).toEqual([0xe3, 0xc6, 0xa7, 0xc2]);
     expect(() => inflateSync(bytes)).toThrow(/dictionary/);
@@ -21,7 +21,7 @@ describe('SPDY headers', () => {
   });
 
   it('are not unpacked where a few bytes could stand for gigabytes', () => {
-    // Zeros say that there are no headers; at level 0 they are as long packed as unpacked.
+    // Zeros encode an empty header list. Level 0 stores them uncompressed.
     const block = Buffer.alloc(100_000);
     const stored = deflateSync(block, { level: 0, finishFlush: constants.Z_SYNC_FLUSH });
     expect(new HeaderReader().read(stored)).toBeUndefined();
@@ -35,7 +35,7 @@ describe('a SPDY connection', () => {
     const wire = (other: number): ByteStream => ({
       remoteHost: '',
       isWrittenOut: true,
-      // One byte at a time: frames come in any pieces.
+      // Deliver one byte at a time, because frames can be split anywhere.
       write: (bytes) => {
         for (const byte of bytes) ends[other]!.data(Uint8Array.of(byte));
         return true;

@@ -7,7 +7,7 @@ import { WebSocket } from '../../src/streaming/web-socket.ts';
 import { Yamux } from '../../src/streaming/yamux.ts';
 import { ManualClock } from '../apiserver/test-platform.ts';
 
-/** One whose reader is behind. */
+/** Returns a stream whose write buffer is always full. */
 function slowStream() {
   return {
     remoteHost: 'there',

@@ -9,7 +9,7 @@ const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const bytesOf = (words: string): Uint8Array => new TextEncoder().encode(words);
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-/** Both ends of a connection that delivers in pieces of `pieceBytes`, and can be held up or cut. */
+/** Both ends of a connection that delivers in pieces of `pieceBytes`, and can be stalled or cut. */
 class Wire {
   readonly clock = new ManualClock();
   readonly ends: StreamEvents[] = [];
