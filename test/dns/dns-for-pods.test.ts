@@ -26,7 +26,7 @@ const program = `
   });
   console.log('listens');`;
 
-it('a pod asks its node for names', requires('test-hosts'), async () => {
+it('a pod resolves names through its node’s DNS server', requires('test-hosts'), async () => {
   using machines = new TestHosts(1);
   const [commands] = machines.hosts;
   const network = await BridgeNetwork.open({

@@ -9,8 +9,8 @@ function answerWith(record: DnsRecord): Uint8Array {
   return writeAnswer(query, { code: 'NOERROR', answers: [record] }, 5);
 }
 
-describe('an answer', () => {
-  it('spells the target of an SRV record out', () => {
+describe('a DNS response', () => {
+  it('does not compress the target of an SRV record', () => {
     const bytes = answerWith({ type: 'SRV', name: '_a._tcp.web.svc', target: 'web.svc', port: 1, weight: 1 });
     expect(String.fromCharCode(...bytes.subarray(-9))).toBe('\x03web\x03svc\0');
   });
@@ -18,14 +18,14 @@ describe('an answer', () => {
   it.each([
     ['A', '192.0.2.1', 4],
     ['AAAA', '1:2:3:4:5:6:7:8', 16],
-  ] as const)('cannot be read with an %s record that is too short', (type, data, length) => {
+  ] as const)('is rejected if an %s record is too short', (type, data, length) => {
     const bytes = answerWith({ type, name: 'a', data });
     expect(readAddresses(bytes)).toEqual([{ type, name: 'a', data }]);
     expect(readAddresses(bytes.with(-length - 1, length - 1).subarray(0, -1))).toBeUndefined();
   });
 });
 
-it('takes no question for a name that is longer than names are', () => {
+it('rejects a query whose name exceeds the maximum length', () => {
   const ask = (last: string) => readQuery(writeQuery(1, 'a.'.repeat(126) + last, recordTypes.A));
   expect(ask('a')?.name).toHaveLength(253);
   expect(ask('aa')).toBeUndefined();

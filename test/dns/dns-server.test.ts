@@ -16,7 +16,7 @@ import { silent } from '../kubelet/worlds.ts';
 import { serviceOf, sliceOf } from '../proxy/objects.ts';
 
 /** These tests use a real resolver (c-ares) as the client. */
-describe('the cluster’s names', () => {
+describe('cluster DNS', () => {
   const platform = createOsPlatform({ hostname: 'dns', logger: silent });
   const resolver = new Resolver({ timeout: 2000, tries: 1 });
   const servers: DnsServer[] = [];
@@ -70,7 +70,7 @@ describe('the cluster’s names', () => {
 
   const zone = 'default.svc.cluster.local';
 
-  it('of a Service are its addresses, of both families', async () => {
+  it('resolves a Service to its addresses in both families', async () => {
     expect(await resolver.resolve4(`web.${zone}`)).toEqual(['127.96.0.10']);
     expect(await resolver.resolve4(`WEB.${zone}`)).toEqual(['127.96.0.10']);
     expect(await resolver.resolve6(`web.${zone}`)).toEqual(['fd01::10']);
@@ -81,7 +81,7 @@ describe('the cluster’s names', () => {
     expect(await resolver.reverse('fd01::10')).toEqual([`web.${zone}`]);
   });
 
-  it('of a Service without an address are those of its ready pods', async () => {
+  it('resolves a headless Service to its ready pods', async () => {
     expect((await resolver.resolve4(`db.${zone}`)).toSorted()).toEqual(['10.244.1.2', '10.244.1.4']);
     expect(await resolver.resolve4(`db-0.db.${zone}`)).toEqual(['10.244.1.2']);
     expect(await resolver.reverse('10.244.1.2')).toEqual([`db-0.db.${zone}`]);
@@ -91,29 +91,29 @@ describe('the cluster’s names', () => {
     expect(pods.toSorted()).toEqual([`10-244-1-4.db.${zone}:5432`, `db-0.db.${zone}:5432`]);
   });
 
-  it('of many pods come by TCP', async () => {
+  it('serves a large response over TCP', async () => {
     expect(await resolver.resolve4(`crowd.${zone}`)).toHaveLength(120);
   });
 
-  it('of peers are found without the name of a port, and are not there before one is ready', async () => {
+  it('serves SRV records for peers without a port name, and NXDOMAIN until one is ready', async () => {
     const peers = (await resolver.resolveSrv(`db.${zone}`)).map(({ name }) => name);
     expect(peers.toSorted()).toEqual([`10-244-1-4.db.${zone}`, `db-0.db.${zone}`]);
     await expect(resolver.resolve4(`empty.${zone}`)).rejects.toMatchObject({ code: 'ENOTFOUND' });
   });
 
-  it('all come to who has ended his connection, which is then closed', async () => {
+  it('responds to all pipelined queries after the client half-closes, then closes', async () => {
     const names = ['www.default.svc.example', ...Array.from({ length: 200 }, () => `crowd.${zone}`)];
     const queries = names.map((name, id) => framed(writeQuery(id, name, recordTypes.A)));
     const answers = await buffer(connect(servers.at(-1)!.address).end(Buffer.concat(queries)));
     expect(new FrameReader().push(answers).map((answer) => answer[1])).toEqual([...names.keys()]);
   });
 
-  it('lead outside, and other names are asked for there', async () => {
+  it('follows ExternalName aliases, and forwards other names upstream', async () => {
     expect(await resolver.resolve4(`outside.${zone}`)).toEqual(['192.0.2.80']);
     expect(await resolver.resolve4('www.default.svc.example')).toEqual(['192.0.2.80']);
   });
 
-  it('tell what is not there from what has other records', async () => {
+  it('distinguishes NXDOMAIN from a name without records of the type', async () => {
     await expect(resolver.resolve4(`nobody.${zone}`)).rejects.toMatchObject({ code: 'ENOTFOUND' });
     await expect(resolver.resolve4(`_tcp.web.${zone}`)).rejects.toMatchObject({ code: 'ENODATA' });
     await expect(resolver.resolve4('default.svc.cluster.local')).rejects.toMatchObject({ code: 'ENODATA' });
@@ -121,7 +121,7 @@ describe('the cluster’s names', () => {
     expect(await resolver.resolveTxt('dns-version.cluster.local')).toEqual([['1.1.0']]);
   });
 
-  it('are not denied before they are known', async () => {
+  it('returns SERVFAIL instead of NXDOMAIN until the caches have synced', async () => {
     isReady = false;
     await expect(resolver.resolve4(`nobody.${zone}`)).rejects.toMatchObject({ code: 'ESERVFAIL' });
     isReady = true;

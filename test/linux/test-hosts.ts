@@ -68,7 +68,7 @@ export class TestHosts implements Disposable {
     this.#servers.push(child);
     await new Promise<void>((resolve, reject) => {
       child.stdout.once('data', () => resolve());
-      child.once('exit', (code) => reject(new Error(`${words.join(' ')} ended with ${code}`)));
+      child.once('exit', (code) => reject(new Error(`${words.join(' ')} exited with ${code}`)));
     });
   }
 

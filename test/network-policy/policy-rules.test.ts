@@ -54,19 +54,19 @@ describe('NetworkPolicies as nftables', () => {
     );
   const web = { matchLabels: { app: 'web' } };
 
-  it('deny what comes in when they allow nothing', () => {
+  it('deny all ingress when they have no rules', () => {
     expect(chainsOf(policyOf({ podSelector: web }))).toEqual({
       'ingress/default/p': [],
       'ingress-of/10.0.0.1': ['jump ingress/default/p', 'drop'],
     });
   });
 
-  it('have names that nft takes, however long their own are', () => {
+  it('get chain names that nft accepts, however long the policy’s name is', () => {
     const names = Object.keys(chainsOf(policyOf({ podSelector: web }, 'p'.repeat(253))));
     expect(Math.max(...names.map(({ length }) => length))).toBeLessThan(256);
   });
 
-  it('allow pods by labels, namespaces, blocks and ports', () => {
+  it('allow traffic by pod labels, namespaces, IP blocks and ports', () => {
     const from = [
       { podSelector: { matchLabels: { app: 'client' } } },
       { namespaceSelector: { matchLabels: { name: 'ops' } } },
@@ -82,7 +82,7 @@ describe('NetworkPolicies as nftables', () => {
     ]);
   });
 
-  it('ask for many ports in a chain of their own, not once for each of many blocks', () => {
+  it('put many ports in their own chain instead of repeating them for each IP block', () => {
     const from = Array.from({ length: 200 }, (_, i) => ({ ipBlock: { cidr: `192.0.2.${i}/32` } }));
     const ports = from.map((_, i) => ({ port: 1 + i }));
     const chains = chainsOf(policyOf({ podSelector: web, ingress: [{ from, ports }] }));
@@ -118,12 +118,12 @@ describe('NetworkPolicies as nftables', () => {
     ]);
   });
 
-  it('may have more rules than a function takes arguments', () => {
+  it('may have more rules than a function call can take as arguments', () => {
     const chains = new Map([['a', Array.from({ length: 130_000 }, () => 'accept')]]);
     expect(new ScriptLines().change(noObjects, { ...noObjects, chains })).toEqual([]);
   });
 
-  it('are about what goes out only if they say so, and add up', () => {
+  it('restrict egress only if they specify it, and are additive', () => {
     const both = chainsOf(
       policyOf({ podSelector: {}, egress: [{ to: [{ podSelector: web }] }] }, 'a'),
       policyOf({ podSelector: web, policyTypes: ['Egress'] }, 'b'),
@@ -166,7 +166,7 @@ describe('NetworkPolicies on traffic', requires('test-hosts'), () => {
     machines?.[Symbol.dispose]();
   });
 
-  it('lets in whom they name, by the port that they name, and the node always', async () => {
+  it('admit only the named peers on the named ports, and always the node', async () => {
     const from = [{ podSelector: { matchLabels: { app: 'friend' } } }];
     const podSelector = { matchLabels: { app: 'web' } };
     await hold(policyOf({ podSelector, ingress: [{ from, ports: [{ port: 'web' }] }] }));
@@ -178,7 +178,7 @@ describe('NetworkPolicies on traffic', requires('test-hosts'), () => {
     expect(await ask(machines.hosts[0]!.namespacePath!, addresses[0]!.ips[0], 8080)).toBe('web 10.244.1.1');
   });
 
-  it('keeps in what may not go out, and opens again when they are gone', async () => {
+  it('block egress, and allow it again once they are deleted', async () => {
     await hold(policyOf({ podSelector: { matchLabels: { app: 'stranger' } }, policyTypes: ['Egress'] }));
     expect(await Promise.all([askWeb(1), askWeb(2)])).toEqual([`web ${addresses[1]!.ips[0]}`, 'timeout']);
     await hold();

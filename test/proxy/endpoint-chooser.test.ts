@@ -10,7 +10,7 @@ const [a, b, c] = ['127.20.0.2', '127.20.0.3', '127.20.0.4'].map((ip) => ({ ip, 
 ];
 
 describe('endpoint chooser', () => {
-  it('goes round, and offers the others after the first', () => {
+  it('uses round robin, with the other endpoints as fallbacks', () => {
     const chooser = new EndpointChooser(ruleOf([a, b, c]));
     const choices = [1, 2, 3, 4].map(() => chooser.choose('client', 0, 3));
     expect(choices).toEqual([
@@ -22,11 +22,11 @@ describe('endpoint chooser', () => {
     expect(chooser.choose('client', 0, 2)).toEqual([b, c]);
   });
 
-  it('offers nothing where there is nothing', () => {
+  it('returns nothing for a rule without endpoints', () => {
     expect(new EndpointChooser(ruleOf([])).choose('client', 0, 3)).toEqual([]);
   });
 
-  it('keeps a client at its endpoint for as long as the rule says', () => {
+  it('keeps a client on its endpoint until the affinity timeout', () => {
     const chooser = new EndpointChooser(ruleOf([a, b, c], { affinitySeconds: 10 }));
     chooser.remember('x', b, 0);
     expect(chooser.choose('x', 1_000, 1)).toEqual([b]);
@@ -35,7 +35,7 @@ describe('endpoint chooser', () => {
     expect(chooser.choose('x', 10_000, 1)).toEqual([a]);
   });
 
-  it('lets a client go when its endpoint is gone, and continues with fewer', () => {
+  it('moves a client to a remaining endpoint when its own is removed', () => {
     const chooser = new EndpointChooser(ruleOf([a, b], { affinitySeconds: 10 }));
     chooser.remember('x', b, 0);
     chooser.replace(ruleOf([a], { affinitySeconds: 10 }));

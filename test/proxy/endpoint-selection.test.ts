@@ -25,7 +25,7 @@ const hinted = (ip: string, zone: string, nodeName = 'node-2'): Endpoint => ({
 });
 
 describe('endpoints of a Service', () => {
-  it('are those of the own zone when every one has a hint', () => {
+  it('are limited to the node’s zone when every endpoint has a hint', () => {
     expect(chosen(hinted('10.0.0.1', 'a'), hinted('10.0.0.2', 'b', 'node-1'))).toEqual([
       '10.0.0.1',
       '10.0.0.2',
@@ -34,7 +34,7 @@ describe('endpoints of a Service', () => {
     expect(chosen(hinted('10.0.0.1', 'b'), hinted('10.0.0.2', 'b'))).toEqual(['10.0.0.1 10.0.0.2', '']);
   });
 
-  it('are those of the own node before those of the zone', () => {
+  it('prefer node hints over zone hints', () => {
     const near = { ...hinted('10.0.0.1', 'a'), hints: { forNodes: [{ name: 'node-1' }] } };
     const far = { ...hinted('10.0.0.2', 'a'), hints: { forNodes: [{ name: 'node-2' }] } };
     expect(chosen(near, far)).toEqual(['10.0.0.1', '']);
@@ -47,7 +47,7 @@ describe('endpoints of a Service', () => {
     ).toEqual(['10.0.0.2', '10.0.0.1']);
   });
 
-  it('are dropped, not refused, when they are elsewhere and the policy is Local', () => {
+  it('on other nodes cause a drop instead of a reject under the policy Local', () => {
     const service = serviceOf({ internalTrafficPolicy: 'Local' });
     const [rule] = buildProxyTable([service], [sliceWith({ addresses: ['10.0.0.2'], nodeName: 'x' })], place);
     expect(rule).toMatchObject({ endpoints: [], isElsewhere: true });
@@ -64,7 +64,7 @@ it('a dual-stack Service has a rule of each family', () => {
   ]);
 });
 
-it('load balancers are told how many endpoints are on the node', () => {
+it('health checks count the endpoints on the node', () => {
   const service = serviceOf({ healthCheckNodePort: 31_000 });
   const here: Endpoint = { addresses: ['10.0.0.1'], nodeName: 'node-1' };
   const slices = [sliceWith(here, here, { addresses: ['10.0.0.2'], nodeName: 'node-2' })];

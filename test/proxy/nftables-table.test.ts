@@ -22,7 +22,7 @@ function scriptsOf(...steps: readonly (ProxyRule | string)[]): string {
 }
 
 describe('the nftables of a Service', () => {
-  it('that comes, changes, loses its endpoints and goes', () => {
+  it('that is added, changes, loses its endpoints and is removed', () => {
     const rule = ruleOf([near, far]);
     expect(scriptsOf(rule, ruleOf([far]), ruleOf([]), rule.key)).toMatchInlineSnapshot(`
       "add chain ip service-tcp/127.96.0.10/80
@@ -70,7 +70,7 @@ describe('the nftables of a Service', () => {
     `);
   });
 
-  it('that is open to the outside, to endpoints on this node alone', () => {
+  it('with external access and externalTrafficPolicy Local', () => {
     const entrance = { nodePort: 30_080, ips: ['192.0.2.7'], endpoints: [near, far], localEndpoints: [near] };
     expect(scriptsOf(ruleOf([near, far], { externalAccess: entrance }))).toMatchInlineSnapshot(`
       "add chain ip service-tcp/127.96.0.10/80
@@ -90,7 +90,7 @@ describe('the nftables of a Service', () => {
     `);
   });
 
-  it('whose balancer lets few in', () => {
+  it('with loadBalancerSourceRanges', () => {
     const guarded = { ips: ['192.0.2.7'], sourceRanges: ['10.77.0.0/24', '192.0.2.0/24'] };
     const entrance = { ips: ['192.0.2.7'], guarded, endpoints: [far] };
     expect(scriptsOf(ruleOf([far], { externalAccess: entrance }))).toMatchInlineSnapshot(`
@@ -109,7 +109,7 @@ describe('the nftables of a Service', () => {
     `);
   });
 
-  it('of IPv6', () => {
+  it('with an IPv6 address', () => {
     expect(scriptsOf(ruleOf([{ ip: 'fd00::2', port: 8080 }], { clusterIP: 'fd01::10' })))
       .toMatchInlineSnapshot(`
       "add chain ip6 service-tcp/fd01__10/80
@@ -136,11 +136,11 @@ function play(state: Set<string>, script: string): void {
     } else if (verb === 'add') {
       expect(what !== 'chain' && state.has(key), `added twice: ${line}`).toBe(false);
       state.add(key);
-    } else expect(state.delete(key), `not there: ${line}`).toBe(true);
+    } else expect(state.delete(key), `does not exist: ${line}`).toBe(true);
   }
 }
 
-it('by changes comes to the same as by writing everything', () => {
+it('incremental changes produce the same state as a full sync', () => {
   const ruleArbitrary = fc
     .record({
       port: fc.integer({ min: 80, max: 83 }),

@@ -88,7 +88,7 @@ describe('Services through nftables', requires('test-hosts'), () => {
     machines?.[Symbol.dispose]();
   });
 
-  it('spreads connections over the endpoints, which see the pod that asks', async () => {
+  it('balances connections over the endpoints, which see the client pod’s address', async () => {
     await show(serviceOf({ clusterIP: vip }), [near, far]);
     const answers = await fromPod(vip, 80, 30);
     expect(new Set(answers)).toEqual(new Set([`near ${client.ips[0]}`, `far ${client.ips[0]}`]));
@@ -130,20 +130,20 @@ describe('Services through nftables', requires('test-hosts'), () => {
     expect(await fromPod('10.96.0.11', 80)).toEqual([expect.stringMatching(/^far /)]);
   });
 
-  it('leads a pod to itself, and the node to pods', async () => {
+  it('routes a pod to itself, and the node to pods', async () => {
     await show(serviceOf({ clusterIP: vip }), [near]);
     expect(await ask(near.namespacePath!, vip, 80)).toBe('near 10.244.1.1');
     expect(await ask(machines.hosts[0]!.namespacePath!, vip, 80)).toMatch(/^near /);
   });
 
-  it('refuses at once what has no endpoints, and ports that a Service has not', async () => {
+  it('immediately rejects Services without endpoints, and unknown ports', async () => {
     await show(serviceOf({ clusterIP: vip }), []);
     expect(await fromPod(vip, 80)).toEqual(['refused']);
     await show(serviceOf({ clusterIP: vip }), [near]);
     expect(await fromPod(vip, 81)).toEqual(['refused']);
   });
 
-  it('does the same over IPv6', async () => {
+  it('works over IPv6', async () => {
     const clusterIP = 'fd00:96::10';
     await show(serviceOf({ clusterIP, sessionAffinity: 'ClientIP' }), [near]);
     expect(await fromPod(clusterIP, 80)).toEqual([`near ${client.ips[1]}`]);
@@ -152,19 +152,19 @@ describe('Services through nftables', requires('test-hosts'), () => {
     expect(await fromPod(clusterIP, 80)).toEqual(['refused']);
   });
 
-  it('keeps a client at its endpoint', async () => {
+  it('keeps a client on its endpoint with session affinity', async () => {
     await show(serviceOf({ clusterIP: vip, sessionAffinity: 'ClientIP' }), [near, far]);
     expect(new Set(await fromPod(vip, 80, 12)).size).toBe(1);
   });
 
-  it('opens a port of every node', async () => {
+  it('serves node ports', async () => {
     const ports = [{ port: 80, nodePort: 30_080 }];
     await show(serviceOf({ clusterIP: vip, type: 'NodePort', ports }), [near, far]);
     const answers = await fromOutside(node, 30_080, 20);
     expect(new Set(answers)).toEqual(new Set([`near 10.244.1.1`, `far ${node}`]));
   });
 
-  it('shows the client’s own address with externalTrafficPolicy Local, and to no pod elsewhere', async () => {
+  it('preserves the client’s address with externalTrafficPolicy Local, and uses only local pods', async () => {
     const ports = [{ port: 80, nodePort: 30_080 }];
     const spec = { clusterIP: vip, type: 'NodePort', ports, externalTrafficPolicy: 'Local' } as const;
     await show(serviceOf(spec), [near, far]);
@@ -174,7 +174,7 @@ describe('Services through nftables', requires('test-hosts'), () => {
     expect(await fromOutside(machines.addressOf(1), 30_080)).toEqual(['timeout']);
   });
 
-  it('lets only the named blocks in to a balancer’s address', async () => {
+  it('admits only the source ranges to a load balancer’s address', async () => {
     const balanced = (range: string): Service => ({
       ...serviceOf({ clusterIP: vip, type: 'LoadBalancer', loadBalancerSourceRanges: [range] }),
       status: { loadBalancer: { ingress: [{ ip: '192.0.2.7' }] } },
@@ -194,7 +194,7 @@ describe('Services through nftables', requires('test-hosts'), () => {
     expect(await fromPod(vip, 80)).toEqual(['timeout']);
   });
 
-  it('leads a UDP client that never pauses to a new Service, and to its next endpoint', async () => {
+  it('moves a continuously sending UDP client to a new Service, and then to its next endpoint', async () => {
     const withSocket = (namespace: string, script: string) => {
       const whole = `const socket = require('node:dgram').createSocket('udp4'); ${script}`;
       const child = spawn('nsenter', [`--net=${namespace}`, process.execPath, '-e', whole]);
@@ -225,7 +225,7 @@ describe('Services through nftables', requires('test-hosts'), () => {
     await hears('far');
   });
 
-  it('leaves nothing of a Service that is gone', async () => {
+  it('removes all rules of a deleted Service', async () => {
     await Promise.all(
       backends.map((backend, i) => backend.apply({ set: [], removed: tables[i]!.map(({ key }) => key) })),
     );

@@ -18,7 +18,7 @@ function linesOf(table: ProxyTable): string[] {
 describe('the proxy table', () => {
   const cases: readonly (readonly [string, Service[], EndpointSlice[], string[]])[] = [
     [
-      'ready endpoints, in order, without doubles',
+      'ready endpoints, sorted and without duplicates',
       [serviceOf()],
       [sliceOf(['127.20.0.3', '127.20.0.2']), sliceOf(['127.20.0.3', '!127.20.0.4'])],
       ['127.96.0.10:80/TCP default/web -> 127.20.0.2:8080 127.20.0.3:8080'],
@@ -30,13 +30,13 @@ describe('the proxy table', () => {
       ['127.96.0.10:80/TCP default/web -> '],
     ],
     [
-      'terminating ones only when none is ready',
+      'terminating endpoints when none is ready',
       [serviceOf()],
       [sliceOf(['~127.20.0.2', '!127.20.0.3'])],
       ['127.96.0.10:80/TCP default/web -> 127.20.0.2:8080'],
     ],
     [
-      'terminating ones not when one is ready',
+      'no terminating endpoints when one is ready',
       [serviceOf()],
       [sliceOf(['~127.20.0.2', '127.20.0.3'])],
       ['127.96.0.10:80/TCP default/web -> 127.20.0.3:8080'],
@@ -93,7 +93,7 @@ describe('the proxy table', () => {
     expect(linesOf(buildProxyTable(services, slices))).toEqual(expected);
   });
 
-  it('does not depend on the order it is told in', () => {
+  it('does not depend on the order of its inputs', () => {
     const services = ['a', 'b', 'c'].map((name, index) =>
       serviceOf({ clusterIP: `127.96.0.${index + 1}` }, name),
     );
@@ -112,7 +112,7 @@ describe('the proxy table', () => {
   });
 });
 
-it('a difference, applied, makes the one table the other', () => {
+it('applying the diff of two tables turns the first into the second', () => {
   const rule = fc.record({ address: fc.integer({ min: 1, max: 5 }), endpoints: fc.subarray([2, 3, 4]) });
   const table = fc.uniqueArray(rule, { selector: ({ address }) => address }).map((rules): ProxyTable =>
     rules.map(({ address, endpoints }) =>

@@ -12,7 +12,7 @@ it.each([
   expect(mapServiceAddress(clusterIP, serviceCidr, localBlock)).toBe(expected);
 });
 
-it('needs room for every address', () => {
+it('rejects a local CIDR that is too small, and an invalid Service CIDR', () => {
   expect(() => mapServiceAddress('127.96.0.1', '127.96.0.0/16', '127.97.0.0/24')).toThrow('room');
   expect(() => mapServiceAddress('127.96.0.1', '127.96.0.0/33', '127.97.0.0/24')).toThrow('serviceCidr');
 });

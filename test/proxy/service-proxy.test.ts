@@ -22,7 +22,7 @@ class RecordingBackend implements ProxyBackend {
   }
 }
 
-it('tells its backend the differences, after both caches have synced, and closes it in the end', async () => {
+it('sends its backend incremental changes after both caches have synced, and closes it on exit', async () => {
   const world = await simWorld();
   await world.run(async () => {
     const { platform } = world;

@@ -90,7 +90,7 @@ function proxySuite(name: string, make: () => Promise<ProxyWorld>): void {
       }
     };
 
-    it('serves a port of the node, for outsiders with endpoints of their own', () =>
+    it('serves a node port with its own set of endpoints', () =>
       inWorld(async (platform, backend, echo) => {
         const hosts = ['127.21.0.2', '127.21.0.3'];
         for (const host of hosts) await echo(host);
@@ -105,7 +105,7 @@ function proxySuite(name: string, make: () => Promise<ProxyWorld>): void {
         await expect(talk(platform, 'three', outside)).rejects.toMatchObject({ code: 'ECONNREFUSED' });
       }));
 
-    it('relays to the endpoints in turn, with half close', () =>
+    it('relays to the endpoints in round-robin order, with half-close', () =>
       inWorld(async (platform, backend, echo) => {
         const hosts = ['127.21.0.2', '127.21.0.3'];
         for (const host of hosts) await echo(host);
@@ -115,7 +115,7 @@ function proxySuite(name: string, make: () => Promise<ProxyWorld>): void {
         expect(answers).toEqual([`${hosts[0]}: one`, `${hosts[1]}: two`, `${hosts[0]}: three`]);
       }));
 
-    it('passes on a large request', () =>
+    it('relays a large request', () =>
       inWorld(async (platform, backend, echo) => {
         await echo('127.21.0.2');
         await backend.apply({ set: [rule(['127.21.0.2'])], removed: [] });
@@ -125,7 +125,7 @@ function proxySuite(name: string, make: () => Promise<ProxyWorld>): void {
         expect(answer.endsWith(text)).toBe(true);
       }));
 
-    it('closes at once when there are no endpoints', () =>
+    it('closes connections immediately when there are no endpoints', () =>
       inWorld(async (platform, backend) => {
         await backend.apply({ set: [rule([])], removed: [] });
         // The reset may arrive before or after the connection is established.
@@ -134,7 +134,7 @@ function proxySuite(name: string, make: () => Promise<ProxyWorld>): void {
         );
       }));
 
-    it('follows a changed rule, and lets go of a removed one', () =>
+    it('applies a changed rule, and stops listening for a removed one', () =>
       inWorld(async (platform, backend, echo) => {
         const host = '127.21.0.2';
         await echo(host);
@@ -165,7 +165,7 @@ function proxySuite(name: string, make: () => Promise<ProxyWorld>): void {
         expect(await talk(platform, 'hello')).toBe('');
       }));
 
-    it('gets its address later when it is taken now', () =>
+    it('retries binding an address that is in use', () =>
       inWorld(async (platform, backend, echo) => {
         const host = '127.21.0.2';
         await echo(host);
@@ -181,7 +181,7 @@ function proxySuite(name: string, make: () => Promise<ProxyWorld>): void {
         expect(answer).toBe(`${host}: x`);
       }));
 
-    it('passes on a large answer unharmed while the reader is slow', () =>
+    it('relays a large response intact to a slow reader', () =>
       inWorld(async (platform, backend) => {
         const host = '127.21.0.2';
         const size = 4 * 1024 * 1024;

@@ -8,7 +8,7 @@ function frameOf(text: string): Uint8Array {
   return Uint8Array.of(0x81, 0x80 | text.length, 0, 0, 0, 0, ...encodeUtf8(text));
 }
 
-it('ends a connection that sends what is no base64', () => {
+it('closes a connection that sends invalid base64', () => {
   const stream = {
     remoteHost: 'there',
     isWrittenOut: false,

@@ -35,7 +35,7 @@ const joints: Readonly<Record<string, (other: ByteStream) => Promise<StreamEvent
 };
 
 describe.each(Object.entries(joints))('a %s', (_, join) => {
-  it('lets out what one side has said before its orderly end', async () => {
+  it('flushes one side’s data after its orderly close', async () => {
     const other = slowStream();
     const events = await join(other);
     events.data(Uint8Array.of(1));
@@ -45,7 +45,7 @@ describe.each(Object.entries(joints))('a %s', (_, join) => {
     expect(other.destroy).not.toHaveBeenCalled();
   });
 
-  it('breaks when one side does', async () => {
+  it('aborts when one side is reset', async () => {
     const other = slowStream();
     (await join(other)).closed('reset');
     expect(other.destroy).toHaveBeenCalled();

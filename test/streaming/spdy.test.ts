@@ -7,20 +7,20 @@ import { SpdyConnection } from '../../src/streaming/spdy-connection.ts';
 import { HeaderReader, HeaderWriter } from '../../src/streaming/spdy-headers.ts';
 
 describe('SPDY headers', () => {
-  it('are compressed with the dictionary that everybody has', () => {
+  it('are compressed with the standard dictionary', () => {
     // The stream contains the dictionary's checksum (RFC 1950, DICTID).
     const bytes = new HeaderWriter().write({ streamtype: 'error' });
     expect([...bytes.subarray(2, 6)]).toEqual([0xe3, 0xc6, 0xa7, 0xc2]);
     expect(() => inflateSync(bytes)).toThrow(/dictionary/);
   });
 
-  it('are one stream: each is read with all before it', () => {
+  it('share one zlib stream across header blocks', () => {
     const [writer, reader] = [new HeaderWriter(), new HeaderReader()];
     for (const headers of [{ streamtype: 'error' }, {}, { streamtype: 'data', port: '80', requestid: '0' }])
       expect(reader.read(writer.write(headers))).toEqual(headers);
   });
 
-  it('are not unpacked where a few bytes could stand for gigabytes', () => {
+  it('are rejected if the compressed block exceeds the size limit', () => {
     // Zeros encode an empty header list. Level 0 stores them uncompressed.
     const block = Buffer.alloc(100_000);
     const stored = deflateSync(block, { level: 0, finishFlush: constants.Z_SYNC_FLUSH });
@@ -29,7 +29,7 @@ describe('SPDY headers', () => {
 });
 
 describe('a SPDY connection', () => {
-  it('carries streams both ways, and tells how they end', () => {
+  it('carries streams in both directions, and reports how they end', () => {
     const log: string[] = [];
     const ends: StreamEvents[] = [];
     const wire = (other: number): ByteStream => ({

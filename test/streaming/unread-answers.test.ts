@@ -33,12 +33,12 @@ const yamux = (stream: ByteStream): StreamEvents => new Yamux(stream, 'server', 
 const yamuxStream = (flag: number): number[] => [0, 1, 0, flag, 0, 0, 0, 1, 0, 0, 0, 0];
 
 describe.each([
-  ['pings of WebSocket', webSocket, [0x89, 0x80, 0, 0, 0, 0]],
-  ['pings of SPDY', spdy, [0x80, 3, 0, 6, 0, 0, 0, 4, 0, 0, 0, 1]],
-  ['pings of yamux', yamux, [0, 2, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0]],
-  ['streams of yamux that open and break', yamux, [...yamuxStream(1), ...yamuxStream(8)]],
+  ['WebSocket pings', webSocket, [0x89, 0x80, 0, 0, 0, 0]],
+  ['SPDY pings', spdy, [0x80, 3, 0, 6, 0, 0, 0, 4, 0, 0, 0, 1]],
+  ['yamux pings', yamux, [0, 2, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0]],
+  ['yamux streams that are opened and reset', yamux, [...yamuxStream(1), ...yamuxStream(8)]],
 ])('%s', (_, connect, question) => {
-  it('end the connection of one who never reads the answers, and not of one who is slow', () => {
+  it('disconnect a peer that never reads the replies, but not one that is only slow', () => {
     const stream = slowStream();
     const connection = connect(stream);
     const ask = (): void => {
@@ -53,7 +53,7 @@ describe.each([
   });
 });
 
-it('a ping that is longer than its protocol allows ends the connection', () => {
+it('a ping that is longer than its protocol allows closes the connection', () => {
   const [first, second] = [slowStream(), slowStream()];
   webSocket(first).data(Uint8Array.of(0x89, 0x80 | 126, 0, 126, ...new Uint8Array(4 + 126)));
   expect(first.end).toHaveBeenCalled();
@@ -61,7 +61,7 @@ it('a ping that is longer than its protocol allows ends the connection', () => {
   expect(second.destroy).toHaveBeenCalled();
 });
 
-it('a second SPDY stream of one id ends the connection', () => {
+it('a duplicate SPDY stream ID closes the connection', () => {
   const [stream, headers] = [slowStream(), new HeaderWriter()];
   const connection = spdy(stream);
   const open = (): void => {

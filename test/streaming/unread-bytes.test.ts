@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 
 import { UnreadBytes } from '../../src/streaming/unread-bytes.ts';
 
-it('gives out what came, in order, and never changes what it has given out', () => {
+it('returns the bytes in order, and never modifies those already returned', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.uint8Array(), fc.nat(12))), (steps) => {
       const unread = new UnreadBytes();
@@ -16,7 +16,7 @@ it('gives out what came, in order, and never changes what it has given out', () 
   );
 });
 
-it('does not move all that has come for each piece', () => {
+it('does not copy the whole buffer for each piece', () => {
   const unread = new UnreadBytes();
   const places = new Set<ArrayBufferLike>();
   for (let count = 0; count < 10_000; count++) {

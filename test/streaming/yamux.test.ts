@@ -25,7 +25,7 @@ class Wire {
   ) {
     this.client = new Yamux(this.#end(1, pieceBytes), 'client', this.clock, {
       opened: () => {
-        throw new Error('nobody opens a stream to here');
+        throw new Error('unexpected stream opened by the server');
       },
       closed: () => closed('client'),
     });
@@ -92,7 +92,7 @@ function listener(log: string[], who: string): StreamEvents {
 
 describe('yamux', () => {
   it.each([1, 7, 65_536])(
-    'carries streams both ways, in whatever pieces frames come: of %i',
+    'carries streams in both directions when frames arrive in pieces of %i bytes',
     async (pieceBytes) => {
       const log: string[] = [];
       const wire = new Wire(pieceBytes, (stream) => ({
@@ -121,7 +121,7 @@ describe('yamux', () => {
     },
   );
 
-  it('sends no more than its reader has room for, and holds nobody else up', async () => {
+  it('respects a slow reader’s window without blocking other streams', async () => {
     const got = new Map<number, number>();
     const streams: ByteStream[] = [];
     const wire = new Wire(65_536, (stream) => {
@@ -141,7 +141,7 @@ describe('yamux', () => {
     expect(log).toEqual(['slow drained']);
   });
 
-  it('waits for a connection that is full, and shares it when there is room again', () => {
+  it('waits while the connection is full, then shares it fairly', () => {
     const order: string[] = [];
     const wire = new Wire(65_536, () => {
       const name = String.fromCodePoint(97 + order.length);
@@ -157,7 +157,7 @@ describe('yamux', () => {
     expect(order).toEqual(['a', 'a', 'b', 'a', 'b', 'b']);
   });
 
-  it('breaks streams with their connection, and ends that of a side that is silent', async () => {
+  it('closes the connection and its streams when the peer stops responding', async () => {
     const log: string[] = [];
     const wire = new Wire(
       65_536,
@@ -178,7 +178,7 @@ describe('yamux', () => {
     expect(() => wire.client.open(listener(log, 'late'))).toThrow(/is closed/);
   });
 
-  it('tells the other side when a stream is broken off, and lets what is on its way pass', async () => {
+  it('notifies the peer of a reset, and tolerates data that is still in flight', async () => {
     const log: string[] = [];
     let there: ByteStream | undefined;
     const wire = new Wire(5, (stream) => {
@@ -190,7 +190,7 @@ describe('yamux', () => {
     there!.destroy();
     stream.write(bytesOf('b'));
     await turn();
-    expect(log).toEqual(['server a', 'client closed: the other side broke it off', 'server closed']);
+    expect(log).toEqual(['server a', 'client closed: stream reset by the peer', 'server closed']);
     wire.client.open(listener(log, 'next')).write(bytesOf('c'));
     expect(log.at(-1)).toBe('server c');
   });
