@@ -13,7 +13,11 @@ export interface CniOptions {
   readonly confDir: string;
 }
 
-/** Writes two plugins and a configuration, and returns their paths. @throws UserError when a block is none */
+/**
+ * Writes the drydock and loopback CNI plugins and the network configuration, and returns their paths.
+ *
+ * @throws UserError if a pod CIDR is invalid
+ */
 export function installCni({ podCidr, binDir, confDir }: CniOptions): readonly string[] {
   for (const cidr of podCidr) {
     const problem = podCidrProblem(cidr);
@@ -35,7 +39,10 @@ export function installCni({ podCidr, binDir, confDir }: CniOptions): readonly s
   return [plugin, loopback, configuration];
 }
 
-/** containerd before 2.0 insists on it. A start of Node for one command would be a waste. */
+/**
+ * containerd before 2.0 requires a loopback plugin. It is a shell script, to avoid starting Node for one
+ * command.
+ */
 const loopbackPlugin = `#!/bin/sh
 case "$CNI_COMMAND" in
   VERSION) echo '{"cniVersion":"1.0.0","supportedVersions":["0.3.0","0.3.1","0.4.0","1.0.0"]}' ;;

@@ -21,7 +21,10 @@ import { nftablesProblem } from '../cluster/agent/network.ts';
 import { UserError } from '../base/user-error.ts';
 import type { Address } from '../platform/network.ts';
 
-/** News that is not in force after so long: something is wrong (kube-proxy: twice its sync period). */
+/**
+ * The proxy is unhealthy if an update is still unapplied after this long. kube-proxy allows twice its sync
+ * period.
+ */
 const behindMillisMax = 60_000;
 const retryMillis = 1_000;
 
@@ -58,7 +61,7 @@ export async function runStandaloneProxy(
   });
   const health = (): Page => {
     const { behindMillis } = proxy;
-    // Until the first rules are there nobody should send anything here.
+    // Report unhealthy until the first rules are applied, so that load balancers send no traffic here.
     const isHealthy = behindMillis === 0 || (metrics.hasApplied && behindMillis < behindMillisMax);
     return isHealthy ? [200, 'ok'] : [503, `Services are ${Math.round(behindMillis / 1000)} s behind`];
   };
@@ -105,7 +108,7 @@ async function openBackend(
   return { mode: 'nftables', backend: new NftablesBackend(platform, { commands, ...place }) };
 }
 
-/** Of which blocks ClusterIPs are. An API server that does not answer yet is waited for. */
+/** Lists the cluster's Service CIDRs, retrying until the API server responds or `signal` aborts. */
 async function readServiceCidrs(
   platform: Platform,
   client: ApiClient,
@@ -136,7 +139,7 @@ async function readServiceCidrs(
 
 type Page = readonly [status: number, text: string];
 
-/** Plain HTTP, as kube-proxy has it. @throws UserError */
+/** Serves `pages` over plain HTTP, as kube-proxy does. `flag` is used in error messages. @throws UserError */
 async function serve(
   platform: Platform,
   flag: string,

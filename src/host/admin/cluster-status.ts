@@ -38,30 +38,30 @@ import { defaultDataDirectory } from '../machine-address.ts';
 import { readServerConfig } from '../server/open-server.ts';
 import { askStore } from '../../cluster/server/store-members.ts';
 
-/** The servers may have to knock at their nodes first. */
+/** Timeout for the tunnel status request. A server may first have to probe its nodes. */
 const tunnelsMillisMax = 3_000;
 
 export interface ServerStatus extends StoreMember {
-  /** Absent when its process has ended. */
+  /** Undefined if the process has exited or runs on another host. */
   readonly pid: number | undefined;
 }
 
 export interface ClusterStatus {
   readonly servers: readonly ServerStatus[];
-  /** Absent when no API server answers. */
+  /** Absent if no API server responds. */
   readonly work?: Work;
 }
 
-/** What runs on the cluster. */
+/** Summary of the nodes and workloads. The field names appear in `drydock status --json`. */
 interface Work {
   readonly nodesReady: number;
   readonly nodeCount: number;
-  /** Nodes whose kubelet some server reaches only by the tunnel that its agent holds open. */
+  /** Nodes whose kubelet at least one server can reach only through the agent's tunnel. */
   readonly tunnelled: readonly string[];
   readonly pods: Readonly<Record<PodLook, number>>;
-  /** Those that are not done. */
+  /** Rollouts that are not complete. */
   readonly rollouts: readonly Rollout[];
-  /** Pods that somebody should look at. */
+  /** Pods that need an operator's attention, with the reason. */
   readonly needing: readonly { readonly pod: string; readonly why: string }[];
 }
 
@@ -71,20 +71,26 @@ export interface ClusterLocation {
   readonly kubeconfig?: string;
 }
 
-/** A server, and on its own machine the folder in which it says which process it is. */
+/**
+ * A server to query. `directory` is its data directory, which holds the PID file, if the server is on this
+ * host.
+ */
 interface Place {
   readonly name: string;
   readonly apiListen: Address;
   readonly folder: string | undefined;
 }
 
-/** The servers of a cluster, and somebody who may ask them. */
+/** The servers of a cluster, and a Platform with credentials for them. */
 interface Servers {
   readonly platform: Platform;
   readonly places: readonly Place[];
 }
 
-/** Of `drydock up` where there is one, else of the hosts' cluster that this host or the kubeconfig belongs to. */
+/**
+ * Finds the servers of the `drydock up` cluster if there is one. Otherwise, finds those of the multi-host
+ * cluster that the kubeconfig or this host's server belongs to.
+ */
 export async function findServers(options: ClusterLocation): Promise<Servers> {
   const { dataDir, kubeconfig } = options;
   const isNamed = dataDir !== undefined || existsSync(join('.drydock', 'cluster.json'));
@@ -139,13 +145,15 @@ export async function askServers(
     storeMembers(answers).map(async (member, i) => {
       const { folder } = places[i]!;
       const pid = folder === undefined ? 0 : Number(readTextIfThere(join(folder, 'pid')));
-      // A server that was killed leaves its process id behind.
+      // A killed server leaves a stale PID file.
       return { ...member, pid: pid > 0 && (await isProcessAlive(pid, '')) ? pid : undefined };
     }),
   );
 }
 
-/** undefined when no server answers: without a majority of them nobody does. */
+/**
+ * Summarizes nodes and workloads. Returns undefined if no API server responds, as happens without a quorum.
+ */
 export async function askWork(platform: Platform, places: readonly Place[]): Promise<Work | undefined> {
   const client = createApiClient(platform, {
     servers: places.map(({ apiListen }) => apiListen),
@@ -183,7 +191,7 @@ export async function askWork(platform: Platform, places: readonly Place[]): Pro
   }
 }
 
-/** Who does not answer in time knows of none. */
+/** Returns the nodes that depend on a tunnel. Servers that do not respond in time are ignored. */
 async function askTunnelled(platform: Platform, places: readonly Place[]): Promise<readonly string[]> {
   const options = { tls: 'mutual', timeoutMillis: tunnelsMillisMax } as const;
   const answers = await Promise.all(

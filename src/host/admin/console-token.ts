@@ -22,7 +22,7 @@ const bindings: ResourceRef<ApiObject> = {
   kind: 'ClusterRoleBinding',
 };
 
-/** What the console shows, to be read and no more. Secrets and configuration are not among it. */
+/** Read-only access to the resources that the console displays. Secrets and ConfigMaps are excluded. */
 const rules = [
   [
     '',
@@ -73,7 +73,7 @@ async function createIfAbsent<T extends ApiObject>(
   object: NewObject<ApiObject>,
 ): Promise<void> {
   try {
-    // What of T is not in it has a default.
+    // The server defaults the fields of T that the object omits.
     await client.resource(ref).create(object as NewObject<T>);
   } catch (error) {
     if (!isApiError(error, 'AlreadyExists')) throw error;

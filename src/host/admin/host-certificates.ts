@@ -11,7 +11,7 @@ const dayMillis = 24 * 60 * 60 * 1000;
 interface FoundCertificate {
   readonly file: string;
   readonly of: string;
-  /** RFC 3339. */
+  /** Expiry time in RFC 3339 format. */
   readonly ends: string;
   readonly days: number;
 }

@@ -25,21 +25,23 @@ import { bindingFailure } from '../ports.ts';
 import { parseServerUrl } from '../../cluster/join/discovery.ts';
 import { machineName } from '../machine-address.ts';
 
-/** `lacking`: something else takes its place, or goes without. `failed`: drydock does not run here. */
+/**
+ * `lacking`: drydock runs with a fallback or without the feature. `failed`: drydock cannot run on this host.
+ */
 type Verdict = 'good' | 'lacking' | 'failed';
 
 export interface Finding {
   readonly what: string;
   readonly verdict: Verdict;
   readonly found: string;
-  /** Absent where nothing is to be done. */
+  /** Absent if the check passed. */
   readonly remedy?: string;
 }
 
 const megabyte = 1024 * 1024;
-/** With a slower disk the store's leaders change for no reason. */
+/** With slower fsyncs, the store has spurious leader elections. */
 const syncMillisMax = 20;
-/** Certificates are valid from five minutes before they were made. */
+/** Maximum clock skew. Certificates are backdated by five minutes, which this stays well within. */
 const clockSecondsMax = 60;
 
 /** Runs the preflight checks on this host. With `serverUrl`, also checks that server's reachability and clock. */
@@ -121,7 +123,7 @@ function kernel(): readonly Finding[] {
   ];
 }
 
-/** What an agent would find at its start, tried in the same way. */
+/** Probes container isolation in the same way as an agent does at startup. */
 async function isolation(): Promise<readonly Finding[]> {
   const directory = mkdtempSync(trialPrefix());
   const platform = createOsPlatform({ hostname: machineName() });
@@ -232,7 +234,7 @@ function finding(what: string, verdict: Verdict, found: string, remedy: string):
   return { what, verdict, found, ...(verdict !== 'good' && { remedy }) };
 }
 
-/** Median of some small writes, each made safe. */
+/** Returns the median time in milliseconds of a 4 KiB write followed by an fsync. */
 function measureSync(): number {
   const folder = mkdtempSync(trialPrefix());
   const file = openSync(join(folder, 'file'), 'w');
@@ -250,7 +252,9 @@ function measureSync(): number {
   }
 }
 
-/** On the disk where drydock's data will be. */
+/**
+ * Returns a prefix for temporary directories, if possible on the file system that will hold drydock's data.
+ */
 function trialPrefix(): string {
   return join(existsSync('/var/lib') && canWrite('/var/lib') ? '/var/lib' : tmpdir(), 'drydock-check-');
 }

@@ -24,7 +24,7 @@ export async function saveSnapshot(file: string, options: AdministratorOptions):
   const out = createWriteStream(temporary, { mode: 0o600 });
   try {
     await pipeline(body instanceof Uint8Array ? [body] : body, out);
-    // Checks its hash: what is kept can be restored.
+    // Verify the hash before the rename, so that a saved snapshot can always be restored.
     const bytes = readSnapshotContent(temporary, false).length;
     renameSync(temporary, file);
     return bytes;
@@ -35,7 +35,7 @@ export async function saveSnapshot(file: string, options: AdministratorOptions):
   }
 }
 
-/** The file without its hash, which is checked. @throws UserError */
+/** Reads a snapshot file, verifies its trailing hash and returns the content without it. @throws UserError */
 export function readSnapshotContent(path: string, skipHash: boolean): Uint8Array {
   let file: Buffer;
   try {
@@ -43,7 +43,7 @@ export function readSnapshotContent(path: string, skipHash: boolean): Uint8Array
   } catch (error) {
     throw new UserError(`cannot read ${path}: ${(error as Error).message}`, { cause: error });
   }
-  // Before the hash, because a database copied from etcd's data directory has none and is not damaged.
+  // Check this before the hash: a database copied from etcd's data directory has no hash, but is not corrupt.
   if (isEtcdDatabase(file)) {
     throw new UserError(
       `cannot use ${path}: it is a snapshot or database file of etcd. ${etcdMigrationRemedy}`,
@@ -59,8 +59,11 @@ export function readSnapshotContent(path: string, skipHash: boolean): Uint8Array
 }
 
 /**
- * Agents and controllers have seen revisions that the snapshot has not, and would wait for the next. From beyond all of them they are told to
- * list anew. A billion is etcd's advice; the time also lies beyond what an earlier restore of the same file began with.
+ * Returns the revision at which the restored store starts. Agents and controllers have seen revisions newer
+ * than the snapshot and would wait for the next one. Starting beyond all of them forces them to relist.
+ *
+ * etcd recommends adding one billion. The current time also exceeds the starting revision of an earlier
+ * restore of the same file.
  */
 function bump(revision: number): number {
   return Math.max(revision + 1e9, Date.now());
@@ -73,7 +76,7 @@ export async function restore(
   file: string,
 ): Promise<{ readonly records: number; readonly replaced: string }> {
   const own = config.members.filter(({ name }) => name === config.name);
-  // Another cluster: a server that has not heard of it must not bring old data back.
+  // Use a new cluster token, so that a server unaware of the restore cannot rejoin with its old data.
   const { hasJoined: _, ...rest } = config;
   const next: ServerConfig = { ...rest, clusterToken: randomBytes(16).toString('hex'), members: own };
   const data = join(directory, 'etcd');

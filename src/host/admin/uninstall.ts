@@ -37,7 +37,7 @@ export async function uninstall(runtimeEndpoint: string | undefined): Promise<vo
 }
 
 function stopUnit(unit: string): void {
-  // A host may have units and another first process than systemd.
+  // A host can have unit files without running systemd as PID 1.
   if (!existsSync('/run/systemd/system')) return;
   try {
     execFileSync('systemctl', ['disable', '--now', unit], { stdio: ['ignore', 'ignore', 'pipe'] });
