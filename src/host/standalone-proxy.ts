@@ -63,7 +63,7 @@ export async function runStandaloneProxy(
     const { behindMillis } = proxy;
     // Report unhealthy until the first rules are applied, so that load balancers send no traffic here.
     const isHealthy = behindMillis === 0 || (metrics.hasApplied && behindMillis < behindMillisMax);
-    return isHealthy ? [200, 'ok'] : [503, `Services are ${Math.round(behindMillis / 1000)} s behind`];
+    return isHealthy ? [200, 'ok'] : [503, `Service updates are ${Math.round(behindMillis / 1000)} s behind`];
   };
   const healthPages = { '/healthz': health, '/livez': health };
   const metricsPages = {
@@ -94,10 +94,13 @@ async function openBackend(
     throw new UserError(`--proxy-mode nftables: ${problem.message}`, { cause: problem });
   if (wanted === 'userspace' || problem !== undefined) {
     if (problem !== undefined)
-      platform.logger.warn('no nftables: only ports of the node, and ClusterIPs that it has, are relayed', {
-        problem: problem.message,
-        remedy: 'run the proxy as root, with nftables installed',
-      });
+      platform.logger.warn(
+        'nftables is unavailable, relaying only node ports and locally assigned cluster IPs',
+        {
+          problem: problem.message,
+          remedy: 'run the proxy as root, with nftables installed',
+        },
+      );
     const backend = new UserspaceBackend(platform, { serviceAddress: (ip) => ip, nodePortHost: bindAddress });
     return { mode: 'userspace', backend };
   }
@@ -128,7 +131,7 @@ async function readServiceCidrs(
       return cidrs;
     } catch (error) {
       if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
-      platform.logger.warn('the API server does not tell the ServiceCIDRs, will try again', {
+      platform.logger.warn('failed to list ServiceCIDRs, retrying', {
         problem: error.message,
       });
       await platform.clock.sleep(retryMillis, signal);

@@ -112,7 +112,7 @@ async function ofThisMachine(directory: string): Promise<Servers> {
   const plan = readKeptPlan(directory);
   if (plan === undefined) {
     throw new UserError(
-      `${relative(process.cwd(), directory)} holds no cluster: start one with \`drydock up\`, or name its --data-dir`,
+      `no cluster found in ${relative(process.cwd(), directory)}: start one with \`drydock up\`, or specify --data-dir`,
     );
   }
   const platform = createOsPlatform({
@@ -121,7 +121,7 @@ async function ofThisMachine(directory: string): Promise<Servers> {
   });
   const places = Array.from({ length: plan.servers }, (_, i) => {
     const folder = join(directory, `server-${i + 1}`);
-    const remedy = 'run `drydock up` or `drydock init` again, which writes it anew';
+    const remedy = 'run `drydock up` or `drydock init` again to regenerate it';
     const file = join(folder, 'server.json');
     const config = readConfig(file, serverConfigSchema, remedy);
     if (config === undefined) throw new UserError(`${file} does not exist: ${remedy}`);

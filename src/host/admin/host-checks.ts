@@ -64,19 +64,19 @@ function machine(): readonly Finding[] {
       'memory',
       memoryMegabytes >= 512 ? 'good' : 'lacking',
       `${memoryMegabytes} MB`,
-      'a server wants 512 MB',
+      'a server needs at least 512 MB',
     ),
     finding(
       'disk',
       syncMillis <= syncMillisMax ? 'good' : 'lacking',
-      `${syncMillis.toFixed(1)} ms to write safely`,
-      `the store wants less than ${syncMillisMax} ms: use a faster disk, or nothing else on this one`,
+      `${syncMillis.toFixed(1)} ms per fsync`,
+      `the store needs fsyncs under ${syncMillisMax} ms: use a faster or dedicated disk`,
     ),
     finding(
       'root',
       process.getuid?.() === 0 ? 'good' : 'lacking',
       `user ${process.getuid?.() ?? '?'}`,
-      'pods are plain processes then, without limits and a network of their own: run the agent as root',
+      'pods will run as plain processes, without limits or their own network: run the agent as root',
     ),
   ];
 }
@@ -98,27 +98,27 @@ function kernel(): readonly Finding[] {
       'namespaces',
       namespaces.length === 0 ? 'good' : 'lacking',
       namespaces.length === 0 ? 'all' : `no ${namespaces.join(', ')}`,
-      'pods see each other then: boot a kernel with CONFIG_NAMESPACES',
+      'pods will not be isolated from each other: boot a kernel with CONFIG_NAMESPACES',
     ),
     finding(
       'overlay files',
       filesystems.includes('overlay') ? 'good' : 'lacking',
-      filesystems.includes('overlay') ? 'there' : 'not there',
-      'images cannot share layers: `modprobe overlay`',
+      filesystems.includes('overlay') ? 'there' : 'not available',
+      'images cannot share layers: run `modprobe overlay`',
     ),
     finding(
       'cgroups',
       cgroups !== '' && canWrite('/sys/fs/cgroup') ? 'good' : 'lacking',
       cgroups === '' ? 'none' : `${cgroups}${canWrite('/sys/fs/cgroup') ? '' : ', read-only'}`,
-      'limits of pods do not hold: mount /sys/fs/cgroup so that root can write there',
+      'pod limits will not be enforced: mount /sys/fs/cgroup writable for root',
     ),
-    tool('nft', ['list', 'tables'], 'nftables', 'Services go through a relay of the agent'),
-    tool('ip', ['-brief', 'link'], 'iproute2', 'pods have no network of their own'),
+    tool('nft', ['list', 'tables'], 'nftables', "Services will use the agent's userspace proxy"),
+    tool('ip', ['-brief', 'link'], 'iproute2', 'pods will not have their own network'),
     finding(
       'containerd',
       socket === undefined ? 'lacking' : 'good',
-      socket ?? 'not there',
-      "none is needed: pods run in drydock's own runtime",
+      socket ?? 'not found',
+      "containerd is optional: pods will run in drydock's embedded runtime",
     ),
   ];
 }
@@ -140,8 +140,8 @@ async function isolation(): Promise<readonly Finding[]> {
       finding(
         'seccomp',
         found.supportsSeccomp ? 'good' : 'lacking',
-        found.supportsSeccomp ? 'profiles of pods are kept' : 'not there',
-        'pods that ask for a profile are refused, or run without one where they are plain processes: install perl',
+        found.supportsSeccomp ? 'pod profiles are enforced' : 'not available',
+        'pods that request a profile will be rejected, or run without it as plain processes: install perl',
       ),
       ...(found.level === 'process' ? [] : probedFeatures(problems)),
     ];
@@ -187,7 +187,7 @@ async function ports(): Promise<readonly Finding[]> {
         `port ${port}`,
         failure === undefined ? 'good' : 'failed',
         failure === undefined ? 'free' : failure === 'EADDRINUSE' ? 'in use' : failure,
-        `${user} listens there: stop what does (drydock itself?), or choose another with --port`,
+        `${user} needs this port: stop the process that uses it (possibly drydock), or choose another with --port`,
       );
     }),
   );
@@ -206,14 +206,14 @@ async function clockOf(url: string): Promise<Finding> {
       `clock of ${apiUrl(server)}`,
       seconds <= clockSecondsMax ? 'good' : 'failed',
       `${seconds} s apart`,
-      'certificates would not be valid here yet: set this clock (timedatectl set-ntp true)',
+      'new certificates would not be valid on this host: synchronize its clock (timedatectl set-ntp true)',
     );
   } catch (error) {
     return finding(
       apiUrl(server),
       'failed',
       (error as Error).message,
-      'start `drydock server` there, or let the port through the firewall',
+      'start `drydock server` on that host, or open the port in the firewall',
     );
   }
 }
@@ -226,7 +226,7 @@ function tool(name: string, args: readonly string[], source: string, otherwise: 
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     const needsRoot = !isMissing && !args.includes('--version');
     const remedy = needsRoot ? 'run as root' : `install the package ${source}`;
-    return finding(name, 'lacking', isMissing ? 'not there' : 'may not be used', `${otherwise}: ${remedy}`);
+    return finding(name, 'lacking', isMissing ? 'not found' : 'not usable', `${otherwise}: ${remedy}`);
   }
 }
 

@@ -18,7 +18,7 @@ import { etcdMigrationRemedy, isEtcdDatabase } from '../../etcd/storage/foreign-
 
 /** Downloads a snapshot of the store to `file`, which must not exist, and returns its size in bytes. */
 export async function saveSnapshot(file: string, options: AdministratorOptions): Promise<number> {
-  if (existsSync(file)) throw new UserError(`${file} is there already: name another file`);
+  if (existsSync(file)) throw new UserError(`${file} already exists: choose another file name`);
   const { body } = await openAnswer(administrator(options), 'GET', snapshotPath);
   const temporary = `${file}.part`;
   const out = createWriteStream(temporary, { mode: 0o600 });
@@ -41,7 +41,7 @@ export function readSnapshotContent(path: string, skipHash: boolean): Uint8Array
   try {
     file = readFileSync(path);
   } catch (error) {
-    throw new UserError(`cannot read ${path}: ${(error as Error).message}`, { cause: error });
+    throw new UserError(`failed to read ${path}: ${(error as Error).message}`, { cause: error });
   }
   // Check this before the hash: a database copied from etcd's data directory has no hash, but is not corrupt.
   if (isEtcdDatabase(file)) {
@@ -53,7 +53,7 @@ export function readSnapshotContent(path: string, skipHash: boolean): Uint8Array
   const content = file.subarray(0, Math.max(0, file.length - hashBytes));
   const hash = createHash('sha256').update(content).digest();
   if (!hash.equals(file.subarray(content.length))) {
-    throw new UserError(`${path} is damaged or cut: its SHA-256 does not fit; save it again`);
+    throw new UserError(`${path} is corrupt or truncated (SHA-256 mismatch): save the snapshot again`);
   }
   return content;
 }

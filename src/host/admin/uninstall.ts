@@ -42,6 +42,8 @@ function stopUnit(unit: string): void {
   try {
     execFileSync('systemctl', ['disable', '--now', unit], { stdio: ['ignore', 'ignore', 'pipe'] });
   } catch (error) {
-    throw new UserError(`systemd does not stop ${unit}: ${(error as Error).message}`, { cause: error });
+    throw new UserError(`failed to stop ${unit} with systemctl: ${(error as Error).message}`, {
+      cause: error,
+    });
   }
 }
