@@ -2,7 +2,7 @@ import type { HostPathSource } from './volumes.ts';
 import type { ApiObject, LabelSelector } from './meta.ts';
 import type { NodeSelectorTerm, ResourceList } from './node.ts';
 
-/** Volumes and the claims on them, as far as drydock's own parts read them. */
+/** The storage kinds, limited to the fields that drydock's components use. */
 
 export interface PersistentVolumeClaim extends ApiObject {
   readonly spec: {
@@ -10,7 +10,7 @@ export interface PersistentVolumeClaim extends ApiObject {
     readonly selector?: LabelSelector;
     readonly resources?: { readonly requests?: ResourceList };
     readonly volumeName?: string;
-    /** '' is none at all; absent, the default one. */
+    /** '' means no class. If absent, the default class applies. */
     readonly storageClassName?: string;
     readonly volumeAttributesClassName?: string;
     readonly volumeMode?: 'Filesystem' | 'Block';
@@ -28,7 +28,9 @@ export interface PersistentVolume extends ApiObject {
   readonly spec: {
     readonly accessModes?: readonly string[];
     readonly capacity?: ResourceList;
-    /** Whose it is, or is to be: without a uid any claim of that name may have it. */
+    /**
+     * The claim that the volume is bound to or reserved for. Without a uid, any claim of that name can bind.
+     */
     readonly claimRef?: ClaimReference;
     readonly persistentVolumeReclaimPolicy?: 'Retain' | 'Delete' | 'Recycle';
     readonly storageClassName?: string;
@@ -38,7 +40,7 @@ export interface PersistentVolume extends ApiObject {
       readonly required?: { readonly nodeSelectorTerms: readonly NodeSelectorTerm[] };
     };
     readonly csi?: { readonly driver: string; readonly volumeHandle: string };
-    /** A disk, or a folder on one, of the node that `nodeAffinity` names. */
+    /** A disk or directory on the node that `nodeAffinity` selects. */
     readonly local?: { readonly path: string };
     readonly hostPath?: HostPathSource;
   };
@@ -63,21 +65,21 @@ export interface StorageClass extends ApiObject {
   readonly provisioner: string;
   readonly volumeBindingMode?: 'Immediate' | 'WaitForFirstConsumer';
   readonly reclaimPolicy?: 'Retain' | 'Delete';
-  /** What they mean the provisioner knows. */
+  /** Opaque parameters for the provisioner. */
   readonly parameters?: Readonly<Record<string, string>>;
-  /** Where its volumes can be made; absent: everywhere. */
+  /** The topologies in which volumes can be provisioned. If absent, there is no restriction. */
   readonly allowedTopologies?: readonly {
     readonly matchLabelExpressions?: readonly { readonly key: string; readonly values: readonly string[] }[];
   }[];
 }
 
-/** What CSI drivers say of a node; it has the node's name. */
+/** The CSI drivers on a node. It has the same name as the node. */
 export interface CsiNode extends ApiObject {
   readonly spec: {
     readonly drivers:
       | readonly {
           readonly name: string;
-          /** `count`: volumes that the driver can have there. */
+          /** `count` is the maximum number of the driver's volumes on the node. */
           readonly allocatable?: { readonly count?: number };
         }[]
       | null;
@@ -85,11 +87,13 @@ export interface CsiNode extends ApiObject {
 }
 
 export interface CsiDriver extends ApiObject {
-  /** Default true: somebody attaches a volume to the node before the kubelet mounts it. */
+  /**
+   * `attachRequired` defaults to true: a volume must be attached to the node before the kubelet mounts it.
+   */
   readonly spec: { readonly attachRequired?: boolean };
 }
 
-/** Asks the driver `attacher` to attach a volume to a node. */
+/** A request to the driver `attacher` to attach a volume to a node. */
 export interface VolumeAttachment extends ApiObject {
   readonly spec: {
     readonly attacher: string;

@@ -1,4 +1,4 @@
-/** A pod's volumes, as far as drydock's own parts read them: one of the sources is set. */
+/** A pod volume, limited to the fields that drydock's components use. Exactly one source is set. */
 
 export interface Volume {
   readonly name: string;
@@ -17,25 +17,28 @@ export interface Volume {
     readonly defaultMode?: number;
   };
   readonly persistentVolumeClaim?: { readonly claimName: string; readonly readOnly?: boolean };
-  /** A claim of the pod's own, which a controller makes. */
+  /** A generic ephemeral volume, for which a controller creates a claim that the pod owns. */
   readonly ephemeral?: object;
   /** The content of an OCI image, mounted read-only. */
   readonly image?: { readonly reference?: string; readonly pullPolicy?: string };
 }
 
 export interface EmptyDirSource {
-  /** `Memory`: nothing of it is on a disk. */
+  /** `Memory` keeps the contents off the disk. */
   readonly medium?: string;
   readonly sizeLimit?: string;
 }
 
 export interface HostPathSource {
   readonly path: string;
-  /** What must be there: Directory, File, Socket, CharDevice, BlockDevice; with OrCreate it is made. */
+  /**
+   * The required file type: Directory, File, Socket, CharDevice or BlockDevice. The OrCreate types create a
+   * missing path.
+   */
   readonly type?: string;
 }
 
-/** One file of a source of values. */
+/** Maps one key of a ConfigMap or Secret to a file. */
 export interface KeyToPath {
   readonly key: string;
   readonly path: string;
@@ -61,34 +64,34 @@ export interface DownwardFile {
 
 export interface ResourceFieldReference {
   readonly containerName?: string;
-  /** `limits.cpu`. */
+  /** The resource to expose, such as `limits.cpu`. */
   readonly resource: string;
   readonly divisor?: string;
 }
 
 export interface TokenProjection {
-  /** Who shall accept the token; the API server if absent. */
+  /** The intended audience of the token. Defaults to the API server. */
   readonly audience?: string;
   readonly expirationSeconds?: number;
   readonly path: string;
 }
 
-/** One of them is set. */
+/** One source of a projected volume. Exactly one field is set. */
 export interface VolumeProjection {
   readonly configMap?: ConfigMapProjection;
-  /** Shaped like that of a ConfigMap. */
+  /** A Secret projection has the same fields as a ConfigMap projection. */
   readonly secret?: ConfigMapProjection;
   readonly downwardAPI?: DownwardProjection;
   readonly serviceAccountToken?: TokenProjection;
 }
 
 export interface VolumeMount {
-  /** Of the volume. */
+  /** The name of the volume. */
   readonly name: string;
   readonly mountPath: string;
   readonly readOnly?: boolean;
   readonly subPath?: string;
-  /** With `$(VARIABLES)` of the container. */
+  /** Like `subPath`, but expands `$(VARIABLE)` from the environment of the container. */
   readonly subPathExpr?: string;
   readonly recursiveReadOnly?: 'Disabled' | 'IfPossible' | 'Enabled';
   readonly mountPropagation?: string;

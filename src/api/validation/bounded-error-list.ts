@@ -1,12 +1,15 @@
-/** In characters. One body can be wrong in more words than a string holds: each complaint repeats its path, however long that is. */
+/**
+ * The limit on the total length of the errors for one request body, in characters. Each error repeats its
+ * path, so without a limit they could exceed the maximum string length.
+ */
 export const complaintsLengthMax = 1_000_000;
 
-/** What is wrong with one body, until the bound is reached. */
+/** Collects the error messages for one request body, up to a total length limit. */
 export class Complaints {
   readonly list: string[] = [];
   #length = 0;
 
-  /** Then nothing more is taken, and need not be put into words. */
+  /** Whether further errors are dropped, in which case callers can skip formatting them. */
   get isFull(): boolean {
     return this.#length > complaintsLengthMax;
   }

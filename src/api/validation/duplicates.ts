@@ -1,6 +1,9 @@
 const firstPlaces = new WeakMap<readonly unknown[], ReadonlyMap<unknown, number>>();
 
-/** Whether the item at `index` stood in `list` before. Asking that of every item takes as long as the list is, not its square. */
+/**
+ * Reports whether the item at `index` also occurs earlier in `list`. Calling this for every item takes linear
+ * time in total.
+ */
 export function isRepeatedAt(list: readonly unknown[], index: number): boolean {
   if (index === 0) return false;
   let first = firstPlaces.get(list);

@@ -1,7 +1,10 @@
 import { escapeJsonLikeGo } from '../formats/json.ts';
 import { stringifyJson } from '../formats/large-integers.ts';
 
-/** What kind of rule a field broke; decides the words before the detail (apimachinery's `field.ErrorType`). */
+/**
+ * The type of a validation error, which determines the text before the detail (apimachinery's
+ * `field.ErrorType`).
+ */
 export type FieldErrorType =
   | 'Required'
   | 'Invalid'
@@ -14,16 +17,16 @@ export type FieldErrorType =
   | 'TypeInvalid'
   | 'Internal';
 
-/** One broken rule, with the path of the field that broke it: `spec.containers[0].name`. */
+/** A validation error, with the path of the invalid field, such as `spec.containers[0].name`. */
 export interface FieldError {
   readonly type: FieldErrorType;
   readonly field: string;
   readonly detail: string;
-  /** The offending value; shown where `type` says so. undefined and null are a nil pointer. */
+  /** The invalid value, which only some error types print. Undefined and null stand for a nil pointer. */
   readonly value?: unknown;
 }
 
-/** Stands for a value that says nothing to its reader: `Invalid value: specifying both is not supported`. */
+/** Omits the value from the message, as in `Invalid value: specifying both is not supported`. */
 export const unshown = Symbol('unshown');
 
 const words: Readonly<
@@ -41,24 +44,26 @@ const words: Readonly<
   Internal: { reason: 'InternalError', text: 'Internal error', showsValue: false },
 };
 
-/** The `reason` of the Status cause. */
+/** Returns the `reason` for the Status cause. */
 export function fieldErrorReason(error: FieldError): string {
   return words[error.type].reason;
 }
 
-/** The sentence without the path: `Invalid value: "X": must be lower case`. */
+/** Returns the message without the field path: `Invalid value: "X": must be lower case`. */
 export function fieldErrorBody(error: FieldError): string {
   const { text, showsValue } = words[error.type];
   const value = showsValue && error.value !== unshown ? `: ${showValue(error.value)}` : '';
   return error.detail === '' ? `${text}${value}` : `${text}${value}: ${error.detail}`;
 }
 
-/** The whole sentence: `metadata.name: Required value: name or generateName is required`. */
+/** Returns the full message: `metadata.name: Required value: name or generateName is required`. */
 export function fieldErrorText(error: FieldError): string {
   return `${error.field}: ${fieldErrorBody(error)}`;
 }
 
-/** Strings are quoted as Go's %q does, null stands for a nil pointer, and the rest is JSON as Go writes it. */
+/**
+ * Formats a value as Go does: strings are quoted like %q, a nil pointer is null, and everything else is JSON.
+ */
 function showValue(value: unknown): string {
   if (value === undefined || value === null) return 'null';
   const text = stringifyJson(value);

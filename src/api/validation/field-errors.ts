@@ -3,13 +3,16 @@ import type { FieldError, FieldErrorType } from './field-error.ts';
 import { equalJson } from '../formats/json.ts';
 import { charge } from './work-budget.ts';
 
-/** Where a check has a budget. Errors repeat paths and lists of values, however long these are. */
+/**
+ * The cost of an error under a work budget. Errors repeat paths and value lists, which can be arbitrarily
+ * long.
+ */
 const workPerError = 5;
 const workPerCharacter = 0.05;
 
 /**
- * Collects the rules that an object breaks, in the order in which they are checked. Valid objects cost nothing here:
- * callers make the path of a field when there is something to say of it.
+ * Collects validation errors in the order in which they are found. Valid objects cost nothing here, because
+ * callers build a field path only when they report an error.
  */
 export class FieldErrors {
   readonly list: FieldError[] = [];
@@ -18,7 +21,7 @@ export class FieldErrors {
     this.#push({ type, field, value, detail });
   }
 
-  /** What was found elsewhere. */
+  /** Appends errors that were collected elsewhere. */
   addAll(errors: readonly FieldError[]): void {
     charge(errors.length * workPerCharacter);
     for (const error of errors) this.list.push(error);
@@ -32,12 +35,12 @@ export class FieldErrors {
     this.#push({ type: 'Forbidden', field, detail });
   }
 
-  /** Without a value nothing is shown of it. */
+  /** Adds an Invalid error. The message includes `value` only if it is given. */
   invalid(field: string, detail: string, value: unknown = unshown): void {
     this.add('Invalid', field, value, detail);
   }
 
-  /** One error for each of the things that are wrong with `value`. */
+  /** Adds one Invalid error for each of `problems`. */
   problems(field: string, value: unknown, problems: readonly string[]): void {
     for (const detail of problems) this.add('Invalid', field, value, detail);
   }
@@ -55,13 +58,13 @@ export class FieldErrors {
     this.add('NotSupported', field, value, `supported values: ${list}`);
   }
 
-  /** A value that must be there, and one of those supported. */
+  /** Checks that a required value is one of `supported`. */
   oneOf(field: string, value: unknown, supported: readonly string[]): void {
     if (value === undefined || value === '') this.required(field);
     else this.among(field, value, supported);
   }
 
-  /** A value that may be absent; an empty one is not. */
+  /** Checks that an optional value is one of `supported`. An empty string does not count as absent. */
   among(field: string, value: unknown, supported: readonly string[]): void {
     if (value !== undefined && !supported.includes(value as string))
       this.notSupported(field, value, supported);
@@ -80,14 +83,17 @@ export class FieldErrors {
     );
   }
 
-  /** Absent values are no one's fault. */
+  /** Checks that a number is not negative. An absent value is valid. */
   notNegative(field: string, value: unknown): void {
     if (typeof value === 'number' && value < 0) {
       this.invalid(field, 'must be greater than or equal to 0', value);
     }
   }
 
-  /** `value` is shown as `shown` where Go would print another form of it. */
+  /**
+   * Checks that a field is unchanged. `shown` replaces `value` in the message where Go would print it
+   * differently.
+   */
   immutable(field: string, value: unknown, old: unknown, shown: unknown = value): void {
     if (!equalJson(value, old)) this.invalid(field, 'field is immutable', shown ?? null);
   }

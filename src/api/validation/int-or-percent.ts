@@ -1,10 +1,10 @@
 import type { FieldErrors } from './field-errors.ts';
 
-/** Numbers of pods that may be said as a share of all: `3`, `"25%"`. */
+/** Validates pod counts that can be a number or a percentage, such as `3` or `"25%"`. */
 
 const percent = /^\d+%$/;
 
-/** Not negative, and a number or a percentage. */
+/** Checks that `value` is a non-negative number or percentage. */
 export function checkIntOrPercent(value: unknown, field: string, errors: FieldErrors): void {
   if (typeof value === 'string') {
     if (percent.test(value)) return;
@@ -21,7 +21,7 @@ export function checkAtMostAll(value: unknown, field: string, errors: FieldError
     errors.invalid(field, 'must not be greater than 100%', value);
 }
 
-/** The number that is said, whichever way. */
+/** Returns the numeric part of a number or percentage. */
 export function numberIn(value: unknown): number {
   if (typeof value !== 'string') return Number(value ?? 0);
   return percent.test(value) ? Number(value.slice(0, -1)) : /^[+-]?\d+$/.test(value) ? Number(value) : 0;

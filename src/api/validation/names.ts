@@ -1,6 +1,9 @@
 import { memoized } from '../../base/memo.ts';
 
-/** Name rules of RFC 1123 and 1035 with Kubernetes' sentences. Each function returns what is wrong, or nothing. */
+/**
+ * Name validation (RFC 1123 and RFC 1035) with the messages of Kubernetes. Each function returns an empty
+ * list for a valid name.
+ */
 
 const label1123 = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/;
 const subdomain1123 = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/;
@@ -15,7 +18,7 @@ function tooLong(max: number): string {
   return `must be no more than ${max} characters`;
 }
 
-/** `web-1`. */
+/** Validates an RFC 1123 label such as `web-1`. */
 export function dnsLabelProblems(name: string): string[] {
   const problems: string[] = [];
   if (name.length > labelMaxLength) problems.push(tooLong(labelMaxLength));
@@ -29,7 +32,7 @@ export function dnsLabelProblems(name: string): string[] {
   return problems;
 }
 
-/** `web-1.example.com`. */
+/** Validates an RFC 1123 subdomain such as `web-1.example.com`. */
 export function dnsSubdomainProblems(name: string): string[] {
   const problems: string[] = [];
   if (name.length > subdomainMaxLength) problems.push(tooLong(subdomainMaxLength));
@@ -43,7 +46,7 @@ export function dnsSubdomainProblems(name: string): string[] {
 
 const searchDomain = /^_?[a-z0-9]([-_a-z0-9]*[a-z0-9])?(\._?[a-z0-9]([-_a-z0-9]*[a-z0-9])?)*$/;
 
-/** What a resolver appends to names: a subdomain in which underscores are fine. */
+/** Validates a DNS search domain, which is a subdomain that may contain underscores. */
 export function searchDomainProblems(name: string): string[] {
   const problems: string[] = [];
   if (name.length > subdomainMaxLength) problems.push(tooLong(subdomainMaxLength));
@@ -55,7 +58,7 @@ export function searchDomainProblems(name: string): string[] {
   return problems;
 }
 
-/** Starts with a letter: services. */
+/** Validates an RFC 1035 label, which must start with a letter. Used for Service names. */
 export function dns1035LabelProblems(name: string): string[] {
   const problems: string[] = [];
   if (name.length > labelMaxLength) problems.push(tooLong(labelMaxLength));
@@ -67,7 +70,10 @@ export function dns1035LabelProblems(name: string): string[] {
   return problems;
 }
 
-/** Keys of labels and annotations, names of resources: `example.com/name` or `name`. */
+/**
+ * Validates a qualified name (`example.com/name` or `name`), as used for label keys, annotation keys and
+ * resource names.
+ */
 export const qualifiedNameProblems = memoized({ lengthMax: 256 }, (key): readonly string[] => {
   const shapeProblem =
     "must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')";
@@ -101,18 +107,23 @@ export function labelValueProblems(value: string): string[] {
   return problems;
 }
 
-/** Names that need only fit into a path: roles and their bindings. */
+/**
+ * Validates a name that only has to be usable as a URL path segment, such as that of a role or role binding.
+ */
 export function pathSegmentProblems(name: string): string[] {
   if (name === '.' || name === '..') return [`may not be '${name}'`];
   return ['/', '%'].filter((part) => name.includes(part)).map((part) => `may not contain '${part}'`);
 }
 
-/** What generated suffixes are made of: no vowels and no look-alikes, so no words. */
+/**
+ * The characters of generated name suffixes. It has no vowels or look-alike digits, so that suffixes cannot
+ * spell words.
+ */
 export const suffixAlphabet = 'bcdfghjklmnpqrstvwxz2456789';
 const suffixLength = 5;
 const baseMaxLength = labelMaxLength - suffixLength;
 
-/** `base` + 5 characters; `draw(n)` returns a whole number in [0, n). */
+/** Returns `base` with a random 5-character suffix. `randomBelow(n)` must return an integer in [0, n). */
 export function generateName(base: string, draw: (below: number) => number): string {
   let suffix = '';
   for (let i = 0; i < suffixLength; i++) suffix += suffixAlphabet[draw(suffixAlphabet.length)]!;
@@ -121,7 +132,7 @@ export function generateName(base: string, draw: (below: number) => number): str
 
 const portNameMaxLength = 15;
 
-/** Names of ports: IANA service names (RFC 6335). */
+/** Validates a port name, which is an IANA service name (RFC 6335). */
 export function portNameProblems(name: string): string[] {
   const problems: string[] = [];
   if (name.length > portNameMaxLength) problems.push(`must be no more than ${portNameMaxLength} characters`);
@@ -133,7 +144,7 @@ export function portNameProblems(name: string): string[] {
   return problems;
 }
 
-/** Keys of ConfigMaps and Secrets: they become file names. */
+/** Validates a ConfigMap or Secret key, which must be usable as a file name. */
 export function configKeyProblems(key: string): string[] {
   const problems: string[] = [];
   if (key.length > subdomainMaxLength) problems.push(tooLong(subdomainMaxLength));
@@ -147,7 +158,7 @@ export function configKeyProblems(key: string): string[] {
   return problems;
 }
 
-/** `*.example.com`. */
+/** Validates a wildcard domain such as `*.example.com`. */
 export function wildcardDomainProblems(name: string): string[] {
   const problems: string[] = [];
   if (name.length > subdomainMaxLength) problems.push(tooLong(subdomainMaxLength));

@@ -4,7 +4,7 @@ import type { JsonMap } from '../formats/json.ts';
 import { qualifiedNameProblems } from './names.ts';
 import { mustParseQuantity } from '../formats/quantity.ts';
 
-/** The names under which amounts are counted: `cpu`, `requests.storage`, `example.com/gpu`. */
+/** Validates resource names such as `cpu`, `requests.storage` and `example.com/gpu`, and their quantities. */
 
 const objectCounts =
   'pods resourcequotas services replicationcontrollers secrets configmaps persistentvolumeclaims ' +
@@ -20,24 +20,24 @@ function isHugePages(name: string): boolean {
   return name.startsWith('hugepages-') || name.startsWith('requests.hugepages-');
 }
 
-/** Whether a quota can be set for this name without a domain. */
+/** Reports whether `name` is a standard quota resource, which needs no domain prefix. */
 export function isQuotaResource(name: string): boolean {
   return quotaResources.has(name) || isHugePages(name);
 }
 
-/** Whether a name without a domain means anything. */
+/** Reports whether `name` is a standard resource, which needs no domain prefix. */
 export function isStandardResource(name: string): boolean {
   return isQuotaResource(name) || name === 'storage';
 }
 
-/** `example.com/gpu`: a domain that is not Kubernetes' own. */
+/** Reports whether `name` has a domain prefix outside kubernetes.io, as in `example.com/gpu`. */
 export function isExtendedResource(name: string): boolean {
   const isForeign = name.includes('/') && !name.includes('kubernetes.io/') && !name.startsWith('requests.');
-  // A quota must be able to name it.
+  // The name must remain valid with the prefix that quotas add.
   return isForeign && qualifiedNameProblems(`requests.${name}`).length === 0;
 }
 
-/** A qualified name that is known, or has a domain. */
+/** Checks that `name` is a qualified name, and is either a standard resource or has a domain prefix. */
 export function checkResourceName(name: string, field: string, errors: FieldErrors): void {
   const problems = qualifiedNameProblems(name);
   errors.problems(field, name, problems);
@@ -46,7 +46,7 @@ export function checkResourceName(name: string, field: string, errors: FieldErro
   }
 }
 
-/** Not negative, and whole where things are counted. */
+/** Checks that a quantity is not negative, and is an integer for object counts and extended resources. */
 export function checkResourceAmount(name: string, amount: string, field: string, errors: FieldErrors): void {
   if (amount.startsWith('-')) errors.invalid(field, 'must be greater than or equal to 0', amount);
   const isCounted = countedResources.has(name) || isExtendedResource(name);
@@ -55,19 +55,19 @@ export function checkResourceAmount(name: string, amount: string, field: string,
   }
 }
 
-/** Each name and amount of a ResourceList, in the order of the names. */
+/** Returns the name and quantity of each entry of a ResourceList, in key order. */
 export function amountsOf(list: unknown): readonly (readonly [name: string, amount: string])[] {
   return Object.entries(mapOf(list)).map(([name, amount]) => [name, textOf(amount)]);
 }
 
 const bytes = ['memory', 'ephemeral-storage', 'storage'];
 
-/** Half a byte is a slip of the pen: `100m` of memory. */
+/** Warns about fractional byte quantities such as `100m` of memory, which are usually typos. */
 export function fractionWarnings(amounts: JsonMap, path: string): string[] {
   const warnings: string[] = [];
   for (const name of bytes) {
     const amount = textOf(amounts[name]);
-    // In canonical form, what is not whole ends in a small unit.
+    // In canonical form, a fractional quantity has the suffix m, u or n.
     if (!/[mun]$/.test(amount) || mustParseQuantity(amount).nanos % 1_000_000_000n === 0n) continue;
     const shown = JSON.stringify(amount);
     warnings.push(`${path}[${name}]: fractional byte value ${shown} is invalid, must be an integer`);

@@ -1,10 +1,11 @@
 import type { FieldError } from './field-error.ts';
 
 /**
- * What checking or patching one object may take. Each expression and pattern has bounds of its own, but an object may hold thousands, and
- * one thread serves everybody. A unit is about a microsecond of a slow machine; the same object is always charged the same.
+ * The work limit for validating or patching one object. Each expression and pattern has its own limits, but
+ * an object can contain thousands of them, and one thread serves all requests. One unit is about a
+ * microsecond on a slow machine. The cost of an object is deterministic.
  *
- * Checks are synchronous, so one budget serves all, and what is charged need not know whose object it is.
+ * Validation is synchronous, so a single global budget suffices and `charge` needs no request context.
  */
 const workMax = 1_000_000;
 
@@ -14,7 +15,9 @@ class BudgetSpent extends Error {
   override readonly name = 'BudgetSpent';
 }
 
-/** What `work` gives; undefined when it has done too much, and was ended. */
+/**
+ * Runs `work` under a new budget. Returns its result, or undefined if it exceeded the budget and was aborted.
+ */
 export function withinBudget<T extends object>(work: () => T): T | undefined {
   const outer = budget;
   budget = { left: workMax, paid: new Set() };
@@ -28,7 +31,10 @@ export function withinBudget<T extends object>(work: () => T): T | undefined {
   }
 }
 
-/** `check`, which gives up when it has done too much, and then says that of `field` and nothing else. */
+/**
+ * Wraps `check` in a budget. If the budget is exceeded, the only error returned is a TooLong error for
+ * `field`.
+ */
 export function budgeted<Given extends readonly unknown[]>(
   field: string,
   check: (...given: Given) => readonly FieldError[],
@@ -37,14 +43,14 @@ export function budgeted<Given extends readonly unknown[]>(
   return (...given) => withinBudget(() => check(...given)) ?? [{ type: 'TooLong', field, detail }];
 }
 
-/** Before the work is done. Outside of a budget all is free. */
+/** Charges for work that is about to be done. Does nothing outside a budget. */
 export function charge(work: number): void {
   if (budget === undefined) return;
   budget.left -= work;
   if (budget.left < 0) throw new BudgetSpent();
 }
 
-/** For what is made of `source` and then kept. */
+/** Charges once per budget for work whose result is cached by `source`. */
 export function chargeOnce(source: string, work: number): void {
   if (budget === undefined || budget.paid.has(source)) return;
   budget.paid.add(source);
