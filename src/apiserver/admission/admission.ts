@@ -13,45 +13,50 @@ import { admissionPlugins } from './plugins.ts';
 import { roleEscalation } from './role-escalation.ts';
 
 /**
- * admission/: what becomes of a write before it is stored, beyond the rules of its kind. A plugin is one file and one line in
- * plugins.ts; it changes the object (mutate), then refuses it or not (validate).
+ * An admission plugin, which mutates or validates a write before it is stored, beyond the rules of its kind.
+ * Each plugin is one file and one line in plugins.ts.
  *
- * Boundary: plugins see the request, the caches of other kinds, and whatever their context gives them; only the
- * registry writes.
+ * Plugins see the request, the caches of other kinds and their context. Only the registry writes.
  *
  * Invariants
- *   P1  All plugins mutate before any validates. Between the two the kind's own strategy has prepared and checked the
- *       object, so that validating plugins see what will be stored.
- *   P2  A write that meets another writer is admitted again from the start, with the newer old object: plugins
- *       have no effects but their answer, and what is written in the very transaction that writes the object.
+ *   P1 All plugins mutate before any validates. In between, the kind's strategy prepares and checks the
+ *   object, so validating plugins see what will be stored.
+ *   P2 A write that conflicts is admitted again from the start, against the newer old object. Plugins
+ *   therefore have no side effects, except for changes written in the same transaction as the object.
  */
 export interface AdmissionPlugin {
-  /** Whether it has anything to say. Cheap: every write asks. */
+  /**
+   * Reports whether the plugin applies to the request. It must be cheap, because it is called for every
+   * write.
+   */
   handles(request: AdmissionRequest): boolean;
-  /** The object as it should be. Never called for DELETE. Rejects with ApiError. */
+  /** Returns the mutated object. Never called for DELETE. Rejects with ApiError. */
   mutate?(request: ObjectRequest): ApiObject | Promise<ApiObject>;
-  /** Rejects with ApiError what may not be. */
+  /** Rejects with ApiError to deny the request. */
   validate?(request: AdmissionRequest): void | Promise<void>;
 }
 
 export interface AdmissionRequest extends WriteOptions {
   readonly operation: 'CREATE' | 'UPDATE' | 'DELETE' | 'CONNECT';
   readonly resource: Resource;
-  /** The version of the kind that was asked for, when `resource` is another that somebody wants to see instead. */
+  /**
+   * The resource that the client requested, if `resource` is an equivalent version that a webhook or policy
+   * matched.
+   */
   readonly requested?: Resource;
-  /** '' = the object itself. */
+  /** Empty for the object itself. */
   readonly subresource: string;
-  /** undefined for cluster-scoped kinds. */
+  /** Undefined for cluster-scoped kinds. */
   readonly namespace: string | undefined;
-  /** As refusals name it: while it has no name yet, the base that the server makes one of. */
+  /** The name used in errors. It is the generateName prefix if the client sent no name. */
   readonly name: string;
-  /** What is to be; undefined for DELETE. */
+  /** The new object. Undefined for DELETE. */
   readonly object: ApiObject | undefined;
-  /** What is; undefined for CREATE. */
+  /** The existing object. Undefined for CREATE. */
   readonly old: ApiObject | undefined;
-  /** Of a DELETE. */
+  /** The options of a DELETE. */
   readonly deletion?: DeleteOptions;
-  /** Takes what is to be written with the object. Absent where no object is written. */
+  /** Collects changes to write in the same transaction as the object. Undefined if no object is written. */
   readonly companions?: Companions | undefined;
 }
 
@@ -61,42 +66,45 @@ export interface ObjectRequest extends AdmissionRequest {
 }
 
 /**
- * What webhooks and policies know of each other while an object is mutated. When one changes it, all plugins are asked a second time, and
- * of the webhooks and policies those that want it.
+ * The reinvocation state of mutating admission. If a webhook or policy changes the object, all built-in
+ * plugins run a second time, as do the webhooks and policies with `reinvocationPolicy: IfNeeded`.
  */
 export interface MutationRound {
   readonly isRepeated: boolean;
-  /** Set by who wants the second round. */
+  /** Set by a plugin to request the second round. */
   isWanted: boolean;
-  /** Those that want to see what others change after them. */
+  /** The webhooks and policies that have run and want to be reinvoked after later changes. */
   readonly asked: Set<string>;
-  /** Those of them that have not seen all changes. */
+  /** The subset of `reinvocable` that has not seen all changes. */
   readonly due: Set<string>;
   /** The object after the first round. */
   readonly seen: ApiObject | undefined;
 }
 
-/** What plugins are made from. */
+/** The dependencies of admission plugins. */
 export interface AdmissionContext {
   readonly platform: Platform;
   readonly registries: Registries;
   readonly objects: CachedObjects;
   readonly authorization: Authorization;
-  /** How long pods stay on a node that is not ready, and on one that is not heard of, unless they say otherwise. Default: 300 s. */
+  /** The default tolerations of pods for not-ready and unreachable nodes. Both default to 300 seconds. */
   readonly toleratedSeconds?: { readonly notReady: number; readonly unreachable: number } | undefined;
-  /** Absent: namespaces whose labels say nothing hold pods to nothing. */
+  /** If unset, namespaces without Pod Security labels are unrestricted. */
   readonly podSecurity?: PodSecurityOptions | undefined;
 }
 
 export interface AdmissionOptions {
-  /** Names of plugins that are off by default and on here, and the other way round. */
+  /** The names of plugins to enable in addition to the defaults, and of default plugins to disable. */
   readonly enable?: readonly string[];
   readonly disable?: readonly string[];
   readonly toleratedSeconds?: AdmissionContext['toleratedSeconds'];
   readonly podSecurity?: PodSecurityOptions | undefined;
 }
 
-/** For the dock: its programs ask the API nothing, and a token for each pod would be three watches and a request more. */
+/**
+ * For simulation. Simulated containers never call the API, and a token for each pod would cost three more
+ * watches and a request.
+ */
 export const embeddedAdmission: AdmissionOptions = {
   enable: ['NodeRestriction'],
   disable: ['ServiceAccount'],
@@ -114,11 +122,11 @@ export class Admission {
     const enabled = admissionPlugins
       .filter(({ name, isDefault }) => (isDefault || enable.includes(name)) && !disable.includes(name))
       .map(({ create }) => create(context));
-    // No plugins by name, so that nobody can switch them off. They see what the others made of the object.
+    // These two have no name, so they cannot be disabled. They run last and see the other plugins' changes.
     this.#plugins = [...enabled, roleEscalation(context), deviceAdminAccess(context)];
   }
 
-  /** The object as the plugins want it. Rejects with ApiError. */
+  /** Returns the object as changed by the mutating plugins. Rejects with ApiError. */
   async mutate(request: Omit<ObjectRequest, 'round'>): Promise<ApiObject> {
     const round = {
       isRepeated: false,
@@ -143,7 +151,7 @@ export class Admission {
     return current.object;
   }
 
-  /** Rejects with ApiError what a plugin refuses. */
+  /** Rejects with ApiError if a plugin denies the request. */
   async validate(request: AdmissionRequest): Promise<void> {
     for (const plugin of this.#plugins) {
       if (plugin.validate === undefined || !plugin.handles(request)) continue;

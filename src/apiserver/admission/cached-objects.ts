@@ -5,14 +5,14 @@ import { compareStrings } from '../../base/order.ts';
 import type { Registries } from '../registry/registries.ts';
 import type { Registry } from '../registry/registry.ts';
 
-/** Where objects of a kind are, in the version that plugins read. */
+/** Identifies a resource, in the version that plugins read. */
 export type KindPlace = Pick<Resource, 'group' | 'version' | 'resource'>;
 
 export const namespaces = { group: '', version: 'v1', resource: 'namespaces' } as const;
 
 /**
- * Objects of other kinds as plugins see them: from the caches, so a moment old. Of a kind that is not served there
- * are none.
+ * Reads objects from the watch caches, so results may be slightly stale. A resource that is not served has no
+ * objects.
  */
 export class CachedObjects {
   readonly #registries: Registries;
@@ -21,13 +21,16 @@ export class CachedObjects {
     this.#registries = registries;
   }
 
-  /** False when there are none for sure. Every write asks for a few kinds that most clusters have nothing of. */
+  /**
+   * Returns false only if there are certainly no objects. It lets every write skip the kinds that most
+   * clusters do not use.
+   */
   mayHave(kind: KindPlace): boolean {
     const cache = this.#registryOf(kind)?.cache;
     return cache !== undefined && (!cache.ready || cache.size > 0);
   }
 
-  /** Those of a namespace, or all, in key order. Rejects with TooManyRequests while the cache is not filled. */
+  /** Lists one namespace, or all, in key order. Rejects with TooManyRequests until the cache is filled. */
   async list<T extends ApiObject>(kind: KindPlace, namespace?: string): Promise<readonly T[]> {
     const registry = this.#registryOf(kind);
     if (registry === undefined) return [];
@@ -36,7 +39,7 @@ export class CachedObjects {
     return objects.map(({ object }) => object as T);
   }
 
-  /** What the cache has, at once; undefined also while it is not filled. */
+  /** Reads from the cache synchronously. Also returns undefined until the cache is filled. */
   peek<T extends ApiObject>(kind: KindPlace, namespace: string | undefined, name: string): T | undefined {
     return this.#registryOf(kind)?.peek(namespace, name) as T | undefined;
   }
@@ -49,7 +52,7 @@ export class CachedObjects {
     return this.#read(kind, namespace, name, 0);
   }
 
-  /** The same, but what the cache has not heard of yet is looked for in the store. */
+  /** Reads from the cache, and from the store if the cache does not have the object. */
   async find<T extends ApiObject>(
     kind: KindPlace,
     namespace: string | undefined,
@@ -58,7 +61,7 @@ export class CachedObjects {
     return this.peek<T>(kind, namespace, name) ?? (await this.present(kind, namespace, name));
   }
 
-  /** As it is in the store now. */
+  /** Reads the latest state from the store. */
   present<T extends ApiObject>(
     kind: KindPlace,
     namespace: string | undefined,
@@ -89,7 +92,10 @@ export class CachedObjects {
   }
 }
 
-/** Of several that are marked as the default the newest counts, and of equally old ones the first by name. */
+/**
+ * Returns the object marked as the default. If there are several, the newest wins, and then the first by
+ * name.
+ */
 export function defaultOf<T extends ApiObject>(
   objects: readonly T[],
   annotations: readonly string[],

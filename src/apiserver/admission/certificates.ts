@@ -9,7 +9,7 @@ const requests = 'certificatesigningrequests';
 const clientSigner = 'kubernetes.io/kube-apiserver-client';
 const almighty = 'system:masters';
 
-/** Who approves a request must have the right to `approve` for its signer. */
+/** Requires the `approve` permission on the signer to approve a CertificateSigningRequest. */
 export function certificateApproval(context: AdmissionContext): AdmissionPlugin {
   return {
     handles: (request) => isUpdateOf(request, 'approval'),
@@ -24,7 +24,7 @@ export function certificateApproval(context: AdmissionContext): AdmissionPlugin 
   };
 }
 
-/** Who writes a certificate or a condition must have the right to `sign` for its signer. */
+/** Requires the `sign` permission on the signer to write a certificate or a condition. */
 export function certificateSigning(context: AdmissionContext): AdmissionPlugin {
   return {
     handles: (request) => isUpdateOf(request, 'status'),
@@ -41,7 +41,7 @@ export function certificateSigning(context: AdmissionContext): AdmissionPlugin {
   };
 }
 
-/** Nobody becomes almighty by a certificate that a controller might sign. */
+/** Rejects requests for `system:masters` client certificates, which a controller might sign. */
 export function certificateSubjectRestriction(): AdmissionPlugin {
   return {
     handles: (request) => request.operation === 'CREATE' && isAbout(request, group, requests),
@@ -49,7 +49,7 @@ export function certificateSubjectRestriction(): AdmissionPlugin {
       const spec = specOf(request.object);
       if (spec['signerName'] !== clientSigner) return;
       const requested = readRequest(requestBytes(textOf(spec['request'])) ?? emptyBytes);
-      // Another signer may read what we cannot.
+      // Reject it, because another signer might be able to parse it.
       if (requested === undefined) throw refusal(request, 'failed to parse CSR: its subject cannot be read');
       if (!requested.organizations.includes(almighty)) return;
       throw refusal(request, `use of ${clientSigner} signer with ${almighty} group is not allowed`);
@@ -70,7 +70,7 @@ function signerOf(object: unknown): string {
   return textOf(specOf(object)['signerName']);
 }
 
-/** By the name of the signer, or of all of its domain. */
+/** Reports whether the user has `verb` on the signer, by its name or by its domain's wildcard. */
 async function maySpeakFor(
   { authorization }: AdmissionContext,
   { user }: AdmissionRequest,

@@ -4,14 +4,14 @@ import { defaultOf } from './cached-objects.ts';
 import { isAbout } from './requests.ts';
 
 const ingressClasses = { group: 'networking.k8s.io', version: 'v1', resource: 'ingressclasses' } as const;
-/** How an ingress named its class before there was a field for it. */
+/** The legacy way to specify an ingress class. */
 const classAnnotation = 'kubernetes.io/ingress.class';
 
 interface Ingress extends ApiObject {
   readonly spec?: { readonly ingressClassName?: string };
 }
 
-/** An ingress that names no class gets the cluster's default. */
+/** Assigns the default IngressClass to an ingress that specifies none. */
 export function defaultIngressClass({ objects }: AdmissionContext): AdmissionPlugin {
   return {
     handles: (request) =>

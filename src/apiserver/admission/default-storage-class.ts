@@ -14,7 +14,7 @@ interface Claim extends ApiObject {
   readonly spec?: { readonly storageClassName?: string };
 }
 
-/** A claim that names no class gets the cluster's default. */
+/** Assigns the default StorageClass to a claim that specifies none. */
 export function defaultStorageClass({ objects }: AdmissionContext): AdmissionPlugin {
   return {
     handles: (request) => request.operation === 'CREATE' && isAbout(request, '', 'persistentvolumeclaims'),

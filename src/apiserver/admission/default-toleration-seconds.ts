@@ -6,8 +6,8 @@ import { isAbout } from './requests.ts';
 const byDefault = { notReady: 300, unreachable: 300 };
 
 /**
- * A pod stays for five minutes on a node that is not ready or not reachable, unless it says otherwise: what
- * controllers do with those taints is thereby written on the pod.
+ * Adds tolerations for the not-ready and unreachable taints (five minutes by default) to pods that have none.
+ * The eviction delay is then visible in the pod's spec.
  */
 export function defaultTolerationSeconds({
   toleratedSeconds: { notReady, unreachable } = byDefault,
@@ -17,7 +17,7 @@ export function defaultTolerationSeconds({
     ['node.kubernetes.io/unreachable', unreachable],
   ] as const;
   return {
-    // An update from a manifest, which never had them, would take them away.
+    // Handle updates too, because an update from the original manifest would remove the tolerations.
     handles: (request) => request.operation !== 'DELETE' && isAbout(request, '', 'pods'),
     mutate: ({ object }) => withTolerations(object as Pod, taints),
   };

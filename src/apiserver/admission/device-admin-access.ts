@@ -5,14 +5,20 @@ import { namespaces } from './cached-objects.ts';
 
 const label = 'resource.kubernetes.io/admin-access';
 
-/** By operation and resource: the list whose items can ask for it. A spec never changes, and neither does an allocation. */
+/**
+ * The list whose items can request admin access, by operation and resource. Specs and allocations are
+ * immutable, so no other write matters.
+ */
 const lists: ReadonlyMap<string, string> = new Map([
   ['CREATE resourceclaims', 'spec.devices.requests'],
   ['CREATE resourceclaimtemplates', 'spec.spec.devices.requests'],
   ['UPDATE resourceclaims', 'status.allocation.devices.results'],
 ]);
 
-/** `adminAccess` gets at devices that others use. Only claims of namespaces that are labelled for it may have it (KEP-5018). */
+/**
+ * Allows `adminAccess`, which grants access to devices that others are using, only in namespaces that are
+ * labelled for it (KEP-5018).
+ */
 export function deviceAdminAccess({ objects }: AdmissionContext): AdmissionPlugin {
   return {
     handles: ({ resource }) => resource.group === 'resource.k8s.io',
@@ -23,7 +29,7 @@ export function deviceAdminAccess({ objects }: AdmissionContext): AdmissionPlugi
       if (index < 0 || firstAsking(old, list) >= 0) return;
       const space = await objects.find(namespaces, undefined, namespace);
       if (space?.metadata.labels?.[label] === 'true') return;
-      // The real server tells a template what it tells a claim.
+      // kube-apiserver reports the same field path for a template as for a claim.
       const field = `${list.replace('spec.spec', 'spec')}[${index}].adminAccess`;
       const detail = `admin access to devices requires the \`${label}: true\` label on the containing namespace`;
       throw invalid(resource, name, [{ type: 'Forbidden', field, detail }]);

@@ -9,7 +9,7 @@ import { isAbout, refusal } from './requests.ts';
 const limitRanges = { group: '', version: 'v1', resource: 'limitranges' } as const;
 const annotation = 'kubernetes.io/limit-ranger';
 
-/** What pods and claims of a namespace use at least and at most, and what containers get that say nothing. */
+/** Enforces LimitRanges on pods and claims, and applies their defaults to containers. */
 export function limitRanger({ objects }: AdmissionContext): AdmissionPlugin {
   const itemsOf = async ({ namespace }: AdmissionRequest): Promise<readonly (readonly JsonMap[])[]> =>
     (await objects.list(limitRanges, namespace)).map((range) =>
@@ -19,7 +19,7 @@ export function limitRanger({ objects }: AdmissionContext): AdmissionPlugin {
     handles: (request) =>
       request.old?.metadata.deletionTimestamp === undefined &&
       (request.operation === 'CREATE' || request.operation === 'UPDATE') &&
-      // Containers of a pod stay as they are, unless it is resized.
+      // A pod's resources change only through the resize subresource.
       (isAbout(request, '', 'persistentvolumeclaims') || isPodWithLimits(request)) &&
       objects.mayHave(limitRanges),
     async mutate(request) {
@@ -45,7 +45,7 @@ function isPodWithLimits({ operation, resource, subresource }: AdmissionRequest)
   return operation === 'CREATE' ? subresource === '' : subresource === 'resize';
 }
 
-/** The pod with what containers get that say nothing of a resource; an annotation tells what that was. */
+/** Applies default requests and limits to the pod's containers, and records them in an annotation. */
 function withDefaults(pod: ApiObject, items: readonly JsonMap[]): ApiObject {
   const ofContainers = items.filter(({ type }) => type === 'Container');
   const defaults = {

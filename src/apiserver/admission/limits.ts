@@ -5,7 +5,7 @@ import { compareQuantities, formatQuantity, mustParseQuantity } from '../../api/
 import type { Quantity } from '../../api/formats/quantity.ts';
 import { compareStrings } from '../../base/order.ts';
 
-/** What amounts break of one item of a LimitRange. `limits` undefined: there are none of that sort (claims). */
+/** Returns the violations of one LimitRange item. `limits` is undefined for claims, which have none. */
 export function limitProblems(
   item: JsonMap,
   requests: Totals,

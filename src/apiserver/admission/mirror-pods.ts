@@ -8,7 +8,7 @@ import type { CachedObjects } from './cached-objects.ts';
 
 const nodes = { group: '', version: 'v1', resource: 'nodes' } as const;
 
-/** Sorts of volumes, and of what is projected into them, that need an object; and how refusals name it. */
+/** The volume and projection types that reference API objects, with the wording for errors. */
 const needs: ReadonlyMap<string, string> = new Map([
   ['csi', 'csidrivers (via CSI volumes)'],
   ['glusterfs', 'endpoints (via glusterFS volumes)'],
@@ -19,7 +19,10 @@ const needs: ReadonlyMap<string, string> = new Map([
   ['podCertificate', 'podcertificates'],
 ]);
 
-/** A kubelet shows what it runs by itself, and nothing that could give it more than it has. Rejects with ApiError. */
+/**
+ * Returns why a node may not create this mirror pod. It must belong to the node and reference no API objects,
+ * which would extend the node's access. Rejects with ApiError.
+ */
 export async function mirrorProblem(
   pod: Pod,
   node: string,

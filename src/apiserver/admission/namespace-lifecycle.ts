@@ -4,14 +4,14 @@ import type { ApiObject } from '../../api/types/meta.ts';
 import type { AdmissionContext, AdmissionPlugin, ObjectRequest } from './admission.ts';
 import { namespaces } from './cached-objects.ts';
 
-/** Objects are made in namespaces that exist and stay. */
+/** Rejects the creation of objects in namespaces that are missing or terminating. */
 export function namespaceLifecycle({ objects }: AdmissionContext): AdmissionPlugin {
   return {
     handles: ({ operation, subresource, namespace }) =>
       operation === 'CREATE' && subresource === '' && namespace !== undefined,
     mutate(request) {
       const known = objects.peek<Namespace>(namespaces, undefined, request.namespace ?? '');
-      // The cache may not have it yet, or may hold one that was deleted and made again.
+      // The cache may be stale: the namespace may be new, or deleted and created again.
       return known === undefined || isTerminating(known) ? askStore(request) : request.object;
     },
   };

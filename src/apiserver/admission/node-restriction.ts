@@ -18,7 +18,7 @@ const kubeletSigners: ReadonlySet<unknown> = new Set([
   'kubernetes.io/kube-apiserver-client-kubelet',
 ]);
 
-/** What kubelets say of their machines. */
+/** The labels that a kubelet may set on its node. */
 const kubeletLabels: ReadonlySet<string> = new Set([
   'kubernetes.io/hostname',
   'kubernetes.io/os',
@@ -33,17 +33,20 @@ const kubeletLabels: ReadonlySet<string> = new Set([
   'beta.kubernetes.io/arch',
 ]);
 
-/** Lets kubelets write only what is theirs: their node, its lease, and the pods on it. So one that is taken over harms no other. */
+/**
+ * Limits a kubelet to writing its own node, its lease and its pods, so that a compromised node cannot affect
+ * others.
+ */
 export function nodeRestriction(context: AdmissionContext): AdmissionPlugin {
   return {
     handles: ({ user }) => isNode(user),
-    // The field is dropped before anything is validated.
+    // Check it during mutation, because the field is dropped before validation.
     mutate(request) {
       const { resource, object, old, name, user } = request;
       const source = specOf(object)['configSource'];
       const isOwn = resource.group === '' && resource.resource === 'nodes' && user.name === userPrefix + name;
       if (!isOwn || source === undefined || equalJson(source, specOf(old)['configSource'])) return object;
-      // Kubernetes' words, pods and all.
+      // This copies Kubernetes' message, which really says "pods".
       const what = old === undefined ? 'create pods with a' : 'update configSource to a new';
       throw refusal(request, `node "${name}" is not allowed to ${what} non-nil configSource`);
     },
@@ -53,11 +56,11 @@ export function nodeRestriction(context: AdmissionContext): AdmissionPlugin {
         throw refusal(request, `could not determine node from user ${JSON.stringify(request.user.name)}`);
       const { group, resource } = request.resource;
       const isEviction = resource === 'pods' && request.subresource === 'eviction';
-      // The rule gets the pod as `old`.
+      // The rule receives the evicted pod as `old`.
       const old = isEviction
         ? await context.objects.find(pods, request.namespace, request.name)
         : request.old;
-      // In the singular, as the real server says it.
+      // kube-apiserver uses the singular here.
       if (isEviction && old === undefined) throw notFound({ group: '', resource: 'pod' }, request.name);
       const rule = rules[group === '' ? resource : `${resource}.${group}`];
       const problem = await rule?.({ ...request, old }, node, context);
@@ -74,7 +77,7 @@ function isNode({ name, groups }: User): boolean {
   return name.startsWith(userPrefix) && groups.includes('system:nodes');
 }
 
-/** Why the node may not; undefined = it may. */
+/** The reason for denying the request, or undefined if it is allowed. */
 type Problem = string | undefined;
 type Rule = (
   request: AdmissionRequest,
@@ -101,7 +104,7 @@ const rules: Readonly<Record<string, Rule | undefined>> = {
     name === node ? undefined : 'can only access CSINode with the same name as the requesting node',
 };
 
-/** What a kubelet writes when it makes a volume larger. */
+/** The status fields that a kubelet writes when it expands a volume. */
 const growthFields: ReadonlySet<string> = new Set([
   'capacity',
   'conditions',
@@ -152,18 +155,21 @@ function podProblem(
   }
 }
 
-/** Labels draw traffic, and the claims that a status names the node may read. */
+/**
+ * Labels attract service traffic, and the node may read any claim that the status names. It may change
+ * neither.
+ */
 function podStatusProblem({ object, old }: AdmissionRequest, node: string): Problem {
   const cannot = `node "${node}" cannot update`;
   if (!equalJson(object?.metadata.labels ?? {}, old?.metadata.labels ?? {}))
     return `${cannot} labels through pod status`;
   const changes = (field: string): boolean => !equalJson(statusOf(object)[field], statusOf(old)[field]);
-  // Kubernetes' spelling.
+  // The typo is in Kubernetes' message.
   if (changes('resourceClaimStatuses')) return `${cannot} resource claim statues`;
   return changes('extendedResourceClaimStatus') ? `${cannot} extended resource claim status` : undefined;
 }
 
-/** Labels and taints steer pods: a node may not call them to itself. */
+/** Restricts changes of labels and taints, so that a node cannot attract pods to itself. */
 function nodeProblem({ operation, object, old, name }: AdmissionRequest, node: string): string | undefined {
   if (name !== node) return `node "${node}" is not allowed to modify node "${name}"`;
   if (object === undefined) return undefined;

@@ -10,8 +10,8 @@ const core = (resource: string): KindPlace => ({ group: '', version: 'v1', resou
 const drivers: KindPlace = { group: 'storage.k8s.io', version: 'v1', resource: 'csidrivers' };
 
 /**
- * Why a node may not have the token that it asks for. One that ends with no pod of this node would outlast the node's right to it.
- * Rejects with ApiError.
+ * Returns why a node may not have the requested token. The token must be bound to a pod on that node, or it
+ * would outlive the node's right to it. Rejects with ApiError.
  */
 export async function tokenProblem(
   request: AdmissionRequest,
@@ -33,7 +33,10 @@ export async function tokenProblem(
   return audienceProblem(request, pod, context);
 }
 
-/** With any audience a node could be the account to everybody who trusts this cluster. */
+/**
+ * Restricts audiences. Otherwise a node could act as the service account towards any service that trusts this
+ * cluster.
+ */
 async function audienceProblem(
   { object, user, namespace = '', name }: AdmissionRequest,
   pod: ApiObject,
@@ -52,7 +55,7 @@ async function audienceProblem(
   return `audience ${JSON.stringify(audience)} not found in pod spec volume, ${user.name} is not authorized to request tokens for this audience`;
 }
 
-/** Those that are projected into a volume, or that its driver wants. */
+/** Returns the token requests of a volume: its projections, or those of its CSI driver. */
 async function tokensOf(
   volume: JsonMap,
   pod: ApiObject,

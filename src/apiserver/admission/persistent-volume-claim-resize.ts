@@ -20,7 +20,7 @@ interface StorageClass extends ApiObject {
   readonly allowVolumeExpansion?: boolean;
 }
 
-/** A claim grows only when it is bound and its class says that its volumes can. */
+/** Allows a claim to grow only if it is bound and its StorageClass allows expansion. */
 export function persistentVolumeClaimResize({ objects }: AdmissionContext): AdmissionPlugin {
   return {
     handles: (request) => request.operation === 'UPDATE' && isAbout(request, '', 'persistentvolumeclaims'),

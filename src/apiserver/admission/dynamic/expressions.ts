@@ -15,19 +15,19 @@ import type { AdmissionRequest } from '../admission.ts';
 import { reviewedObject, reviewOf } from './request-review.ts';
 import type { Verdicts } from './verdicts.ts';
 
-/** What the expressions of webhooks and policies may read. */
+/** The variables available to the CEL expressions of webhooks and policies. */
 const names = ['object', 'oldObject', 'request', 'params', 'namespaceObject', 'variables'] as const;
 const environment: Environment = environmentOf({
   ...Object.fromEntries(names.map((name) => [name, { type: dyn }])),
   authorizer: { type: authorizerType },
 });
 
-/** The same, for expressions that also make objects. */
+/** Extends the environment for expressions that construct objects. */
 export function environmentWith(additions: Pick<Environment, 'findStruct' | 'functions'>): Environment {
   return environmentOf(environment.variables, additions);
 }
 
-/** An expression is compiled once for as long as the object that holds it stays as it is. */
+/** Caches compiled expressions for the lifetime of the object that contains them. */
 const programs = new WeakMap<object, Map<string, Result<Program, string>>>();
 
 function programOf(holder: object, source: string, within: Environment): Result<Program, string> {
@@ -38,13 +38,16 @@ function programOf(holder: object, source: string, within: Environment): Result<
   return program;
 }
 
-/** What the expressions of one object may cost together for one request: its match conditions, and all others. */
+/**
+ * The cost budgets of one policy or webhook for one request: for its match conditions, and for all other
+ * expressions.
+ */
 const conditionsBudgetMax = 2.5 * callCostMax;
 const budgetMax = 10 * callCostMax;
 const outOfBudget =
   'validation failed due to running out of cost budget, no further validation rules will be run';
 
-/** What else expressions see than the request. */
+/** The inputs of expressions, apart from the request. */
 interface Surroundings {
   readonly verdicts: Verdicts;
   readonly params?: ApiObject | undefined;
@@ -53,7 +56,7 @@ interface Surroundings {
   readonly variables?: unknown;
 }
 
-/** The expressions of one object (a policy, a webhook) over one request. */
+/** Evaluates the expressions of one policy or webhook for one request. */
 export class Expressions {
   readonly #holder: object;
   readonly #others: Surroundings;
@@ -87,21 +90,21 @@ export class Expressions {
     };
   }
 
-  /** The same expressions over another state of the request. */
+  /** Returns an evaluator for the same expressions and a modified request. */
   over(request: AdmissionRequest): Expressions {
     return new Expressions(this.#holder, request, this.#others);
   }
 
-  /** What `evaluate` makes of results of `run`, when all is known that they ask of the authorizer. */
+  /** Calls `evaluate` repeatedly until all of its authorizer checks are resolved, and returns its result. */
   settled<T>(evaluate: () => T): Promise<T> {
     return this.#others.verdicts.settled(() => {
-      // It begins anew after each answer.
+      // Evaluation restarts after each authorizer check.
       this.#budget = budgetMax;
       return evaluate();
     });
   }
 
-  /** The error is the sentence that clients see. Only within `settled`. */
+  /** Evaluates one expression. An error is the message for the client. Call it only within `settled`. */
   run(source: string, within: Environment = environment): Result<Value, string> {
     if (this.#budget < 0) return err(outOfBudget);
     const program = programOf(this.#holder, source, within);
@@ -114,8 +117,8 @@ export class Expressions {
   }
 
   /**
-   * Whether all match conditions hold. One that does not hold decides, whatever became of the others; the error names all that
-   * failed.
+   * Reports whether all match conditions are true. A false condition decides even if others failed to
+   * evaluate. Otherwise the error lists all failures.
    */
   meets(conditions: unknown): Result<boolean, string> {
     this.#budget = conditionsBudgetMax;
@@ -137,7 +140,7 @@ export class Expressions {
   }
 }
 
-/** Each is computed when it is first asked for, once. */
+/** The `variables` of a policy. Each is computed once, on first use. */
 class Variables extends Mapping {
   readonly #definitions: ReadonlyMap<string, string>;
   readonly #compute: (source: string) => Result<Value, string>;
@@ -163,12 +166,12 @@ class Variables extends Mapping {
     const name = key as string;
     let result = this.#known.get(name);
     if (result === undefined) {
-      // One that asks for itself finds this.
+      // A variable that refers to itself finds this error.
       this.#known.set(name, err('it depends on itself'));
       try {
         result = this.#compute(source);
       } finally {
-        // A run that has to wait for an answer is made again.
+        // If the evaluation is interrupted by an authorizer check, it runs again later.
         this.#known.delete(name);
       }
       this.#known.set(name, result);

@@ -9,24 +9,24 @@ import type { CachedObjects, KindPlace } from '../cached-objects.ts';
 
 const group = 'admissionregistration.k8s.io';
 
-/** Where webhooks, policies and their bindings are. */
+/** Identifies a resource of admissionregistration.k8s.io. */
 export function registrationPlace(resource: string): KindPlace {
   return { group, version: 'v1', resource };
 }
 
-/** Nobody can lock himself out of what decides over requests. */
+/** Webhooks do not apply to admission configuration, so that an administrator cannot be locked out. */
 export function isExempt({ resource }: AdmissionRequest): boolean {
   return resource.group === group;
 }
 
-/** Policies cannot be down, so they may guard webhooks. */
+/** Policies may guard webhook configurations, because a policy cannot be unavailable. */
 export function isExemptFromPolicies(request: AdmissionRequest): boolean {
   return isExempt(request) && !request.resource.resource.endsWith('webhookconfigurations');
 }
 
 /**
- * The version of its kind in which a request is among those that `constraints` are about: a webhook, or the MatchResources of a policy.
- * undefined: it is not.
+ * Matches a request against `constraints`, which are a webhook or a policy's MatchResources. Returns the
+ * version of the resource that matched, or undefined.
  */
 export async function matchedVersion(
   { objects, registries }: Pick<AdmissionContext, 'objects' | 'registries'>,
@@ -41,13 +41,13 @@ export async function matchedVersion(
     return isNamed(request.resource) ? request.resource : others().find(isNamed);
   };
   const rules = constraints['rules'] ?? constraints['resourceRules'];
-  // Who names no resources takes what the policy takes.
+  // A binding without rules matches whatever its policy matches.
   const version = rules === undefined ? request.resource : inRules(rules);
   if (version === undefined || inRules(constraints['excludeResourceRules']) !== undefined) return undefined;
   return (await isSelected(objects, request, constraints)) ? version : undefined;
 }
 
-/** The same objects in other versions, or groups (Equivalent). */
+/** Returns the other versions and groups that serve the same objects (matchPolicy Equivalent). */
 function versionsOf(resources: readonly Resource[], resource: Resource): readonly Resource[] {
   const { storagePrefix } = resource;
   return resources.filter((one) => one !== resource && one.storagePrefix === storagePrefix);
@@ -60,7 +60,7 @@ async function isSelected(
 ): Promise<boolean> {
   const { namespaceSelector, objectSelector } = constraints as Readonly<Record<string, LabelSelector>>;
   if (!isEmpty(objectSelector)) {
-    // The options of a connection have no labels.
+    // The options object of a CONNECT has no labels.
     const labelled = request.operation === 'CONNECT' ? [] : [request.object, request.old];
     const isLabelled = labelled.some(
       (object) => object !== undefined && matchesLabelSelector(objectSelector!, object.metadata.labels),
@@ -72,7 +72,9 @@ async function isSelected(
   return namespace === undefined || matchesLabelSelector(namespaceSelector!, namespace.metadata.labels);
 }
 
-/** The namespace that a request is in, or about; undefined for what is in none. */
+/**
+ * Returns the Namespace that the request is in or is about, or undefined for other cluster-scoped objects.
+ */
 export async function namespaceOf(
   objects: CachedObjects,
   request: AdmissionRequest,

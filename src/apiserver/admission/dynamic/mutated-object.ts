@@ -9,7 +9,7 @@ import type { ObjectRequest } from '../admission.ts';
 import { defaulted } from '../requests.ts';
 import { isNamed } from './request-review.ts';
 
-/** What the server gives an object, and nobody who changes it can take or replace. */
+/** The metadata fields that the server sets and that a mutation cannot change. */
 const serversOwn = [
   'creationTimestamp',
   'generation',
@@ -18,10 +18,13 @@ const serversOwn = [
   'deletionGracePeriodSeconds',
 ];
 
-/** What a webhook or a policy made of the request's object, trusted no more than a body. @throws ApiError */
+/**
+ * Decodes the result of a mutating webhook or policy, which is as untrusted as a request body. Throws
+ * ApiError.
+ */
 export function mutatedObject(request: ObjectRequest, value: unknown): ApiObject {
   const { object, resource, operation } = request;
-  // Nobody reads the options of a connection afterwards.
+  // The options of a CONNECT are not read after admission.
   if (operation === 'CONNECT') return object;
   const { apiVersion, kind } = object;
   if (
@@ -47,7 +50,7 @@ function keptMetadata(request: ObjectRequest, mutated: JsonMap): JsonMap {
   const before = mapOf(object.metadata);
   const metadata: Record<string, unknown> = { ...mutated };
   if (!isNamed(request)) metadata['name'] ??= before['name'];
-  // An update with another uid is refused by the rules of its kind.
+  // Validation rejects an update that changes the UID.
   const uid = operation === 'CREATE' || mutated['uid'] === undefined ? ['uid'] : [];
   for (const field of ['namespace', ...uid, ...serversOwn]) {
     if (before[field] === undefined) delete metadata[field];

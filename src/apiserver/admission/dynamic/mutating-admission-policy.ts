@@ -21,7 +21,7 @@ import { asRequested, inVersion } from './request-versions.ts';
 
 const environment = environmentWith(mutationAdditions);
 
-/** Changes objects as the cluster's own policies say: by parts that are merged into them, or by JSON patches. */
+/** Applies MutatingAdmissionPolicies, as apply configurations or JSON patches. */
 export function mutatingAdmissionPolicy(context: AdmissionContext): AdmissionPlugin {
   return {
     handles: (request) =>
@@ -31,7 +31,7 @@ export function mutatingAdmissionPolicy(context: AdmissionContext): AdmissionPlu
     async mutate(request) {
       let { object } = request;
       const { round } = request;
-      // What other plugins changed since the last round concerns all that want to know of changes.
+      // If other plugins changed the object since the first round, reinvoke all reinvocable policies.
       if (round.isRepeated && !equalJson(round.seen, object)) for (const id of round.asked) round.due.add(id);
       for await (const bound of boundPolicies(context, request, 'mutating')) {
         const { id, spec } = bound;
@@ -50,7 +50,9 @@ export function mutatingAdmissionPolicy(context: AdmissionContext): AdmissionPlu
   };
 }
 
-/** The object after a policy's mutations; undefined when its conditions do not hold. Rejects with ApiError. */
+/**
+ * Applies a policy's mutations. Returns undefined if its match conditions are false. Rejects with ApiError.
+ */
 async function applied(
   context: AdmissionContext,
   request: ObjectRequest,
@@ -65,7 +67,7 @@ async function applied(
   };
   if (!expressions.ok) return failed(expressions.error);
   for (const [index, mutation] of listOf(spec['mutations']).entries()) {
-    // Each sees what the ones before it made.
+    // Each mutation sees the result of the previous ones.
     const current = await inVersion(context, { ...request, object }, bound.request.resource);
     const own = expressions.value.over(current);
     const isMet = index > 0 ? ok(true) : await own.settled(() => own.meets(spec['matchConditions']));
@@ -93,12 +95,12 @@ function mutated(
   if (!isPatch) return readBack(request, mergeObjects(object, mapOf(json.value), request.resource.schema));
   const outcome = tryOperations(object, listOf(json.value));
   if (outcome.ok) return readBack(request, outcome.value);
-  // A test is how a patch says when it is wanted.
+  // A failed `test` operation means that the patch does not apply, which is not an error.
   if (mapOf(outcome.error)['op'] === 'test') return ok(request.object);
   return err(`JSON Patch: cannot apply ${stringifyJson(json.value)}`);
 }
 
-/** What is no object is a failure of the policy, which it may want ignored. */
+/** An invalid result is a policy failure, to which the failurePolicy applies. */
 function readBack(request: ObjectRequest, value: unknown): Result<ApiObject, string> {
   try {
     return ok(mutatedObject(request, value));

@@ -11,17 +11,17 @@ import { matchedVersion, namespaceOf, registrationPlace } from './matching.ts';
 import { inVersion } from './request-versions.ts';
 import { Verdicts } from './verdicts.ts';
 
-/** A policy that is bound to a request: it is asked once for each object of parameters. */
+/** A policy and a binding that match a request. There is one for each parameter object. */
 export interface BoundPolicy {
-  /** Tells it from all others, and from webhooks, while a request is admitted. */
+  /** Unique among the policies and webhooks of one request. */
   readonly id: string;
-  /** In the version of its kind that the policy knows. */
+  /** The request, converted to the version that the policy matched. */
   readonly request: AdmissionRequest;
   readonly policy: ApiObject;
   readonly binding: ApiObject;
   readonly spec: JsonMap;
   readonly bindingSpec: JsonMap;
-  /** The error tells why it cannot be asked. */
+  /** An error if the binding is misconfigured. */
   readonly expressions: Result<Expressions, string>;
 }
 
@@ -30,7 +30,7 @@ export const policyKinds = {
   validating: registrationPlace('validatingadmissionpolicies'),
 };
 
-/** Finds the policies of a kind, and what binds them, that a request concerns. In the order of their names. */
+/** Yields the policies and bindings that match a request, ordered by name. */
 export async function* boundPolicies(
   context: AdmissionContext,
   request: AdmissionRequest,
@@ -80,7 +80,7 @@ function specOf(object: ApiObject): JsonMap {
   return mapOf((object as unknown as JsonMap)['spec']);
 }
 
-/** The objects that a binding names as parameters; one that is undefined for a policy without. */
+/** Resolves a binding's parameter objects. Returns `[undefined]` for a policy without parameters. */
 async function parametersOf(
   { objects, registries }: AdmissionContext,
   request: AdmissionRequest,
@@ -114,7 +114,7 @@ async function parametersOf(
   return err('no params found for policy binding with `Deny` parameterNotFoundAction');
 }
 
-/** Whether a policy that cannot be asked lets requests through. */
+/** Reports whether requests are allowed when the policy cannot be evaluated. */
 export function failsOpen({ spec }: Pick<BoundPolicy, 'spec'>): boolean {
   return spec['failurePolicy'] === 'Ignore';
 }

@@ -3,7 +3,7 @@ import type { Resource } from '../../../api/meta/resource.ts';
 import type { DeleteOptions } from '../../requests/delete-options.ts';
 import type { AdmissionRequest, ObjectRequest } from '../admission.ts';
 
-/** The request as webhooks and expressions see it (admission/v1 AdmissionRequest), without uid and objects. */
+/** Returns the admission/v1 AdmissionRequest for webhooks and expressions, without uid and objects. */
 export function reviewOf(request: AdmissionRequest): JsonMap {
   const { operation, resource, requested = resource, subresource, name } = request;
   const isNamespace = resource.group === '' && resource.resource === 'namespaces';
@@ -22,7 +22,7 @@ export function reviewOf(request: AdmissionRequest): JsonMap {
     requestKind: kindOf(request, requested),
     requestResource: placeOf(requested),
     ...(subresource !== '' && { requestSubResource: subresource }),
-    // The server has not made it up yet.
+    // In Kubernetes, a generated name does not exist yet at this point.
     ...(isNamed(request) && { name }),
     ...(namespace !== undefined && { namespace }),
     operation,
@@ -45,7 +45,7 @@ export function reviewOf(request: AdmissionRequest): JsonMap {
   };
 }
 
-/** What the client said, not what the server makes of its silence. */
+/** Returns only the options that the client sent, without defaults. */
 function writeOptionsIn(query: URLSearchParams | undefined): JsonMap {
   const said = ['fieldManager', 'fieldValidation'].map((name) => [name, query?.get(name) ?? ''] as const);
   return Object.fromEntries(said.filter(([, value]) => value !== ''));
@@ -68,7 +68,7 @@ function placeOf({ group, version, resource }: Resource): JsonMap {
   return { group, version, resource };
 }
 
-/** What is sent to a subresource has a kind of its own. */
+/** Returns the kind of the request's object. The body of a subresource request may have its own kind. */
 function kindOf({ operation, object, subresource }: AdmissionRequest, resource: Resource): JsonMap {
   const isSent =
     subresource === 'scale' || (subresource !== '' && (operation === 'CREATE' || operation === 'CONNECT'));
@@ -79,7 +79,10 @@ function kindOf({ operation, object, subresource }: AdmissionRequest, resource: 
   return { group, version, kind: sent.kind };
 }
 
-/** The object as it was sent, for those who may change it: Kubernetes gives a new one its name, uid and time after them. */
+/**
+ * Returns the object for the review. Mutating plugins see a new object without its generated name, UID and
+ * creation time, because Kubernetes assigns those after mutation.
+ */
 export function reviewedObject(request: AdmissionRequest): JsonMap | null {
   const { object } = request;
   if (object === undefined) return null;
@@ -88,7 +91,7 @@ export function reviewedObject(request: AdmissionRequest): JsonMap | null {
   return { ...object, metadata: isNamed(request) ? { name, ...metadata } : metadata };
 }
 
-/** False while the object has a name that the server made up, and may still be changed. */
+/** Returns false during the mutation of a new object whose name the server generated. */
 export function isNamed(request: AdmissionRequest): boolean {
   if (!isBeingMade(request)) return true;
   const { name, generateName } = request.object.metadata;

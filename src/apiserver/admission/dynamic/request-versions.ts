@@ -3,7 +3,10 @@ import type { Resource } from '../../../api/meta/resource.ts';
 import type { ApiObject } from '../../../api/types/meta.ts';
 import type { AdmissionContext, AdmissionRequest } from '../admission.ts';
 
-/** A request as those see it who know another version of its kind (matchPolicy Equivalent). Rejects with ApiError. */
+/**
+ * Converts a request to an equivalent version of its resource (matchPolicy Equivalent). Rejects with
+ * ApiError.
+ */
 export async function inVersion<R extends AdmissionRequest>(
   { registries }: Pick<AdmissionContext, 'registries'>,
   request: R,
@@ -11,7 +14,7 @@ export async function inVersion<R extends AdmissionRequest>(
 ): Promise<R> {
   if (version === request.resource) return request;
   const { object, old, resource } = request;
-  // What is sent to a subresource has a version of its own.
+  // The body of a subresource request may have its own version, and is then not converted.
   const isWhole = (object ?? old)?.apiVersion === apiVersionOf(resource);
   return {
     ...request,
@@ -22,7 +25,9 @@ export async function inVersion<R extends AdmissionRequest>(
   };
 }
 
-/** What somebody made of the object that `inVersion` showed him, as the request has it. */
+/**
+ * Converts a mutated object back to the version that the client requested. It is the inverse of `inVersion`.
+ */
 export function asRequested(
   { registries }: Pick<AdmissionContext, 'registries'>,
   object: ApiObject,

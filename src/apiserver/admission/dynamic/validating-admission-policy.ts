@@ -18,13 +18,13 @@ const codes: Readonly<Record<string, number>> = {
 const failureAnnotation = 'validation.policy.admission.k8s.io/validation_failure';
 
 interface Violation {
-  /** Of the validation that does not hold; 0 where none could be asked. */
+  /** The index of the failed validation, or 0 if the failure is not in a validation. */
   readonly index: number;
   readonly message: string;
   readonly reason: string;
 }
 
-/** Asks the expressions that the cluster's own policies consist of. */
+/** Evaluates ValidatingAdmissionPolicies. */
 export function validatingAdmissionPolicy(context: AdmissionContext): AdmissionPlugin {
   return {
     handles: (request) => context.objects.mayHave(policyKinds.validating) && !isExemptFromPolicies(request),
@@ -59,7 +59,7 @@ export function validatingAdmissionPolicy(context: AdmissionContext): AdmissionP
 
 interface Judgement {
   readonly violations: readonly Violation[];
-  /** For the audit log, by key. */
+  /** Audit annotations, as keys and values. */
   readonly notes: readonly (readonly [string, string])[];
 }
 
@@ -69,7 +69,7 @@ async function judged(bound: BoundPolicy): Promise<Judgement> {
   return expressions.value.settled(() => judgementOf(bound, expressions.value));
 }
 
-/** A policy that cannot be asked is broken, or counts for nothing. */
+/** An evaluation error is a violation, unless the policy fails open. */
 function failure(bound: BoundPolicy, message: string, index = 0): readonly Violation[] {
   return failsOpen(bound) ? [] : [{ index, message, reason: 'Invalid' }];
 }
@@ -98,7 +98,10 @@ function judgementOf(bound: BoundPolicy, expressions: Expressions): Judgement {
   return { violations, notes };
 }
 
-/** What the policy's author wants to say; the expression itself where he says nothing. */
+/**
+ * Returns the message of a failed validation: from `messageExpression`, from `message`, or else the
+ * expression itself.
+ */
 function messageOf(expressions: Expressions, validation: Readonly<Record<string, unknown>>): string {
   const { messageExpression, message, expression } = validation;
   if (textOf(messageExpression) !== '') {

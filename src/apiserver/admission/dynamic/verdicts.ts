@@ -5,12 +5,12 @@ import type { User } from '../../authentication/user.ts';
 import { serviceAccountGroups, serviceAccountUser } from '../../authentication/well-known-users.ts';
 import type { Attributes, Authorizer } from '../../authorization/authorizer.ts';
 
-/** What expressions ask about rights. Each question costs as much as it may, so there are few. */
+/** Resolves the authorizer checks of CEL expressions. Each check has a high CEL cost, so there are few. */
 export class Verdicts {
   readonly #user: User;
   readonly #answers: Answers<AccessQuestion, AccessAnswer>;
 
-  /** `user`: who makes the request. */
+  /** `user` is the user who made the request. */
   constructor(authorizer: Authorizer, user: User) {
     this.#user = user;
     this.#answers = new Answers(async (question) => {
@@ -23,7 +23,7 @@ export class Verdicts {
     return this.#answers.ask;
   }
 
-  /** What `evaluate` returns when all that it asks is known. */
+  /** Returns the result of `evaluate` once all of its checks are resolved. */
   settled<T>(evaluate: () => T): Promise<T> {
     return this.#answers.settled(evaluate);
   }

@@ -22,14 +22,14 @@ const services = { group: '', version: 'v1', resource: 'services' } as const;
 const timeoutSecondsDefault = 10;
 const statusCodeMax = 999;
 
-/** Where a webhook is, and how its certificate is judged. */
+/** The address of a webhook, and the name that its certificate must have. */
 interface Target {
   readonly address: Address;
   readonly path: string;
   readonly serverName: string;
 }
 
-/** The `response` of an AdmissionReview. The error tells why there is none. */
+/** Calls a webhook and returns the `response` of its AdmissionReview, or an error message. */
 export async function callWebhook(
   context: AdmissionContext,
   request: AdmissionRequest,
@@ -58,7 +58,7 @@ export async function callWebhook(
   const port = address.port === 443 && config['service'] === undefined ? '' : `:${address.port}`;
   const failure = (why: string): Result<JsonMap, string> =>
     err(`failed to call webhook: Post "https://${serverName}${port}${path}": ${why}`);
-  // For the whole answer: its head may come in time, and nothing after it.
+  // The timeout covers the body too, because a webhook may stall after the headers.
   const late = new AbortController();
   const timer = clock.setTimer(seconds * 1000, () => late.abort());
   try {
@@ -104,7 +104,7 @@ function answerIn(text: string, uid: string, version: string): Result<JsonMap, s
   } catch {
     return err('received invalid webhook response: it is no JSON');
   }
-  // Those of the older version never had to say what they answer, and with what.
+  // A v1beta1 response need not have a uid, a kind or a patch type.
   if (version === 'v1beta1' && isMap(review['response']))
     return readable({ ...review['response'], patchType: 'JSONPatch' });
   const { kind, apiVersion } = review;
@@ -122,7 +122,9 @@ function answerIn(text: string, uid: string, version: string): Result<JsonMap, s
   return readable(response);
 }
 
-/** The response with a status that can be passed on to a client, and the `operations` of its patch. */
+/**
+ * Validates the response's status, which is passed on to the client, and decodes its patch into `operations`.
+ */
 function readable(response: JsonMap): Result<JsonMap, string> {
   const status = canonicalize(response['status'] ?? {}, 'meta/v1.Status');
   if (!status.ok) return err(`failed to call webhook: ${status.error}`);
@@ -139,12 +141,12 @@ function operationsIn(patch: unknown): Result<readonly unknown[], string> {
   if (bytes === undefined) return err(undecodable);
   const read = readJson(decodeUtf8(bytes) || '[]');
   if (!read.ok) return err(undecodable);
-  // Go writes a list that nobody made as null.
+  // Go encodes a nil slice as null.
   const operations = read.value.value ?? [];
   return Array.isArray(operations) ? ok(operations) : err(undecodable);
 }
 
-/** Where a `clientConfig` leads. */
+/** Resolves a `clientConfig` to an address. */
 export async function targetOf(
   { objects }: Pick<AdmissionContext, 'objects'>,
   config: JsonMap,
@@ -170,7 +172,7 @@ export async function targetOf(
   });
 }
 
-/** The refusal of a webhook that did not allow the request (webhook/errors.ToStatusErr). */
+/** Returns the error for a request that a webhook denied (webhook/errors.ToStatusErr). */
 export function webhookDenial(name: string, response: JsonMap): ApiError {
   const given = mapOf(response['status']) as Partial<Status>;
   const denied = `admission webhook "${name}" denied the request`;
@@ -186,7 +188,7 @@ export function webhookDenial(name: string, response: JsonMap): ApiError {
   });
 }
 
-/** What clients hear when a webhook that must be asked cannot be. */
+/** Returns the error for a failed call to a webhook that fails closed. */
 export function webhookFailure(name: string, why: string): ApiError {
   return internal(`failed calling webhook "${name}": ${why}`);
 }

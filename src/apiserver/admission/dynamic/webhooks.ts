@@ -11,7 +11,7 @@ import { asRequested, inVersion } from './request-versions.ts';
 import { Verdicts } from './verdicts.ts';
 import { callWebhook, warningsIn, webhookDenial, webhookFailure } from './webhook-call.ts';
 
-/** What the audit log calls webhooks' doings. */
+/** The domain of the audit annotations about webhooks. */
 const prefix = 'webhook.admission.k8s.io';
 
 const configurations = {
@@ -19,16 +19,16 @@ const configurations = {
   validating: registrationPlace('validatingwebhookconfigurations'),
 };
 
-/** Asks servers of others to change an object, one after the other. */
+/** Calls mutating webhooks one after another. */
 export function mutatingAdmissionWebhook(context: AdmissionContext): AdmissionPlugin {
   return {
     handles: (request) => context.objects.mayHave(configurations.mutating) && !isExempt(request),
-    // Of a deletion there is nothing to change, but they may refuse it.
+    // A deletion has no object to mutate, but the webhooks may deny it.
     validate: (request) => (request.operation === 'DELETE' ? askAboutDeletion(context, request) : undefined),
     async mutate(request) {
       let { object } = request;
       const { round } = request;
-      // What others changed since the last round concerns all that want to know of changes.
+      // If other plugins changed the object since the first round, reinvoke all reinvocable webhooks.
       if (round.isRepeated && !equalJson(round.seen, object))
         for (const name of round.asked) round.due.add(name);
       for (const [index, { id, configuration, webhook }] of (
@@ -66,7 +66,7 @@ async function askAboutDeletion(context: AdmissionContext, request: AdmissionReq
     await ask(context, request, webhook, `mutating.${prefix}/round_0_index_${index}`);
 }
 
-/** Asks servers of others whether a request may be, all at once. */
+/** Calls validating webhooks concurrently. */
 export function validatingAdmissionWebhook(context: AdmissionContext): AdmissionPlugin {
   return {
     handles: (request) => context.objects.mayHave(configurations.validating) && !isExempt(request),
@@ -84,7 +84,7 @@ export function validatingAdmissionWebhook(context: AdmissionContext): Admission
 
 interface Webhook {
   readonly id: string;
-  /** The name of the object that it is in. */
+  /** The name of the webhook configuration. */
   readonly configuration: string;
   readonly webhook: JsonMap;
 }
@@ -103,8 +103,9 @@ async function webhooksOf(
 }
 
 /**
- * The response of a webhook that allows the request, and the request as it was shown; undefined when it has nothing to say. Rejects with
- * ApiError. `place`: what the audit log calls the webhook when it cannot be asked.
+ * Calls a webhook if it matches. Returns its response and the request in the version that it received, or
+ * undefined if it did not match or failed open. Rejects with ApiError. `auditKey` names the webhook in the
+ * failed-open annotation.
  */
 async function ask<R extends AdmissionRequest>(
   context: AdmissionContext,
@@ -113,12 +114,12 @@ async function ask<R extends AdmissionRequest>(
   place: string,
 ): Promise<{ readonly request: R; readonly response: JsonMap } | undefined> {
   const name = textOf(webhook['name']);
-  // A webhook without rules is asked about nothing.
+  // A webhook without rules matches nothing.
   const version = await matchedVersion(context, asked, { rules: [], ...webhook });
   if (version === undefined) return undefined;
   const failsOpen = webhook['failurePolicy'] === 'Ignore';
   const verdicts = new Verdicts(context.authorization, asked.user);
-  // Conditions are about what was asked for.
+  // Match conditions see the request in its original version.
   const expressions = new Expressions(webhook, asked, { verdicts });
   const isMet = await expressions.settled(() => expressions.meets(webhook['matchConditions']));
   if (!isMet.ok) {
@@ -145,7 +146,7 @@ async function ask<R extends AdmissionRequest>(
   return { request, response: response.value };
 }
 
-/** The object with the patch of a response. @throws ApiError InternalError for a patch that does not fit */
+/** Applies a response's patch to the object. Throws ApiError InternalError if it does not apply. */
 function patched(request: ObjectRequest, webhook: JsonMap, response: JsonMap): ApiObject {
   const { patchType } = response;
   const operations = listOf(response['operations']);
