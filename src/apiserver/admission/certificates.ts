@@ -50,7 +50,7 @@ export function certificateSubjectRestriction(): AdmissionPlugin {
       if (spec['signerName'] !== clientSigner) return;
       const requested = readRequest(requestBytes(textOf(spec['request'])) ?? emptyBytes);
       // Reject it, because another signer might be able to parse it.
-      if (requested === undefined) throw refusal(request, 'failed to parse CSR: its subject cannot be read');
+      if (requested === undefined) throw refusal(request, 'failed to parse CSR: invalid subject');
       if (!requested.organizations.includes(almighty)) return;
       throw refusal(request, `use of ${clientSigner} signer with ${almighty} group is not allowed`);
     },

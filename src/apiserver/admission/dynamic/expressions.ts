@@ -167,7 +167,7 @@ class Variables extends Mapping {
     let result = this.#known.get(name);
     if (result === undefined) {
       // A variable that refers to itself finds this error.
-      this.#known.set(name, err('it depends on itself'));
+      this.#known.set(name, err('circular reference'));
       try {
         result = this.#compute(source);
       } finally {

@@ -32,7 +32,7 @@ export function mutatedObject(request: ObjectRequest, value: unknown): ApiObject
     (value['kind'] ?? kind) !== kind ||
     (value['apiVersion'] ?? apiVersion) !== apiVersion
   ) {
-    throw internal(`the mutated object is no ${kind} of ${apiVersion}`);
+    throw internal(`the mutated object is not a ${kind} of ${apiVersion}`);
   }
   const isWhole = kind === resource.kind && request.subresource !== 'scale';
   const type = isWhole ? schemaTypeOf(resource) : schemaTypeOfObject(object);

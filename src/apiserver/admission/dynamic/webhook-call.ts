@@ -102,7 +102,7 @@ function answerIn(text: string, uid: string, version: string): Result<JsonMap, s
   try {
     review = mapOf(JSON.parse(text));
   } catch {
-    return err('received invalid webhook response: it is no JSON');
+    return err('received invalid webhook response: invalid JSON');
   }
   // A v1beta1 response need not have a uid, a kind or a patch type.
   if (version === 'v1beta1' && isMap(review['response']))
@@ -129,7 +129,8 @@ function readable(response: JsonMap): Result<JsonMap, string> {
   const status = canonicalize(response['status'] ?? {}, 'meta/v1.Status');
   if (!status.ok) return err(`failed to call webhook: ${status.error}`);
   const code = Number(status.value.value['code'] ?? 0);
-  if (code > statusCodeMax) return err(`received invalid webhook response: ${code} is no status code`);
+  if (code > statusCodeMax)
+    return err(`received invalid webhook response: ${code} is not a valid status code`);
   const operations = operationsIn(response['patch'] ?? '');
   if (!operations.ok) return operations;
   return ok({ ...response, status: status.value.value, operations: operations.value });

@@ -133,7 +133,7 @@ async function ask<R extends AdmissionRequest>(
   const request = await inVersion(context, asked, version);
   const response = await callWebhook(context, request, webhook);
   if (!response.ok) {
-    context.platform.logger.warn('an admission webhook did not answer', { name, error: response.error });
+    context.platform.logger.warn('failed to call admission webhook', { name, error: response.error });
     if (!failsOpen) throw webhookFailure(name, response.error);
     asked.annotate(`failed-open.${place}`, name);
     return undefined;
