@@ -2,7 +2,7 @@ import { createServer, type Server } from 'node:net';
 
 import { assert } from '../base/assert.ts';
 import type { Address } from '../platform/network.ts';
-import { formatAddress } from './address.ts';
+import { formatAddress } from '../cluster/address.ts';
 import { UserError } from '../base/user-error.ts';
 
 /**

@@ -14,7 +14,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 
 import { decodeUtf8, emptyBytes, encodeUtf8 } from '../../src/base/bytes.ts';
 import { deferred } from '../../src/base/deferred.ts';
-import { withHttp2 } from '../../src/host/http2.ts';
+import { withHttp2 } from '../../src/cluster/http2.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import { readAll } from '../../src/client/server-pool.ts';
 import type { HttpRequest, HttpRequestOptions, HttpResponse } from '../../src/platform/http.ts';

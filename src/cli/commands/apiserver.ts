@@ -36,7 +36,7 @@ import { UserError } from '../../base/user-error.ts';
 import { aborted, runUntilSignal } from '../../host/component.ts';
 import { consoleFiles } from '../../host/console-files.ts';
 import { withCors } from '../../host/cors.ts';
-import { withHttp2 } from '../../host/http2.ts';
+import { withHttp2 } from '../../cluster/http2.ts';
 import { durationMillis, FlagSet, listValue } from '../flags/flag-set.ts';
 import { addComponentFlags, componentLogger } from '../flags/kube-command.ts';
 import { integerOption } from '../../host/options.ts';

@@ -8,7 +8,7 @@ import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Relay } from '../../proxy/relay.ts';
 import { Yamux } from '../../streaming/yamux.ts';
-import { formatAddress } from '../../host/address.ts';
+import { formatAddress } from '../address.ts';
 
 /** So often it is looked whether there are other API servers. */
 const lookAgainMillis = 5_000;

@@ -6,10 +6,10 @@ import type { MemberStatus } from '../../etcd/client/client.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { formatAddress } from '../../host/address.ts';
+import { formatAddress } from '../address.ts';
 import type { ServerConfig } from '../../host/supervisor/cluster-plan.ts';
 import { findApiServers } from '../api-servers.ts';
-import { tryHttpGet } from '../../host/http-get.ts';
+import { tryHttpGet } from '../../client/http-get.ts';
 
 /** Whoever needs longer is shown as silent. */
 const timeoutMillis = 2000;

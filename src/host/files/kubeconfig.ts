@@ -2,7 +2,7 @@ import { stringify } from 'yaml';
 
 import type { Address } from '../../platform/network.ts';
 import type { TlsMaterial } from '../../platform/os/tls.ts';
-import { formatAddress } from '../address.ts';
+import { formatAddress } from '../../cluster/address.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
 
 /**

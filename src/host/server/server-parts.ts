@@ -7,5 +7,5 @@ export { checkCertificateRequest } from '../../platform/os/os-certificate-reques
 export { Scheduler } from '../../scheduler/scheduler.ts';
 export { clusterFirstObjects } from '../../cluster/server/bootstrap-objects.ts';
 export { becomeVoter } from '../../cluster/join/learner-promotion.ts';
-export { withHttp2 } from '../http2.ts';
+export { withHttp2 } from '../../cluster/http2.ts';
 export { openServerTrust } from '../pki/server-trust.ts';

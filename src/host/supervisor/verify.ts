@@ -15,12 +15,12 @@ import { isPodReady } from '../../api/pods/state.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { mapServiceAddress } from '../../proxy/service-address.ts';
-import { formatAddress } from '../address.ts';
+import { formatAddress } from '../../cluster/address.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { ClusterPlan } from './cluster-plan.ts';
 import type { Deadline } from './deadline.ts';
 import { readInput } from '../files/input-file.ts';
-import { httpGet, tryHttpGet } from '../http-get.ts';
+import { httpGet, tryHttpGet } from '../../client/http-get.ts';
 
 /**
  * Reads a manifest; its objects in order, each checked as the API server will check its fields: before anything

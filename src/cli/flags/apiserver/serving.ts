@@ -3,7 +3,7 @@ import { networkInterfaces } from 'node:os';
 import { AddressRange } from '../../../apiserver/services/address-range.ts';
 import type { PortRange } from '../../../apiserver/services/port-range.ts';
 import type { ApiServerFlags } from './flag-table.ts';
-import { http2StreamsMax } from '../../../host/http2.ts';
+import { http2StreamsMax } from '../../../cluster/http2.ts';
 import { listValue } from '../flag-set.ts';
 import { usageError, integerOption } from '../../../host/options.ts';
 

@@ -1,5 +1,5 @@
 import { decodeUtf8 } from '../base/bytes.ts';
-import { readAll } from '../client/server-pool.ts';
+import { readAll } from './server-pool.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Address } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
