@@ -19,7 +19,7 @@ import { serviceAccount } from './service-account.ts';
 import { storageObjectInUseProtection } from './storage-object-in-use-protection.ts';
 import { taintNodesByCondition } from './taint-nodes-by-condition.ts';
 
-/** Every plugin under the name that flags know it by, in the order in which they are asked. */
+/** All plugins, by the names that flags use, in the order in which they run. */
 export const admissionPlugins: readonly {
   readonly name: string;
   readonly isDefault: boolean;

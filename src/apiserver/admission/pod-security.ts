@@ -21,7 +21,7 @@ import { isAbout, refusal } from './requests.ts';
 
 const pods = { group: '', version: 'v1', resource: 'pods' } as const;
 
-/** What hangs below pods and changes nothing that they may do. */
+/** The pod subresources that cannot change a pod's privileges. */
 const harmless: ReadonlySet<string> = new Set([
   'exec',
   'attach',
@@ -33,14 +33,14 @@ const harmless: ReadonlySet<string> = new Set([
   'status',
 ]);
 
-/** A namespace with a new standard is told of so many of its pods at most. */
+/** The maximum number of existing pods that are checked when a namespace's enforce level changes. */
 const podsCheckedMax = 3_000;
 
 /** A PodSecurityConfiguration. */
 export interface PodSecurityOptions {
-  /** For namespaces whose labels say nothing. */
+  /** The policy for namespaces without Pod Security labels. */
   readonly defaults: Policy;
-  /** Whose pods are not judged. */
+  /** Pods that match any of these are not checked. */
   readonly exemptions: {
     readonly usernames: readonly string[];
     readonly runtimeClasses: readonly string[];
@@ -53,7 +53,7 @@ const byDefault: PodSecurityOptions = {
   exemptions: { usernames: [], runtimeClasses: [], namespaces: [] },
 };
 
-/** Holds pods to the standard that their namespace's labels name, or warns of what breaks it. */
+/** Enforces, audits or warns about the Pod Security Standard that the namespace's labels select. */
 export function podSecurity({ objects, podSecurity: options }: AdmissionContext): AdmissionPlugin {
   const { defaults, exemptions } = options ?? byDefault;
   const isExemptPod = (pod: JudgedPod): boolean =>
@@ -115,7 +115,7 @@ export function podSecurity({ objects, podSecurity: options }: AdmissionContext)
     for (const warning of await warningsOf(request.name, enforce)) request.warn(warning);
   }
 
-  /** What of the pods that are there would not be let in any more. */
+  /** Returns warnings about the existing pods that violate the new enforce level. */
   async function warningsOf(namespace: string, enforce: Standard): Promise<readonly string[]> {
     const all = await objects.list(pods, namespace);
     const checked = all.slice(0, podsCheckedMax);
@@ -144,7 +144,7 @@ export function podSecurity({ objects, podSecurity: options }: AdmissionContext)
   }
 }
 
-/** What a pod breaks of a standard that is not enforced. */
+/** Describes a pod's violations of an audit or warn standard. */
 function doubtsOf(standard: Standard, pod: JudgedPod): string | undefined {
   const broken = violationsOf(standard, pod);
   if (broken.length === 0) return undefined;
@@ -167,7 +167,10 @@ function mapAt(holder: JsonMap, field: string): JsonMap {
   return mapOf(holder[field]);
 }
 
-/** Whether containers or what they run changed; the rest of a pod that counts here cannot. */
+/**
+ * Reports whether containers or their images changed. The other fields that the standards check are
+ * immutable.
+ */
 function isSignificant(pod: JsonMap, old: JsonMap): boolean {
   const imagesOf = (one: JsonMap): unknown =>
     ['containers', 'initContainers', 'ephemeralContainers'].map((list) =>

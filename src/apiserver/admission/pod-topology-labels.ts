@@ -5,7 +5,10 @@ import type { AdmissionContext, AdmissionPlugin } from './admission.ts';
 const nodes = { group: '', version: 'v1', resource: 'nodes' } as const;
 const topologyLabels = ['topology.kubernetes.io/zone', 'topology.kubernetes.io/region'] as const;
 
-/** A pod that gets a node is told where that is: in the labels that programs can read of themselves. */
+/**
+ * Copies a node's topology labels to a pod that is bound to it, so that the pod can read them through the
+ * downward API.
+ */
 export function podTopologyLabels({ objects }: AdmissionContext): AdmissionPlugin {
   return {
     handles: ({ operation, resource, subresource }) =>
@@ -14,7 +17,7 @@ export function podTopologyLabels({ objects }: AdmissionContext): AdmissionPlugi
       resource.resource === 'pods' &&
       (subresource === '' || subresource === 'binding'),
     async mutate({ object, subresource }) {
-      // A binding hands its labels on to the pod.
+      // The labels of a Binding are copied to the pod.
       const nodeName =
         subresource === 'binding'
           ? (object as unknown as Binding).target?.name

@@ -12,7 +12,7 @@ interface PriorityClass extends ApiObject {
   readonly preemptionPolicy?: string;
 }
 
-/** Writes on a pod what its priority class stands for, so that nobody has to look it up. */
+/** Resolves a pod's PriorityClass and writes its priority and preemption policy into the spec. */
 export function priority({ objects }: AdmissionContext): AdmissionPlugin {
   return {
     handles: (request) =>
@@ -51,7 +51,7 @@ async function classOf(
   return found;
 }
 
-/** Two servers may each have let one through: the lower one counts. */
+/** Concurrent writes can leave two defaults. The one with the lower value wins. */
 async function defaultClass(objects: CachedObjects): Promise<PriorityClass | undefined> {
   const classes = await objects.list<PriorityClass>(priorityClasses);
   return classes
@@ -75,7 +75,7 @@ function withPriority(request: AdmissionRequest, pod: Pod, found: PriorityClass 
   return { ...pod, spec: { ...pod.spec, ...written } } as Pod;
 }
 
-/** An update that leaves out what this plugin wrote does not mean to change it. */
+/** Preserves the fields that this plugin set if an update omits them. */
 function keepPriority(pod: Pod, old: Pod): Pod {
   const [spec, before] = [pod.spec, old.spec] as { priority?: number; preemptionPolicy?: string }[];
   const kept = {

@@ -21,12 +21,13 @@ const quotas = { group: '', version: 'v1', resource: 'resourcequotas' } as const
 const zero = mustParseQuantity('0');
 
 /**
- * Lets a namespace have no more than its quotas say. What an object uses is added to each quota's status in the transaction that
- * writes the object: no number of servers together lets in too much, and nothing is charged for what does not come to be. What is used
- * no more the quota controller finds when it counts again.
+ * Enforces ResourceQuotas. An object's usage is added to each quota's status in the same transaction as the
+ * write. Concurrent servers therefore cannot exceed a quota, and a failed write is not charged. The quota
+ * controller releases usage when it recounts.
  */
 export function resourceQuota({ objects, registries }: AdmissionContext): AdmissionPlugin {
-  // Else all who write in a namespace at once would charge the same state of its quotas, and all but one in vain.
+  // Serialize writes per namespace. Otherwise they would all update the same quota revision, and all but one
+  // would conflict.
   const turns = new Turns();
   return {
     handles: (request) =>
@@ -44,7 +45,7 @@ export function resourceQuota({ objects, registries }: AdmissionContext): Admiss
       const registry = registries.core('resourcequotas');
       for (const { metadata } of known) {
         const quota = await objects.present(quotas, namespace, metadata.name);
-        // It was deleted a moment ago, and limits nothing any more.
+        // The quota was just deleted.
         if (quota === undefined) continue;
         const wasCounted = isInScopes(specOf(quota), mapOf(request.old), request.resource);
         const charged = withUsage(request, quota, addedUsage(request, wasCounted));
@@ -56,7 +57,7 @@ export function resourceQuota({ objects, registries }: AdmissionContext): Admiss
   };
 }
 
-/** What is used more once the request is through, without what stays the same. */
+/** Returns the amounts by which the request increases usage. */
 function addedUsage({ resource, object, old }: AdmissionRequest, wasCounted: boolean): Totals {
   const { usageOf } = evaluatorOf(resource);
   const before =
@@ -69,7 +70,10 @@ function addedUsage({ resource, object, old }: AdmissionRequest, wasCounted: boo
   return added;
 }
 
-/** The quota with the usage added. @throws ApiError Forbidden when that is too much, or cannot be known */
+/**
+ * Returns the quota with the usage added. Throws ApiError Forbidden if the quota is exceeded or its usage is
+ * unknown.
+ */
 function withUsage(request: AdmissionRequest, quota: ApiObject, added: Totals): ApiObject {
   const { name } = quota.metadata;
   const evaluator = evaluatorOf(request.resource);
@@ -101,12 +105,12 @@ function withUsage(request: AdmissionRequest, quota: ApiObject, added: Totals): 
   return counted.length === 0 ? quota : withUsed(quota, next);
 }
 
-/** Containers must name what is limited of them even where they use none of it. */
+/** If a quota limits CPU or memory, every container must specify it. */
 function isNeeded({ resource }: AdmissionRequest, name: string): boolean {
   return resource.resource === 'pods' && /^(requests\.|limits\.)?(cpu|memory)$/.test(name);
 }
 
-/** Whether a quota that nobody has counted yet is about any of these. */
+/** Reports whether a quota that has no status yet limits any of these resources. */
 function isLimited(spec: JsonMap, usable: ReadonlySet<string>): boolean {
   return Object.keys(mapOf(spec['hard'])).some((name) => usable.has(name));
 }

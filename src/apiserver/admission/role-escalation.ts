@@ -18,8 +18,8 @@ const fullAuthority: readonly PolicyRule[] = [
 ];
 
 /**
- * Nobody gives rights that he does not have: who writes a role must have its rules, and who binds one, too. Except by the verbs
- * `escalate` on roles and `bind` on what is bound.
+ * Prevents privilege escalation. A user who writes or binds a role must hold all of its permissions, or have
+ * the verb `escalate` or `bind` on it.
  */
 export function roleEscalation({ authorization }: AdmissionContext): AdmissionPlugin {
   const isAllowed = async (attributes: Omit<ResourceAttributes, 'type' | 'group' | 'version'>) => {
@@ -32,7 +32,7 @@ export function roleEscalation({ authorization }: AdmissionContext): AdmissionPl
     return verdict.decision === 'allow';
   };
 
-  /** Why `user` may not give `rules` in `namespace`; undefined = he may. */
+  /** Returns why `user` may not grant `rules` in `namespace`, or undefined if that is allowed. */
   const objection = (user: User, namespace: string, rules: readonly PolicyRule[]): string | undefined => {
     const { granted, errors } = authorization.rules.grantsOf(user, namespace);
     const owned = granted.map(({ rule }) => rule);
@@ -51,11 +51,11 @@ export function roleEscalation({ authorization }: AdmissionContext): AdmissionPl
     const place = { user, resource: resource.resource, subresource: '', namespace };
     if (await isAllowed({ verb: 'escalate', ...place, name: request.pathName ?? '' })) return;
     const object = request.object as unknown as JsonMap;
-    // Not validated yet. A rule without verbs gives nothing.
+    // The object has not been validated yet. A rule without verbs grants nothing.
     const rules = listOf(object['rules']).filter((rule) => listOf(mapOf(rule)['verbs']).length > 0);
     const why = objection(user, namespace, rules as readonly PolicyRule[]);
     if (why !== undefined) throw forbidden(resource, name, why);
-    // It may gather anything, so it takes everything.
+    // An aggregated role can acquire any rule, so it requires all permissions.
     const gathers = [object, request.old as unknown as JsonMap | undefined].some((role) =>
       isMap(role?.['aggregationRule']),
     );
@@ -86,7 +86,7 @@ export function roleEscalation({ authorization }: AdmissionContext): AdmissionPl
   };
 }
 
-/** Whether nothing changes but what the garbage collector changes on the way to a deletion. */
+/** Reports whether only finalizers and owner references change, as in updates by the garbage collector. */
 function isOnlyLetGo(object: ApiObject, old: ApiObject): boolean {
   const kept = (one: ApiObject): JsonMap => {
     const {

@@ -16,7 +16,7 @@ interface RuntimeClass extends ApiObject {
   };
 }
 
-/** Writes on a pod what its runtime costs, and where there is one. */
+/** Applies the overhead and the scheduling constraints of a pod's RuntimeClass. */
 export function runtimeClass(context: AdmissionContext): AdmissionPlugin {
   return {
     handles(request) {
@@ -78,7 +78,7 @@ function checkOverhead(
   throw refusal(request, "pod rejected: Pod's Overhead doesn't match RuntimeClass's defined Overhead");
 }
 
-/** Where the runtime is, added to where the pod wants to be. */
+/** Merges the RuntimeClass's node selector and tolerations into the pod's. */
 function scheduling(
   request: AdmissionRequest,
   pod: Pod,

@@ -11,14 +11,14 @@ import { makesPod, refusal } from './requests.ts';
 const serviceAccounts = { group: '', version: 'v1', resource: 'serviceaccounts' } as const;
 const defaultAccount = 'default';
 const enforceAnnotation = 'kubernetes.io/enforce-mountable-secrets';
-/** As Go reads a boolean. */
+/** The strings that Go's strconv.ParseBool reads as true. */
 const truths: ReadonlySet<unknown> = new Set(['1', 't', 'T', 'true', 'True', 'TRUE']);
 const volumePrefix = 'kube-api-access-';
 const tokenDirectory = '/var/run/secrets/kubernetes.io/serviceaccount';
-/** A little over an hour: by that kubelets know a token that older clients may hold on to. */
+/** This exact value marks a token whose lifetime may be extended for legacy clients. */
 const tokenSeconds = 3607;
 
-/** The controller makes a namespace's default account a moment after the namespace: so often it is looked for. */
+/** A namespace's default account is created shortly after the namespace, so its lookup is retried. */
 const defaultAccountAttemptsMax = 10;
 const retryMillis = 100;
 
@@ -28,14 +28,14 @@ interface ServiceAccount extends ApiObject {
   readonly secrets?: readonly { readonly name?: string }[];
 }
 
-/** Every pod runs as somebody: it gets an account, its token, and the secrets by which it pulls images. */
+/** Gives each pod a service account, a token volume and the account's image pull secrets. */
 export function serviceAccount(context: AdmissionContext): AdmissionPlugin {
   const { random } = context.platform;
   return {
     handles: (request) => makesPod(request) || addsContainers(request),
     async mutate(request) {
       const pod = request.object as Pod;
-      // What a kubelet mirrors must stay as it is.
+      // Mirror pods must not be modified.
       if (isMirror(pod) || addsContainers(request)) return pod;
       const { serviceAccountName = defaultAccount } = specOf(pod);
       const account = await lookUp(context, request, serviceAccountName);
@@ -94,7 +94,7 @@ async function lookUp(
   throw refusal(request, why);
 }
 
-/** The pod's spec with the token where clients look for it, in each container that has nothing there. */
+/** Mounts the token at the standard path in each container that has no mount there. */
 function withToken(spec: JsonMap, random: (below: number) => number): JsonMap {
   const volumes = listOf(spec['volumes']);
   const had = volumes
@@ -133,7 +133,7 @@ const tokenVolume = {
   defaultMode: 0o644,
 } as const;
 
-/** A mirror shows what a kubelet runs by itself: nothing of it can come from the API. */
+/** A mirror pod represents a static pod, which cannot reference API objects. */
 function checkMirror(request: AdmissionRequest, pod: Pod): void {
   const spec = pod.spec as unknown as JsonMap;
   if (textOf(spec['serviceAccountName']) !== '')
@@ -147,7 +147,7 @@ function checkMirror(request: AdmissionRequest, pod: Pod): void {
   if (usesToken) throw refusal(request, 'a mirror pod may not use ServiceAccountToken volume projections');
 }
 
-/** Only secrets that the account lists may be used by its pods. */
+/** Restricts the pod to the secrets that its service account lists. */
 function checkSecrets(request: AdmissionRequest, spec: JsonMap, account: ServiceAccount): void {
   const names = new Set((account.secrets ?? []).map(({ name }) => name));
   const pullNames = new Set((account.imagePullSecrets ?? []).map(({ name }) => name));

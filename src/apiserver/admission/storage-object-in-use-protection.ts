@@ -8,7 +8,10 @@ const finalizers = {
   volumeattributesclasses: 'kubernetes.io/vac-protection',
 } as const;
 
-/** Volumes, claims and classes of attributes stay until nobody uses them: the controllers that know take the finalizer away. */
+/**
+ * Adds a protection finalizer to volumes, claims and VolumeAttributesClasses. Controllers remove it once the
+ * object is unused.
+ */
 export function storageObjectInUseProtection(): AdmissionPlugin {
   return {
     handles: (request) =>

@@ -4,7 +4,7 @@ import { isAbout } from './requests.ts';
 
 const notReady: Taint = { key: 'node.kubernetes.io/not-ready', effect: 'NoSchedule' };
 
-/** A new node takes pods once the node controller has seen it ready, not before. */
+/** Taints a new node as not ready, until the node lifecycle controller sees that it is ready. */
 export function taintNodesByCondition(): AdmissionPlugin {
   return {
     handles: (request) => request.operation === 'CREATE' && isAbout(request, '', 'nodes'),

@@ -1,9 +1,9 @@
-/** Lets one at a time do something with each name, in the order in which they ask. */
+/** A FIFO mutex for each name. */
 export class Turns {
-  /** By name: the end of the last turn that was asked for. */
+  /** For each name, the promise that resolves when its last waiter unlocks. */
   readonly #last = new Map<string, Promise<void>>();
 
-  /** Waits for a turn; who has it must call what it gets, once, to end it. */
+  /** Acquires the lock for `name`. The caller must call the returned function exactly once to release it. */
   async take(name: string): Promise<() => void> {
     const before = this.#last.get(name);
     let end!: () => void;

@@ -4,28 +4,32 @@ import { anonymous, superuser } from './user.ts';
 import type { User } from './user.ts';
 
 /**
- * authentication/: who asks. One file for each way to show it, asked in order; who shows nothing is anonymous.
+ * One authentication method. The methods are tried in order, and a request without credentials is anonymous.
  *
- * Boundary: reads requests and, where a way needs it, objects. What the user may do is authorization's affair.
+ * Authenticators only identify the user, from the request and sometimes from stored objects. Permissions are
+ * decided in authorization/.
  *
  * Invariants
- *   N1  A proof that is shown and wrong is refused; it never makes somebody anonymous.
- *   N2  Everybody but the anonymous is in `system:authenticated`.
+ *   N1 Invalid credentials are rejected. They never fall back to anonymous access.
+ *   N2 Every user except the anonymous one is in `system:authenticated`.
  */
 export interface Authenticator {
-  /** undefined: the request shows nothing of this sort. Rejects with ApiError Unauthorized when it is wrong. */
+  /**
+   * Returns undefined if the request has no credentials of this type. Rejects with ApiError Unauthorized if
+   * they are invalid.
+   */
   authenticate(request: HttpServerRequest): User | undefined | Promise<User | undefined>;
 }
 
 export class Authentication {
   readonly #ways: readonly Authenticator[];
   readonly #nobody: User | undefined;
-  /** Where alone nobody has to say who he is; undefined = everywhere. */
+  /** The paths that allow anonymous requests. Undefined means all paths. */
   readonly #openPaths: ReadonlySet<string> | undefined;
 
   /**
-   * `tls` none: everybody is trusted. For tests and for a network that is itself the lock. `admitsAnonymous` false: who shows nothing
-   * is turned away; a set: but at these paths.
+   * If `tls` is `none`, a request without credentials is the superuser, which is for tests and trusted
+   * networks. `admitsAnonymous` allows anonymous requests, and a set limits that to the given paths.
    */
   constructor(
     tls: 'mutual' | 'none',
@@ -44,16 +48,16 @@ export class Authentication {
       const user = answer instanceof Promise ? await answer : answer;
       if (user !== undefined) return withAuthenticated(user);
     }
-    // A certificate that made nobody of its owner was shown in vain.
+    // A client certificate that no authenticator accepted is an invalid credential.
     if (this.#nobody === undefined || request.identity !== undefined) throw unauthorized();
     if (this.#openPaths?.has(request.path.split('?', 1)[0]!) === false) throw unauthorized();
     return this.#nobody;
   }
 }
 
-/** Everybody who shows who he is belongs together. */
+/** Adds the `system:authenticated` group, unless the user is anonymous. */
 export function withAuthenticated(user: User): User {
-  // A proxy passes on those, too, who showed it nothing.
+  // An authenticating proxy may also forward anonymous users.
   if (user.name === anonymous.name || user.groups.includes('system:unauthenticated')) return user;
   const group = 'system:authenticated';
   return user.groups.includes(group) ? user : { ...user, groups: [...user.groups, group] };

@@ -3,10 +3,12 @@ import { withAuthenticated } from './authentication.ts';
 import type { Authenticator } from './authentication.ts';
 import type { User } from './user.ts';
 
-/** One connection carries thousands of requests of the same user. */
+/** Caches the user per connection, which may carry thousands of requests. */
 const users = new WeakMap<Identity, User>();
 
-/** The subject of the certificate that the connection was made with, if the authority of users signed it: CN is the name, O are the groups. */
+/**
+ * Authenticates a client certificate that the client CA signed. CN is the user name, and O lists the groups.
+ */
 export const clientCertificate: Authenticator = {
   authenticate({ identity }) {
     if (identity === undefined || identity.signedBy?.includes('ca') === false) return undefined;

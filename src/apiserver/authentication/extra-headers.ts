@@ -4,7 +4,10 @@ import { headerValues } from '../../platform/http.ts';
 import type { HttpServerRequest } from '../../platform/http.ts';
 import type { User } from './user.ts';
 
-/** What headers say of a user beyond name and groups: the rest of a header's name is the key. `prefixes` in lower case. */
+/**
+ * Reads a user's extra attributes from headers. The key is the header name after the prefix. `prefixes` must
+ * be lower case.
+ */
 export function extraOf(request: HttpServerRequest, prefixes: readonly string[]): User['extra'] {
   const extra: Record<string, readonly string[]> = {};
   for (const prefix of prefixes) {

@@ -12,25 +12,31 @@ import { forbiddenError } from '../authorization/authorization.ts';
 import type { Authorization } from '../authorization/authorization.ts';
 import type { Attributes, ResourceAttributes } from '../authorization/authorizer.ts';
 
-/** Users whose last way is remembered. */
+/** The maximum number of users whose last mode is cached. */
 const knownUsersMax = 10_000;
-/** From so many names on, the right to take any is asked for first. */
+/** With at least this many names, the wildcard permission is checked first. */
 const manyNames = 4;
 
 const extraPrefix = 'impersonate-extra-';
 
-/** One way to be allowed to ask as somebody else. */
+/** An impersonation mode, which determines the permissions that the caller needs. */
 interface Mode {
-  /** Part of the verbs that it takes: `impersonate:NAME` on who is wanted, `impersonate-on:NAME:VERB` on what is asked. */
+  /**
+   * Part of the required verbs: `impersonate:NAME` on the impersonated identity, and
+   * `impersonate-on:NAME:VERB` on the request.
+   */
   readonly name: string;
   appliesTo(wanted: User, asker: User): boolean;
-  /** Takes the right to be any node. That it is one's own has been seen. */
+  /**
+   * Checks the permission for the node name `*`. `appliesTo` has already verified that it is the caller's own
+   * node.
+   */
   readonly anyName?: boolean;
-  /** Who asks, as authorizers are to see him. */
+  /** Returns the caller as authorizers should see it. */
   asker?(asker: User): User;
 }
 
-/** The node that a service account's token is bound to, through its pod. */
+/** Returns the node that a service account token is bound to through its pod. */
 function nodeOfPod({ extra }: User): string | undefined {
   const names = extra['authentication.kubernetes.io/node-name'] ?? [];
   return names.length === 1 ? names[0] : undefined;
@@ -39,7 +45,10 @@ function nodeOfPod({ extra }: User): string | undefined {
 const isNameOnly = ({ uid, groups, extra }: User): boolean =>
   uid === '' && groups.length === 0 && Object.keys(extra).length === 0;
 
-/** From the narrowest to the widest. The last is the old one, which takes the verb `impersonate` alone. */
+/**
+ * Ordered from the narrowest to the widest. The last is the legacy mode, which requires only the verb
+ * `impersonate`.
+ */
 const modes: readonly Mode[] = [
   {
     name: 'associated-node',
@@ -49,7 +58,7 @@ const modes: readonly Mode[] = [
       nodeOf(wanted.name) !== undefined &&
       nodeOf(wanted.name) === nodeOfPod(asker),
     anyName: true,
-    // The same for all pods of the account, on whichever node they are.
+    // Use the same attributes for all pods of the account, whichever node they run on.
     asker: (asker) => ({
       ...asker,
       extra: {
@@ -71,17 +80,23 @@ const modes: readonly Mode[] = [
   { name: '', appliesTo: () => true },
 ];
 
-/** Lets who may do so ask as somebody else, by the headers Impersonate-User, -Group, -Uid and -Extra-KEY. */
+/**
+ * Lets authorized callers act as another user, with the headers Impersonate-User, -Group, -Uid and
+ * -Extra-KEY.
+ */
 export class Impersonation {
   readonly #authorization: Authorization;
-  /** Who asks as others mostly does so in one way. */
+  /** A caller usually uses the same mode each time, so that one is tried first. */
   readonly #lastMode = new Map<string, Mode>();
 
   constructor(authorization: Authorization) {
     this.#authorization = authorization;
   }
 
-  /** Who is to be served: the one that is wanted, or who asks when he wants nobody. Rejects with ApiError. */
+  /**
+   * Returns the impersonated user, or the caller if the request has no impersonation headers. Rejects with
+   * ApiError.
+   */
   async userOf(request: HttpServerRequest, attributes: Attributes): Promise<User> {
     const asker = attributes.user;
     const wanted = wantedUser(request);
@@ -137,7 +152,7 @@ export class Impersonation {
     await this.#requireAll(extra, isOld ? undefined : ask('userextras', '*', { subresource: '*' }));
   }
 
-  /** All of them, or, where they are many, `any` that stands for them. */
+  /** Requires all of the permissions. If there are many, the wildcard permission `any` is sufficient. */
   async #requireAll(questions: readonly Attributes[], any: Attributes | undefined): Promise<void> {
     if (any !== undefined && questions.length >= manyNames) {
       if ((await this.#authorization.refusalOf(any)) === undefined) return;
@@ -151,7 +166,7 @@ export class Impersonation {
   }
 }
 
-/** What the old mode has always let through, and the others do not. @throws ApiError */
+/** Rejects the groups and extra attributes that only the legacy mode allows. Throws ApiError. */
 function refuseUnfit(
   { groups, extra }: User,
   ask: (resource: string, name: string) => ResourceAttributes,
@@ -172,7 +187,7 @@ function refuseUnfit(
   }
 }
 
-/** With the groups that follow from the name. */
+/** Adds the groups that the user's name implies. */
 function completed(wanted: User, mode: Mode): User {
   const account = serviceAccountOf(wanted.name);
   const isNode = mode.name !== '' && nodeOf(wanted.name) !== undefined;
@@ -187,7 +202,10 @@ function completed(wanted: User, mode: Mode): User {
   return { ...wanted, groups: groups.includes(needed) ? groups : [...groups, needed] };
 }
 
-/** The user that the headers name; undefined = nobody. @throws ApiError BadRequest when they name only parts of one */
+/**
+ * Returns the user in the impersonation headers, or undefined if there are none. Throws ApiError BadRequest
+ * if they lack a user name.
+ */
 function wantedUser(request: HttpServerRequest): User | undefined {
   const one = (name: string): string => headerValues(request, name)[0] ?? '';
   const name = one('impersonate-user');
@@ -200,7 +218,7 @@ function wantedUser(request: HttpServerRequest): User | undefined {
   throw badRequest(`requested ${shownUser(user)} without impersonating a user name`);
 }
 
-/** As the real server shows it, which is as Go does. */
+/** Formats a user in Go syntax, as kube-apiserver does. */
 function shownUser({ name, uid, groups, extra }: User): string {
   const quoted = (text: string): string => JSON.stringify(text);
   const list = (values: readonly string[]): string => `[]string{${values.map(quoted).join(', ')}}`;

@@ -8,7 +8,10 @@ const configurationPath = '/.well-known/openid-configuration';
 const keysPath = '/openid/v1/jwks';
 const headers = { 'cache-control': 'public, max-age=3600' } as const;
 
-/** How others check service accounts' tokens without asking this server each time (OpenID Connect Discovery). */
+/**
+ * Serves the OpenID Connect Discovery documents, with which other services verify service account tokens
+ * offline.
+ */
 export class IssuerDocuments {
   readonly paths = [configurationPath, keysPath] as const;
   readonly #tokens: ServiceAccountTokens;
@@ -19,7 +22,7 @@ export class IssuerDocuments {
     this.#keysUri = keysUri ?? `https://${advertise.host}:${advertise.port}${keysPath}`;
   }
 
-  /** undefined when there is no such document. */
+  /** Returns undefined if there is no such document. */
   handle(request: HttpRequest, path: string): HttpResponse | undefined {
     const { issuer, keys } = this.#tokens;
     if (path === keysPath) {

@@ -3,23 +3,29 @@ import type { HttpServerRequest } from '../../platform/http.ts';
 import type { Authenticator } from './authentication.ts';
 import { extraOf } from './extra-headers.ts';
 
-/** A proxy in front of the server that has authenticated users already, and names them in headers. */
+/** Configures authenticating proxies, which name the user in request headers. */
 export interface RequestHeaderOptions {
-  /** Who signs the certificates of such proxies, as PEM. */
+  /** The PEM CA bundle for the proxies' client certificates. */
   readonly ca: string;
-  /** Their common names; empty: whoever has such a certificate. */
+  /** The allowed common names. If empty, any certificate from that CA is allowed. */
   readonly allowedNames: readonly string[];
-  /** Headers as the flags name them. Of the first two the first with a value counts, of the others all do. */
+  /**
+   * Header names. For the user name and the UID, the first header with a value is used. For the others, all
+   * are.
+   */
   readonly usernameHeaders: readonly string[];
   readonly uidHeaders: readonly string[];
   readonly groupHeaders: readonly string[];
   readonly extraHeadersPrefix: readonly string[];
 }
 
-/** What the listener calls the authority of proxies. */
+/** The name under which the listener knows the front-proxy CA. */
 export const proxyAuthority = 'front-proxy';
 
-/** The user that a proxy names. Without a proxy's certificate the headers are anybody's words, and are not read. */
+/**
+ * Authenticates the user that a proxy names. The headers are ignored unless the client presents a proxy's
+ * certificate.
+ */
 export function requestHeader(options: RequestHeaderOptions): Authenticator {
   const lower = (names: readonly string[]): readonly string[] => names.map((name) => name.toLowerCase());
   const [names, uids, groups, prefixes] = [

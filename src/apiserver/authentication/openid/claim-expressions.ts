@@ -21,33 +21,33 @@ const userEnvironment = environmentOf({
   user: { type: { kind: 'object', name: 'kubernetes.UserInfo', fields: userFields } },
 });
 
-/** An expression of an AuthenticationConfiguration, ready to run. */
+/** A compiled CEL expression of an AuthenticationConfiguration. */
 export interface ClaimExpression {
   readonly source: string;
   readonly program: Program;
 }
 
-/** One that must hold, and what is said when it does not. */
+/** An expression that must be true, with the message to report if it is not. */
 export interface ClaimRule extends ClaimExpression {
   readonly message: string;
 }
 
-/** `of`: what it reads. The error says what is wrong with the source. */
+/** Compiles an expression that reads the variable `of`. Returns the compiler's message on error. */
 export function compileClaimExpression(source: string, of: 'claims' | 'user'): Result<Program, string> {
   return compile(source, of === 'claims' ? claimsEnvironment : userEnvironment);
 }
 
-/** @throws InvalidToken */
+/** Evaluates an expression over the claims. Throws InvalidToken. */
 export function valueOfClaims({ program }: ClaimExpression, claims: JsonMap, what: string): Value {
   return evaluate(program, valueOfJson(claims), `error evaluating ${what} claim expression`);
 }
 
-/** @throws InvalidToken when one does not hold */
+/** Throws InvalidToken if a claim validation rule fails. */
 export function checkClaims(rules: readonly ClaimRule[], claims: JsonMap): void {
   checkRules(rules, valueOfJson(claims), 'error evaluating claim validation expression');
 }
 
-/** @throws InvalidToken when one does not hold */
+/** Throws InvalidToken if a user validation rule fails. */
 export function checkUser(rules: readonly ClaimRule[], { name, uid, groups, extra }: User): void {
   const shown = valueOfJson({ username: name, uid, groups, extra });
   checkRules(rules, shown, 'error evaluating user info validation rule');
@@ -66,7 +66,10 @@ function evaluate(program: Program, shown: Value, doing: string): Value {
   return result.value;
 }
 
-/** A text, or a list of them; empty ones are none. undefined: it is something else. */
+/**
+ * Converts a string or a list of strings to a list, without empty strings. Returns undefined for any other
+ * type.
+ */
 export function textsOf(value: Value): readonly string[] | undefined {
   const values = value === null ? [] : value instanceof List ? [...value] : [value];
   if (!values.every((one) => typeof one === 'string')) return undefined;

@@ -5,7 +5,7 @@ import type { User } from '../user.ts';
 import { checkClaims, checkUser, textsOf, valueOfClaims } from './claim-expressions.ts';
 import type { ClaimExpression, ClaimRule } from './claim-expressions.ts';
 
-/** Where a part of a user comes from: a claim, with something before it, or an expression. */
+/** The source of a user attribute: a claim with a prefix, or an expression. */
 export type ClaimMapping = { readonly claim: string; readonly prefix: string } | ClaimExpression;
 
 export interface ClaimMappings {
@@ -13,13 +13,13 @@ export interface ClaimMappings {
   readonly groups?: ClaimMapping;
   readonly uid?: ClaimMapping;
   readonly extra: readonly (ClaimExpression & { readonly key: string })[];
-  /** Texts that claims must be. */
+  /** The exact values that these claims must have. */
   readonly requiredClaims: Readonly<Record<string, string>>;
   readonly claimRules: readonly ClaimRule[];
   readonly userRules: readonly ClaimRule[];
 }
 
-/** The user whom the claims of a proven token describe. @throws InvalidToken */
+/** Maps the claims of a verified token to a user. Throws InvalidToken. */
 export function userOfClaims(claims: JsonMap, mappings: ClaimMappings): User {
   const { username, groups, uid, extra, requiredClaims, claimRules, userRules } = mappings;
   const user: User = {
@@ -61,7 +61,7 @@ function textIn(claims: JsonMap, mapping: ClaimMapping, what: 'username' | 'uid'
       `oidc: parse ${what === 'username' ? 'username claims' : 'uid claim'} "${claim}": ${why}`,
     );
   }
-  // Somebody else's address is easily claimed (OpenID Connect Core 1.0 §5.7).
+  // An unverified address may belong to another person (OpenID Connect Core 1.0 §5.7).
   if (what === 'username' && claim === 'email' && (claims['email_verified'] ?? true) !== true) {
     throw new InvalidToken('oidc: email not verified');
   }

@@ -10,21 +10,24 @@ import type { ClaimMapping } from './claim-mappings.ts';
 import { unknownFields } from './known-fields.ts';
 import type { OpenIdIssuer } from './openid-tokens.ts';
 
-/** How users are told by tokens of others, and whether one may come without any. */
+/** A parsed AuthenticationConfiguration: JWT issuers and anonymous access. */
 export interface AuthenticationConfiguration {
   readonly issuers: readonly OpenIdIssuer[];
-  /** Whether nobody has to say who he is; a set: at these paths only. Absent: it says nothing of it. */
+  /**
+   * Whether anonymous requests are allowed. A set limits them to the given paths. Unset if the file does not
+   * specify it.
+   */
   readonly anonymousAuth?: boolean | ReadonlySet<string>;
 }
 
 const group = 'apiserver.config.k8s.io';
-/** Every algorithm with a key that can be published. */
+/** All asymmetric signing algorithms. */
 const algorithms = ['RS256', 'RS384', 'RS512', 'ES256', 'ES384', 'ES512', 'PS256', 'PS384', 'PS512'];
 
 /**
- * Reads what `--authentication-config` names. `ownIssuers`: whose tokens service accounts have.
+ * Parses the `--authentication-config` file. `ownIssuers` are the issuers of service account tokens.
  *
- * @throws Error whose message names each field that is wrong
+ * @throws Error whose message lists each invalid field
  */
 export function readAuthenticationConfiguration(
   file: unknown,
@@ -88,7 +91,7 @@ function issuerIn(
   const username = mappingIn(mappings['username'], `${place}.username`, errors);
   if (username === undefined) errors.required(`${place}.username`, 'claim or expression is required');
   const groups = mappingIn(mappings['groups'], `${place}.groups`, errors);
-  // An id has no prefix.
+  // A UID has no prefix.
   const uid = mappingIn({ prefix: '', ...mapOf(mappings['uid']) }, `${place}.uid`, errors);
   const issuer = {
     url: textOf(url),
@@ -107,7 +110,7 @@ function issuerIn(
   return issuer;
 }
 
-/** Many issuers let anybody say any address. */
+/** Many issuers let users set any email address, so `email_verified` must be checked too. */
 function checkEmailIsVerified(
   { username, extra, claimRules }: OpenIdIssuer,
   at: string,
@@ -121,7 +124,7 @@ function checkEmailIsVerified(
   errors.invalid(at, why, username.source);
 }
 
-/** As `claims.name` or `claims.?name`: the real server sees no other way either. */
+/** Detects `claims.name` and `claims.?name`, the only forms that kube-apiserver detects. */
 function readsClaim({ source }: ClaimExpression, name: string): boolean {
   return new RegExp(String.raw`\bclaims\s*\.\s*\??\s*${name}\b`).test(source);
 }
@@ -134,7 +137,7 @@ function checkUrl(url: string, at: string, errors: FieldErrors): void {
   if (parts.value.query !== '') errors.invalid(at, 'URL must not contain a query', url);
 }
 
-/** undefined: nothing is said. */
+/** Returns undefined if the mapping is not specified. */
 function mappingIn(value: unknown, at: string, errors: FieldErrors): ClaimMapping | undefined {
   const { claim, prefix, expression } = mapOf(value);
   if (expression !== undefined) {
@@ -168,7 +171,7 @@ function extraIn(value: unknown, path: string, errors: FieldErrors): OpenIdIssue
   return found;
 }
 
-/** Of claims some must be a text, and of others an expression says more. */
+/** Splits claim validation rules into required values and expressions. */
 function claimRulesIn(
   value: unknown,
   path: string,

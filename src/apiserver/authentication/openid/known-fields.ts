@@ -1,6 +1,6 @@
 import { mapOf } from '../../../api/formats/json.ts';
 
-/** The fields of an object, or of each in a list. */
+/** The known fields of an object, or of each item of a list. */
 interface Shape {
   readonly [field: string]: Shape;
 }
@@ -31,7 +31,10 @@ const configuration: Shape = {
   },
 };
 
-/** The paths of what an AuthenticationConfiguration has no place for. A rule that is misspelt must not be a rule less. */
+/**
+ * Returns the paths of unknown fields in an AuthenticationConfiguration, so that a misspelled rule is not
+ * silently ignored.
+ */
 export function unknownFields(value: unknown, shape = configuration, at = ''): readonly string[] {
   if (Array.isArray(value)) return value.flatMap((item, i) => unknownFields(item, shape, `${at}[${i}]`));
   return Object.entries(mapOf(value)).flatMap(([field, inner]) => {

@@ -10,24 +10,24 @@ import { userOfClaims } from './claim-mappings.ts';
 import type { ClaimMappings } from './claim-mappings.ts';
 import { PublishedKeys } from './published-keys.ts';
 
-/** One that issues OpenID tokens, as the flags `--oidc-…` or an AuthenticationConfiguration say it. */
+/** An OIDC issuer, from the `--oidc-*` flags or an AuthenticationConfiguration. */
 export interface OpenIdIssuer extends ClaimMappings {
-  /** `https://…`, as its tokens have it in `iss`. */
+  /** The https URL that its tokens have in `iss`. */
   readonly url: string;
-  /** Where its document is, when not at the usual place below `url`. */
+  /** The URL of its discovery document, if that is not at the well-known path below `url`. */
   readonly discoveryUrl?: string;
-  /** Who signs its certificate, as PEM; empty: those whom the system trusts. */
+  /** The PEM CA bundle for its serving certificate. If empty, the system's roots are used. */
   readonly ca: string;
-  /** Its tokens count when they are for one of these. */
+  /** A token must be for one of these audiences. */
   readonly audiences: readonly string[];
-  /** Which signatures count. */
+  /** The accepted signing algorithms. */
   readonly algorithms: readonly string[];
 }
 
-/** Clocks differ, and `nbf` is a courtesy: so long before it a token counts already. */
+/** A token is accepted this long before its `nbf` time, to allow for clock skew. */
 const notBeforeLeewaySeconds = 300;
 
-/** The users whom the tokens of one issuer are (OpenID Connect Core 1.0 §3.1.3.7). */
+/** Authenticates the ID tokens of one issuer (OpenID Connect Core 1.0 §3.1.3.7). */
 export class OpenIdTokens {
   readonly #platform: Platform;
   readonly #issuer: OpenIdIssuer;
@@ -41,13 +41,13 @@ export class OpenIdTokens {
     this.#keys = new PublishedKeys(platform, issuer);
   }
 
-  /** undefined = not one of this issuer's. Rejects with InvalidToken. */
+  /** Resolves with undefined if the token is from another issuer. Rejects with InvalidToken. */
   async userOf(token: string): Promise<User | undefined> {
     const said = unprovenClaims(token);
     // Google's older tokens lack the scheme (OpenID Connect Core 1.0 §15.6.2).
     const issuer = said['iss'] === 'accounts.google.com' ? 'https://accounts.google.com' : said['iss'];
     if (issuer !== this.#issuer.url) return undefined;
-    // What is worn out is not worth the work.
+    // Do the cheap checks before verifying the signature.
     this.#checkTimes(said);
     const claims = await this.#proven(token);
     return userOfClaims(claims, this.#issuer);
@@ -66,7 +66,7 @@ export class OpenIdTokens {
     }
   }
 
-  /** A token of a key that is not known may be the first of a new one. */
+  /** Verifies the signature. On failure it refetches the keys, because the issuer may have rotated them. */
   async #proven(token: string): Promise<JsonMap> {
     const { algorithms } = this.#issuer;
     const claims =

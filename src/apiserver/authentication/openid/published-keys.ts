@@ -5,20 +5,20 @@ import type { Platform } from '../../../platform/platform.ts';
 import { answerText, httpsTarget } from '../../foreign-server.ts';
 import type { OpenIdIssuer } from './openid-tokens.ts';
 
-/** Tokens of unknown keys, which anybody can make, cause no more questions than this. */
+/** Limits the rate of fetches, because anyone can trigger one with a token for an unknown key. */
 const betweenFetchesMillis = 1_000;
-/** Keys that their owner withdrew are believed no longer. */
+/** The maximum age of cached keys, so that revoked keys stop being trusted. */
 const keysMillisMax = 3_600_000;
 const wellKnownPath = '/.well-known/openid-configuration';
 
-/** The keys that an issuer publishes (OpenID Connect Discovery 1.0 §4, RFC 7517), kept for a while. */
+/** Caches the signing keys that an issuer publishes (OpenID Connect Discovery 1.0 §4, RFC 7517). */
 export class PublishedKeys {
   readonly #platform: Platform;
   readonly #issuer: Pick<OpenIdIssuer, 'url' | 'discoveryUrl' | 'ca'>;
   #keys: readonly JsonMap[] = [];
   #fetchedMillis = -Infinity;
   #triedMillis = -Infinity;
-  /** Many tokens may come at once after the keys have changed. */
+  /** The fetch in flight. It is shared, because many tokens may arrive at once after a key rotation. */
   #fetching: Promise<void> | undefined;
 
   constructor(platform: Platform, issuer: Pick<OpenIdIssuer, 'url' | 'discoveryUrl' | 'ca'>) {
@@ -26,13 +26,13 @@ export class PublishedKeys {
     this.#issuer = issuer;
   }
 
-  /** Those that are known, or new ones where there are none or they are old. */
+  /** Returns the cached keys, fetching them first if they are missing or expired. */
   async current(): Promise<readonly JsonMap[]> {
     const age = this.#platform.clock.monotonicMillis() - this.#fetchedMillis;
     return age > keysMillisMax ? this.renewed() : this.#keys;
   }
 
-  /** What is published now; as before where the issuer does not answer, or was asked a moment ago. */
+  /** Fetches the keys. Returns the cached ones if the fetch fails or is rate limited. */
   async renewed(): Promise<readonly JsonMap[]> {
     const now = this.#platform.clock.monotonicMillis();
     if (this.#fetching === undefined && now - this.#triedMillis >= betweenFetchesMillis) {
@@ -63,7 +63,7 @@ export class PublishedKeys {
     }
   }
 
-  /** Rejects with NetworkError when there is no JSON to be had. */
+  /** Fetches a JSON document. Rejects with NetworkError on any failure. */
   async #get(url: string): Promise<JsonMap> {
     const target = httpsTarget(url);
     if (target === undefined) throw new NetworkError('EOTHER', `"${url}" is no https URL`);

@@ -11,13 +11,13 @@ import type { User } from '../user.ts';
 import { InvalidToken } from './token-authenticator.ts';
 import type { TokenAuthenticator, TokenHolder } from './token-authenticator.ts';
 
-/** So long a token works on after what it is bound to is gone. */
+/** How long a valid token is cached. It keeps working this long after its bound object is deleted. */
 const knownMillis = 10_000;
 
-/** `Authorization: Bearer TOKEN`: whoever holds the token is the user. */
+/** Authenticates `Authorization: Bearer TOKEN`. */
 export class BearerTokens implements Authenticator {
   readonly #sorts: readonly TokenAuthenticator[];
-  /** By the tokens' hashes: a request then costs no signature and no look-ups. */
+  /** Keyed by token hash. A cache hit needs no signature check and no lookups. */
   readonly #known: TimedCache<TokenHolder>;
 
   constructor(clock: Clock, sorts: readonly TokenAuthenticator[]) {
@@ -36,7 +36,7 @@ export class BearerTokens implements Authenticator {
     }
   }
 
-  /** `audiences`: for whom it must be; undefined = for this server. Rejects with InvalidToken. */
+  /** Authenticates a token for `audiences`, which default to this server's. Rejects with InvalidToken. */
   async holderOf(token: string, audiences?: readonly string[]): Promise<TokenHolder> {
     const key = tokenKey(token, audiences);
     const known = this.#known.get(key);
@@ -46,7 +46,7 @@ export class BearerTokens implements Authenticator {
     return holder;
   }
 
-  /** One sort may know a token that another takes for a bad one of its own. */
+  /** Tries all authenticators, because one may accept a token that another rejects. */
   async #examine(token: string, audiences: readonly string[] | undefined): Promise<TokenHolder> {
     const errors: string[] = [];
     for (const sort of this.#sorts) {
@@ -62,7 +62,7 @@ export class BearerTokens implements Authenticator {
   }
 }
 
-/** What is remembered of a token must not be the token. */
+/** Returns a cache key that does not contain the token itself. */
 export function tokenKey(token: string, audiences: readonly string[] | undefined): string {
   return `${toHex(sha256(encodeUtf8(token)))} ${JSON.stringify(audiences ?? null)}`;
 }

@@ -10,7 +10,10 @@ import type { User } from '../user.ts';
 const secrets = { group: '', version: 'v1', resource: 'secrets' } as const;
 const baseGroup = 'system:bootstrappers';
 
-/** The tokens by which new nodes join: `ID.SECRET`, kept in a secret `bootstrap-token-ID` of kube-system until it expires. */
+/**
+ * Authenticates the `ID.SECRET` tokens with which nodes join. Each is stored in the kube-system secret
+ * `bootstrap-token-ID` until it expires.
+ */
 export function bootstrapTokens(
   clock: Clock,
   objects: CachedObjects,
@@ -23,7 +26,7 @@ export function bootstrapTokens(
     const kept = readBootstrapToken(object);
     if (kept === undefined || kept.secret !== secret || !kept.authenticates) return undefined;
     if ((kept.expiryMillis ?? Infinity) <= clock.wallMillis()) return undefined;
-    // Whoever may write such a secret must not make himself a master by it.
+    // Allow only bootstrapper groups, so that write access to such a secret does not grant `system:masters`.
     const own = kept.groups.filter((group) => /^system:bootstrappers:[a-z0-9:-]{0,255}[a-z0-9]$/.test(group));
     return { name: `system:bootstrap:${id}`, uid: '', groups: [baseGroup, ...own], extra: {} };
   };

@@ -3,7 +3,7 @@ import type { JsonMap } from '../../../api/formats/json.ts';
 import { decodeBase64 } from '../../../base/base64.ts';
 import { decodeUtf8 } from '../../../base/bytes.ts';
 
-/** What a token says, unproven; empty when it is no JSON Web Token. */
+/** Decodes a token's claims without verifying them. Returns an empty map if it is not a JWT. */
 export function unprovenClaims(token: string): JsonMap {
   const bytes = decodeBase64(token.split('.')[1] ?? '');
   if (bytes === undefined) return {};
@@ -14,7 +14,7 @@ export function unprovenClaims(token: string): JsonMap {
   }
 }
 
-/** Who is said to have made it: whether it is worth a look. */
+/** Returns a token's unverified issuer, which selects the authenticator. */
 export function issuerOf(token: string): string {
   return textOf(unprovenClaims(token)['iss']);
 }

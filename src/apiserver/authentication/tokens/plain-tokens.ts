@@ -1,7 +1,10 @@
 import type { User } from '../user.ts';
 import type { TokenAuthenticator } from './token-authenticator.ts';
 
-/** Tokens that name no audience: they are for this server, and for nobody else. `find`: whose one is. */
+/**
+ * Adapts tokens that have no audience, so that they are valid only for this server. `find` returns a token's
+ * user.
+ */
 export function plainTokens(
   audiences: readonly string[],
   find: (token: string) => User | undefined | Promise<User | undefined>,

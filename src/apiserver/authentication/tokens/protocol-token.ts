@@ -7,10 +7,10 @@ import { offeredProtocols } from '../../../streaming/web-socket.ts';
 const prefix = 'base64url.bearer.authorization.k8s.io.';
 
 /**
- * Browsers cannot give a WebSocket an Authorization header: they offer their token as a protocol. This is the request with the token
- * where others have it, so that it is neither said back nor handed on.
+ * Moves a bearer token from the WebSocket subprotocols to the Authorization header, so that it is neither
+ * echoed nor proxied. Browsers send tokens this way because they cannot set headers on a WebSocket.
  *
- * @throws ApiError Unauthorized when it cannot be read, or is all that is offered
+ * @throws ApiError Unauthorized if the token is malformed or is the only subprotocol
  */
 export function withProtocolToken(request: HttpServerRequest): HttpServerRequest {
   const { headers } = request;
