@@ -36,8 +36,7 @@ export function roleEscalation({ authorization }: AdmissionContext): AdmissionPl
   const objection = (user: User, namespace: string, rules: readonly PolicyRule[]): string | undefined => {
     const { granted, errors } = authorization.rules.grantsOf(user, namespace);
     const owned = granted.map(({ rule }) => rule);
-    if (isTooWide(owned, rules))
-      return 'the RBAC permissions to grant are too many to be compared with those held';
+    if (isTooWide(owned, rules)) return 'too many RBAC permissions to compare with those currently held';
     const missing = missingRules(owned, rules);
     if (missing.length === 0) return undefined;
     const shown = [...new Set(compactRules(missing).map(ruleText))].toSorted(compareStrings).join('\n');

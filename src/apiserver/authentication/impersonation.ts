@@ -117,7 +117,7 @@ export class Impersonation {
       this.#lastMode.set(asker.name, mode);
       return completed(wanted, mode);
     }
-    throw must(refusal, 'the old mode applies to everybody');
+    throw must(refusal, 'the legacy impersonation mode must apply to every user');
   }
 
   async #check(mode: Mode, wanted: User, attributes: Attributes): Promise<void> {

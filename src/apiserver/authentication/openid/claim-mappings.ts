@@ -35,7 +35,7 @@ export function userOfClaims(claims: JsonMap, mappings: ClaimMappings): User {
     const why =
       typeof value === 'string'
         ? `required claim ${claim} value does not match. Got = ${value}, want = ${wanted}`
-        : `parse claim ${claim}: it is no string`;
+        : `parse claim ${claim}: not a string`;
     throw new InvalidToken(`oidc: ${why}`);
   }
   checkClaims(claimRules, claims);
@@ -56,7 +56,7 @@ function textIn(claims: JsonMap, mapping: ClaimMapping, what: 'username' | 'uid'
   const { claim, prefix } = mapping;
   const value = claims[claim];
   if (typeof value !== 'string') {
-    const why = value === undefined ? 'claim not present' : 'it is no string';
+    const why = value === undefined ? 'claim not present' : 'not a string';
     throw new InvalidToken(
       `oidc: parse ${what === 'username' ? 'username claims' : 'uid claim'} "${claim}": ${why}`,
     );
@@ -79,9 +79,7 @@ function groupsIn(claims: JsonMap, mapping: ClaimMapping): readonly string[] {
   const value = claims[claim] ?? [];
   const groups: readonly unknown[] = Array.isArray(value) ? value : [value];
   if (isMap(value) || !groups.every((group) => typeof group === 'string')) {
-    throw new InvalidToken(
-      `oidc: parse groups claim "${claim}": it is neither a string nor a list of strings`,
-    );
+    throw new InvalidToken(`oidc: parse groups claim "${claim}": expected a string or a list of strings`);
   }
   return groups.map((group) => `${prefix}${group}`);
 }

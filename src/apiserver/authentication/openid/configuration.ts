@@ -38,7 +38,7 @@ export function readAuthenticationConfiguration(
     kind !== 'AuthenticationConfiguration' ||
     !new RegExp(`^${group}/v1(alpha1|beta1)?$`).test(textOf(apiVersion))
   ) {
-    throw new Error(`it is no AuthenticationConfiguration of ${group}/v1`);
+    throw new Error(`expected kind AuthenticationConfiguration and apiVersion ${group}/v1`);
   }
   const unknown = unknownFields(file).map((path) => `unknown field "${path}"`);
   if (unknown.length > 0) throw new Error(`strict decoding error: ${unknown.join(', ')}`);

@@ -59,14 +59,14 @@ export class PublishedKeys {
       this.#fetchedMillis = this.#platform.clock.monotonicMillis();
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
-      this.#platform.logger.warn('an OpenID issuer tells no keys', { issuer: url, error: error.message });
+      this.#platform.logger.warn('failed to fetch OIDC signing keys', { issuer: url, error: error.message });
     }
   }
 
   /** Fetches a JSON document. Rejects with NetworkError on any failure. */
   async #get(url: string): Promise<JsonMap> {
     const target = httpsTarget(url);
-    if (target === undefined) throw new NetworkError('EOTHER', `"${url}" is no https URL`);
+    if (target === undefined) throw new NetworkError('EOTHER', `"${url}" is not an https URL`);
     const response = await this.#platform.network.http.request(
       target.address,
       {
@@ -78,11 +78,12 @@ export class PublishedKeys {
       { tls: { ca: this.#issuer.ca, serverName: target.address.host } },
     );
     const text = await answerText(response.body);
-    if (response.status !== 200) throw new NetworkError('EOTHER', `${url} answered ${response.status}`);
+    if (response.status !== 200)
+      throw new NetworkError('EOTHER', `${url} returned status ${response.status}`);
     try {
       return mapOf(JSON.parse(text));
     } catch (error) {
-      throw new NetworkError('EOTHER', `${url} answered no JSON`, { cause: error });
+      throw new NetworkError('EOTHER', `${url} returned invalid JSON`, { cause: error });
     }
   }
 }
