@@ -11,7 +11,7 @@ import type { SweepReport, Tallied } from './sweep.ts';
 /**
  * Swarm sweeps with fewer seeds than this may miss a probe at random, so they are not required to hit all.
  */
-const seedsThatSeeAll = 200;
+const fullCoverageSeedsMin = 200;
 /** Number of failures reported in full. The rest are listed by seed. */
 const failuresShownMax = 5;
 
@@ -23,7 +23,7 @@ export function renderRun(scenario: Scenario, report: TimedReport): string {
     `  events     ${report.events} (${Math.round(report.events / (report.realMillis / 1000))} per second)`,
     `  trace      ${report.traceHash}`,
     `  held       ${scenario.expect.always.filter((name) => !report.violations.some((one) => one.checker === name)).join(', ')}`,
-    ...brokenLines(report),
+    ...violationLines(report),
   ];
   return lines.join('\n');
 }
@@ -31,13 +31,13 @@ export function renderRun(scenario: Scenario, report: TimedReport): string {
 /** Formats the report of a run on real processes. */
 export function renderReal(scenario: Scenario, report: RealReport): string {
   const { violations, notJudged, notes, folder, faults, events, simulatedMillis, realMillis } = report;
-  const judged = scenario.expect.always.filter((name) => !notJudged.includes(name));
+  const checked = scenario.expect.always.filter((name) => !notJudged.includes(name));
   const counted = Object.entries(faults).map(([name, times]) => `${name} ${times}`);
   const rows: readonly (readonly [string, string])[] = [
     ['played', `${(simulatedMillis / 1000).toFixed(1)} s of ${(realMillis / 1000).toFixed(1)} s total`],
     ['observed', `${events} requests, responses and changes`],
     ['faults', counted.join(', ') || 'none'],
-    ['held', judged.filter((name) => !violations.some((one) => one.checker === name)).join(', ')],
+    ['held', checked.filter((name) => !violations.some((one) => one.checker === name)).join(', ')],
     [
       'unchecked',
       notJudged.length === 0 ? 'nothing' : `${notJudged.join(', ')} (these need the members' internal state)`,
@@ -48,7 +48,7 @@ export function renderReal(scenario: Scenario, report: RealReport): string {
   return [
     `${verdictText(report)}  ${scenario.name} on ${scenario.cluster.agents === undefined ? 'real processes' : 'test hosts'}, seed ${report.seed}`,
     ...rows.map(([name, text]) => `  ${name.padEnd(10)} ${text}`),
-    ...brokenLines(report),
+    ...violationLines(report),
   ].join('\n');
 }
 
@@ -85,7 +85,7 @@ export function renderFailures(
     const where = `${sourceText(source)} --seed ${run.seed}`;
     lines.push(
       stdoutColors.red(`✘ seed ${run.seed}`),
-      ...brokenLines(run),
+      ...violationLines(run),
       `  reproduce: drydock sim ${where}; shrink: drydock sim shrink ${where}`,
     );
   }
@@ -98,11 +98,11 @@ export function renderFailures(
 
 /** Returns the probes that a large swarm sweep should have hit but did not. Each one is a gap in coverage. */
 export function missedProbes(source: ScenarioSource, { seeds, probes: seen }: SweepReport): typeof probes {
-  if (source.type !== 'swarm' || seeds < seedsThatSeeAll) return [];
+  if (source.type !== 'swarm' || seeds < fullCoverageSeedsMin) return [];
   return probes.filter(({ name }) => seen[name]!.runs === 0);
 }
 
-export function brokenLines({ violations }: TimedReport): readonly string[] {
+export function violationLines({ violations }: TimedReport): readonly string[] {
   return violations.map(({ checker, atMillis, where, message }) => {
     const place = where === undefined ? '' : ` on ${where}`;
     return stdoutColors.red(
@@ -121,7 +121,7 @@ function reachedLine(what: string, counts: Tallied): string {
 function table(head: string[], counts: Tallied): string {
   const rows = Object.entries(counts).toSorted((a, b) => b[1].runs - a[1].runs);
   if (rows.length === 0) return '';
-  const drawn = new Table({ head, style: { head: [], border: [], compact: true } });
-  for (const [name, { runs, times }] of rows) drawn.push([name, runs, times]);
-  return drawn.toString();
+  const output = new Table({ head, style: { head: [], border: [], compact: true } });
+  for (const [name, { runs, times }] of rows) output.push([name, runs, times]);
+  return output.toString();
 }

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 
-import { chosenControllers } from '../../src/cli/commands/controller-manager.ts';
+import { selectControllers } from '../../src/cli/commands/controller-manager.ts';
 
 const namesOf = (flag: string): readonly string[] =>
-  chosenControllers(flag.split(',')).map(({ name }) => name);
+  selectControllers(flag.split(',')).map(({ name }) => name);
 
 it('--controllers takes what kubeadm says, and runs none of drydock’s own unasked', () => {
   expect(namesOf('*,bootstrapsigner,tokencleaner')).toEqual(namesOf('*'));

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
 import { findDecision, openDecisionLog } from '../../src/host/files/decision-log.ts';
-import { explanation } from '../../src/cli/output/explanation.ts';
+import { formatExplanation } from '../../src/cli/output/explanation.ts';
 import type { DecisionRecord } from '../../src/scheduler/decision-record.ts';
 
 let folder: string;
@@ -40,7 +40,7 @@ const record: DecisionRecord = {
 const rows = (text: string): readonly string[] => text.split('\n').map((line) => line.trimEnd());
 
 it('tells what spoke for a node, and what against the others', () => {
-  expect(rows(explanation(record))).toEqual([
+  expect(rows(formatExplanation(record))).toEqual([
     'default/web: a, decided now by default-scheduler. 2 of 9 nodes suit it, and it has the best score. ' +
       '2 were not looked at, for enough had been found.',
     '',
@@ -55,7 +55,7 @@ it('tells what spoke for a node, and what against the others', () => {
 
 it('tells why a pod has no node', () => {
   const lost = { ...record, nodeCount: 5, node: null, feasibleCount: 0, tieCount: 0, scored: [] };
-  expect(rows(explanation(lost))[0]).toBe(
+  expect(rows(formatExplanation(lost))[0]).toBe(
     'default/web: no node of 5 suits it, decided now by default-scheduler.',
   );
 });

@@ -41,11 +41,11 @@ import { durationMillis, FlagSet, listValue } from '../flags/flag-set.ts';
 import { addComponentFlags, componentLogger } from '../flags/kube-command.ts';
 import { integerOption } from '../../host/options.ts';
 import {
-  inflightOf,
-  nodePortsOf,
-  reachable,
+  readMaxInflight,
+  parseNodePortRange,
+  defaultAdvertiseAddress,
   readServiceRanges,
-  streamsMaxOf,
+  readMaxStreams,
 } from '../flags/apiserver/serving.ts';
 
 const flagSet = new FlagSet<FlagName>(flagGroups);
@@ -108,7 +108,7 @@ async function runApiServer(
   for (const warning of warnings) logger.warn(warning);
   const port = integerOption('--secure-port', String(flags['secure-port']), 1, 65_535);
   const bindAddress = String(flags['bind-address']);
-  const advertiseAddress = String(flags['advertise-address'] ?? reachable(bindAddress));
+  const advertiseAddress = String(flags['advertise-address'] ?? defaultAdvertiseAddress(bindAddress));
   const advertise = { host: advertiseAddress, port };
   const tls = await readServingTls(flags, [bindAddress, advertiseAddress], advertise);
   const serviceCidrs = readServiceRanges(flags);
@@ -122,14 +122,14 @@ async function runApiServer(
   const modes = authorization.authorizationMode;
   const os = createOsPlatform({ hostname: hostname(), logger, tls: readKubeletTls(flags) });
   const platform = withCors(
-    flags['disable-http2-serving'] === true ? os : withHttp2(os, streamsMaxOf(flags)),
+    flags['disable-http2-serving'] === true ? os : withHttp2(os, readMaxStreams(flags)),
     listValue(flags['cors-allowed-origins']),
   );
   const delayMillis = durationMillis('shutdown-delay-duration', String(flags['shutdown-delay-duration']));
   extendShutdown(delayMillis);
   const proxyClient = readProxyClient(flags);
   const serviceAccounts = await readServiceAccounts(flags);
-  const { anonymousAuth, ...othersTokens } = readAuthentication(flags, serviceAccounts.issuers);
+  const { anonymousAuth, ...authentication } = readAuthentication(flags, serviceAccounts.issuers);
   const store = await openStore(platform, flags);
   const server = new ApiServer(platform, {
     etcd: store.client,
@@ -137,7 +137,7 @@ async function runApiServer(
     advertise,
     tls,
     serviceCidrs,
-    nodePorts: nodePortsOf(String(flags['service-node-port-range'])),
+    nodePorts: parseNodePortRange(String(flags['service-node-port-range'])),
     admission: readAdmission(flags),
     ...readTuning(flags),
     version: version === false ? defaultVersion : version,
@@ -148,8 +148,8 @@ async function runApiServer(
     ...authorization,
     // As in kube-apiserver: with AlwaysAllow, anonymous requests would have full access.
     anonymousAuth: !modes.includes('AlwaysAllow') && anonymousAuth,
-    ...othersTokens,
-    maxRequestsInflight: inflightOf(flags),
+    ...authentication,
+    maxRequestsInflight: readMaxInflight(flags),
     allowPrivileged: flags['allow-privileged'] === true,
     ...readServedApis(flags),
     ...readAudit(flags),

@@ -12,7 +12,7 @@ import { issueServerCertificates } from '../../host/server/server-files.ts';
 import { certificatesBelow, renewAgentCertificates } from '../../host/admin/host-certificates.ts';
 
 /** Automatic renewal happens much earlier, so a certificate this close to expiry is not being renewed. */
-const worryingDays = 14;
+const expiryWarningDays = 14;
 
 interface CertsOptions {
   readonly serverDir?: string;
@@ -22,18 +22,22 @@ interface CertsOptions {
 /** Adds `drydock certs`, which lists and renews the certificates of this host. */
 export function addCertsCommand(program: Command): void {
   const certs = program.command('certs').description('list and renew the certificates of this host');
-  const withFolders = (command: Command): Command =>
+  const withDirectoryOptions = (command: Command): Command =>
     command
       .option('--server-dir <dir>', 'data directory of the server, if it is not the default')
       .option('--agent-dir <dir>', 'data directory of the agent, if it is not the default');
 
-  withFolders(
+  withDirectoryOptions(
     certs
       .command('check')
-      .description(`list the certificates; exit with status 1 if one expires within ${worryingDays} days`)
+      .description(
+        `list the certificates; exit with status 1 if one expires within ${expiryWarningDays} days`,
+      )
       .option('--json', 'print JSON'),
   ).action((options: CertsOptions & { readonly json?: boolean }) => {
-    const found = foldersOf(options).flatMap((folder) => certificatesBelow(join(folder, 'pki')));
+    const found = dataDirectoriesOf(options).flatMap((directory) =>
+      certificatesBelow(join(directory, 'pki')),
+    );
     if (found.length === 0)
       throw new UserError('no certificates found: this host has no server or agent data directory');
     process.stdout.write(
@@ -44,38 +48,40 @@ export function addCertsCommand(program: Command): void {
             found.map(({ file, of, ends, days }) => [file, of, ends, days]),
           )}\n`,
     );
-    const old = found.find(({ days }) => days < worryingDays);
-    if (old !== undefined) {
-      throw new UserError(`${old.file} expires in ${old.days} days: renew it with \`drydock certs rotate\``);
+    const expiring = found.find(({ days }) => days < expiryWarningDays);
+    if (expiring !== undefined) {
+      throw new UserError(
+        `${expiring.file} expires in ${expiring.days} days: renew it with \`drydock certs rotate\``,
+      );
     }
   });
 
-  withFolders(
+  withDirectoryOptions(
     certs
       .command('rotate')
       .description(
         'renew the certificates now; running processes load them within seconds, without a restart',
       ),
   ).action(async (options: CertsOptions) => {
-    const [serverFolder, agentFolder] = foldersOf(options) as [string, string];
-    const server = readServerConfig(serverFolder);
-    const agent = readAgentConfig(agentFolder);
+    const [serverDirectory, agentDirectory] = dataDirectoriesOf(options) as [string, string];
+    const server = readServerConfig(serverDirectory);
+    const agent = readAgentConfig(agentDirectory);
     if (server === undefined && agent === undefined) {
       throw new UserError('no certificates found: this host has no server or agent data directory');
     }
     if (server !== undefined) {
-      await issueServerCertificates(await loadAuthority(server.pkiDirectory), serverFolder, server);
+      await issueServerCertificates(await loadAuthority(server.pkiDirectory), serverDirectory, server);
       process.stdout.write(
-        `${serverFolder}: renewed, including the administrator certificate in the kubeconfig\n`,
+        `${serverDirectory}: renewed, including the administrator certificate in the kubeconfig\n`,
       );
     }
     if (agent !== undefined) {
       await renewAgentCertificates(agent);
-      process.stdout.write(`${agentFolder}: renewed\n`);
+      process.stdout.write(`${agentDirectory}: renewed\n`);
     }
   });
 }
 
-function foldersOf({ serverDir, agentDir }: CertsOptions): readonly string[] {
+function dataDirectoriesOf({ serverDir, agentDir }: CertsOptions): readonly string[] {
   return [serverDir ?? defaultDataDirectory('server'), agentDir ?? defaultDataDirectory('agent')];
 }

@@ -28,7 +28,7 @@ export function addCheckCommand(program: Command): void {
 }
 
 function render(findings: readonly Finding[]): string {
-  const signs = {
+  const labels = {
     good: stdoutColors.green('ok  '),
     lacking: stdoutColors.yellow('warn'),
     failed: stdoutColors.red('no  '),
@@ -36,7 +36,7 @@ function render(findings: readonly Finding[]): string {
   return findings
     .map(
       ({ what, verdict, found, remedy }) =>
-        `${signs[verdict]}  ${what}: ${found}${remedy === undefined ? '' : `\n      ${remedy}`}\n`,
+        `${labels[verdict]}  ${what}: ${found}${remedy === undefined ? '' : `\n      ${remedy}`}\n`,
     )
     .join('');
 }

@@ -56,14 +56,14 @@ Examples:
   actAsComponent(command, flagSet, runControllerManager);
 }
 
-async function runControllerManager(given: ExplicitFlags<FlagName>, signal: AbortSignal): Promise<void> {
+async function runControllerManager(explicit: ExplicitFlags<FlagName>, signal: AbortSignal): Promise<void> {
   const warnings: string[] = [];
-  const flags = flagSet.values(given, (warning) => warnings.push(warning));
+  const flags = flagSet.values(explicit, (warning) => warnings.push(warning));
   const logger = componentLogger(flags);
   for (const warning of warnings) logger.warn(warning);
   const millisOf = (flag: FlagName): number => durationMillis(flag, String(flags[flag]));
   const leaderElection = electionTiming(millisOf);
-  const chosen = chosenControllers(listValue(flags.controllers));
+  const selected = selectControllers(listValue(flags.controllers));
   const connection = connect({
     flag: 'kubeconfig',
     kubeconfig: String(flags.kubeconfig ?? ''),
@@ -79,7 +79,7 @@ async function runControllerManager(given: ExplicitFlags<FlagName>, signal: Abor
     ...(await readClusterFacts(flags, connection.ca)),
     client: connection.client,
     identity: hostname(),
-    controllers: chosen,
+    controllers: selected,
     usesServiceAccounts: flags['use-service-account-credentials'] === true,
     leaderElection,
     lease: flags['leader-elect'] === true ? lease : 'none',
@@ -95,7 +95,7 @@ async function runControllerManager(given: ExplicitFlags<FlagName>, signal: Abor
   addContainmentMetrics(metrics, connection.platform.containment);
   const pages = { '/metrics': () => metrics.text() };
   const listener = await serveComponentPages('kube-controller-manager', connection, flags, pages);
-  logger.info('starting controllers', { controllers: chosen.length });
+  logger.info('starting controllers', { controllers: selected.length });
   try {
     await manager.run(signal);
   } finally {
@@ -109,30 +109,30 @@ async function runControllerManager(given: ExplicitFlags<FlagName>, signal: Abor
  *
  * @throws UserError
  */
-export function chosenControllers(words: readonly string[]): readonly Controller[] {
-  const plain = (name: string): string => name.replace(/-controller$/, '').replaceAll('-', '');
-  const chosen = new Set(
-    words.includes('*') ? controllers.filter((each) => !ownControllers.includes(each)) : [],
+export function selectControllers(selectors: readonly string[]): readonly Controller[] {
+  const normalize = (name: string): string => name.replace(/-controller$/, '').replaceAll('-', '');
+  const selected = new Set(
+    selectors.includes('*') ? controllers.filter((each) => !ownControllers.includes(each)) : [],
   );
-  for (const word of words.filter((each) => each !== '*')) {
-    const controller = controllers.find(({ name }) => plain(name) === plain(word));
+  for (const selector of selectors.filter((each) => each !== '*')) {
+    const controller = controllers.find(({ name }) => normalize(name) === normalize(selector));
     if (controller === undefined) {
       throw usageError(
-        `invalid --controllers: unknown controller "${word}"; expected one of ${controllers.map(({ name }) => name).join(', ')}`,
+        `invalid --controllers: unknown controller "${selector}"; expected one of ${controllers.map(({ name }) => name).join(', ')}`,
       );
     }
-    if (word.startsWith('-')) chosen.delete(controller);
-    else chosen.add(controller);
+    if (selector.startsWith('-')) selected.delete(controller);
+    else selected.add(controller);
   }
-  return [...chosen];
+  return [...selected];
 }
 
 /** `apiServerCa` is the CA with which this process verifies the API server. It is the default root CA. */
-async function readClusterFacts(flags: Flags, trusted: string): Promise<ClusterFacts> {
+async function readClusterFacts(flags: Flags, apiServerCa: string): Promise<ClusterFacts> {
   const tokenFlag = 'service-account-private-key-file';
   const tokenKey = fileOf(flags, tokenFlag);
   return {
-    rootCa: fileOf(flags, 'root-ca-file') ?? trusted,
+    rootCa: fileOf(flags, 'root-ca-file') ?? apiServerCa,
     tokenKeys: tokenKey === undefined ? undefined : await keyRingOf(String(flags[tokenFlag]), tokenKey),
     signCertificate: await readSigner(flags),
     clusterCidrs: flags['allocate-node-cidrs'] === true ? readClusterCidrs(flags) : undefined,

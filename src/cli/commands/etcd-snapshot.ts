@@ -54,8 +54,8 @@ Examples:
       const directory = resolve(options.dataDir ?? `${options.name}.etcd`);
       const platform = createOsPlatform({ hostname: options.name });
       await rejectEtcdDirectory(platform.disk, directory);
-      const made = !existsSync(directory);
-      if (!made && readdirSync(directory).length > 0) {
+      const isNewDirectory = !existsSync(directory);
+      if (!isNewDirectory && readdirSync(directory).length > 0) {
         throw new UserError(`${directory} is not empty: specify a new or empty --data-dir`);
       }
       const cluster = options.initialCluster ?? `${options.name}=${options.initialAdvertisePeerUrls}`;
@@ -81,7 +81,7 @@ Examples:
         );
       } catch (error) {
         // Remove the partial restore, so that it cannot be mistaken for a member's data.
-        if (made) rmSync(directory, { recursive: true, force: true });
+        if (isNewDirectory) rmSync(directory, { recursive: true, force: true });
         else for (const entry of readdirSync(directory)) rmSync(join(directory, entry), { recursive: true });
         if (!(error instanceof SnapshotFileError)) throw error;
         throw new UserError(`${file}: ${error.message}`, { cause: error });

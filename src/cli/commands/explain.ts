@@ -12,7 +12,7 @@ import { lookAgain } from '../../scheduler/second-look.ts';
 import { connect } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import { decisionLogName, findDecision, type LoggedDecision } from '../../host/files/decision-log.ts';
-import { explanation } from '../output/explanation.ts';
+import { formatExplanation } from '../output/explanation.ts';
 import { usualKubeconfig } from '../../host/files/kubeconfig-file.ts';
 import { readConfigurationOrPolicy } from '../flags/scheduler-configuration-file.ts';
 
@@ -65,30 +65,37 @@ Examples:
       if (!['pod', 'pods', 'po'].includes(type) || podName === '') {
         throw new UserError('only pods can be explained: use drydock explain pod NAME', { exitCode: 2 });
       }
-      const record = await recordFor(podName, options);
-      const text = options.json === true ? JSON.stringify(record, null, 2) : explanation(record);
+      const record = await findOrComputeDecision(podName, options);
+      const text = options.json === true ? JSON.stringify(record, null, 2) : formatExplanation(record);
       process.stdout.write(`${text}\n`);
     });
 }
 
-async function recordFor(name: string, options: ExplainOptions): Promise<DecisionRecord | LoggedDecision> {
+async function findOrComputeDecision(
+  name: string,
+  options: ExplainOptions,
+): Promise<DecisionRecord | LoggedDecision> {
   const { namespace, log, now, kubeconfig, config, policy } = options;
-  const asksNow = now === true || kubeconfig !== undefined || config !== undefined || policy !== undefined;
-  if (asksNow && log === undefined) return decideNow(name, options);
-  const found = findDecision(log === undefined ? logsOf(options.dataDir) : [log], `${namespace}/${name}`);
+  const wantsDryRun =
+    now === true || kubeconfig !== undefined || config !== undefined || policy !== undefined;
+  if (wantsDryRun && log === undefined) return computeDecision(name, options);
+  const found = findDecision(
+    log === undefined ? decisionLogsIn(options.dataDir) : [log],
+    `${namespace}/${name}`,
+  );
   if (found !== undefined) return found;
-  if (log === undefined) return decideNow(name, options);
+  if (log === undefined) return computeDecision(name, options);
   throw new UserError(`${log} has no decision for ${namespace}/${name}: try --now`);
 }
 
-function logsOf(dataDirectory: string): readonly string[] {
+function decisionLogsIn(dataDirectory: string): readonly string[] {
   if (!existsSync(dataDirectory)) return [];
   return readdirSync(dataDirectory)
     .filter((name) => name.startsWith('server-'))
     .map((name) => join(dataDirectory, name, decisionLogName));
 }
 
-async function decideNow(name: string, options: ExplainOptions): Promise<DecisionRecord> {
+async function computeDecision(name: string, options: ExplainOptions): Promise<DecisionRecord> {
   const { namespace, config, policy } = options;
   const { platform, client } = connect({
     flag: 'kubeconfig',

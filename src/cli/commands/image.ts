@@ -6,7 +6,12 @@ import { defaultPath } from '../../kubelet/runtime/images/manifest.ts';
 import { UserError } from '../../base/user-error.ts';
 import { parseWords, withBuiltLayout } from '../../host/runtime/image-build.ts';
 import { architecture } from '../../host/machine.ts';
-import { imagesBelow, told, withLayout, writeOutput } from '../../host/admin/agent-images.ts';
+import {
+  openAgentImageStores,
+  withUserErrors,
+  withLayout,
+  exportLayout,
+} from '../../host/admin/agent-images.ts';
 
 /** Adds `drydock image`, which manages the images of this host's agents without a registry. */
 export function addImageCommand(program: Command): void {
@@ -23,13 +28,13 @@ Examples:
   drydock image list
   drydock image remove app:1`,
     );
-  const withAgents = (command: Command): Command =>
+  const withDataDirOption = (command: Command): Command =>
     command.option(
       '--data-dir <dir>',
       'data directory of an agent, or a parent directory to select all agents in it',
       '.drydock',
     );
-  withAgents(image.command('build <dir>'))
+  withDataDirOption(image.command('build <dir>'))
     .description('build an image with a directory as its root file system, without downloading anything')
     .requiredOption('--tag <name>', 'image name that pods refer to')
     .option(
@@ -42,10 +47,10 @@ Examples:
     .option('--user <user>', 'user name or UID to run as, optionally followed by :GROUP (default: root)')
     .option('--workdir <path>', 'working directory (default: /)')
     .option('--stop-signal <signal>', 'signal that stops the container (default: SIGTERM)')
-    .action(async (folder: string, options: BuildOptions) => {
+    .action(async (directory: string, options: BuildOptions) => {
       const { tag, output, entrypoint, cmd, env, user, workdir, stopSignal } = options;
-      const unnamed = env.find((variable) => !/^[^=]+=/.test(variable));
-      if (unnamed !== undefined) throw new UserError(`invalid --env "${unnamed}": expected NAME=VALUE`);
+      const malformed = env.find((variable) => !/^[^=]+=/.test(variable));
+      if (malformed !== undefined) throw new UserError(`invalid --env "${malformed}": expected NAME=VALUE`);
       const config = {
         // Without a PATH, the runtime cannot find programs by name.
         Env: [
@@ -58,32 +63,32 @@ Examples:
         ...(workdir !== undefined && { WorkingDir: workdir }),
         ...(stopSignal !== undefined && { StopSignal: stopSignal }),
       };
-      await withBuiltLayout({ directory: folder, name: tag, architecture, config }, async (layout) => {
+      await withBuiltLayout({ directory, name: tag, architecture, config }, async (layout) => {
         if (output === undefined) return await importInto(options.dataDir, layout, undefined);
-        writeOutput(layout, resolve(output));
+        exportLayout(layout, resolve(output));
         process.stdout.write(`${resolve(output)}\n`);
       });
     });
-  withAgents(image.command('import <path>'))
+  withDataDirOption(image.command('import <path>'))
     .description('import an image from an OCI layout directory or tar archive (docker save, skopeo, buildah)')
     .option('--name <name>', 'image name that pods refer to (default: the name in the layout)')
     .action(async (path: string, options: { dataDir: string; name?: string }) => {
       await withLayout(resolve(path), (layout) => importInto(options.dataDir, layout, options.name));
     });
-  withAgents(image.command('list'))
+  withDataDirOption(image.command('list'))
     .description('list the images of each agent')
     .action(async ({ dataDir }: { dataDir: string }) => {
-      for (const [agent, images] of await imagesBelow(dataDir)) {
+      for (const [agent, images] of await openAgentImageStores(dataDir)) {
         for (const { id, tags, sizeBytes } of images.list()) {
           const size = `${(sizeBytes / 1e6).toFixed(1)} MB`;
           process.stdout.write(`${agent}  ${tags.join(', ') || '<none>'}  ${id.slice(7, 19)}  ${size}\n`);
         }
       }
     });
-  withAgents(image.command('remove <name>'))
+  withDataDirOption(image.command('remove <name>'))
     .description('remove an image by name or ID')
     .action(async (name: string, { dataDir }: { dataDir: string }) => {
-      for (const [, images] of await imagesBelow(dataDir)) await images.remove(name);
+      for (const [, images] of await openAgentImageStores(dataDir)) await images.remove(name);
     });
 }
 
@@ -99,13 +104,13 @@ interface BuildOptions {
   readonly stopSignal?: string;
 }
 
-function collect(value: string, before: readonly string[]): readonly string[] {
-  return [...before, value];
+function collect(value: string, previous: readonly string[]): readonly string[] {
+  return [...previous, value];
 }
 
 async function importInto(dataDir: string, layout: string, name: string | undefined): Promise<void> {
-  for (const [agent, images] of await imagesBelow(dataDir)) {
-    const names = await told(images.importLayout(layout, name));
+  for (const [agent, images] of await openAgentImageStores(dataDir)) {
+    const names = await withUserErrors(images.importLayout(layout, name));
     for (const each of names) process.stdout.write(`${agent}: ${each}\n`);
   }
 }

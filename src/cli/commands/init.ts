@@ -38,10 +38,10 @@ else. Everything listens on 127.0.0.1: servers and agents on other hosts are not
       const admin = await prepareCertificates(dataDirectory, plan);
       const kubeconfigPath = join(dataDirectory, 'kubeconfig');
       writeFileAtomically(kubeconfigPath, kubeconfig(plan.servers, admin));
-      const shown = (name: string): string => relative(process.cwd(), join(dataDirectory, name));
+      const relativePath = (name: string): string => relative(process.cwd(), join(dataDirectory, name));
       const lines = [
-        ...plan.servers.map(({ name }) => `drydock server --data-dir ${shown(name)}`),
-        ...plan.agents.map(({ nodeName }) => `drydock agent --data-dir ${shown(nodeName)}`),
+        ...plan.servers.map(({ name }) => `drydock server --data-dir ${relativePath(name)}`),
+        ...plan.agents.map(({ nodeName }) => `drydock agent --data-dir ${relativePath(nodeName)}`),
       ];
       process.stdout.write(`${lines.join('\n')}\n`);
     });

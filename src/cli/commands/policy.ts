@@ -37,8 +37,8 @@ export function addPolicyCommand(program: Command): void {
     .description('check that a policy meets the policy contract and passes its examples')
     .argument('<path>', 'policy file, such as ./mine.ts')
     .action(async (path: string) => {
-      const own = await readPolicy(path);
-      const problems = checkPolicy(own.policy, own.examples);
+      const loaded = await readPolicy(path);
+      const problems = checkPolicy(loaded.policy, loaded.examples);
       for (const problem of problems) process.stdout.write(`✘ ${problem}\n`);
       if (problems.length > 0) throw new UserError(`${path} failed the policy checks`);
       process.stdout.write(`✔ ${path} passed the policy checks\n`);

@@ -34,11 +34,11 @@ Examples:
   actAsComponent(command, flagSet, runProxy);
 }
 
-async function runProxy(given: ExplicitFlags<FlagName>, signal: AbortSignal): Promise<void> {
-  const config = given.get('config');
+async function runProxy(explicit: ExplicitFlags<FlagName>, signal: AbortSignal): Promise<void> {
+  const config = explicit.get('config');
   const file = config === undefined ? undefined : readProxyConfiguration(String(config));
   const warnings = (file?.moot ?? []).map((field) => `${String(config)}: ${field} has no effect`);
-  const flags = flagSet.values(new Map([...(file?.flags ?? []), ...given]), (each) => warnings.push(each));
+  const flags = flagSet.values(new Map([...(file?.flags ?? []), ...explicit]), (each) => warnings.push(each));
   const logger = componentLogger(flags);
   for (const warning of warnings) logger.warn(warning);
   if (flags.cleanup === true) return cleanUp(createOsPlatform({ hostname: hostname(), logger }));
@@ -56,10 +56,10 @@ async function runProxy(given: ExplicitFlags<FlagName>, signal: AbortSignal): Pr
 }
 
 function readProxyOptions(flags: FlagValues<FlagName>): Omit<StandaloneProxyOptions, 'nodeName'> {
-  const wanted = String(flags['proxy-mode'] ?? '');
-  if (!['', 'nftables', 'userspace'].includes(wanted))
+  const mode = String(flags['proxy-mode'] ?? '');
+  if (!['', 'nftables', 'userspace'].includes(mode))
     throw usageError(
-      `invalid --proxy-mode "${wanted}": expected nftables (which replaces iptables and ipvs) or userspace`,
+      `invalid --proxy-mode "${mode}": expected nftables (which replaces iptables and ipvs) or userspace`,
     );
   const podCidrs = listValue(flags['cluster-cidr']).map((text) => {
     const prefix = parseIpPrefix(text);
@@ -67,7 +67,7 @@ function readProxyOptions(flags: FlagValues<FlagName>): Omit<StandaloneProxyOpti
     throw usageError(`invalid --cluster-cidr ${JSON.stringify(text)}: expected a CIDR such as 10.244.0.0/16`);
   });
   return {
-    mode: wanted,
+    mode,
     podCidrs,
     bindAddress: String(flags['bind-address']),
     healthAddress: readListenAddress(flags, 'healthz-bind-address'),

@@ -40,11 +40,11 @@ Examples:
   actAsComponent(command, flagSet, runScheduler);
 }
 
-async function runScheduler(given: ExplicitFlags<FlagName>, signal: AbortSignal): Promise<void> {
+async function runScheduler(explicit: ExplicitFlags<FlagName>, signal: AbortSignal): Promise<void> {
   const warnings: string[] = [];
-  const flags = flagSet.values(given, (warning) => warnings.push(warning));
+  const flags = flagSet.values(explicit, (warning) => warnings.push(warning));
   const logger = componentLogger(flags);
-  const configuration = readSchedulerConfiguration(flags, given);
+  const configuration = readSchedulerConfiguration(flags, explicit);
   for (const warning of [...warnings, ...configuration.warnings]) logger.warn(warning);
   const { profiles, backoff, extenders, kubeconfig, leaderElection } = configuration;
   const { isWanted, timing, namespace, name } = leaderElection;
@@ -59,8 +59,8 @@ async function runScheduler(given: ExplicitFlags<FlagName>, signal: AbortSignal)
   const listener = await serveComponentPages('kube-scheduler', { platform, client }, flags, {
     '/metrics': () => metrics.text(),
   });
-  const onDecision = decisionLogOf(flags);
-  const record = recordingOf(flags, logger);
+  const onDecision = openConfiguredDecisionLog(flags);
+  const record = openConfiguredRecording(flags, logger);
   logger.info('starting scheduler', { profiles: [...profiles.keys()].join(',') });
   try {
     await new Scheduler(platform, {
@@ -80,14 +80,16 @@ async function runScheduler(given: ExplicitFlags<FlagName>, signal: AbortSignal)
   }
 }
 
-function decisionLogOf(flags: FlagValues<FlagName>): ReturnType<typeof openDecisionLog> | undefined {
+function openConfiguredDecisionLog(
+  flags: FlagValues<FlagName>,
+): ReturnType<typeof openDecisionLog> | undefined {
   const size = 'decision-log-maxsize';
   const megabytesMax = integerOption(`--${size}`, String(flags[size]), 1, decisionLogMegabytesMax);
   const path = flags['decision-log'];
   return path === undefined ? undefined : openDecisionLog(String(path), megabytesMax);
 }
 
-function recordingOf(
+function openConfiguredRecording(
   flags: FlagValues<FlagName>,
   logger: Logger,
 ): ReturnType<typeof openRecording> | undefined {

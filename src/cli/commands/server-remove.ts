@@ -1,6 +1,10 @@
 import type { Command } from 'commander';
 
-import { administrator, askServer, type AdministratorOptions } from '../../host/admin/administrator.ts';
+import {
+  connectAsAdministrator,
+  requestJson,
+  type AdministratorOptions,
+} from '../../host/admin/administrator.ts';
 import { membersPath } from '../../cluster/join/join-service.ts';
 import { addAdministratorOption } from '../flags/administrator-option.ts';
 
@@ -21,7 +25,11 @@ another takes its place:
   drydock token create --server`,
     )
     .action(async (name: string, options: AdministratorOptions) => {
-      await askServer(administrator(options), 'DELETE', `${membersPath}/${encodeURIComponent(name)}`);
+      await requestJson(
+        connectAsAdministrator(options),
+        'DELETE',
+        `${membersPath}/${encodeURIComponent(name)}`,
+      );
       process.stdout.write(
         `removed server ${name} from the cluster; run \`drydock uninstall\` on it to delete its data\n`,
       );

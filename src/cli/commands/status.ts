@@ -29,7 +29,8 @@ export function addStatusCommand(program: Command): void {
       const { dataDir = '.drydock' } = options;
       const { platform, places } = await findServers(options);
       const servers = await askServers(platform, places);
-      if (servers.every(({ role }) => role === 'silent')) throw new UserError(silence(dataDir, servers));
+      if (servers.every(({ role }) => role === 'silent'))
+        throw new UserError(noResponseMessage(dataDir, servers));
       if (options.leaderPid === true) {
         const leader = servers.find(({ role }) => role === 'leader');
         if (leader?.pid === undefined)
@@ -53,7 +54,7 @@ interface StatusOptions extends ClusterLocation {
 }
 
 /** Returns the error message for a cluster in which no server responds. */
-function silence(dataDirectory: string, statuses: readonly ServerStatus[]): string {
+function noResponseMessage(dataDirectory: string, statuses: readonly ServerStatus[]): string {
   const alive = statuses.filter(({ pid }) => pid !== undefined);
   if (alive.length === 0) {
     return `no server of ${dataDirectory} is running: start the cluster with \`drydock up --data-dir ${dataDirectory}\``;

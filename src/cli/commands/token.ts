@@ -4,7 +4,7 @@ import { UserError } from '../../base/user-error.ts';
 import { apiUrl } from '../../host/files/kubeconfig.ts';
 import { integerOption } from '../../host/options.ts';
 import { textTable } from '../output/tables.ts';
-import { administrator, type AdministratorOptions } from '../../host/admin/administrator.ts';
+import { connectAsAdministrator, type AdministratorOptions } from '../../host/admin/administrator.ts';
 import { formatJoinToken } from '../../cluster/join/join-token.ts';
 import {
   createJoinToken,
@@ -37,7 +37,7 @@ Examples:
     )
     .action(async (options: AdministratorOptions & { server?: boolean; hours: string; quiet?: boolean }) => {
       const hours = integerOption('--hours', options.hours, 0, 87_600);
-      const { client, ca, server } = administrator(options);
+      const { client, ca, server } = connectAsAdministrator(options);
       const joiner = options.server === true ? 'server' : 'agent';
       const text = formatJoinToken(await createJoinToken(client, { ca, joiner, hours }));
       const flag = joiner === 'server' ? '--join' : '--server';
@@ -52,7 +52,7 @@ Examples:
       .description('list the join tokens, without their secrets')
       .option('--json', 'print JSON'),
   ).action(async (options: AdministratorOptions & { json?: boolean }) => {
-    const tokens = (await listJoinTokens(administrator(options).client)).map(
+    const tokens = (await listJoinTokens(connectAsAdministrator(options).client)).map(
       ({ id, joiner, expiryMillis }) => ({
         id,
         joiner,
@@ -74,10 +74,10 @@ Examples:
       .command('delete')
       .description('delete a join token; hosts that have already joined are not affected')
       .argument('<id>', 'token ID (the part before the first dot), or the whole token'),
-  ).action(async (given: string, options: AdministratorOptions) => {
+  ).action(async (idOrToken: string, options: AdministratorOptions) => {
     // Accept a whole token as well as its ID.
-    const [id = given] = given.split('.');
-    if (!(await deleteJoinToken(administrator(options).client, id))) {
+    const [id = idOrToken] = idOrToken.split('.');
+    if (!(await deleteJoinToken(connectAsAdministrator(options).client, id))) {
       throw new UserError(`token ${id} not found: \`drydock token list\` shows the existing tokens`);
     }
     process.stdout.write(`deleted token ${id}\n`);

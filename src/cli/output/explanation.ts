@@ -6,20 +6,20 @@ import { textTable } from './tables.ts';
 const namesMax = 4;
 
 /** Formats a scheduling decision as a summary followed by score and rejection tables. */
-export function explanation(record: DecisionRecord | LoggedDecision): string {
+export function formatExplanation(record: DecisionRecord | LoggedDecision): string {
   const { pod, node, scheduler, nodeCount, feasibleCount, tieCount, scored, rejected } = record;
   const when = 'time' in record ? `decided at ${record.time}` : 'decided now';
   const rejectedCount = rejected.reduce((sum, each) => sum + each.nodeCount, 0);
-  const unseen = nodeCount - rejectedCount - feasibleCount;
+  const unevaluated = nodeCount - rejectedCount - feasibleCount;
   const sentences =
     node === null
       ? [`${pod}: none of ${nodeCount} nodes is feasible, ${when} by ${scheduler}.`]
       : [
           `${pod}: ${node}, ${when} by ${scheduler}.`,
-          `${feasibleCount} of ${nodeCount} ${feasibleCount === 1 ? 'nodes is' : 'nodes are'} feasible${choiceOf(tieCount, feasibleCount)}.`,
+          `${feasibleCount} of ${nodeCount} ${feasibleCount === 1 ? 'nodes is' : 'nodes are'} feasible${describeTie(tieCount, feasibleCount)}.`,
         ];
-  if (unseen > 0)
-    sentences.push(`${unseen} were not evaluated, because enough feasible nodes had been found.`);
+  if (unevaluated > 0)
+    sentences.push(`${unevaluated} were not evaluated, because enough feasible nodes had been found.`);
   return [
     sentences.join(' '),
     ...(scored.length > 0 ? ['', scoreTable(scored, feasibleCount)] : []),
@@ -27,7 +27,7 @@ export function explanation(record: DecisionRecord | LoggedDecision): string {
   ].join('\n');
 }
 
-function choiceOf(tieCount: number, feasibleCount: number): string {
+function describeTie(tieCount: number, feasibleCount: number): string {
   if (feasibleCount === 1) return '';
   return tieCount === 1
     ? ', and this one has the best score'
@@ -42,15 +42,15 @@ function scoreTable(scored: readonly ScoredNode[], feasibleCount: number): strin
   const names = Object.keys(scored[0]!.plugins);
   const differs = (name: string): boolean =>
     scored.some(({ plugins }) => plugins[name] !== scored[0]!.plugins[name]);
-  const telling = names.some(differs) ? names.filter(differs) : names;
-  const same = names.filter((name) => !telling.includes(name));
+  const differing = names.some(differs) ? names.filter(differs) : names;
+  const same = names.filter((name) => !differing.includes(name));
   const rows = scored.map(({ node, score, plugins }) => [
     node,
     score,
-    ...telling.map((name) => plugins[name]),
+    ...differing.map((name) => plugins[name]),
     ...(same.length > 0 ? [same.reduce((sum, name) => sum + plugins[name]!, 0)] : []),
   ]);
-  const table = textTable(['NODE', 'SCORE', ...telling, ...(same.length > 0 ? ['ALL OTHERS'] : [])], rows);
+  const table = textTable(['NODE', 'SCORE', ...differing, ...(same.length > 0 ? ['ALL OTHERS'] : [])], rows);
   const more = feasibleCount - scored.length;
   return more > 0 ? `${table}\n… and ${more} more feasible nodes` : table;
 }

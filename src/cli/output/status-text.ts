@@ -38,7 +38,7 @@ export function statusText({ servers, work }: ClusterStatus): string {
   }
   if (rollouts.length > 0)
     parts.push(
-      listed(
+      truncatedTable(
         ['ROLLOUT', 'UPDATED', 'READY', 'WANTED', 'STATE'],
         rollouts.map(({ kind, namespace, name, updated, ready, wanted, state }) => [
           `${kind} ${namespace}/${name}`,
@@ -51,7 +51,7 @@ export function statusText({ servers, work }: ClusterStatus): string {
     );
   if (needing.length > 0)
     parts.push(
-      listed(
+      truncatedTable(
         ['POD', 'REASON'],
         needing.map(({ pod, why }) => [pod, why]),
       ),
@@ -59,7 +59,7 @@ export function statusText({ servers, work }: ClusterStatus): string {
   return parts.join('\n\n');
 }
 
-function listed(head: readonly string[], rows: readonly (readonly unknown[])[]): string {
+function truncatedTable(head: readonly string[], rows: readonly (readonly unknown[])[]): string {
   const more = rows.length - rowsMax;
   return `${textTable(head, rows.slice(0, rowsMax))}${more > 0 ? `\n… and ${more} more` : ''}`;
 }

@@ -40,9 +40,9 @@ export interface AdministratorOptions {
  *
  * @throws UserError if the kubeconfig is missing or invalid
  */
-export function administrator(options: AdministratorOptions): Administrator {
-  const own = join(defaultDataDirectory('server'), kubeconfigFile);
-  const path = options.kubeconfig ?? (process.env['KUBECONFIG'] || own);
+export function connectAsAdministrator(options: AdministratorOptions): Administrator {
+  const localKubeconfig = join(defaultDataDirectory('server'), kubeconfigFile);
+  const path = options.kubeconfig ?? (process.env['KUBECONFIG'] || localKubeconfig);
   if (!existsSync(path)) {
     throw new UserError(
       `kubeconfig ${path} not found: specify --kubeconfig, or run this on a server host as the user who started \`drydock server\``,
@@ -68,16 +68,16 @@ export function administrator(options: AdministratorOptions): Administrator {
  *
  * @throws UserError with the server's message, or NetworkError
  */
-export async function askServer(
-  who: Administrator,
+export async function requestJson(
+  administrator: Administrator,
   method: 'GET' | 'DELETE',
   path: string,
 ): Promise<unknown> {
-  return JSON.parse(decodeUtf8(await readAll(await openAnswer(who, method, path))));
+  return JSON.parse(decodeUtf8(await readAll(await requestStream(administrator, method, path))));
 }
 
 /** Like `requestJson`, but returns the response unread. The caller must consume the body. */
-export async function openAnswer(
+export async function requestStream(
   { platform, server }: Administrator,
   method: 'GET' | 'DELETE',
   path: string,

@@ -8,7 +8,7 @@ import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { UserError } from '../../base/user-error.ts';
 import { openImages } from '../runtime/node-runtime.ts';
 
-export function writeOutput(layout: string, output: string): void {
+export function exportLayout(layout: string, output: string): void {
   const isArchive = output.endsWith('.tar');
   if (!isArchive && existsSync(output)) throw new UserError(`${output} already exists: remove it first`);
   if (isArchive) execFileSync('tar', ['-cf', output, '-C', layout, 'oci-layout', 'index.json', 'blobs']);
@@ -19,9 +19,11 @@ export function writeOutput(layout: string, output: string): void {
  * Opens the image store of the agent in `dataDir`, or of every agent directly below it. Returns [name, store]
  * pairs.
  */
-export async function imagesBelow(dataDir: string): Promise<readonly (readonly [string, ImageStore])[]> {
+export async function openAgentImageStores(
+  dataDir: string,
+): Promise<readonly (readonly [string, ImageStore])[]> {
   const directory = resolve(dataDir);
-  const isAgent = (folder: string): boolean => existsSync(join(folder, 'agent.json'));
+  const isAgent = (path: string): boolean => existsSync(join(path, 'agent.json'));
   const below = existsSync(directory) ? readdirSync(directory).map((name) => join(directory, name)) : [];
   const agents = isAgent(directory) ? [directory] : below.filter(isAgent);
   if (agents.length === 0) {
@@ -52,7 +54,7 @@ export async function withLayout(path: string, work: (layout: string) => Promise
   }
 }
 
-export async function told<T>(work: Promise<T>): Promise<T> {
+export async function withUserErrors<T>(work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (error) {

@@ -32,7 +32,7 @@ import { readKeptPlan } from '../supervisor/cluster-files.ts';
 import { readConfig, readTextIfThere } from '../files/config-file.ts';
 import { serverConfigSchema } from '../files/config-schemas.ts';
 import { tryHttpGet } from '../../client/http-get.ts';
-import { administrator, askServer } from './administrator.ts';
+import { connectAsAdministrator, requestJson } from './administrator.ts';
 import { membersPath, type ListedMember } from '../../cluster/join/join-service.ts';
 import { defaultDataDirectory } from '../machine-address.ts';
 import { readServerConfig } from '../server/open-server.ts';
@@ -98,8 +98,8 @@ export async function findServers(options: ClusterLocation): Promise<Servers> {
   const directory = defaultDataDirectory('server');
   const own = readServerConfig(directory);
   if (kubeconfig === undefined && own === undefined) return ofThisMachine(resolve('.drydock'));
-  const asker = administrator(kubeconfig === undefined ? {} : { kubeconfig });
-  const members = (await askServer(asker, 'GET', membersPath)) as readonly ListedMember[];
+  const asker = connectAsAdministrator(kubeconfig === undefined ? {} : { kubeconfig });
+  const members = (await requestJson(asker, 'GET', membersPath)) as readonly ListedMember[];
   const places = members.map(({ name, peerUrl }) => {
     const { host } = addressOf(peerUrl) ?? asker.server;
     const folder = name === own?.name ? directory : undefined;

@@ -11,7 +11,7 @@ import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
 import { writeConfig } from '../files/config-file.ts';
-import { administrator, openAnswer, type AdministratorOptions } from './administrator.ts';
+import { connectAsAdministrator, requestStream, type AdministratorOptions } from './administrator.ts';
 import { snapshotPath } from '../../cluster/join/join-service.ts';
 import { serverConfigFile } from '../server/server-files.ts';
 import { etcdMigrationRemedy, isEtcdDatabase } from '../../etcd/storage/foreign-data.ts';
@@ -19,7 +19,7 @@ import { etcdMigrationRemedy, isEtcdDatabase } from '../../etcd/storage/foreign-
 /** Downloads a snapshot of the store to `file`, which must not exist, and returns its size in bytes. */
 export async function saveSnapshot(file: string, options: AdministratorOptions): Promise<number> {
   if (existsSync(file)) throw new UserError(`${file} already exists: choose another file name`);
-  const { body } = await openAnswer(administrator(options), 'GET', snapshotPath);
+  const { body } = await requestStream(connectAsAdministrator(options), 'GET', snapshotPath);
   const temporary = `${file}.part`;
   const out = createWriteStream(temporary, { mode: 0o600 });
   try {

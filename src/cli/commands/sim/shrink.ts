@@ -9,7 +9,7 @@ import { scenarioText } from '../../../../sim/swarm/draw-scenario.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
 import { integerOption } from '../../../host/options.ts';
-import { brokenLines } from '../../../../sim/node/report-text.ts';
+import { violationLines } from '../../../../sim/node/report-text.ts';
 import { timedSimulation, type TimedReport } from '../../../../sim/node/scenario-run.ts';
 import { rawScenarioOf, readScenario, sourceOf, type ScenarioSource } from '../../../../sim/node/source.ts';
 
@@ -87,6 +87,6 @@ async function run(source: ScenarioSource, options: ShrinkOptions): Promise<void
   writeFileSync(out, `# ${comment}\n${scenarioText(scenario)}`);
   const before = (original.timeline ?? []).length;
   process.stdout.write(
-    `${stdoutColors.green('✔')} ${out}: ${(scenario.timeline ?? []).length} of ${before} steps are left after ${runs} runs${minimal ? '' : ' (more runs may find less)'}\n${brokenLines(last).join('\n')}\n`,
+    `${stdoutColors.green('✔')} ${out}: ${(scenario.timeline ?? []).length} of ${before} steps are left after ${runs} runs${minimal ? '' : ' (more runs may find less)'}\n${violationLines(last).join('\n')}\n`,
   );
 }

@@ -22,7 +22,7 @@ export function readServiceRanges(flags: ApiServerFlags): readonly string[] {
 }
 
 /** Parses a port range of the form `30000-32767` or `30000+2767`. */
-export function nodePortsOf(text: string): PortRange {
+export function parseNodePortRange(text: string): PortRange {
   const [, from = '', sign = '', to = ''] = /^(\d+)([-+])(\d+)$/.exec(text) ?? [];
   const last = sign === '+' ? Number(from) + Number(to) : Number(to);
   if (from === '' || Number(from) < 1 || last > 65_535 || last < Number(from))
@@ -30,20 +30,20 @@ export function nodePortsOf(text: string): PortRange {
   return { from: Number(from), to: last };
 }
 
-export function inflightOf(flags: ApiServerFlags): number {
+export function readMaxInflight(flags: ApiServerFlags): number {
   const parts = (['max-requests-inflight', 'max-mutating-requests-inflight'] as const).map((flag) =>
     integerOption(`--${flag}`, String(flags[flag]), 0, 1_000_000),
   );
   return parts.reduce((sum, part) => sum + part, 0);
 }
 
-export function streamsMaxOf({ 'http2-max-streams-per-connection': streams }: ApiServerFlags): number {
+export function readMaxStreams({ 'http2-max-streams-per-connection': streams }: ApiServerFlags): number {
   if (streams === undefined) return http2StreamsMax;
   return integerOption('--http2-max-streams-per-connection', String(streams), 1, 2 ** 31);
 }
 
 /** Returns `bindAddress` or, if it is a wildcard, the host's first external IPv4 address. */
-export function reachable(bindAddress: string): string {
+export function defaultAdvertiseAddress(bindAddress: string): string {
   if (bindAddress !== '0.0.0.0' && bindAddress !== '::' && bindAddress !== '') return bindAddress;
   const addresses = Object.values(networkInterfaces()).flatMap((found) => found ?? []);
   return addresses.find(({ internal, family }) => !internal && family === 'IPv4')?.address ?? '127.0.0.1';

@@ -31,8 +31,8 @@ export function readServiceOptions(flags: EtcdFlags, setup: MemberSetup): EtcdSe
       `--election-timeout ${election} must be at least five times --heartbeat-interval ${heartbeat}`,
     );
   }
-  const count = (flag: keyof EtcdFlags, least: number, most: number): number =>
-    integerOption(`--${flag}`, String(flags[flag]), least, most);
+  const count = (flag: keyof EtcdFlags, min: number, max: number): number =>
+    integerOption(`--${flag}`, String(flags[flag]), min, max);
   const millis = (flag: keyof EtcdFlags): number => durationMillis(flag, String(flags[flag]));
   const compaction = readAutoCompaction(
     String(flags['auto-compaction-mode']),
@@ -69,7 +69,7 @@ export function readServiceOptions(flags: EtcdFlags, setup: MemberSetup): EtcdSe
     listenClientHttp: clientHttpUrls.map(({ address }) => address),
     listenMetrics: metricsUrls.map(({ address, secure: encrypted }) => ({ ...address, secure: encrypted })),
     gateway: flags['enable-grpc-gateway'] === true,
-    access: { origins: namesIn(flags.cors), hosts: namesIn(flags['host-whitelist']) },
+    access: { origins: parseAllowList(flags.cors), hosts: parseAllowList(flags['host-whitelist']) },
     extensiveMetrics: flags.metrics === 'extensive',
     streamsMax: count('max-concurrent-streams', 1, 2 ** 32 - 1),
     authToken: String(flags['auth-token']),
@@ -122,7 +122,7 @@ function quota(bytes: number): number {
 }
 
 /** Parses a comma-separated allow-list. An empty list means `*`. */
-function namesIn(list: string | boolean | undefined): ReadonlySet<string> {
+function parseAllowList(list: string | boolean | undefined): ReadonlySet<string> {
   const names = String(list ?? '')
     .split(',')
     .map((name) => name.trim())
