@@ -1,83 +1,48 @@
-import { parse, View, type Spec } from 'vega';
-import { compile, type TopLevelSpec } from 'vega-lite';
-
 import type { ReplayReport } from '../replay/replay.ts';
+import type { LineChart } from './line-chart.ts';
 
-/** A picture with the specification that it was drawn from (Vega-Lite), so that others can change it. */
-export interface Chart {
-  readonly title: string;
-  readonly spec: TopLevelSpec;
-}
+const pointsPerLineMax = 300;
+const millisPerHour = 3.6e6;
+/** Shorter waits are plotted here, because a logarithmic axis has no zero. */
+const waitSecondsMin = 0.1;
 
-const pointsPerCurveMax = 300;
+const sampledMetrics = [
+  ['CPU allocated, %', 'cpuPercent'],
+  ['GPUs allocated, %', 'gpuPercent'],
+  ['GPUs free but fragmented, %', 'fragmentedPercent'],
+  ['Pending pods', 'pendingPods'],
+] as const;
 
-/** What is worth seeing of some replays: a curve for each policy and seed. */
-export function chartsOf(reports: readonly ReplayReport[]): readonly Chart[] {
-  const usages = [
-    ['CPU given to pods, %', 'cpuPercent'],
-    ['GPUs given to pods, %', 'gpuPercent'],
-    ['GPUs that are free and of no use, %', 'fragmentedPercent'],
-    ['pods that wait', 'pendingPods'],
-  ] as const;
-  const charts = usages.flatMap(([title, key]): Chart[] => {
-    const values = reports.flatMap(({ policy, seed, samples }) =>
-      samples.map((sample) => ({ policy, seed, hours: sample.atMillis / 3.6e6, value: sample[key] })),
-    );
-    if (values.every(({ value }) => value === 0)) return [];
-    return [lines(title, values, { field: 'hours', title: 'hours' })];
-  });
-  const waits = reports.flatMap(({ policy, seed, jobs }) => {
-    const seconds = jobs
-      .flatMap(({ startMillis, submitMillis }) =>
-        startMillis === null ? [] : (startMillis - submitMillis) / 1000,
-      )
-      .toSorted((a, b) => a - b);
-    const step = Math.max(1, Math.floor(seconds.length / pointsPerCurveMax));
-    return seconds
-      .filter((_, i) => i % step === 0 || i === seconds.length - 1)
-      .map((each, i) => ({
-        policy,
-        seed,
-        seconds: Math.max(0.1, each),
-        value: (100 * (i * step + 1)) / jobs.length,
-      }));
-  });
-  return [
-    ...charts,
-    lines('jobs that started after at most so many seconds, %', waits, {
-      field: 'seconds',
-      title: 'seconds',
-      isLog: true,
-    }),
-  ];
-}
-
-function lines(
-  title: string,
-  values: readonly object[],
-  x: { readonly field: string; readonly title: string; readonly isLog?: boolean },
-): Chart {
-  const scale = x.isLog === true ? { scale: { type: 'log' as const } } : {};
-  const spec: TopLevelSpec = {
-    $schema: 'https://vega.github.io/schema/vega-lite/v6.json',
-    width: 640,
-    height: 260,
-    data: { values: values as object[] },
-    mark: { type: 'line', interpolate: 'step-after', strokeWidth: 1.5 },
-    encoding: {
-      x: { field: x.field, type: 'quantitative', title: x.title, ...scale },
-      y: { field: 'value', type: 'quantitative', title },
-      color: { field: 'policy', type: 'nominal', title: 'policy' },
-      detail: { field: 'seed', type: 'nominal' },
-    },
+/** Returns the charts of a report, with one line per policy and seed. Metrics that stay zero are omitted. */
+export function chartsOf(reports: readonly ReplayReport[]): readonly LineChart[] {
+  const overTime = sampledMetrics
+    .filter(([, key]) => reports.some(({ samples }) => samples.some((sample) => sample[key] !== 0)))
+    .map(([title, key]): LineChart => ({
+      title,
+      xLabel: 'hours',
+      lines: reports.map(({ policy, samples }) => ({
+        group: policy,
+        points: samples.map((sample) => [sample.atMillis / millisPerHour, sample[key]]),
+      })),
+    }));
+  const waits: LineChart = {
+    title: 'Jobs started within a given wait, %',
+    xLabel: 'seconds',
+    isLogX: true,
+    lines: reports.map((report) => ({ group: report.policy, points: waitDistribution(report) })),
   };
-  return { title, spec };
+  return [...overTime, waits];
 }
 
-/** The same picture for the same specification, byte for byte. */
-export async function svgOf({ spec }: Chart): Promise<string> {
-  const view = new View(parse(compile(spec).spec as Spec), { renderer: 'none' });
-  const svg = await view.toSVG();
-  view.finalize();
-  return svg;
+/** Returns the cumulative distribution of waits, as seconds and a percentage of all jobs. */
+function waitDistribution({ jobs }: ReplayReport): (readonly [number, number])[] {
+  const waits = jobs
+    .flatMap(({ startMillis, submitMillis }) =>
+      startMillis === null ? [] : (startMillis - submitMillis) / 1000,
+    )
+    .toSorted((a, b) => a - b);
+  const step = Math.max(1, Math.floor(waits.length / pointsPerLineMax));
+  return waits
+    .map((seconds, i) => [Math.max(waitSecondsMin, seconds), (100 * (i + 1)) / jobs.length] as const)
+    .filter((_, i) => i % step === 0 || i === waits.length - 1);
 }

@@ -25,11 +25,7 @@ export interface Manifest {
  * Writes what came out of some replays: `manifest.json`, `metrics.csv`, `jobs.csv` and `.parquet`, `samples.csv` and `.parquet`, and
  * `report.html`. Decision logs are written while they are made.
  */
-export async function writeResults(
-  folder: string,
-  manifest: Manifest,
-  reports: readonly ReplayReport[],
-): Promise<void> {
+export function writeResults(folder: string, manifest: Manifest, reports: readonly ReplayReport[]): void {
   mkdirSync(folder, { recursive: true });
   const write = (name: string, content: string | Uint8Array): void =>
     writeFileSync(join(folder, name), content);
@@ -53,7 +49,7 @@ export async function writeResults(
     write(`${name}.csv`, csvOf(rows));
     write(`${name}.parquet`, parquetOf(rows));
   }
-  write('report.html', await pageOf(manifest, reports));
+  write('report.html', pageOf(manifest, reports));
 }
 
 type Cell = string | number | null;

@@ -1,7 +1,9 @@
 import { metrics } from '../replay/metrics.ts';
 import type { ReplayReport } from '../replay/replay.ts';
 import { meanOf } from '../statistics/paired-difference.ts';
-import { chartsOf, svgOf } from './charts.ts';
+import { chartsOf } from './charts.ts';
+import { escapeHtml } from './escape-html.ts';
+import { renderLineChart } from './line-chart.ts';
 import type { Manifest } from './folder.ts';
 
 const style = `
@@ -11,7 +13,7 @@ const style = `
   small { color: #666 } svg { max-width: 100%; height: auto }`;
 
 /** One page with tables and pictures that needs nothing else. The same runs make the same page. */
-export async function pageOf(manifest: Manifest, reports: readonly ReplayReport[]): Promise<string> {
+export function pageOf(manifest: Manifest, reports: readonly ReplayReport[]): string {
   const policies = [...new Set(reports.map(({ policy }) => policy))];
   const told = metrics.filter(({ name }) => reports.some((report) => report.metrics[name] !== undefined));
   const rows = told.map(({ name, unit, about, better }) => {
@@ -21,24 +23,20 @@ export async function pageOf(manifest: Manifest, reports: readonly ReplayReport[
       );
       return `<td>${values.length === 0 ? '' : meanOf(values).toPrecision(4)}</td>`;
     });
-    return `<tr title="${escaped(about)}; ${better} is better"><td>${name} <small>${escaped(unit)}</small></td>${cells.join('')}</tr>`;
+    return `<tr title="${escapeHtml(about)}; ${better} is better"><td>${name} <small>${escapeHtml(unit)}</small></td>${cells.join('')}</tr>`;
   });
-  const figures: string[] = [];
-  for (const chart of chartsOf(reports))
-    figures.push(`<h2>${escaped(chart.title)}</h2>\n${await svgOf(chart)}`);
+  const figures = chartsOf(reports).map(
+    (chart) => `<h2>${escapeHtml(chart.title)}</h2>\n${renderLineChart(chart)}`,
+  );
   return `<!doctype html>
-<html lang="en"><head><meta charset="utf-8"><title>${escaped(manifest.trace)}</title><style>${style}</style></head><body>
-<h1>${escaped(manifest.trace)}</h1>
+<html lang="en"><head><meta charset="utf-8"><title>${escapeHtml(manifest.trace)}</title><style>${style}</style></head><body>
+<h1>${escapeHtml(manifest.trace)}</h1>
 <p>${manifest.nodes} nodes, ${manifest.jobs} jobs; seeds ${manifest.seeds.join(', ')}${manifest.withFaults ? '; with faults' : ''}. Means over the seeds.</p>
-<table><tr><th></th>${policies.map((policy) => `<th>${escaped(policy)}</th>`).join('')}</tr>
+<table><tr><th></th>${policies.map((policy) => `<th>${escapeHtml(policy)}</th>`).join('')}</tr>
 ${rows.join('\n')}
 </table>
 ${figures.join('\n')}
-<h2>To have it again</h2><pre>${escaped(manifest.command)}</pre>
+<h2>To have it again</h2><pre>${escapeHtml(manifest.command)}</pre>
 </body></html>
 `;
-}
-
-function escaped(text: string): string {
-  return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('"', '&quot;');
 }

@@ -68,9 +68,9 @@ Examples:
 
 async function writeOut(options: RunOptions, { reports, trace }: Runs, withFaults: boolean): Promise<void> {
   if (options.out === undefined) return;
-  // Drawing takes a while to load, and most runs need none.
+  // Loaded on demand, because most runs write no files.
   const { writeResults } = await import('../../../../bench/scheduling/report/folder.ts');
-  await writeResults(
+  writeResults(
     options.out,
     {
       command: `drydock ${process.argv.slice(2).join(' ')}`,
