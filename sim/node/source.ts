@@ -1,4 +1,5 @@
-import { relative, resolve } from 'node:path';
+import { existsSync, statSync } from 'node:fs';
+import { dirname, relative, resolve } from 'node:path';
 
 import { parse as parseYaml } from 'yaml';
 
@@ -7,46 +8,75 @@ import type { Scenario } from '../scenario/scenario.ts';
 import { drawScenario, scenarioText } from '../swarm/draw-scenario.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { readInput } from '../../src/host/files/input-file.ts';
+import { shippedScenarioPath } from './shipped-scenarios.ts';
 
-/** Where the scenario of a seed comes from: a file for all of them, or the seed itself. Crosses to worker threads as it is. */
-export type ScenarioSource = { readonly type: 'file'; readonly file: string } | { readonly type: 'swarm' };
+/** Where the scenario for a seed comes from. It is plain data, so that it can be sent to a worker thread. */
+export type ScenarioSource =
+  /** `file` is a path or the name of a shipped scenario, as the user wrote it. */
+  | { readonly type: 'file'; readonly file: string }
+  /** Each seed generates its own scenario. */
+  | { readonly type: 'swarm' };
 
-/** @throws UserError, exit code 2, unless exactly one of the two is given */
+/** @throws UserError (exit code 2) unless exactly one of the two arguments is given */
 export function sourceOf(file: string | undefined, swarm: boolean | undefined): ScenarioSource {
   if ((file === undefined) !== (swarm === true)) {
     throw new UserError(
-      'name one scenario file, such as scenarios/leader-crash.yaml, or let each seed draw its own with --swarm',
+      'expected either a scenario (a file, or a name from `drydock sim list`) or --swarm, which generates one from each seed',
       { exitCode: 2 },
     );
   }
   return file === undefined ? { type: 'swarm' } : { type: 'file', file };
 }
 
-/** How a person says it: in a sentence, and as arguments of a command. */
+/** Returns the command-line argument that selects the source. */
 export function sourceText(source: ScenarioSource): string {
   return source.type === 'file' ? source.file : '--swarm';
 }
 
-/** @throws UserError with the first mistakes, each with its line; exit code 2 */
+/** @throws UserError (exit code 2) that lists the first validation errors with their line numbers */
 export function scenarioOf(source: ScenarioSource, seed: number): Scenario {
-  if (source.type === 'file') return loadScenario(source.file);
-  return readScenario(scenarioText(drawScenario(seed)), `swarm-${seed}.yaml`, process.cwd());
+  if (source.type === 'swarm') {
+    return readScenario(scenarioText(drawScenario(seed)), `swarm-${seed}.yaml`, process.cwd());
+  }
+  const { path, isShipped } = locateScenario(source.file);
+  return readScenario(textOf(path), isShipped ? source.file : relative(process.cwd(), path), dirname(path));
 }
 
-/** The scenario as plain data, to be made smaller. @throws UserError as `scenarioOf` */
+/** Returns the validated scenario as plain data, for printing and shrinking. @throws UserError */
 export function rawScenarioOf(source: ScenarioSource, seed: number): RawScenario {
   if (source.type === 'swarm') return drawScenario(seed);
-  loadScenario(source.file);
-  return parseYaml(textOf(source.file)) as RawScenario;
+  scenarioOf(source, seed);
+  return parseYaml(textOf(locateScenario(source.file).path)) as RawScenario;
 }
 
-/** @throws UserError */
-export function readScenario(text: string, file: string, folder: string): Scenario {
+/** Returns the directory that the scenario's manifest paths are relative to. @throws UserError */
+export function baseDirectoryOf(source: ScenarioSource): string {
+  return source.type === 'file' ? dirname(locateScenario(source.file).path) : process.cwd();
+}
+
+/** Resolves a path or the name of a shipped scenario. A file takes precedence. @throws UserError */
+export function locateScenario(file: string): { readonly path: string; readonly isShipped: boolean } {
+  const path = resolve(file);
+  const shipped = shippedScenarioPath(file);
+  const exists = existsSync(path);
+  if (shipped !== undefined && (!exists || statSync(path).isDirectory())) {
+    return { path: shipped, isShipped: true };
+  }
+  // readInput throws a more specific error if the path cannot be accessed.
+  if (exists || readInput(path) !== undefined) return { path, isShipped: false };
+  throw new UserError(
+    `scenario ${JSON.stringify(file)} not found: it is neither a file nor a shipped scenario; run \`drydock sim list\` for their names`,
+    { exitCode: 2 },
+  );
+}
+
+/** Parses a scenario. `file` names it in errors; manifests are read from `directory`. @throws UserError */
+export function readScenario(text: string, file: string, directory: string): Scenario {
   const readFile = (name: string): string => {
-    const found = readInput(resolve(folder, name));
+    const found = readInput(resolve(directory, name));
     if (found === undefined) {
       throw new Error(
-        `cannot read ${name}: it does not exist; name a manifest by its path from the scenario's folder`,
+        `cannot read ${name}: it does not exist; manifest paths are relative to the scenario's directory`,
       );
     }
     return found;
@@ -56,15 +86,19 @@ export function readScenario(text: string, file: string, folder: string): Scenar
   return parsed.value;
 }
 
-function loadScenario(file: string): Scenario {
-  const path = resolve(file);
-  return readScenario(textOf(file), relative(process.cwd(), path), resolve(path, '..'));
+/** @throws UserError (exit code 2) if the scenario's `modes` do not include `mode` */
+export function checkMode({ file, modes }: Scenario, mode: 'sim' | 'real'): void {
+  if (modes.includes(mode)) return;
+  throw new UserError(
+    mode === 'real'
+      ? `${file} runs only in simulation: add \`modes: [sim, real]\` to run it on real processes; unsupported steps are then reported`
+      : `${file} runs only on real processes: use --real, or add sim to its \`modes\``,
+    { exitCode: 2 },
+  );
 }
 
-function textOf(file: string): string {
-  const text = readInput(resolve(file));
-  if (text !== undefined) return text;
-  throw new UserError(`${file} does not exist: name a scenario file, such as scenarios/leader-crash.yaml`, {
-    exitCode: 2,
-  });
+function textOf(path: string): string {
+  const text = readInput(path);
+  if (text === undefined) throw new UserError(`cannot read ${path}: it does not exist`, { exitCode: 2 });
+  return text;
 }

@@ -1,13 +1,10 @@
-import { Worker } from 'node:worker_threads';
-
 import { SingleBar } from 'cli-progress';
 
 import { faultKinds } from '../core/fault-hits.ts';
 import { probes } from '../probes/registry.ts';
 import type { Counts } from '../scenario/simulation.ts';
 import { crashPoints, rareBranches } from '../../src/platform/fault-points.ts';
-import { scriptPath } from '../../src/host/program.ts';
-import type { SimWork } from './sim-worker.ts';
+import { SimulationThread } from './simulation-thread.ts';
 import type { TimedReport } from './scenario-run.ts';
 import { countOf, seedsIn, type Seeds } from './seeds.ts';
 import type { ScenarioSource } from './source.ts';
@@ -47,8 +44,6 @@ export interface SweepReport {
 
 /** Failures kept in full. */
 const failedKeptMax = 100;
-/** Simulated messages die young: with V8's own 48 MB too many are carried on, which costs a tenth of the time. */
-const youngGenerationMegabytes = 192;
 /** How often a sweep without a terminal says how far it is. */
 const sayEveryMillis = 10_000;
 
@@ -62,20 +57,18 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
   const remaining = seedsIn(options.seeds);
   const overdue = (): boolean => performance.now() - startedAt >= (options.millisMax ?? Infinity);
   const work = async (): Promise<void> => {
-    const workerData: SimWork = { source: options.source, twice: options.twice };
-    const resourceLimits = { maxYoungGenerationSizeMb: youngGenerationMegabytes };
-    const worker = new Worker(scriptPath('sim-worker'), { workerData, resourceLimits });
+    const thread = new SimulationThread({ source: options.source, twice: options.twice });
     try {
       while (!overdue()) {
         const { value: seed, done } = remaining.next();
         if (done === true) return;
-        const report = await runOn(worker, seed);
+        const report = await thread.run(seed);
         totals.add(report);
         if (report.verdict === 'failed') progress.failed(report);
         progress.show(totals);
       }
     } finally {
-      await worker.terminate();
+      await thread.terminate();
     }
   };
   try {
@@ -193,15 +186,4 @@ class Progress {
   stop(): void {
     this.#bar?.stop();
   }
-}
-
-function runOn(worker: Worker, seed: number): Promise<TimedReport> {
-  return new Promise((resolve, reject) => {
-    worker.once('message', (report: TimedReport) => {
-      worker.off('error', reject);
-      resolve(report);
-    });
-    worker.once('error', reject);
-    worker.postMessage(seed);
-  });
 }

@@ -1,21 +1,44 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+/** Locates the files of the drydock package, whether it is installed or a checkout. */
 
-/**
- * Where the program's own files are. `npm run build` joins its modules into a few scripts (rolldown.config.js), which lie as deep below the package
- * as this file when it is compiled alone.
- */
-export const packageFolder = join(import.meta.dirname, '../../..');
+import { existsSync, readFileSync } from 'node:fs';
+import { basename, delimiter, dirname, join, relative } from 'node:path';
 
-/** As package.json says it. */
-export function packageVersion(): string {
-  const read = JSON.parse(readFileSync(join(packageFolder, 'package.json'), 'utf8')) as {
-    readonly version: string;
-  };
-  return read.version;
+/** The directory that contains package.json. This module runs bundled, compiled and as source. */
+export const packageFolder = findPackageRoot(import.meta.dirname);
+
+function findPackageRoot(directory: string): string {
+  const isRoot = existsSync(join(directory, 'package.json')) || directory === dirname(directory);
+  return isRoot ? directory : findPackageRoot(dirname(directory));
 }
 
-/** A script that is started as a process or a thread. */
+/** Returns the version in package.json. */
+export function packageVersion(): string {
+  const manifest = readFileSync(join(packageFolder, 'package.json'), 'utf8');
+  return (JSON.parse(manifest) as { readonly version: string }).version;
+}
+
+/** Returns the commit that the build recorded (src/tools/build/commit.js), or `unknown`. */
+export function packageCommit(): string {
+  const file = join(packageFolder, 'dist/commit');
+  return existsSync(file) ? readFileSync(file, 'utf8').trim() : 'unknown';
+}
+
+/** Returns the path of a bundled script that runs as a process or a worker thread. */
 export function scriptPath(name: 'drydock' | 'sim-worker' | 'bench-worker' | 'store-thread'): string {
-  return join(import.meta.dirname, `${name}.js`);
+  return join(packageFolder, 'dist/program/cli', `${name}.js`);
+}
+
+/**
+ * Returns the shell command that starts this program from the current directory, for use in hints. It is
+ * `drydock` if the program was started from the PATH. Never suggest npx: the name `drydock` on the npm
+ * registry belongs to another project.
+ */
+export function invocation(): string {
+  const script = process.argv[1] ?? '';
+  // npm adds node_modules/.bin to the PATH of its scripts only, so the user's shell would not find it.
+  const directories = (process.env['PATH'] ?? '').split(delimiter).filter((each) => !each.endsWith('/.bin'));
+  if (basename(script) === 'drydock' && directories.includes(dirname(script))) return 'drydock';
+  const relativePath = relative(process.cwd(), scriptPath('drydock'));
+  const path = relativePath.startsWith('..') ? scriptPath('drydock') : relativePath;
+  return `node ${/^[\w@./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`}`;
 }

@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import { basename, dirname, resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 
 import type { Command } from 'commander';
 
@@ -11,7 +11,13 @@ import { stdoutColors } from '../../../host/terminal/colors.ts';
 import { integerOption } from '../../../host/options.ts';
 import { violationLines } from '../../../../sim/node/report-text.ts';
 import { timedSimulation, type TimedReport } from '../../../../sim/node/scenario-run.ts';
-import { rawScenarioOf, readScenario, sourceOf, type ScenarioSource } from '../../../../sim/node/source.ts';
+import {
+  baseDirectoryOf,
+  rawScenarioOf,
+  readScenario,
+  sourceOf,
+  type ScenarioSource,
+} from '../../../../sim/node/source.ts';
 
 interface ShrinkOptions {
   readonly swarm?: boolean;
@@ -47,7 +53,7 @@ Examples:
 async function run(source: ScenarioSource, options: ShrinkOptions): Promise<void> {
   const seed = integerOption('--seed', options.seed, 0, Number.MAX_SAFE_INTEGER);
   const runsMax = integerOption('--runs', options.runs, 1, 1_000_000);
-  const folder = source.type === 'file' ? dirname(resolve(source.file)) : process.cwd();
+  const folder = baseDirectoryOf(source);
   const name = source.type === 'file' ? basename(source.file).replace(/\.ya?ml$/, '') : 'swarm';
   const out = options.out ?? resolve(folder, `${name}-${seed}-min.yaml`);
   const play = async (raw: RawScenario): Promise<TimedReport> => {

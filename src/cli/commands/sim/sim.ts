@@ -8,6 +8,7 @@ import { UserError } from '../../../base/user-error.ts';
 import { writeDecisions } from '../../../host/files/decision-log.ts';
 import { integerOption } from '../../../host/options.ts';
 import { addHistoryCommand } from './history.ts';
+import { addListCommand } from './list.ts';
 import { addReplayCommand } from './replay.ts';
 import { playForReal } from '../../../../sim/live/play-for-real.ts';
 import { missedProbes, renderReal, renderRun, renderSweep } from '../../../../sim/node/report-text.ts';
@@ -15,7 +16,13 @@ import { timedSimulation } from '../../../../sim/node/scenario-run.ts';
 import { addSchemaCommand } from './schema.ts';
 import { parseSeeds } from '../../../../sim/node/seeds.ts';
 import { addShrinkCommand } from './shrink.ts';
-import { rawScenarioOf, scenarioOf, sourceOf, type ScenarioSource } from '../../../../sim/node/source.ts';
+import {
+  checkMode,
+  rawScenarioOf,
+  scenarioOf,
+  sourceOf,
+  type ScenarioSource,
+} from '../../../../sim/node/source.ts';
 import { sweep } from '../../../../sim/node/sweep.ts';
 import { addViewCommand } from './view.ts';
 
@@ -87,6 +94,7 @@ swarm missed what it must come to see; 2 the scenario or a flag is wrong.`,
       if (options.seeds !== undefined || options.minutes !== undefined) await runMany(source, options);
       else await runOne(source, options);
     });
+  addListCommand(sim);
   addShrinkCommand(sim);
   addReplayCommand(sim);
   addViewCommand(sim);
@@ -102,14 +110,7 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
   }
   const scenario = scenarioOf(source, seed);
   const mode = options.real === true ? 'real' : 'sim';
-  if (!scenario.modes.includes(mode)) {
-    throw new UserError(
-      mode === 'real'
-        ? `${scenario.file} is for the simulator: add \`modes: [sim, real]\` to play it on real processes, and be told what of it they cannot do`
-        : `${scenario.file} is for real processes: play it with --real, or add sim to its \`modes\``,
-      { exitCode: 2 },
-    );
-  }
+  checkMode(scenario, mode);
   if (mode === 'real' && options.twice === true) {
     throw new UserError(
       '--twice is for the simulator: real time never runs twice the same; leave it or --real out',

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { dirname, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 
 import type { Command } from 'commander';
 import { stringify } from 'yaml';
@@ -15,7 +15,13 @@ import { readInput } from '../../../host/files/input-file.ts';
 import { nodeEngine } from '../../../../sim/node/node-engine.ts';
 import { integerOption } from '../../../host/options.ts';
 import { packageFolder } from '../../../host/program.ts';
-import { rawScenarioOf, readScenario, sourceOf, type ScenarioSource } from '../../../../sim/node/source.ts';
+import {
+  baseDirectoryOf,
+  rawScenarioOf,
+  readScenario,
+  sourceOf,
+  type ScenarioSource,
+} from '../../../../sim/node/source.ts';
 
 interface ViewOptions {
   readonly swarm?: boolean;
@@ -52,7 +58,7 @@ Examples:
 
 async function view(source: ScenarioSource, options: ViewOptions): Promise<void> {
   const seed = integerOption('--seed', options.seed, 0, Number.MAX_SAFE_INTEGER);
-  const folder = source.type === 'file' ? dirname(resolve(source.file)) : process.cwd();
+  const folder = baseDirectoryOf(source);
   const raw = rawScenarioOf(source, seed);
   const text = scenarioText(raw);
   const scenario = readScenario(text, 'scenario.yaml', folder);

@@ -1,0 +1,35 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { parse as parseYaml } from 'yaml';
+
+import { packageFolder } from '../../src/host/program.ts';
+import type { RawScenario } from '../scenario/parse-scenario.ts';
+
+const directory = join(packageFolder, 'scenarios');
+
+interface ShippedScenario {
+  readonly name: string;
+  readonly about: string;
+  readonly modes: readonly ('sim' | 'real')[];
+  readonly path: string;
+}
+
+/** Returns the scenarios that ship with the package, sorted by name. */
+export function shippedScenarios(): ShippedScenario[] {
+  return shippedNames().map((name) => {
+    const path = join(directory, `${name}.yaml`);
+    const { about = '', modes = ['sim'] } = parseYaml(readFileSync(path, 'utf8')) as RawScenario;
+    return { name, about, modes, path };
+  });
+}
+
+/** Returns the path of the shipped scenario `name`, or undefined if there is none. */
+export function shippedScenarioPath(name: string): string | undefined {
+  return shippedNames().includes(name) ? join(directory, `${name}.yaml`) : undefined;
+}
+
+function shippedNames(): string[] {
+  const files = readdirSync(directory).filter((file) => file.endsWith('.yaml'));
+  return files.map((file) => file.slice(0, -'.yaml'.length)).toSorted();
+}
