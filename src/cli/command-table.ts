@@ -1,0 +1,108 @@
+import type { Command } from 'commander';
+
+interface CommandEntry {
+  /** The command's line in `drydock --help`, which must print without loading any command. */
+  readonly summary: string;
+  /** Imports the command's code and returns the function that registers it. */
+  load(): Promise<(program: Command) => void>;
+}
+
+/** The top-level commands, in the order of the help. To add one, write its file and add an entry here. */
+export const commandTable: Readonly<Record<string, CommandEntry>> = {
+  up: {
+    summary: 'run a local cluster of three servers and two agents',
+    load: async () => (await import('./commands/up.ts')).addUpCommand,
+  },
+  status: {
+    summary: 'show servers, nodes, rollouts and pending pods',
+    load: async () => (await import('./commands/status.ts')).addStatusCommand,
+  },
+  console: {
+    summary: 'print the web console URL and a read-only token',
+    load: async () => (await import('./commands/console.ts')).addConsoleCommand,
+  },
+  init: {
+    summary: 'write the configuration of a local cluster',
+    load: async () => (await import('./commands/init.ts')).addInitCommand,
+  },
+  server: {
+    summary: 'run a control-plane host',
+    load: async () => (await import('./commands/server.ts')).addServerCommand,
+  },
+  token: {
+    summary: 'create, list and delete join tokens',
+    load: async () => (await import('./commands/token.ts')).addTokenCommand,
+  },
+  agent: {
+    summary: 'run a worker node (kubelet and service proxy)',
+    load: async () => (await import('./commands/agent.ts')).addAgentCommand,
+  },
+  cni: {
+    summary: 'install the CNI plugin for containerd',
+    load: async () => (await import('./commands/cni.ts')).addCniCommand,
+  },
+  check: {
+    summary: 'check whether this host can run a server and an agent',
+    load: async () => (await import('./commands/check.ts')).addCheckCommand,
+  },
+  snapshot: {
+    summary: 'save and restore cluster snapshots',
+    load: async () => (await import('./commands/snapshot.ts')).addSnapshotCommand,
+  },
+  certs: {
+    summary: 'show and renew the certificates of this host',
+    load: async () => (await import('./commands/certs.ts')).addCertsCommand,
+  },
+  uninstall: {
+    summary: 'remove the server and agent state from this host',
+    load: async () => (await import('./commands/uninstall.ts')).addUninstallCommand,
+  },
+  image: {
+    summary: 'manage local container images',
+    load: async () => (await import('./commands/image.ts')).addImageCommand,
+  },
+  etcd: {
+    summary: 'run an etcd-compatible store member',
+    load: async () => (await import('./commands/etcd.ts')).addEtcdCommand,
+  },
+  apiserver: {
+    summary: 'run a kube-apiserver-compatible API server',
+    load: async () => (await import('./commands/apiserver.ts')).addApiServerCommand,
+  },
+  scheduler: {
+    summary: 'run a kube-scheduler-compatible scheduler',
+    load: async () => (await import('./commands/scheduler.ts')).addSchedulerCommand,
+  },
+  'controller-manager': {
+    summary: 'run a kube-controller-manager-compatible process',
+    load: async () => (await import('./commands/controller-manager.ts')).addControllerManagerCommand,
+  },
+  proxy: {
+    summary: 'run a kube-proxy-compatible service proxy',
+    load: async () => (await import('./commands/proxy.ts')).addProxyCommand,
+  },
+  explain: {
+    summary: 'explain a scheduling decision',
+    load: async () => (await import('./commands/explain.ts')).addExplainCommand,
+  },
+  maelstrom: {
+    summary: 'run the store as a node of a Maelstrom test',
+    load: async () => (await import('./commands/maelstrom.ts')).addMaelstromCommand,
+  },
+  sim: {
+    summary: 'run a failure scenario in a deterministic simulation',
+    load: async () => (await import('./commands/sim/sim.ts')).addSimCommand,
+  },
+  policy: {
+    summary: 'create, check and list scheduling policies',
+    load: async () => (await import('./commands/policy.ts')).addPolicyCommand,
+  },
+  bench: {
+    summary: 'compare and benchmark scheduling policies',
+    load: async () => (await import('./commands/bench/bench.ts')).addBenchCommand,
+  },
+  completion: {
+    summary: 'print a shell completion script',
+    load: async () => (await import('./commands/completion.ts')).addCompletionCommand,
+  },
+};

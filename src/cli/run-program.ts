@@ -1,0 +1,71 @@
+/** Loads the code of the requested command, parses the arguments, runs the command and sets the exit code. */
+
+import { Command, CommanderError } from 'commander';
+
+import { UserError } from '../base/user-error.ts';
+import { stderrColors } from '../host/terminal/colors.ts';
+import { commandTable } from './command-table.ts';
+import { rootDescription, rootHelp, versionText } from './root-help.ts';
+
+const program = new Command('drydock')
+  .description(rootDescription)
+  .version(versionText(), '-V, --version', 'print the version and commit')
+  .enablePositionalOptions()
+  .showSuggestionAfterError()
+  .configureOutput({
+    outputError: (text, write) =>
+      write(
+        `${text
+          .replace(/\.?\s*$/, '')
+          .replace(/^error:/, stderrColors.red('drydock:'))
+          .replaceAll('\n', ' ')}; see drydock --help\n`,
+      ),
+  })
+  .exitOverride();
+program.helpInformation = rootHelp;
+
+const [first, second] = process.argv.slice(2).filter((argument) => !argument.startsWith('-'));
+const requested = first === 'help' ? second : first;
+if (process.argv[2] === 'server') (await import('../host/store/spare-thread.ts')).prepareStoreThread();
+
+/** Servers whose main thread holds no store member. `etcd` is absent because it must stop when in doubt. */
+const containingCommands = new Set([
+  'server',
+  'agent',
+  'apiserver',
+  'scheduler',
+  'controller-manager',
+  'proxy',
+]);
+program.hook('preAction', async (_, action) => {
+  if (action.parent !== program || !containingCommands.has(action.name())) return;
+  (await import('../platform/os/os-containment.ts')).containUnhandledRejections();
+});
+
+const needsAllCommands = requested === 'completion' || requested === 'describe-commands';
+for (const [name, { summary, load }] of Object.entries(commandTable)) {
+  // A placeholder is enough for "did you mean" suggestions.
+  if (needsAllCommands || name === requested) (await load())(program);
+  else program.command(name);
+  program.commands.at(-1)!.summary(summary);
+}
+if (requested === 'describe-commands') {
+  (await import('./commands/describe-commands.ts')).addDescribeCommandsCommand(program);
+}
+
+// Loaded before the command runs, because an import may fail afterwards, such as when descriptors run out.
+const errors = requested === undefined ? undefined : await import('../host/environment-error.ts');
+
+try {
+  await program.parseAsync();
+} catch (error) {
+  if (error instanceof CommanderError) {
+    // Commander has already printed the usage error, the help or the version.
+    process.exitCode = error.exitCode === 0 ? 0 : 2;
+  } else if (error instanceof UserError || errors?.isEnvironmentError(error)) {
+    process.stderr.write(`${stderrColors.red('drydock:')} ${error.message}\n`);
+    process.exitCode = error instanceof UserError ? error.exitCode : 1;
+  } else {
+    throw error;
+  }
+}
