@@ -1,63 +1,103 @@
+// The bundles that src/tools/build/build.js produces. Installed systemd units and CNI plugins contain the
+// paths dist/program/cli/drydock.js and dist/cni/plugin.js, so these two must not change.
+
+import { readFileSync } from 'node:fs';
+
+import { isolatedDeclarationSync } from 'rolldown/experimental';
 import { Visitor } from 'rolldown/utils';
 
-// What runs in browsers, each one script without imports: the page of `drydock sim view` and the worker in it, and the console of the API server.
-const scripts = { 'view/page': 'sim/view/page.ts', 'view/worker': 'sim/view/worker.ts', 'console/page': 'src/console/page.ts' };
-const pages = Object.entries(scripts).map(([name, input]) => ({
-  input,
-  output: { file: `dist/${name}.js`, format: 'iife', minify: true },
-}));
-
-/** Packages with native parts, and one that a thread of its own loads by its name. */
-const external = ['lmdb', 'msgpackr', 'bcryptjs', 'vega', 'vega-lite', 'hyparquet-writer', 'amaro'];
+/** Self-contained browser scripts: the page and worker of `drydock sim view`, and the web console. */
+const browserScripts = Object.entries({
+  'view/page': 'sim/view/page.ts',
+  'view/worker': 'sim/view/worker.ts',
+  'console/page': 'src/console/page.ts',
+}).map(([name, input]) => ({ input, output: { file: `dist/${name}.js`, format: 'iife', minify: true } }));
 
 /**
- * Writes `{ ...a, b }` as `{ ...null, ...a, b }`, which means the same. Node 20 gives the first a new hidden class each time that `a` lacks `b`:
- * 2 µs instead of 0.1, and a miss for all code that reads it. So it does to `{ ...a }` when a field is added later.
+ * Packages that are not bundled: lmdb and msgpackr have native parts, a worker thread loads bcryptjs by name,
+ * and amaro is 3 MB of WebAssembly. They must be `dependencies` in package.json.
+ */
+const external = ['lmdb', 'msgpackr', 'bcryptjs', 'amaro'];
+
+/**
+ * Rewrites `{ ...a, b }` as the equivalent `{ ...null, ...a, b }`. Node 20 creates a new hidden class for the
+ * first form whenever `a` lacks `b`. That takes 2 µs instead of 0.1 µs and causes inline cache misses in all
+ * code that reads the object. The same happens to `{ ...a }` when a field is added later.
  */
 const sharedShapes = {
   name: 'shared-shapes',
   renderChunk(code) {
-    const places = [];
+    const offsets = [];
     new Visitor({
       ObjectExpression({ properties }) {
-        if (properties[0]?.type === 'SpreadElement') places.push(properties[0].start);
+        if (properties[0]?.type === 'SpreadElement') offsets.push(properties[0].start);
       },
     }).visit(this.parse(code));
-    const pieces = [0, ...places.sort((a, b) => a - b)].map((from, i) => code.slice(from, places[i]));
-    // Lines stay where they are, so the source map does too.
+    const pieces = [0, ...offsets.sort((a, b) => a - b)].map((from, i) => code.slice(from, offsets[i]));
+    // Line numbers do not change, so the source map stays valid.
     return { code: pieces.join('...null, '), map: null };
   },
 };
 
+/** The modules behind `exports` in package.json, by output name. */
+const libraryEntries = { 'sim-api': 'sim/node/api.ts', 'scheduling-api': 'bench/scheduling/api.ts' };
+
+/** Emits one declaration file per library entry. It must be self-contained, because no other is shipped. */
+const declarations = {
+  name: 'declarations',
+  generateBundle() {
+    for (const [name, path] of Object.entries(libraryEntries)) {
+      const { code, errors } = isolatedDeclarationSync(path, readFileSync(path, 'utf8'));
+      if (errors.length > 0) this.error(`${path}: ${errors[0].message}`);
+      if (/^(import|export) .* from /m.test(code))
+        this.error(`${path}: a public type refers to another module`);
+      this.emitFile({ type: 'asset', fileName: `${name}.d.ts`, source: code });
+    }
+  },
+};
+
 /**
- * The program as it is run: a thousand modules joined into a few scripts, for each module costs a process half a millisecond at its start. Not made
- * smaller, so that stack traces can be read; with `node --enable-source-maps` they name the sources.
+ * The program, its worker threads and the library. They are bundled because loading a module costs about half
+ * a millisecond and there are a thousand. They are not minified, so that stack traces stay readable. In a
+ * checkout, `node --enable-source-maps` maps stack traces to the sources; the package omits the maps.
  */
 const program = {
-  input: ['src/cli/drydock.ts', 'src/host/store/store-thread.ts', 'sim/node/sim-worker.ts', 'bench/scheduling/bench-worker.ts'],
+  input: {
+    drydock: 'src/cli/drydock.ts',
+    'store-thread': 'src/host/store/store-thread.ts',
+    'sim-worker': 'sim/node/sim-worker.ts',
+    'bench-worker': 'bench/scheduling/bench-worker.ts',
+    ...libraryEntries,
+  },
   platform: 'node',
   external,
-  plugins: [sharedShapes],
+  plugins: [sharedShapes, declarations],
   output: {
     dir: 'dist/program/cli',
     cleanDir: true,
     chunkFileNames: '[name].js',
     sourcemap: true,
     minify: false,
-    // Less to read at each start: one character beyond ASCII makes all of a script twice as long in memory.
+    // A single non-ASCII character would double the memory that V8 needs for a script's source.
     charset: 'ascii',
     comments: { legal: true, jsdoc: false, annotation: false },
   },
 };
 
-/** The dock is measured as `drydock sim` runs it. */
-const dockBench = { ...program, input: 'bench/performance/sim/main.ts', output: { file: 'dist/program/bench/sim.js', minify: false } };
-
-/** Started anew for each pod, with nothing but what it needs. */
+/** The container runtime starts the CNI plugin for every pod, so it is a separate, small script. */
 const cniPlugin = {
   input: 'src/host/runtime/cni-plugin.ts',
   platform: 'node',
   output: { file: 'dist/cni/plugin.js', format: 'esm' },
 };
 
-export default [...pages, program, dockBench, cniPlugin];
+export const packageBundles = [...browserScripts, program, cniPlugin];
+
+/** `npm run bench:sim` is bundled like the program, so that it measures the code that `drydock sim` runs. */
+export const simulatorBenchmark = {
+  input: 'bench/performance/sim/main.ts',
+  platform: 'node',
+  external,
+  plugins: [sharedShapes],
+  output: { file: 'dist/program/bench/sim.js', minify: false },
+};

@@ -1,6 +1,6 @@
 /**
  * The globals that exist, deterministically, in every JavaScript engine drydock runs in (Node and
- * browsers) but not in the ECMAScript library types. Only `tsconfig.dock.json` reads this file; the
+ * browsers) but not in the ECMAScript library types. Only `tsconfig.deterministic.json` reads this file; the
  * other configuration takes the same names from `@types/node`.
  *
  * Nothing may be added here that tells the time, draws randomness, schedules, or does I/O.

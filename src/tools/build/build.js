@@ -1,0 +1,62 @@
+/**
+ * The build. It is plain JavaScript because it runs before anything is compiled.
+ *
+ *   node src/tools/build/build.js            build the package and the developer tools
+ *   node src/tools/build/build.js package    build only what the package ships
+ *
+ * A step is skipped if its inputs and outputs are unchanged since it last ran. Delete dist/ to force it.
+ */
+
+import { execFileSync } from 'node:child_process';
+import { chmodSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { recordCommit } from './commit.js';
+import { thirdPartyNotices } from './notices.js';
+import { runIfStale } from './stamp.js';
+
+process.chdir(join(import.meta.dirname, '../../..'));
+
+const inputs = [
+  'src',
+  'sim',
+  'bench',
+  'package.json',
+  'package-lock.json',
+  'node_modules/.package-lock.json',
+  'rolldown.config.js',
+  'tsconfig.json',
+  'tsconfig.build.json',
+];
+
+async function buildPackage() {
+  const { build } = await import('rolldown');
+  const { packageBundles } = await import('../../../rolldown.config.js');
+  const bundles = await build(packageBundles);
+  const modules = bundles.flatMap(({ output }) => output.flatMap((chunk) => chunk.moduleIds ?? []));
+  writeFileSync('dist/THIRD-PARTY-NOTICES.txt', thirdPartyNotices(modules));
+  chmodSync('dist/program/cli/drydock.js', 0o755);
+}
+
+/** Emits one JavaScript file per module, which benchmarks, generators and some tests run. */
+async function buildDeveloperTools() {
+  execFileSync('node_modules/.bin/tsc', ['-p', 'tsconfig.build.json'], { stdio: 'inherit' });
+  const { build } = await import('rolldown');
+  const { simulatorBenchmark } = await import('../../../rolldown.config.js');
+  await build(simulatorBenchmark);
+}
+
+const packageOutputs = [
+  'dist/program/cli',
+  'dist/cni',
+  'dist/console',
+  'dist/view',
+  'dist/THIRD-PARTY-NOTICES.txt',
+];
+await runIfStale('dist/.package-stamp', inputs, packageOutputs, buildPackage);
+recordCommit('dist/commit');
+
+if (process.argv[2] !== 'package') {
+  const outputs = ['dist/src', 'dist/sim', 'dist/bench', 'dist/program/bench'];
+  await runIfStale('dist/.tools-stamp', inputs, outputs, buildDeveloperTools);
+}

@@ -1,0 +1,26 @@
+import { spawnSync } from 'node:child_process';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+
+/**
+ * `git archive` replaces this with the commit (see .gitattributes). npm downloads such an archive instead of
+ * cloning when a git URL points to GitHub or GitLab.
+ */
+const archivedCommit = '$Format:%H$';
+
+const abbreviatedLength = 12;
+
+/** Writes the commit of the source tree in the current directory to `file`, for `drydock --version`. */
+export function recordCommit(file) {
+  const text = `${currentCommit()}\n`;
+  if (!existsSync(file) || readFileSync(file, 'utf8') !== text) writeFileSync(file, text);
+}
+
+/** Returns the abbreviated commit, with `-dirty` if tracked files are modified, or `unknown`. */
+function currentCommit() {
+  if (/^[0-9a-f]+$/.test(archivedCommit)) return archivedCommit.slice(0, abbreviatedLength);
+  // Without this check, git would describe an unrelated repository that contains the source tree.
+  if (!existsSync('.git')) return 'unknown';
+  const describe = ['describe', '--always', '--dirty', '--exclude=*', `--abbrev=${abbreviatedLength}`];
+  const { status, stdout } = spawnSync('git', describe, { encoding: 'utf8' });
+  return status === 0 ? stdout.trim() : 'unknown';
+}

@@ -1,0 +1,49 @@
+/**
+ * The `prepare` script, which npm runs after `npm ci`, before `npm pack`, and to install from a git URL.
+ *
+ * For a git URL, npm clones the repository and runs a nested `npm install` there to get the build tools.
+ * Under `npm install -g`, the nested npm inherits the global flag. It then installs no dependencies, and it
+ * replaces the directory that the outer npm is filling with a link to the temporary clone. This script
+ * corrects both effects, because the installation would otherwise be a dangling link.
+ */
+
+import { execFileSync } from 'node:child_process';
+import { copyFileSync, existsSync, lstatSync, mkdirSync, realpathSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+
+const root = join(import.meta.dirname, '../../..');
+/** npm sets this variable only for the nested install of a git dependency. */
+const isGitInstall = process.env._PACOTE_NO_PREPARE_ !== undefined;
+
+/** Runs npm on the project in `directory`, whatever location the calling npm installs to. */
+function npm(directory, ...args) {
+  const flags = ['--global=false', '--location=project', '--ignore-scripts', '--no-audit', '--no-fund'];
+  execFileSync('npm', [...args, ...flags, '--prefix', directory], { cwd: directory, stdio: 'inherit' });
+}
+
+/** Returns the global installation's path if the nested npm has made it a link to this clone. */
+function linkedInstallation() {
+  const path = join(process.env.npm_config_global_prefix ?? '', 'lib/node_modules/drydock');
+  const isLink = existsSync(path) && lstatSync(path).isSymbolicLink();
+  return isLink && realpathSync(path) === realpathSync(root) ? path : undefined;
+}
+
+const installation = isGitInstall ? linkedInstallation() : undefined;
+if (installation !== undefined) {
+  // Do this first: the outer npm may still be extracting dependencies, which must not end up in the clone.
+  rmSync(installation);
+  mkdirSync(installation, { recursive: true });
+}
+if (isGitInstall && !existsSync(join(root, 'node_modules/rolldown'))) npm(root, 'ci', '--include=dev');
+
+execFileSync(process.execPath, [join(import.meta.dirname, 'build.js'), 'package'], { stdio: 'inherit' });
+
+if (installation !== undefined) {
+  // Restore the runtime dependencies, which the nested npm discarded together with the directory.
+  rmSync(join(installation, 'node_modules'), { recursive: true, force: true });
+  copyFileSync(join(root, 'package.json'), join(installation, 'package.json'));
+  const lock = join(installation, 'package-lock.json');
+  copyFileSync(join(root, 'package-lock.json'), lock);
+  npm(installation, 'ci', '--omit=dev');
+  rmSync(lock);
+}
