@@ -1,5 +1,5 @@
 import { storeMembers } from '../api/meta/store-members.ts';
-import type { MemberAnswer } from '../api/meta/store-members.ts';
+import type { MemberStatusResponse } from '../api/meta/store-members.ts';
 import type { Node } from '../api/types/node.ts';
 import type { EtcdClient } from '../etcd/client/client.ts';
 import type { Address } from '../platform/network.ts';
@@ -12,7 +12,7 @@ export interface DebugOptions {
   /** The address at which other servers reach this one. Clients use it too, unless `externalHost` is set. */
   readonly advertise: Address;
   /** Queries the status of all store members. If unset, only this server's own member is reported. */
-  readonly storeMembers?: () => Promise<readonly MemberAnswer[]>;
+  readonly storeMembers?: () => Promise<readonly MemberStatusResponse[]>;
 }
 
 /** Serves drydock's own status endpoints, which `drydock status` reads: the store and the kubelet tunnels. */
@@ -40,7 +40,7 @@ export class DebugHandler {
     return this.#kubelets.tunnelStatus(nodes.cachedObjects() as readonly Node[]);
   }
 
-  async #queryMembers(): Promise<readonly MemberAnswer[]> {
+  async #queryMembers(): Promise<readonly MemberStatusResponse[]> {
     const { storeMembers: queryAll, etcd, advertise } = this.#options;
     if (queryAll !== undefined) return queryAll();
     const status = await etcd.status();

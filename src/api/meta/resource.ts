@@ -135,7 +135,7 @@ export interface Column {
 }
 
 /** Receives the text of a `Warning` header. */
-export type Warn = (sentence: string) => void;
+export type Warn = (message: string) => void;
 
 /** The context of a write request. */
 export interface WriteContext {

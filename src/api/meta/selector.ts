@@ -69,7 +69,7 @@ interface Token {
 }
 
 const end: Token = { text: '', isWord: false };
-const endWords = "'end of string'";
+const endOfString = "'end of string'";
 
 class LabelSelectorParser {
   readonly #tokens: readonly Token[];
@@ -81,45 +81,45 @@ class LabelSelectorParser {
 
   parse(): Result<SelectorRequirement[], string> {
     const requirements: SelectorRequirement[] = [];
-    if (this.#look().text === '') return ok(requirements);
+    if (this.#peek().text === '') return ok(requirements);
     for (;;) {
-      const token = this.#look();
+      const token = this.#peek();
       if (token.text !== '!' && !token.isWord && !isOperatorWord(token)) {
-        return err(`found '${token.text}', expected: !, identifier, or ${endWords}`);
+        return err(`found '${token.text}', expected: !, identifier, or ${endOfString}`);
       }
       const requirement = this.#requirement();
       if (!requirement.ok) return err(`unable to parse requirement: ${requirement.error}`);
       requirements.push(requirement.value);
-      const next = this.#take();
+      const next = this.#consume();
       if (next.text === '') return ok(requirements);
-      if (next.text !== ',') return err(`found '${next.text}', expected: ',' or ${endWords}`);
-      const after = this.#look();
+      if (next.text !== ',') return err(`found '${next.text}', expected: ',' or ${endOfString}`);
+      const after = this.#peek();
       if (after.text !== '!' && !after.isWord && !isOperatorWord(after)) {
         return err(`found '${after.text}', expected: identifier after ','`);
       }
     }
   }
 
-  #look(): Token {
+  #peek(): Token {
     return this.#tokens[this.#at] ?? end;
   }
 
-  #take(): Token {
+  #consume(): Token {
     return this.#tokens[this.#at++] ?? end;
   }
 
   #requirement(): Result<SelectorRequirement, string> {
-    const negated = this.#look().text === '!';
-    if (negated) this.#take();
-    const word = this.#take();
+    const negated = this.#peek().text === '!';
+    if (negated) this.#consume();
+    const word = this.#consume();
     if (!word.isWord && !isOperatorWord(word)) return err(`found '${word.text}', expected: identifier`);
     const key = word.text;
     const problems = qualifiedNameProblems(key);
     if (problems.length > 0) return err(problemText('<nil>', key, problems));
     if (negated) return ok({ key, operator: 'DoesNotExist' });
-    const next = this.#look().text;
+    const next = this.#peek().text;
     if (next === '' || next === ',') return ok({ key, operator: 'Exists' });
-    const operator = this.#take();
+    const operator = this.#consume();
     switch (operator.text) {
       case 'in':
       case 'notin': {
@@ -144,21 +144,21 @@ class LabelSelectorParser {
 
   /** Parses the value after `=`, which may be empty. */
   #exactValue(): Result<string, string> {
-    const next = this.#look();
+    const next = this.#peek();
     if (next.text === '' || next.text === ',') return ok('');
-    this.#take();
+    this.#consume();
     return next.isWord || isOperatorWord(next)
       ? ok(next.text)
       : err(`found '${next.text}', expected: identifier`);
   }
 
   #valueSet(): Result<string[], string> {
-    const open = this.#take();
+    const open = this.#consume();
     if (open.text !== '(') return err(`found '${open.text}' expected: '('`);
     const values: string[] = [];
     let pending = '';
     for (;;) {
-      const token = this.#take();
+      const token = this.#consume();
       if (token.text === ',' || token.text === ')') {
         values.push(pending);
         pending = '';
@@ -234,8 +234,8 @@ function unknownFieldText(field: string, { kind, selectableFields }: Selectable)
   if (selectableFields.length === 0)
     return `"${field}" is not a known field selector: only "metadata.name", "metadata.namespace"`;
   if (kind === 'Job') return `field label "${field}" not supported for Job`;
-  const whose = kind === 'ResourceSlice' ? ' for resource.k8s.io/v1, Kind=ResourceSlice' : '';
-  return `field label not supported${whose}: ${field}`;
+  const suffix = kind === 'ResourceSlice' ? ' for resource.k8s.io/v1, Kind=ResourceSlice' : '';
+  return `field label not supported${suffix}: ${field}`;
 }
 
 /** A field that must have one exact value for a selector to match, as in `spec.nodeName=node-1`. */

@@ -13,7 +13,7 @@ export interface StoreMember {
 }
 
 /** The status response of one member. `status` is absent if the member did not respond. */
-export interface MemberAnswer {
+export interface MemberStatusResponse {
   readonly name: string;
   readonly address: string;
   readonly status?:
@@ -27,9 +27,9 @@ export interface MemberAnswer {
     | undefined;
 }
 
-export function storeMembers(answers: readonly MemberAnswer[]): readonly StoreMember[] {
-  const furthest = Math.max(0, ...answers.map(({ status }) => status?.raftAppliedIndex ?? 0));
-  return answers.map(({ name, address, status }) => {
+export function storeMembers(responses: readonly MemberStatusResponse[]): readonly StoreMember[] {
+  const furthest = Math.max(0, ...responses.map(({ status }) => status?.raftAppliedIndex ?? 0));
+  return responses.map(({ name, address, status }) => {
     if (status === undefined) return { name, address, role: 'silent' };
     const { memberId, leader, raftTerm: term, revision, raftAppliedIndex: applied } = status;
     const role = leader === memberId ? 'leader' : 'follower';

@@ -10,7 +10,7 @@ export interface NodeIdentity {
 }
 
 /** Reports whether the node has every label in `nodeSelector`. */
-export function isSelected(nodeSelector: Labels, node: NodeIdentity): boolean {
+export function matchesNodeSelector(nodeSelector: Labels, node: NodeIdentity): boolean {
   for (const key in nodeSelector) {
     if (labelOf(node, key) !== nodeSelector[key]) return false;
   }
@@ -18,7 +18,7 @@ export function isSelected(nodeSelector: Labels, node: NodeIdentity): boolean {
 }
 
 /** Reports whether the node satisfies the required node affinity: at least one term must match. */
-export function isRequired(affinity: NodeAffinity | undefined, node: NodeIdentity): boolean {
+export function matchesRequiredNodeAffinity(affinity: NodeAffinity | undefined, node: NodeIdentity): boolean {
   const required = affinity?.requiredDuringSchedulingIgnoredDuringExecution;
   return required === undefined || required.nodeSelectorTerms.some((term) => matchesNodeTerm(term, node));
 }

@@ -18,7 +18,7 @@ export function isTolerated(taint: Taint, tolerations: readonly Toleration[]): b
 }
 
 /** Reports whether any NoSchedule or NoExecute taint is not tolerated. */
-export function isRepelled(tolerations: readonly Toleration[], taints: readonly Taint[]): boolean {
+export function hasUntoleratedTaint(tolerations: readonly Toleration[], taints: readonly Taint[]): boolean {
   for (const taint of taints) {
     if (taint.effect !== 'PreferNoSchedule' && !isTolerated(taint, tolerations)) return true;
   }
@@ -29,14 +29,14 @@ export function isRepelled(tolerations: readonly Toleration[], taints: readonly 
 const comparedMax = 1_000;
 
 /** Removes tolerations that another one covers, keeping the first of equal ones (`MergeTolerations`). */
-export function withoutNeedless(all: readonly Toleration[]): readonly Toleration[] {
+export function mergeTolerations(all: readonly Toleration[]): readonly Toleration[] {
   if (all.length > comparedMax) return all;
   const kept: Toleration[] = [];
   for (const [index, one] of all.entries()) {
-    const isNeedless =
+    const isRedundant =
       kept.some((other) => equalJson(other, one) || covers(other, one)) ||
       all.slice(index + 1).some((other) => covers(other, one) && !equalJson(other, one));
-    if (!isNeedless) kept.push(one);
+    if (!isRedundant) kept.push(one);
   }
   return kept;
 }

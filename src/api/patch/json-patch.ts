@@ -49,7 +49,7 @@ class Draft {
 
   /** Applies one operation and reports whether it succeeded. */
   apply(operation: JsonMap): boolean {
-    const path = stepsOf(operation['path']);
+    const path = parsePointer(operation['path']);
     if (path === undefined) return false;
     const { op, value = null } = operation;
     switch (op) {
@@ -61,7 +61,7 @@ class Draft {
         return fits(value, path) && this.#replace(path, value);
       case 'move':
       case 'copy': {
-        const from = stepsOf(operation['from']);
+        const from = parsePointer(operation['from']);
         if (from === undefined || from.length === 0) return false;
         return op === 'move' ? this.#move(from, path) : this.#copy(from, path);
       }
@@ -115,8 +115,8 @@ class Draft {
       this.document = value;
       return typeof value === 'object' && value !== null;
     }
-    const place = this.#open(path);
-    return place !== undefined && put(...place, value);
+    const target = this.#open(path);
+    return target !== undefined && put(...target, value);
   }
 
   #remove(path: readonly string[]): boolean {
@@ -166,7 +166,7 @@ function put(container: Container, step: string, value: unknown): boolean {
 }
 
 /** Parses a JSON Pointer (RFC 6901) such as `/metadata/annotations/example.com~1name`. */
-function stepsOf(path: unknown): readonly string[] | undefined {
+function parsePointer(path: unknown): readonly string[] | undefined {
   if (typeof path !== 'string') return undefined;
   return path
     .split('/')

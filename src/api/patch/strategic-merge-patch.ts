@@ -44,7 +44,7 @@ const unknownShape: Shape = {
 };
 
 /** A patch that cannot be merged. Thrown only within this file: `strategicMerge` converts it to a Result. */
-export class PatchProblem extends Error {
+export class PatchError extends Error {
   /** True if the patch itself is malformed, false if it only does not apply to the object. */
   readonly isMalformed: boolean;
 
@@ -59,14 +59,14 @@ export function strategicMerge(
   original: JsonMap,
   patch: JsonMap,
   struct: Struct,
-): Result<JsonMap, PatchProblem> {
+): Result<JsonMap, PatchError> {
   try {
     // Needs a budget, because a list in the patch can repeat one item and each repetition merges the whole
     // item.
     const merged = withinBudget(() => mergeMap(original, patch, struct));
     return ok(merged ?? fail('the patch takes too much work to merge', true));
   } catch (problem) {
-    if (problem instanceof PatchProblem) return err(problem);
+    if (problem instanceof PatchError) return err(problem);
     throw problem;
   }
 }
@@ -93,12 +93,12 @@ function mergeMap(original: JsonMap, patch: JsonMap, struct: Struct | undefined)
     if (key === patchDirective || key === retainKeysDirective || key.startsWith(orderPrefix)) continue;
     if (key.startsWith(deletePrefix)) {
       const name = key.slice(deletePrefix.length);
-      const gone = placesIn(listIn(value, key), undefined);
+      const deleted = indexByIdentity(listIn(value, key), undefined);
       const before = result.get(name);
       if (Array.isArray(before)) {
         result.set(
           name,
-          before.filter((item: unknown) => !gone.has(identityOf(item, undefined))),
+          before.filter((item: unknown) => !deleted.has(identityOf(item, undefined))),
         );
       }
     }
@@ -185,16 +185,16 @@ function mergeList(
   const keyless = patch.find((item) => isKeyed(item) && item[mergeKey ?? ''] === undefined);
   if (keyless !== undefined) fail(`map: ${goText(keyless)} does not contain declared merge key: ${mergeKey}`);
   const isDeletion = (item: unknown): boolean => isKeyed(item) && item[patchDirective] === 'delete';
-  const gone = placesIn(patch.filter(isDeletion), mergeKey);
+  const deleted = indexByIdentity(patch.filter(isDeletion), mergeKey);
   // An existing list can contain duplicate keys. A deletion removes all of them.
-  const result = original.filter((item) => !gone.has(identityOf(item, mergeKey)));
-  const places = placesIn(result, mergeKey);
+  const result = original.filter((item) => !deleted.has(identityOf(item, mergeKey)));
+  const indexes = indexByIdentity(result, mergeKey);
   const kept = patch.filter((item) => !isDeletion(item));
   const struct = shape.element?.kind === 'struct' ? shape.element.struct : undefined;
   for (const item of kept) {
     const identity = identityOf(item, mergeKey);
-    const index = places.get(identity) ?? result.length;
-    places.set(identity, index);
+    const index = indexes.get(identity) ?? result.length;
+    indexes.set(identity, index);
     result[index] = isKeyed(item) ? mergeMap(mapOf(result[index]), item, struct) : item;
   }
   if (order === undefined) return ordered(result, kept, original, mergeKey);
@@ -232,7 +232,7 @@ function ordered(
   live: readonly unknown[],
   mergeKey: string | undefined,
 ): unknown[] {
-  const [inOrder, inLive] = [placesIn(order, mergeKey), placesIn(live, mergeKey)];
+  const [inOrder, inLive] = [indexByIdentity(order, mergeKey), indexByIdentity(live, mergeKey)];
   const placed = items.map((item) => {
     const identity = identityOf(item, mergeKey);
     return { item, wanted: inOrder.get(identity) ?? -1, had: inLive.get(identity) ?? -1 };
@@ -261,7 +261,7 @@ function identityOf(item: unknown, mergeKey: string | undefined): string {
 }
 
 /** Maps each identity to the index of its first occurrence. */
-function placesIn(list: readonly unknown[], mergeKey: string | undefined): Map<string, number> {
+function indexByIdentity(list: readonly unknown[], mergeKey: string | undefined): Map<string, number> {
   return new Map(list.map((item, index) => [identityOf(item, mergeKey), index] as const).toReversed());
 }
 
@@ -292,7 +292,7 @@ function listIn(value: unknown, directive: string): readonly unknown[] {
 }
 
 function fail(message: string, isMalformed = false): never {
-  throw new PatchProblem(message, isMalformed);
+  throw new PatchError(message, isMalformed);
 }
 
 /**

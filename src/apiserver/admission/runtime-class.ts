@@ -1,5 +1,5 @@
 import { equalJson } from '../../api/formats/json.ts';
-import { withoutNeedless } from '../../api/nodes/toleration.ts';
+import { mergeTolerations } from '../../api/nodes/toleration.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { ResourceList, Toleration } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
@@ -93,7 +93,7 @@ function scheduling(
       throw refusal(request, why);
     }
   }
-  const tolerations = where === undefined ? [] : withoutNeedless([...given, ...(where.tolerations ?? [])]);
+  const tolerations = where === undefined ? [] : mergeTolerations([...given, ...(where.tolerations ?? [])]);
   return {
     ...(Object.keys(selector).length > 0 && { nodeSelector: { ...nodeSelector, ...selector } }),
     ...(tolerations.length > 0 && { tolerations }),

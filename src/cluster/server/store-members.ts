@@ -1,5 +1,5 @@
 import { ApiError } from '../../api/meta/status.ts';
-import type { MemberAnswer } from '../../api/meta/store-members.ts';
+import type { MemberStatusResponse } from '../../api/meta/store-members.ts';
 import { compareStrings } from '../../base/order.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { MemberStatus } from '../../etcd/client/client.ts';
@@ -25,7 +25,7 @@ export async function askMembers(
   platform: Platform,
   { name, members, apiServers }: ServerConfig,
   client: ApiClient,
-): Promise<readonly MemberAnswer[]> {
+): Promise<readonly MemberStatusResponse[]> {
   const own = members.findIndex((member) => member.name === name);
   const servers = new Map(apiServers.map((server) => [formatAddress(server), server]));
   for (const server of await laterServers(client)) servers.set(formatAddress(server), server);

@@ -1,5 +1,5 @@
-import { isRequired, isSelected } from '../../api/nodes/node-selector.ts';
-import { isRepelled, isTolerated } from '../../api/nodes/toleration.ts';
+import { matchesRequiredNodeAffinity, matchesNodeSelector } from '../../api/nodes/node-selector.ts';
+import { hasUntoleratedTaint, isTolerated } from '../../api/nodes/toleration.ts';
 import type { Node, Toleration } from '../../api/types/node.ts';
 import type { Pod, PodSpec } from '../../api/types/pod.ts';
 import type { DaemonSet, DaemonSetStatus } from '../../api/types/apps.ts';
@@ -54,11 +54,14 @@ function suits({ spec: { template } }: DaemonSet, node: Node, mayStay: boolean):
   const { spec } = template;
   const identity = { name: node.metadata.name, labels: node.metadata.labels ?? {} };
   if (spec.nodeName !== undefined && spec.nodeName !== identity.name) return false;
-  if (!isSelected(spec.nodeSelector ?? {}, identity) || !isRequired(spec.affinity?.nodeAffinity, identity))
+  if (
+    !matchesNodeSelector(spec.nodeSelector ?? {}, identity) ||
+    !matchesRequiredNodeAffinity(spec.affinity?.nodeAffinity, identity)
+  )
     return false;
   const tolerated = specOn(identity.name, spec).tolerations ?? [];
   const taints = node.spec.taints ?? [];
-  if (!mayStay) return !isRepelled(tolerated, taints);
+  if (!mayStay) return !hasUntoleratedTaint(tolerated, taints);
   return taints.every((taint) => taint.effect !== 'NoExecute' || isTolerated(taint, tolerated));
 }
 

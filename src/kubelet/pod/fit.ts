@@ -1,5 +1,5 @@
 import { mapOf } from '../../api/formats/json.ts';
-import { isRequired, isSelected } from '../../api/nodes/node-selector.ts';
+import { matchesRequiredNodeAffinity, matchesNodeSelector } from '../../api/nodes/node-selector.ts';
 import { hostPortsOf, isSamePort } from '../../api/pods/host-ports.ts';
 import { podTotals } from '../../api/pods/totals.ts';
 import { mustParseQuantity, quantityMilliValue, quantityValue } from '../../api/formats/quantity.ts';
@@ -22,7 +22,10 @@ export function checkPodFit(spec: PodSpec, node: Node, others: readonly PodSpec[
   }
   const shortfall = checkResourceFit(spec, node, others);
   if (shortfall !== undefined) return shortfall;
-  if (!isSelected(spec.nodeSelector ?? {}, identity) || !isRequired(spec.affinity?.nodeAffinity, identity))
+  if (
+    !matchesNodeSelector(spec.nodeSelector ?? {}, identity) ||
+    !matchesRequiredNodeAffinity(spec.affinity?.nodeAffinity, identity)
+  )
     return failed('NodeAffinity', "node(s) didn't match Pod's node affinity/selector");
   if (hostPortsOf(spec).some((port) => others.flatMap(hostPortsOf).some((taken) => isSamePort(port, taken))))
     return failed('NodePorts', "node(s) didn't have free ports for the requested pod ports");

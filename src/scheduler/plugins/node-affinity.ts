@@ -1,4 +1,8 @@
-import { isRequired, isSelected, matchesNodeTerm } from '../../api/nodes/node-selector.ts';
+import {
+  matchesRequiredNodeAffinity,
+  matchesNodeSelector,
+  matchesNodeTerm,
+} from '../../api/nodes/node-selector.ts';
 import type { NodeAffinity } from '../../api/types/node.ts';
 import { checkAffinity } from '../../api/pods/affinity.ts';
 import { fields, struct, type Decoder } from '../decoders.ts';
@@ -32,7 +36,7 @@ export function nodeAffinity({ addedAffinity = {} }: NodeAffinityArgs = {}): Plu
       return names.size === 0 ? { everywhere: conflicting } : { nodeNames: names };
     },
     filter(pod, node) {
-      if (!isRequired(addedAffinity, node)) return unmatchedAdded;
+      if (!matchesRequiredNodeAffinity(addedAffinity, node)) return unmatchedAdded;
       return matchesNodeAffinity(pod, node) ? undefined : unmatched;
     },
     score: (pod, node) => preference(addedAffinity, node) + preference(pod.affinity.nodeAffinity, node),
@@ -42,7 +46,10 @@ export function nodeAffinity({ addedAffinity = {} }: NodeAffinityArgs = {}): Plu
 
 /** Whether the pod's nodeSelector and required node affinity let it onto the node. */
 export function matchesNodeAffinity(pod: PodShape, node: NodeView): boolean {
-  return isSelected(pod.nodeSelector, node) && isRequired(pod.affinity.nodeAffinity, node);
+  return (
+    matchesNodeSelector(pod.nodeSelector, node) &&
+    matchesRequiredNodeAffinity(pod.affinity.nodeAffinity, node)
+  );
 }
 
 /** Sum of the weights of the preferred terms that match. */

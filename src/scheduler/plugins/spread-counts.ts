@@ -6,7 +6,7 @@ import type { NodeSnapshot, NodeView } from '../node-view.ts';
 import type { PodIndex } from '../pod-indexes.ts';
 import type { PodShape, PodView } from '../pod-view.ts';
 import { matchesNodeAffinity } from './node-affinity.ts';
-import { isRepelled } from '../../api/nodes/toleration.ts';
+import { hasUntoleratedTaint } from '../../api/nodes/toleration.ts';
 
 export const hostname = 'kubernetes.io/hostname';
 
@@ -69,7 +69,7 @@ export function spreadOf(
   const counts = (node: NodeView): boolean =>
     labelsNeeded.every((key) => Object.hasOwn(node.labels, key)) &&
     (nodeAffinityPolicy === 'Ignore' || matchesNodeAffinity(shape, node)) &&
-    (nodeTaintsPolicy === 'Ignore' || !isRepelled(shape.tolerations, node.taints));
+    (nodeTaintsPolicy === 'Ignore' || !hasUntoleratedTaint(shape.tolerations, node.taints));
   for (const node of snapshot.nodes) {
     const found = topology.domainOf(node);
     if (found === -1) continue;

@@ -1,13 +1,13 @@
 import { unresolvable, type Plugin } from '../framework.ts';
 import { normalizeReversed } from './normalize.ts';
-import { isRepelled, isTolerated } from '../../api/nodes/toleration.ts';
+import { hasUntoleratedTaint, isTolerated } from '../../api/nodes/toleration.ts';
 
 const untolerated = unresolvable('node(s) had untolerated taint(s)');
 
 /** Keeps pods off nodes whose taints they do not tolerate; prefers nodes with fewer soft ones. */
 export const taintToleration: Plugin = {
   name: 'TaintToleration',
-  filter: (pod, node) => (isRepelled(pod.tolerations, node.taints) ? untolerated : undefined),
+  filter: (pod, node) => (hasUntoleratedTaint(pod.tolerations, node.taints) ? untolerated : undefined),
   score(pod, node) {
     let soft = 0;
     for (const taint of node.taints) {
