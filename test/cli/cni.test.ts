@@ -6,7 +6,7 @@ import { afterAll, expect, it } from 'vitest';
 
 import { runCniPlugin } from '../../src/kubelet/network/cni-plugin.ts';
 import { TestHosts } from '../linux/test-hosts.ts';
-import { ask } from '../linux/traffic.ts';
+import { fetchFrom } from '../linux/traffic.ts';
 import { requires } from '../requirements.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-cni-'));
@@ -56,9 +56,9 @@ it('puts containers of others at the bridge', requires('test-hosts'), async () =
   const added = call(plugin!, 'ADD', 'one') as { ips: { address: string }[] };
   expect(added).toMatchObject({ status: 0, ips: [{ gateway: '10.244.1.1' }] });
   await machines.serve(`/run/netns/${machines.prefix}-one`, 80, 'one');
-  expect(await ask(host, added.ips[0]!.address.split('/')[0]!, 80)).toBe('one 10.244.1.1');
-  expect(await ask(host, machines.addressOf(0), 8088)).toMatch(/^one /);
-  expect(await ask(host, '127.0.0.1', 8089)).toBe('one 10.244.1.1');
+  expect(await fetchFrom(host, added.ips[0]!.address.split('/')[0]!, 80)).toBe('one 10.244.1.1');
+  expect(await fetchFrom(host, machines.addressOf(0), 8088)).toMatch(/^one /);
+  expect(await fetchFrom(host, '127.0.0.1', 8089)).toBe('one 10.244.1.1');
   const sysctl = [
     `--net=/run/netns/${machines.prefix}-one`,
     'cat',

@@ -37,11 +37,11 @@ it('a pod resolves names through its node’s DNS server', requires('test-hosts'
   const pod = await network.attach('pod', []);
   await machines.runNode(commands!.namespacePath!, '--input-type=module', '-e', program);
   const inPod = commands!.inNamespace(pod.namespacePath!);
-  const answer = await inPod.run([
+  const output = await inPod.run([
     'busybox',
     'nslookup',
     'web.default.svc.cluster.local',
     network.gateways[0]!,
   ]);
-  expect(answer).toContain('10.96.0.80');
+  expect(output).toContain('10.96.0.80');
 });

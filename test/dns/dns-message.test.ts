@@ -26,7 +26,7 @@ describe('a DNS response', () => {
 });
 
 it('rejects a query whose name exceeds the maximum length', () => {
-  const ask = (last: string) => readQuery(writeQuery(1, 'a.'.repeat(126) + last, recordTypes.A));
-  expect(ask('a')?.name).toHaveLength(253);
-  expect(ask('aa')).toBeUndefined();
+  const parse = (last: string) => readQuery(writeQuery(1, 'a.'.repeat(126) + last, recordTypes.A));
+  expect(parse('a')?.name).toHaveLength(253);
+  expect(parse('aa')).toBeUndefined();
 });

@@ -44,7 +44,7 @@ describe('cluster DNS', () => {
 
   beforeAll(async () => {
     const crowd = Array.from({ length: 120 }, (_, i) => `10.244.3.${i + 1}`);
-    const world = await start('example', [serviceOf({ clusterIP: '192.0.2.80' }, 'www')], [], []);
+    const upstreamServer = await start('example', [serviceOf({ clusterIP: '192.0.2.80' }, 'www')], [], []);
     const named = sliceOf(['10.244.1.2', '!10.244.1.3', '10.244.1.4'], [{ name: 'db', port: 5432 }], 'db');
     const [first, ...others] = named.endpoints!;
     const cluster = await start(
@@ -60,7 +60,7 @@ describe('cluster DNS', () => {
         { ...named, endpoints: [{ ...first!, hostname: 'db-0' }, ...others] },
         sliceOf(crowd, undefined, 'crowd'),
       ],
-      [world],
+      [upstreamServer],
     );
     resolver.setServers([`127.0.0.1:${cluster.address.port}`]);
   });

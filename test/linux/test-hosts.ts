@@ -61,14 +61,14 @@ export class TestHosts implements Disposable {
 
   /** Runs a Node.js program in a namespace until the hosts are disposed. Resolves on its first output. */
   async runNode(namespacePath: string, ...program: readonly string[]): Promise<void> {
-    const words = program.length === 1 ? ['-e', ...program] : program;
-    const child = spawn('nsenter', [`--net=${namespacePath}`, process.execPath, ...words], {
+    const args = program.length === 1 ? ['-e', ...program] : program;
+    const child = spawn('nsenter', [`--net=${namespacePath}`, process.execPath, ...args], {
       stdio: ['ignore', 'pipe', 'ignore'],
     });
     this.#servers.push(child);
     await new Promise<void>((resolve, reject) => {
       child.stdout.once('data', () => resolve());
-      child.once('exit', (code) => reject(new Error(`${words.join(' ')} exited with ${code}`)));
+      child.once('exit', (code) => reject(new Error(`${args.join(' ')} exited with ${code}`)));
     });
   }
 
@@ -87,7 +87,7 @@ export class TestHosts implements Disposable {
 }
 
 function run(program: string, ...rest: readonly (string | { readonly input: string })[]): string {
-  const words = rest.filter((word) => typeof word === 'string');
+  const args = rest.filter((word) => typeof word === 'string');
   const { input } = rest.find((word) => typeof word !== 'string') ?? { input: '' };
-  return execFileSync(program, words, { encoding: 'utf8', input });
+  return execFileSync(program, args, { encoding: 'utf8', input });
 }

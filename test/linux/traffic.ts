@@ -1,12 +1,12 @@
 import { spawnSync } from 'node:child_process';
 
 /** Connects from a namespace and returns the server's response, or `refused` or `timeout`. */
-export async function ask(namespacePath: string, host: string, port: number): Promise<string> {
-  return (await askOften(namespacePath, host, port, 1))[0]!;
+export async function fetchFrom(namespacePath: string, host: string, port: number): Promise<string> {
+  return (await fetchRepeatedly(namespacePath, host, port, 1))[0]!;
 }
 
 /** Like `fetchFrom`, but over `times` consecutive connections. */
-export async function askOften(
+export async function fetchRepeatedly(
   namespacePath: string,
   host: string,
   port: number,

@@ -9,7 +9,7 @@ import { noObjects, ScriptLines } from '../../src/linux/nft-objects.ts';
 import { PolicyTable } from '../../src/network-policy/policy-enforcer.ts';
 import { policyObjects } from '../../src/network-policy/policy-rules.ts';
 import { TestHosts } from '../linux/test-hosts.ts';
-import { ask } from '../linux/traffic.ts';
+import { fetchFrom } from '../linux/traffic.ts';
 import { requires } from '../requirements.ts';
 
 const meta = { uid: 'u', resourceVersion: '1', creationTimestamp: '2026-01-01T00:00:00Z' };
@@ -98,13 +98,13 @@ describe('NetworkPolicies as nftables', () => {
       { ports: [{ port: 70_000 }, { port: 90, endPort: 80 }, { protocol: 'ICMP' }] },
       { from: [{ podSelector: {} }], ports: [{ port: 80 }] },
     ];
-    const world = {
+    const inputs = {
       policies: [policyOf({ podSelector: web, ingress }, 'two words')],
       pods: [...pods, podOf('odd', '10.0.0.4\nsecond line', { app: 'web' })],
       namespaces,
     };
     const skipped = [];
-    expect(Object.fromEntries(policyObjects(world, 'node-1', skipped).chains)).toEqual({
+    expect(Object.fromEntries(policyObjects(inputs, 'node-1', skipped).chains)).toEqual({
       'ip network-policy ingress/u': ['ip saddr { 10.0.0.1, 10.0.0.2 } tcp dport 80 accept'],
       'ip network-policy ingress-of/10.0.0.1': ['jump ingress/u', 'drop'],
     });
@@ -141,12 +141,12 @@ describe('NetworkPolicies on traffic', requires('test-hosts'), () => {
   let table: PolicyTable;
   const labels = ['web', 'friend', 'stranger'];
 
-  async function hold(...policies: readonly NetworkPolicy[]): Promise<void> {
+  async function enforce(...policies: readonly NetworkPolicy[]): Promise<void> {
     const pods = addresses.map(({ ips }, i) => podOf(labels[i]!, ips[0], { app: labels[i]! }));
     await table.apply(policyObjects({ policies, pods, namespaces: [namespaceOf('default')] }, 'node-1'));
   }
-  const askWeb = (from: number, port = 8080): Promise<string> =>
-    ask(addresses[from]!.namespacePath!, addresses[0]!.ips[0], port);
+  const fetchWeb = (from: number, port = 8080): Promise<string> =>
+    fetchFrom(addresses[from]!.namespacePath!, addresses[0]!.ips[0], port);
 
   beforeAll(async () => {
     machines = new TestHosts(1);
@@ -169,19 +169,21 @@ describe('NetworkPolicies on traffic', requires('test-hosts'), () => {
   it('admit only the named peers on the named ports, and always the node', async () => {
     const from = [{ podSelector: { matchLabels: { app: 'friend' } } }];
     const podSelector = { matchLabels: { app: 'web' } };
-    await hold(policyOf({ podSelector, ingress: [{ from, ports: [{ port: 'web' }] }] }));
-    expect(await Promise.all([askWeb(1), askWeb(1, 9090), askWeb(2)])).toEqual([
+    await enforce(policyOf({ podSelector, ingress: [{ from, ports: [{ port: 'web' }] }] }));
+    expect(await Promise.all([fetchWeb(1), fetchWeb(1, 9090), fetchWeb(2)])).toEqual([
       `web ${addresses[1]!.ips[0]}`,
       'timeout',
       'timeout',
     ]);
-    expect(await ask(machines.hosts[0]!.namespacePath!, addresses[0]!.ips[0], 8080)).toBe('web 10.244.1.1');
+    expect(await fetchFrom(machines.hosts[0]!.namespacePath!, addresses[0]!.ips[0], 8080)).toBe(
+      'web 10.244.1.1',
+    );
   });
 
   it('block egress, and allow it again once they are deleted', async () => {
-    await hold(policyOf({ podSelector: { matchLabels: { app: 'stranger' } }, policyTypes: ['Egress'] }));
-    expect(await Promise.all([askWeb(1), askWeb(2)])).toEqual([`web ${addresses[1]!.ips[0]}`, 'timeout']);
-    await hold();
-    expect(await askWeb(2)).toBe(`web ${addresses[2]!.ips[0]}`);
+    await enforce(policyOf({ podSelector: { matchLabels: { app: 'stranger' } }, policyTypes: ['Egress'] }));
+    expect(await Promise.all([fetchWeb(1), fetchWeb(2)])).toEqual([`web ${addresses[1]!.ips[0]}`, 'timeout']);
+    await enforce();
+    expect(await fetchWeb(2)).toBe(`web ${addresses[2]!.ips[0]}`);
   });
 });

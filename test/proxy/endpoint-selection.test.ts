@@ -6,7 +6,7 @@ import { healthChecksOf } from '../../src/proxy/health-checks.ts';
 import { buildProxyTable } from '../../src/proxy/proxy-table.ts';
 import { serviceOf, sliceOf } from './objects.ts';
 
-const place = { nodeName: 'node-1', zone: 'a' };
+const topology = { nodeName: 'node-1', zone: 'a' };
 
 function sliceWith(...endpoints: readonly Endpoint[]): EndpointSlice {
   return { ...sliceOf([]), endpoints };
@@ -14,7 +14,7 @@ function sliceWith(...endpoints: readonly Endpoint[]): EndpointSlice {
 
 /** Returns the selected addresses for the policies Cluster and Local. */
 function chosen(...endpoints: readonly Endpoint[]): readonly string[] {
-  const { cluster, local } = selectEndpoints('', 'TCP', [sliceWith(...endpoints)], place);
+  const { cluster, local } = selectEndpoints('', 'TCP', [sliceWith(...endpoints)], topology);
   return [cluster, local].map((each) => each.map(({ ip }) => ip).join(' '));
 }
 
@@ -49,7 +49,11 @@ describe('endpoints of a Service', () => {
 
   it('on other nodes cause a drop instead of a reject under the policy Local', () => {
     const service = serviceOf({ internalTrafficPolicy: 'Local' });
-    const [rule] = buildProxyTable([service], [sliceWith({ addresses: ['10.0.0.2'], nodeName: 'x' })], place);
+    const [rule] = buildProxyTable(
+      [service],
+      [sliceWith({ addresses: ['10.0.0.2'], nodeName: 'x' })],
+      topology,
+    );
     expect(rule).toMatchObject({ endpoints: [], isElsewhere: true });
   });
 });

@@ -5,13 +5,13 @@ import { NftablesTable } from '../../src/proxy/nftables-table.ts';
 import type { ProxyRule } from '../../src/proxy/proxy-table.ts';
 import { ruleOf } from './objects.ts';
 
-const place = { podCidrs: ['10.244.1.0/24'], serviceCidrs: ['10.96.0.0/16'] };
+const cidrs = { podCidrs: ['10.244.1.0/24'], serviceCidrs: ['10.96.0.0/16'] };
 const near = { ip: '10.244.1.2', port: 8080, isLocal: true } as const;
 const far = { ip: '10.244.2.2', port: 8080 };
 
 /** Returns the scripts for a sequence of changes, without the table's name. */
 function scriptsOf(...steps: readonly (ProxyRule | string)[]): string {
-  const table = new NftablesTable(place);
+  const table = new NftablesTable(cidrs);
   table.script();
   return steps
     .map((step) =>
@@ -125,7 +125,7 @@ describe('the nftables of a Service', () => {
  * Applies a script to a model of the table. It is stricter than the kernel: adding an element twice or
  * deleting a missing one fails.
  */
-function play(state: Set<string>, script: string): void {
+function applyScript(state: Set<string>, script: string): void {
   for (const line of script.split('\n').filter((each) => each !== '')) {
     const [verb = '', what = '', ...rest] = line.split(' ');
     const name = rest.slice(0, 3).join(' ');
@@ -158,18 +158,18 @@ it('incremental changes produce the same state as a full sync', () => {
     );
   fc.assert(
     fc.property(fc.array(fc.tuple(ruleArbitrary, fc.boolean()), { maxLength: 12 }), (steps) => {
-      const table = new NftablesTable(place);
+      const table = new NftablesTable(cidrs);
       const state = new Set<string>();
       for (const [rule, isRemoved] of steps) {
-        const isThere = table.rule(rule.key) !== undefined;
-        const removed = isRemoved && isThere ? [rule.key] : [];
-        play(state, table.change({ set: isRemoved ? [] : [rule], removed }));
+        const exists = table.rule(rule.key) !== undefined;
+        const removed = isRemoved && exists ? [rule.key] : [];
+        applyScript(state, table.change({ set: isRemoved ? [] : [rule], removed }));
       }
       // An empty change deletes the chains whose removal was deferred.
-      play(state, table.change({ set: [], removed: [] }));
+      applyScript(state, table.change({ set: [], removed: [] }));
       const whole = new Set<string>();
       const services = table.script();
-      play(whole, services.slice(services.lastIndexOf('\n}\n') + 3));
+      applyScript(whole, services.slice(services.lastIndexOf('\n}\n') + 3));
       expect([...state].toSorted()).toEqual([...whole].toSorted());
     }),
   );

@@ -8,7 +8,7 @@ import { NftablesBackend } from '../../src/proxy/nftables-backend.ts';
 import { buildProxyTable, diffProxyTables } from '../../src/proxy/proxy-table.ts';
 import type { ProxyTable } from '../../src/proxy/proxy-table.ts';
 import { TestHosts } from '../linux/test-hosts.ts';
-import { ask, askOften } from '../linux/traffic.ts';
+import { fetchFrom, fetchRepeatedly } from '../linux/traffic.ts';
 import { requires } from '../requirements.ts';
 import { serviceOf, sliceOf } from './objects.ts';
 
@@ -26,7 +26,7 @@ describe('Services through nftables', requires('test-hosts'), () => {
   const node = '10.77.0.11';
 
   /** Applies a Service and its endpoints to each node's proxy. */
-  async function show(service: Service, pods: readonly PodAddress[]): Promise<void> {
+  async function applyService(service: Service, pods: readonly PodAddress[]): Promise<void> {
     const nodeOf = (ip: string): string => (ip === far.ips[0] ? 'h2' : 'h1');
     const isV6 = service.spec.clusterIP!.includes(':');
     const slice = sliceOf(pods.map(({ ips }) => ips[isV6 ? 1 : 0]!));
@@ -50,9 +50,9 @@ describe('Services through nftables', requires('test-hosts'), () => {
     );
   }
   const fromPod = (host: string, port: number, times = 1): Promise<readonly string[]> =>
-    askOften(client.namespacePath!, host, port, times);
+    fetchRepeatedly(client.namespacePath!, host, port, times);
   const fromOutside = (host: string, port: number, times = 1): Promise<readonly string[]> =>
-    askOften(machines.hosts[2]!.namespacePath!, host, port, times);
+    fetchRepeatedly(machines.hosts[2]!.namespacePath!, host, port, times);
 
   beforeAll(async () => {
     machines = new TestHosts(3);
@@ -89,9 +89,9 @@ describe('Services through nftables', requires('test-hosts'), () => {
   });
 
   it('balances connections over the endpoints, which see the client pod’s address', async () => {
-    await show(serviceOf({ clusterIP: vip }), [near, far]);
-    const answers = await fromPod(vip, 80, 30);
-    expect(new Set(answers)).toEqual(new Set([`near ${client.ips[0]}`, `far ${client.ips[0]}`]));
+    await applyService(serviceOf({ clusterIP: vip }), [near, far]);
+    const responses = await fromPod(vip, 80, 30);
+    expect(new Set(responses)).toEqual(new Set([`near ${client.ips[0]}`, `far ${client.ips[0]}`]));
   });
 
   it('skips invalid and conflicting values, and applies the rest', async () => {
@@ -131,46 +131,46 @@ describe('Services through nftables', requires('test-hosts'), () => {
   });
 
   it('routes a pod to itself, and the node to pods', async () => {
-    await show(serviceOf({ clusterIP: vip }), [near]);
-    expect(await ask(near.namespacePath!, vip, 80)).toBe('near 10.244.1.1');
-    expect(await ask(machines.hosts[0]!.namespacePath!, vip, 80)).toMatch(/^near /);
+    await applyService(serviceOf({ clusterIP: vip }), [near]);
+    expect(await fetchFrom(near.namespacePath!, vip, 80)).toBe('near 10.244.1.1');
+    expect(await fetchFrom(machines.hosts[0]!.namespacePath!, vip, 80)).toMatch(/^near /);
   });
 
   it('immediately rejects Services without endpoints, and unknown ports', async () => {
-    await show(serviceOf({ clusterIP: vip }), []);
+    await applyService(serviceOf({ clusterIP: vip }), []);
     expect(await fromPod(vip, 80)).toEqual(['refused']);
-    await show(serviceOf({ clusterIP: vip }), [near]);
+    await applyService(serviceOf({ clusterIP: vip }), [near]);
     expect(await fromPod(vip, 81)).toEqual(['refused']);
   });
 
   it('works over IPv6', async () => {
     const clusterIP = 'fd00:96::10';
-    await show(serviceOf({ clusterIP, sessionAffinity: 'ClientIP' }), [near]);
+    await applyService(serviceOf({ clusterIP, sessionAffinity: 'ClientIP' }), [near]);
     expect(await fromPod(clusterIP, 80)).toEqual([`near ${client.ips[1]}`]);
-    expect(await ask(near.namespacePath!, clusterIP, 80)).toBe('near fd00:244:1::1');
-    await show(serviceOf({ clusterIP }), []);
+    expect(await fetchFrom(near.namespacePath!, clusterIP, 80)).toBe('near fd00:244:1::1');
+    await applyService(serviceOf({ clusterIP }), []);
     expect(await fromPod(clusterIP, 80)).toEqual(['refused']);
   });
 
   it('keeps a client on its endpoint with session affinity', async () => {
-    await show(serviceOf({ clusterIP: vip, sessionAffinity: 'ClientIP' }), [near, far]);
+    await applyService(serviceOf({ clusterIP: vip, sessionAffinity: 'ClientIP' }), [near, far]);
     expect(new Set(await fromPod(vip, 80, 12)).size).toBe(1);
   });
 
   it('serves node ports', async () => {
     const ports = [{ port: 80, nodePort: 30_080 }];
-    await show(serviceOf({ clusterIP: vip, type: 'NodePort', ports }), [near, far]);
-    const answers = await fromOutside(node, 30_080, 20);
-    expect(new Set(answers)).toEqual(new Set([`near 10.244.1.1`, `far ${node}`]));
+    await applyService(serviceOf({ clusterIP: vip, type: 'NodePort', ports }), [near, far]);
+    const responses = await fromOutside(node, 30_080, 20);
+    expect(new Set(responses)).toEqual(new Set([`near 10.244.1.1`, `far ${node}`]));
   });
 
   it('preserves the client’s address with externalTrafficPolicy Local, and uses only local pods', async () => {
     const ports = [{ port: 80, nodePort: 30_080 }];
     const spec = { clusterIP: vip, type: 'NodePort', ports, externalTrafficPolicy: 'Local' } as const;
-    await show(serviceOf(spec), [near, far]);
+    await applyService(serviceOf(spec), [near, far]);
     const outside = machines.addressOf(2);
     expect(new Set(await fromOutside(node, 30_080, 8))).toEqual(new Set([`near ${outside}`]));
-    await show(serviceOf(spec), [near]);
+    await applyService(serviceOf(spec), [near]);
     expect(await fromOutside(machines.addressOf(1), 30_080)).toEqual(['timeout']);
   });
 
@@ -180,24 +180,24 @@ describe('Services through nftables', requires('test-hosts'), () => {
       status: { loadBalancer: { ingress: [{ ip: '192.0.2.7' }] } },
     });
     await machines.hosts[2]!.ip([`route replace 192.0.2.7 via ${node}`]);
-    await show(balanced('10.77.0.0/24'), [near]);
+    await applyService(balanced('10.77.0.0/24'), [near]);
     expect(await fromOutside('192.0.2.7', 80)).toEqual(['near 10.244.1.1']);
-    await show(balanced('198.51.100.0/24'), [near]);
+    await applyService(balanced('198.51.100.0/24'), [near]);
     expect(await fromOutside('192.0.2.7', 80)).toEqual(['timeout']);
   });
 
   it('stays within this node with internalTrafficPolicy Local', async () => {
     const spec = { clusterIP: vip, internalTrafficPolicy: 'Local' } as const;
-    await show(serviceOf(spec), [near, far]);
+    await applyService(serviceOf(spec), [near, far]);
     expect(new Set(await fromPod(vip, 80, 8))).toEqual(new Set([`near ${client.ips[0]}`]));
-    await show(serviceOf(spec), [far]);
+    await applyService(serviceOf(spec), [far]);
     expect(await fromPod(vip, 80)).toEqual(['timeout']);
   });
 
   it('moves a continuously sending UDP client to a new Service, and then to its next endpoint', async () => {
     const withSocket = (namespace: string, script: string) => {
-      const whole = `const socket = require('node:dgram').createSocket('udp4'); ${script}`;
-      const child = spawn('nsenter', [`--net=${namespace}`, process.execPath, '-e', whole]);
+      const program = `const socket = require('node:dgram').createSocket('udp4'); ${script}`;
+      const child = spawn('nsenter', [`--net=${namespace}`, process.execPath, '-e', program]);
       onTestFinished(() => void child.kill());
       return child.stdout;
     };
@@ -206,23 +206,24 @@ describe('Services through nftables', requires('test-hosts'), () => {
         namespacePath!,
         `socket.on('message', (_, { port, address }) => socket.send('${name}', port, address)).bind(8080)`,
       );
-    let heard = '';
+    let received = '';
     withSocket(
       machines.hosts[2]!.namespacePath!,
       `socket.on('message', (name) => console.log(String(name)));
        setInterval(() => socket.send('?', 30053, '${node}', () => console.log('asked')), 50)`,
-    ).on('data', (text: Buffer) => (heard += text.toString()));
-    const hears = (word: string) => expect.poll(() => heard.includes(word), { timeout: 10_000 }).toBe(true);
-    await hears('asked');
+    ).on('data', (text: Buffer) => (received += text.toString()));
+    const waitForOutput = (word: string) =>
+      expect.poll(() => received.includes(word), { timeout: 10_000 }).toBe(true);
+    await waitForOutput('asked');
     const service = serviceOf({
       clusterIP: vip,
       type: 'NodePort',
       ports: [{ port: 53, nodePort: 30_053, protocol: 'UDP' }],
     });
-    await show(service, [near]);
-    await hears('near');
-    await show(service, [far]);
-    await hears('far');
+    await applyService(service, [near]);
+    await waitForOutput('near');
+    await applyService(service, [far]);
+    await waitForOutput('far');
   });
 
   it('removes all rules of a deleted Service', async () => {
@@ -231,7 +232,7 @@ describe('Services through nftables', requires('test-hosts'), () => {
     );
     tables = [[], []];
     await Promise.all(backends.map((backend) => backend.apply({ set: [], removed: [] })));
-    const left = await machines.hosts[0]!.run(['nft', 'list', 'ruleset']);
-    expect(left).not.toContain(vip);
+    const ruleset = await machines.hosts[0]!.run(['nft', 'list', 'ruleset']);
+    expect(ruleset).not.toContain(vip);
   });
 });

@@ -17,7 +17,7 @@ const service = { host: '127.97.0.10', port: 23_480 };
 const ignore: StreamEvents = { data() {}, drained() {}, ended() {}, closed() {} };
 
 /** Connects, sends `text` and half-closes. Resolves with everything received until the connection closes. */
-async function talk(platform: Platform, text: string, address = service): Promise<string> {
+async function exchange(platform: Platform, text: string, address = service): Promise<string> {
   const chunks: Uint8Array[] = [];
   const done = deferred<void>();
   const stream = await platform.network.streams.connect(address, {
@@ -49,7 +49,7 @@ async function startEcho(platform: Platform, host: string, port = 8080): Promise
   });
 }
 
-function proxySuite(name: string, make: () => Promise<ProxyWorld>): void {
+function proxySuite(name: string, createWorld: () => Promise<ProxyWorld>): void {
   describe(`userspace proxy: ${name}`, () => {
     const rule = (hosts: readonly string[]) =>
       ruleOf(
@@ -63,7 +63,7 @@ function proxySuite(name: string, make: () => Promise<ProxyWorld>): void {
         echo: (host: string) => Promise<Listener>,
       ) => Promise<void>,
     ): Promise<void> => {
-      const world = await make();
+      const world = await createWorld();
       const { platform } = world;
       const backend = new UserspaceBackend(platform, {
         serviceAddress: (clusterIP) => clusterIP.replace('127.96', '127.97'),
@@ -99,10 +99,10 @@ function proxySuite(name: string, make: () => Promise<ProxyWorld>): void {
         const entrance = { nodePort: 23_482, ips: [], endpoints: both.endpoints, localEndpoints };
         await backend.apply({ set: [{ ...both, externalAccess: entrance }], removed: [] });
         const outside = { host: '127.97.0.1', port: 23_482 };
-        expect(await talk(platform, 'one', outside)).toBe('127.21.0.3: one');
-        expect(await talk(platform, 'two', outside)).toBe('127.21.0.3: two');
+        expect(await exchange(platform, 'one', outside)).toBe('127.21.0.3: one');
+        expect(await exchange(platform, 'two', outside)).toBe('127.21.0.3: two');
         await backend.apply({ set: [both], removed: [] });
-        await expect(talk(platform, 'three', outside)).rejects.toMatchObject({ code: 'ECONNREFUSED' });
+        await expect(exchange(platform, 'three', outside)).rejects.toMatchObject({ code: 'ECONNREFUSED' });
       }));
 
     it('relays to the endpoints in round-robin order, with half-close', () =>
@@ -110,9 +110,9 @@ function proxySuite(name: string, make: () => Promise<ProxyWorld>): void {
         const hosts = ['127.21.0.2', '127.21.0.3'];
         for (const host of hosts) await echo(host);
         await backend.apply({ set: [rule(hosts)], removed: [] });
-        const answers: string[] = [];
-        for (const text of ['one', 'two', 'three']) answers.push(await talk(platform, text));
-        expect(answers).toEqual([`${hosts[0]}: one`, `${hosts[1]}: two`, `${hosts[0]}: three`]);
+        const responses: string[] = [];
+        for (const text of ['one', 'two', 'three']) responses.push(await exchange(platform, text));
+        expect(responses).toEqual([`${hosts[0]}: one`, `${hosts[1]}: two`, `${hosts[0]}: three`]);
       }));
 
     it('relays a large request', () =>
@@ -120,18 +120,18 @@ function proxySuite(name: string, make: () => Promise<ProxyWorld>): void {
         await echo('127.21.0.2');
         await backend.apply({ set: [rule(['127.21.0.2'])], removed: [] });
         const text = 'sea'.repeat(2 * 1024 * 1024);
-        const answer = await talk(platform, text);
-        expect(answer.length).toBe('127.21.0.2: '.length + text.length);
-        expect(answer.endsWith(text)).toBe(true);
+        const response = await exchange(platform, text);
+        expect(response.length).toBe('127.21.0.2: '.length + text.length);
+        expect(response.endsWith(text)).toBe(true);
       }));
 
     it('closes connections immediately when there are no endpoints', () =>
       inWorld(async (platform, backend) => {
         await backend.apply({ set: [rule([])], removed: [] });
         // The reset may arrive before or after the connection is established.
-        expect(await talk(platform, 'hello').catch((error: unknown) => (error as NetworkError).code)).toMatch(
-          /^(ECONNRESET)?$/,
-        );
+        expect(
+          await exchange(platform, 'hello').catch((error: unknown) => (error as NetworkError).code),
+        ).toMatch(/^(ECONNRESET)?$/);
       }));
 
     it('applies a changed rule, and stops listening for a removed one', () =>
@@ -140,9 +140,9 @@ function proxySuite(name: string, make: () => Promise<ProxyWorld>): void {
         await echo(host);
         await backend.apply({ set: [rule([])], removed: [] });
         await backend.apply({ set: [rule([host])], removed: [] });
-        expect(await talk(platform, 'x')).toBe(`${host}: x`);
+        expect(await exchange(platform, 'x')).toBe(`${host}: x`);
         await backend.apply({ set: [], removed: ['web'] });
-        await expect(talk(platform, 'x')).rejects.toMatchObject({ code: 'ECONNREFUSED' });
+        await expect(exchange(platform, 'x')).rejects.toMatchObject({ code: 'ECONNREFUSED' });
       }));
 
     it('tries the next endpoint when one is dead', () =>
@@ -156,13 +156,13 @@ function proxySuite(name: string, make: () => Promise<ProxyWorld>): void {
         ];
         await backend.apply({ set: [{ ...both, endpoints }], removed: [] });
         for (const text of ['one', 'two', 'three'])
-          expect(await talk(platform, text)).toBe(`${alive}: ${text}`);
+          expect(await exchange(platform, text)).toBe(`${alive}: ${text}`);
       }));
 
     it('closes when every endpoint is dead', () =>
       inWorld(async (platform, backend) => {
         await backend.apply({ set: [rule(['127.21.0.2', '127.21.0.3'])], removed: [] });
-        expect(await talk(platform, 'hello')).toBe('');
+        expect(await exchange(platform, 'hello')).toBe('');
       }));
 
     it('retries binding an address that is in use', () =>
@@ -171,14 +171,14 @@ function proxySuite(name: string, make: () => Promise<ProxyWorld>): void {
         await echo(host);
         const squatter = await startEcho(platform, service.host, service.port);
         await backend.apply({ set: [rule([host])], removed: [] });
-        expect(await talk(platform, 'x')).toBe(`${service.host}: x`);
+        expect(await exchange(platform, 'x')).toBe(`${service.host}: x`);
         await squatter.close();
-        let answer = '';
-        for (let i = 0; i < 200 && answer === ''; i++) {
+        let response = '';
+        for (let i = 0; i < 200 && response === ''; i++) {
           await platform.clock.sleep(20);
-          answer = await talk(platform, 'x').catch(() => '');
+          response = await exchange(platform, 'x').catch(() => '');
         }
-        expect(answer).toBe(`${host}: x`);
+        expect(response).toBe(`${host}: x`);
       }));
 
     it('relays a large response intact to a slow reader', () =>

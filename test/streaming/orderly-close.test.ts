@@ -19,7 +19,7 @@ function slowStream() {
 }
 
 /** Each function connects `other` to a second stream and returns that stream's handlers. */
-const joints: Readonly<Record<string, (other: ByteStream) => Promise<StreamEvents>>> = {
+const connectors: Readonly<Record<string, (other: ByteStream) => Promise<StreamEvents>>> = {
   async tunnel(other) {
     const tunnel = new Tunnel();
     tunnel.first(other);
@@ -34,7 +34,7 @@ const joints: Readonly<Record<string, (other: ByteStream) => Promise<StreamEvent
   },
 };
 
-describe.each(Object.entries(joints))('a %s', (_, join) => {
+describe.each(Object.entries(connectors))('a %s', (_, join) => {
   it('flushes one side’s data after its orderly close', async () => {
     const other = slowStream();
     const events = await join(other);

@@ -45,10 +45,10 @@ describe('a SPDY connection', () => {
       resume: () => {},
       destroy: () => {},
     });
-    const listen = (who: string) => ({
-      data: (bytes: Uint8Array) => void log.push(`${who} ${new TextDecoder().decode(bytes)}`),
-      ended: () => void log.push(`${who} ended`),
-      broken: () => void log.push(`${who} broken`),
+    const listen = (name: string) => ({
+      data: (bytes: Uint8Array) => void log.push(`${name} ${new TextDecoder().decode(bytes)}`),
+      ended: () => void log.push(`${name} ended`),
+      broken: () => void log.push(`${name} broken`),
     });
     const client = new SpdyConnection(wire(1), 'client', {
       opened: () => listen('unasked'),

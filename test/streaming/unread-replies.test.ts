@@ -37,18 +37,18 @@ describe.each([
   ['SPDY pings', spdy, [0x80, 3, 0, 6, 0, 0, 0, 4, 0, 0, 0, 1]],
   ['yamux pings', yamux, [0, 2, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0]],
   ['yamux streams that are opened and reset', yamux, [...yamuxStream(1), ...yamuxStream(8)]],
-])('%s', (_, connect, question) => {
+])('%s', (_, connect, request) => {
   it('disconnect a peer that never reads the replies, but not one that is only slow', () => {
     const stream = slowStream();
     const connection = connect(stream);
-    const ask = (): void => {
-      for (let i = 0; i < 6000; i++) connection.data(Uint8Array.from(question));
+    const sendRequests = (): void => {
+      for (let i = 0; i < 6000; i++) connection.data(Uint8Array.from(request));
     };
-    ask();
+    sendRequests();
     connection.drained();
-    ask();
+    sendRequests();
     expect(stream.destroy).not.toHaveBeenCalled();
-    ask();
+    sendRequests();
     expect(stream.destroy).toHaveBeenCalled();
   });
 });

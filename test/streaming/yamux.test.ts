@@ -6,8 +6,8 @@ import { ManualClock } from '../apiserver/test-platform.ts';
 
 const windowBytes = 1_048_576;
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
-const bytesOf = (words: string): Uint8Array => new TextEncoder().encode(words);
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+const bytesOf = (content: string): Uint8Array => new TextEncoder().encode(content);
+const nextTick = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** Both ends of a connection that delivers in pieces of `pieceBytes`, and can be stalled or cut. */
 class Wire {
@@ -21,7 +21,7 @@ class Wire {
   constructor(
     pieceBytes: number,
     opened: (stream: ByteStream) => StreamEvents,
-    closed: (who: string) => void = () => {},
+    closed: (name: string) => void = () => {},
   ) {
     this.client = new Yamux(this.#end(1, pieceBytes), 'client', this.clock, {
       opened: () => {
@@ -52,10 +52,10 @@ class Wire {
   }
 
   #end(other: 0 | 1, pieceBytes: number): ByteStream {
-    let isOver = false;
+    let isClosed = false;
     const close = (): void => {
-      if (isOver) return;
-      isOver = true;
+      if (isClosed) return;
+      isClosed = true;
       queueMicrotask(() => {
         for (const end of this.ends.splice(0)) end.closed();
       });
@@ -81,12 +81,12 @@ class Wire {
   }
 }
 
-function listener(log: string[], who: string): StreamEvents {
+function listener(log: string[], name: string): StreamEvents {
   return {
-    data: (bytes) => void log.push(`${who} ${text(bytes)}`),
-    drained: () => void log.push(`${who} drained`),
-    ended: () => void log.push(`${who} ended`),
-    closed: (error) => void log.push(`${who} closed${error === undefined ? '' : `: ${error}`}`),
+    data: (bytes) => void log.push(`${name} ${text(bytes)}`),
+    drained: () => void log.push(`${name} drained`),
+    ended: () => void log.push(`${name} ended`),
+    closed: (error) => void log.push(`${name} closed${error === undefined ? '' : `: ${error}`}`),
   };
 }
 
@@ -106,7 +106,7 @@ describe('yamux', () => {
       for (const stream of streams) stream.write(bytesOf('x'));
       for (const stream of streams) {
         stream.end();
-        await turn();
+        await nextTick();
       }
       expect(log.filter((line) => line.startsWith('server'))).toEqual([
         'server x',
@@ -136,7 +136,7 @@ describe('yamux', () => {
     expect(quick.write(new Uint8Array(3 * windowBytes))).toBe(true);
     expect([got.get(0), got.get(1)]).toEqual([undefined, 3 * windowBytes]);
     streams[0]!.resume();
-    await turn();
+    await nextTick();
     expect(got.get(0)).toBe(3 * windowBytes);
     expect(log).toEqual(['slow drained']);
   });
@@ -162,7 +162,7 @@ describe('yamux', () => {
     const wire = new Wire(
       65_536,
       () => listener(log, 'server'),
-      (who) => void log.push(`${who} is closed`),
+      (name) => void log.push(`${name} is closed`),
     );
     const stream = wire.client.open(listener(log, 'client'));
     await wire.clock.advance(60_000);
@@ -180,16 +180,16 @@ describe('yamux', () => {
 
   it('notifies the peer of a reset, and tolerates data that is still in flight', async () => {
     const log: string[] = [];
-    let there: ByteStream | undefined;
+    let remote: ByteStream | undefined;
     const wire = new Wire(5, (stream) => {
-      there = stream;
+      remote = stream;
       return listener(log, 'server');
     });
     const stream = wire.client.open(listener(log, 'client'));
     stream.write(bytesOf('a'));
-    there!.destroy();
+    remote!.destroy();
     stream.write(bytesOf('b'));
-    await turn();
+    await nextTick();
     expect(log).toEqual(['server a', 'client closed: stream reset by the peer', 'server closed']);
     wire.client.open(listener(log, 'next')).write(bytesOf('c'));
     expect(log.at(-1)).toBe('server c');

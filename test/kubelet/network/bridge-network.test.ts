@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { BridgeNetwork } from '../../../src/kubelet/network/bridge-network.ts';
 import { TestHosts } from '../../linux/test-hosts.ts';
-import { ask } from '../../linux/traffic.ts';
+import { fetchFrom } from '../../linux/traffic.ts';
 import { requires } from '../../requirements.ts';
 
 async function openBridge(machines, options = {}) {
@@ -47,10 +47,10 @@ describe('BridgeNetwork', requires('test-hosts'), () => {
     await machines.serve(far.namespacePath!, 80, 'far');
     await machines.serve(b!.namespacePath!, 80, 'near');
     const [hostA, hostB] = machines.hosts;
-    expect(await ask(a!.namespacePath!, b!.ips[0], 80)).toBe(`near ${a!.ips[0]}`);
-    expect(await ask(a!.namespacePath!, far.ips[0], 80)).toBe(`far ${a!.ips[0]}`);
-    expect(await ask(a!.namespacePath!, machines.addressOf(1), 8088)).toBe(`far ${a!.ips[0]}`);
-    expect(await ask(hostA!.namespacePath!, machines.addressOf(1), 8088)).toBe(
+    expect(await fetchFrom(a!.namespacePath!, b!.ips[0], 80)).toBe(`near ${a!.ips[0]}`);
+    expect(await fetchFrom(a!.namespacePath!, far.ips[0], 80)).toBe(`far ${a!.ips[0]}`);
+    expect(await fetchFrom(a!.namespacePath!, machines.addressOf(1), 8088)).toBe(`far ${a!.ips[0]}`);
+    expect(await fetchFrom(hostA!.namespacePath!, machines.addressOf(1), 8088)).toBe(
       `far ${machines.addressOf(0)}`,
     );
 
@@ -65,7 +65,7 @@ describe('BridgeNetwork', requires('test-hosts'), () => {
     await again.detach('pod-far');
     await again.detach('pod-far');
     expect((await again.list()).size).toBe(0);
-    expect(await ask(hostA!.namespacePath!, machines.addressOf(1), 8088)).toBe('refused');
+    expect(await fetchFrom(hostA!.namespacePath!, machines.addressOf(1), 8088)).toBe('refused');
     await networks[0]!.remove();
     await again.remove();
     for (const host of machines.hosts) {
@@ -123,9 +123,9 @@ describe('BridgeNetwork', requires('test-hosts'), () => {
     await machines.serve(local.namespacePath, 80, 'local');
     await machines.serve(outer.namespacePath, 80, 'outer');
     await machines.serve(host.namespacePath, 9000, 'node');
-    expect(await ask(host.namespacePath, '127.0.0.1', 8088)).toBe('local 10.244.1.1');
-    expect(await ask(host.namespacePath, node, 8088)).toBe(`outer ${node}`);
-    expect(await ask(host.namespacePath, '127.0.0.1', 9000)).toBe('node 127.0.0.1');
+    expect(await fetchFrom(host.namespacePath, '127.0.0.1', 8088)).toBe('local 10.244.1.1');
+    expect(await fetchFrom(host.namespacePath, node, 8088)).toBe(`outer ${node}`);
+    expect(await fetchFrom(host.namespacePath, '127.0.0.1', 9000)).toBe('node 127.0.0.1');
     const fromNodeAddress = `require('net').connect({ host: '127.0.0.1', port: 8088, localAddress: '${node}' }).pipe(process.stdout)`;
     expect(shell(host.namespacePath, `${process.execPath} -e "${fromNodeAddress}"`)).toBe(`local ${node}`);
 
@@ -140,11 +140,11 @@ describe('BridgeNetwork', requires('test-hosts'), () => {
         `ip address flush dev lo; echo 1 > /proc/sys/net/ipv4/conf/eth0/route_localnet; ip route add 127.0.0.0/8 via ${gateway}`,
       );
     }
-    expect(await ask(outer.namespacePath, '127.0.0.1', 9000)).toBe('timeout');
-    expect(await ask(neighbor, '127.0.0.1', 8088)).toBe('timeout');
+    expect(await fetchFrom(outer.namespacePath, '127.0.0.1', 9000)).toBe('timeout');
+    expect(await fetchFrom(neighbor, '127.0.0.1', 8088)).toBe('timeout');
     await host.nft('flush ruleset');
     await network.setRoutes([]);
-    expect(await ask(outer.namespacePath, '127.0.0.1', 9000)).toBe('timeout');
+    expect(await fetchFrom(outer.namespacePath, '127.0.0.1', 9000)).toBe('timeout');
   });
 
   it('skips and logs an invalid host port, and opens the others', async () => {
@@ -164,9 +164,9 @@ describe('BridgeNetwork', requires('test-hosts'), () => {
     const pod = await network.attach('pod', [...ports, valid]);
     await machines.serve(pod.namespacePath, 80, 'pod');
     expect(skipped).toEqual(Object.keys(invalid));
-    expect(await ask(host.namespacePath, '127.0.0.1', 8088)).toBe('pod 10.244.1.1');
+    expect(await fetchFrom(host.namespacePath, '127.0.0.1', 8088)).toBe('pod 10.244.1.1');
     await network.detach('pod');
-    expect(await ask(host.namespacePath, '127.0.0.1', 8088)).toBe('refused');
+    expect(await fetchFrom(host.namespacePath, '127.0.0.1', 8088)).toBe('refused');
     await expect(network.attach('two words', [])).rejects.toMatchObject({ code: 'StartFailed' });
   });
 
