@@ -25,7 +25,7 @@ export const grpcCodes = [
 
 export type GrpcCode = Exclude<(typeof grpcCodes)[number], 'ok'>;
 
-/** A refused or failed etcd call. `message` is etcd's sentence: clients match on it. */
+/** A rejected or failed etcd call. `message` is etcd's exact text, because clients match on it. */
 export class EtcdError extends Error {
   override readonly name = 'EtcdError';
   readonly code: GrpcCode;
@@ -35,7 +35,7 @@ export class EtcdError extends Error {
     this.code = code;
   }
 
-  /** Whether the request may nevertheless have taken effect. */
+  /** Reports whether the request may have taken effect despite the error. */
   get outcomeUnknown(): boolean {
     return this.code === 'unavailable' || this.code === 'deadline-exceeded' || this.code === 'unknown';
   }
@@ -56,7 +56,7 @@ const mvccErrors: Record<MvccErrorCode, readonly [GrpcCode, string]> = {
   'lease-ttl-too-large': ['out-of-range', 'etcdserver: too large lease TTL'],
 };
 
-/** The store's refusal as etcd would send it. */
+/** Converts an mvcc error code to the error that etcd returns. */
 export function fromMvccError(code: MvccErrorCode): EtcdError {
   return new EtcdError(...mvccErrors[code]);
 }
@@ -65,7 +65,7 @@ const membershipErrors: Record<MembershipError, readonly [GrpcCode, string]> = {
   'member-exists': ['failed-precondition', 'etcdserver: member ID already exist'],
   'peer-url-exists': ['failed-precondition', 'etcdserver: Peer URLs already exists'],
   'member-not-found': ['not-found', 'etcdserver: member not found'],
-  // etcd says the same of one that was removed.
+  // etcd also reports a removed member as not found.
   'member-removed': ['not-found', 'etcdserver: member not found'],
   'not-a-learner': ['failed-precondition', 'etcdserver: can only promote a learner member'],
   'too-many-learners': ['failed-precondition', 'etcdserver: too many learner members in cluster'],
@@ -92,7 +92,7 @@ const authErrors: Record<AuthErrorCode, readonly [GrpcCode, string]> = {
     'invalid-argument',
     'etcdserver: authentication failed, invalid user ID or password',
   ],
-  // etcd has no wire error for it, so its inner sentence comes through.
+  // etcd has no wire error for this case, so clients see its internal message.
   'password-for-no-password-user': [
     'unknown',
     'auth: authentication failed, password was given for no password user',
@@ -107,7 +107,7 @@ export function fromAuthError(code: AuthErrorCode): EtcdError {
   return new EtcdError(...authErrors[code]);
 }
 
-/** One function per sentence: an error carries where it was made. */
+/** Returns a factory instead of a shared instance, so that each error has its own stack trace. */
 const make = (code: GrpcCode, message: string) => (): EtcdError => new EtcdError(code, message);
 
 export const noLeaderError = make('unavailable', 'etcdserver: no leader');
@@ -115,13 +115,12 @@ export const leaderChangedError = make('unavailable', 'etcdserver: leader change
 export const stoppedError = make('unavailable', 'etcdserver: server stopped');
 export const timeoutError = make('unavailable', 'etcdserver: request timed out');
 export const unhealthyError = make('unavailable', 'etcdserver: unhealthy cluster');
-/** Without a status of gRPC's in etcd 3.5 and 3.6, hence unknown on the wire. */
+/** etcd 3.5 and 3.6 map these errors to no gRPC status, so they are `unknown` on the wire. */
 export const tooManyRequestsError = make('unknown', 'etcdserver: too many requests');
 export const notEnoughStartedMembersError = make(
   'unknown',
   'etcdserver: re-configuration failed due to not enough started members',
 );
-/** Without a status as well. */
 export const leaderTransferTimeoutError = make(
   'unknown',
   'etcdserver: request timed out, leader transfer took too long',

@@ -11,23 +11,24 @@ import type { Identity } from '../../platform/network.ts';
 import { EtcdError, fromAuthError, grpcCodes } from '../errors.ts';
 import type { TokenProvider } from './token-provider.ts';
 
-/** What a call shows of its caller: a ServerCall, or the gateway's. */
+/** The credentials of a call. Both ServerCall and GatewayCall implement this. */
 export interface CallCredentials {
   readonly metadata: { get(name: string): string | undefined };
   readonly identity: Identity | undefined;
 }
 
 /**
- * Finds out who calls (etcd's AuthInfoFromCtx): by the token in the metadata `token`, or `authorization` as the JSON gateway
- * passes it on; else, where clients must show certificates, by the common name of theirs. Not so at the gateway, whose
- * own certificate it would be in etcd.
+ * Identifies the caller of a request (etcd's AuthInfoFromCtx). Uses the token in the `token` metadata, or in
+ * `authorization` as the JSON gateway forwards it. Without a token, and if client certificates are required,
+ * uses the certificate's common name. Gateway requests are never identified by certificate, because in etcd
+ * it would be the gateway's own.
  */
 export class Callers {
   readonly #member: { readonly auth: AuthStore };
   readonly #tokens: TokenProvider;
   readonly #byCertificate: boolean;
 
-  /** @param byCertificate whether clients must show certificates (`--client-cert-auth`) */
+  /** @param byCertificate whether clients must present certificates (`--client-cert-auth`) */
   constructor(member: { readonly auth: AuthStore }, tokens: TokenProvider, byCertificate: boolean) {
     this.#member = member;
     this.#tokens = tokens;
@@ -35,10 +36,10 @@ export class Callers {
   }
 
   /**
-   * The caller of `call`; undefined is nobody, or anybody while auth is off. Goes with `admit`, which has waited for what had to
-   * be waited for.
+   * Returns the caller of `call`, or undefined if the caller is anonymous or auth is disabled. The method
+   * must have been wrapped with `admit`, which completes any asynchronous token lookup first.
    *
-   * @throws EtcdError for a token that stands for nobody
+   * @throws EtcdError if the token is invalid
    */
   authenticate(call: CallCredentials): AuthInfo | undefined {
     const { auth } = this.#member;
@@ -46,13 +47,16 @@ export class Callers {
     const token = tokenOf(call);
     if (token === undefined) return this.#certified(call, auth.revision);
     const info = this.#tokens.identify(token);
-    // `admit` has waited, in vain; nobody waits again, nor hears that it failed.
+    // A promise means that the lookup in `admit` did not find the token. The new lookup's result is ignored.
     if (info instanceof Promise) info.catch(ignore);
     if (info === undefined || info instanceof Promise) throw fromAuthError('auth-token-invalid');
     return info;
   }
 
-  /** `methods`, each of which begins when what it takes to know its caller is known here: at once, but for rare tokens. */
+  /**
+   * Wraps `methods` so that each call starts only once its token has been looked up. Most lookups are
+   * synchronous.
+   */
   admit(methods: GrpcMethods): GrpcMethods {
     return new Map(
       [...methods].map(([path, method]) => [
@@ -94,8 +98,9 @@ export class Callers {
   }
 
   /**
-   * What must be waited for; never rejects. Whoever is unknown after it is told so by `authenticate`; not so if nobody could find
-   * out, without a quorum for example: their token may be a good one.
+   * Returns the pending token lookup, or undefined if there is nothing to wait for. The promise never
+   * rejects. It resolves with a failure status only if the lookup itself failed, for example without a
+   * quorum, because the token may still be valid. `authenticate` rejects an invalid token later.
    */
   #unknown(call: CallCredentials): Promise<GrpcStatus | undefined> | undefined {
     if (!this.#member.auth.enabled) return undefined;
@@ -115,10 +120,10 @@ export class Callers {
   }
 }
 
-/** Messages that may come in before a call begins; whoever sends more is turned away. */
+/** The maximum number of messages buffered before a call starts. A call that sends more is rejected. */
 const heldMessagesMax = 100;
 
-/** A streaming call whose caller is not known yet: what comes in waits. */
+/** Buffers the events of a streaming call until its caller has been identified. */
 class HeldCall implements CallEvents {
   readonly #call: ServerCall;
   #waiting: ((events: CallEvents) => void)[] = [];

@@ -4,16 +4,25 @@ import type { Bcrypt } from '../../platform/credentials.ts';
 import type { Random } from '../../platform/random.ts';
 import { EtcdError, tooManyRequestsError } from '../errors.ts';
 
-/** bcrypt looks at no more; Go's refuses longer passwords rather than to cut them. */
+/**
+ * bcrypt ignores anything beyond this length. Go's implementation rejects longer passwords instead of
+ * truncating.
+ */
 const passwordBytesMax = 72;
 
-/** Passwords in work at once; more are refused: each costs a tenth of a second, and whoever asks need not be anybody yet. */
+/**
+ * The maximum number of concurrent hashes. Each takes about 100 ms, and unauthenticated callers can request
+ * them.
+ */
 const passwordsMax = 1000;
 
-/** bcrypt's own base64 (OpenBSD's). */
+/** The base64 alphabet of bcrypt (OpenBSD). */
 const alphabet = './ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 
-/** Hashes and compares passwords by bcrypt, where requests come in: the log never carries one. */
+/**
+ * Hashes and compares passwords with bcrypt on the member that receives the request, so that no plaintext
+ * password enters the log.
+ */
 export class Passwords {
   readonly #bcrypt: Bcrypt;
   readonly #random: Random;
@@ -28,7 +37,10 @@ export class Passwords {
     this.#cost = String(cost).padStart(2, '0');
   }
 
-  /** bcrypt's text form, with a salt of its own. Rejects with etcd's error when the password is too long. */
+  /**
+   * Returns the bcrypt hash in text form, with a random salt. Rejects with etcd's error if the password is
+   * too long.
+   */
   async hash(password: string): Promise<string> {
     if (encodeUtf8(password).length > passwordBytesMax) {
       throw new EtcdError('unknown', 'bcrypt: password length exceeds 72 bytes');
@@ -37,7 +49,7 @@ export class Passwords {
   }
 
   async matches(password: string, hash: string): Promise<boolean> {
-    // A user may have come without a hash out of another etcd's log: nothing fits.
+    // A user imported from etcd may have no valid hash. No password matches it.
     if (!/^\$2[aby]\$\d\d\$.{53}$/.test(hash)) return false;
     return equalInConstantTime(await this.#run(password, hash.slice(0, 29)), hash);
   }
@@ -52,7 +64,7 @@ export class Passwords {
     }
   }
 
-  /** 16 random bytes in 22 characters; the last one carries two bits. */
+  /** Returns 16 random bytes encoded as 22 characters. The last character carries two bits. */
   #salt(): string {
     let salt = '';
     let bits = 0;
@@ -69,7 +81,7 @@ export class Passwords {
   }
 }
 
-/** How long it takes says nothing about where the two differ. */
+/** Compares two strings in a time that does not depend on where they differ. */
 function equalInConstantTime(a: string, b: string): boolean {
   let difference = a.length ^ b.length;
   for (let i = 0; i < a.length; i++) difference |= a.charCodeAt(i) ^ b.charCodeAt(i % b.length);

@@ -4,7 +4,7 @@ import type { TokenSigner } from '../../platform/credentials.ts';
 import { EtcdError } from '../errors.ts';
 import type { TokenProvider } from './token-provider.ts';
 
-/** Verified tokens that are remembered until they expire, so that a request costs no signature. */
+/** The size of the cache of verified tokens, which saves a signature check on each request. */
 export const verifiedTokensMax = 10_000;
 
 interface Verified extends AuthInfo {
@@ -12,8 +12,9 @@ interface Verified extends AuthInfo {
 }
 
 /**
- * JSON Web Tokens with etcd's claims: `username`, `revision` (of the auth store, when it was signed: any change of the rules
- * makes the token old) and `exp`. No member needs to be told of them, and none can take one back.
+ * JSON Web Tokens with etcd's claims: `username`, `exp`, and `revision`, which is the auth store's revision
+ * at signing. Any change to the auth store makes a token outdated. Tokens are not replicated and cannot be
+ * revoked.
  */
 export class SignedTokens implements TokenProvider {
   readonly #signer: TokenSigner;

@@ -4,16 +4,16 @@ import type { Clock } from '../../platform/clock.ts';
 import type { Random } from '../../platform/random.ts';
 import type { TokenProvider } from './token-provider.ts';
 
-/** How long a token lives after its last use, unless told otherwise. */
+/** The default lifetime of a token after its last use. */
 export const simpleTokenTtlSecondsDefault = 300;
 
-/** Tokens that this member remembers; then the one that was not used for the longest time goes. */
+/** The maximum number of tokens that a member holds. Beyond it, the least recently used one is evicted. */
 export const simpleTokensMax = 100_000;
 
 const prefixLength = 16;
 const letters = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
 
-/** What simple tokens need of a member (EtcdServer has it). */
+/** The part of EtcdServer that simple tokens use. */
 export interface TokenMember {
   readonly auth: AuthStore;
   readonly applied: Index;
@@ -26,16 +26,17 @@ interface Token {
 }
 
 /**
- * etcd's simple tokens (server/auth/simple_token.go): `<16 random letters>.<index of the log entry>`. The log tells every member
- * of each token, so that it is good at all of them; no signature. They are in memory only: after a restart, or a snapshot
- * from another member, clients authenticate again, as they do when a token has expired.
+ * etcd's simple tokens (server/auth/simple_token.go): `<16 random letters>.<index of the log entry>`. They
+ * are unsigned and replicated through the log, so every member accepts them. They are held only in memory:
+ * after a restart or a snapshot installation, clients must authenticate again, as they do when a token
+ * expires.
  */
 export class SimpleTokens implements TokenProvider, TokenObserver {
   readonly #member: TokenMember;
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #ttlMillis: number;
-  /** In the order of their last use, which is that of their expiry. */
+  /** Ordered by last use, and therefore by expiry. */
   readonly #tokens = new Map<string, Token>();
   #store: AuthStore | undefined;
 
@@ -71,8 +72,8 @@ export class SimpleTokens implements TokenProvider, TokenObserver {
     if (known !== undefined) return known;
     const index = indexOf(token);
     if (index === undefined || index <= this.#member.applied) return undefined;
-    // Another member gave it out; this one is behind. etcd waits for the index, for ever if there is none such; but what was
-    // given out is applied here after one linearizable read.
+    // Another member issued the token, and this one lags behind. etcd waits for the token's index, forever if
+    // that index never comes. One linearizable read is enough to apply every token issued so far.
     return this.#member.linearizableRead().then(() => this.#lookUp(token));
   }
 
@@ -115,7 +116,10 @@ export class SimpleTokens implements TokenProvider, TokenObserver {
     }
   }
 
-  /** A snapshot of another member's state comes as another store: what happened to the users until then is not known. */
+  /**
+   * Observes the current auth store. Installing a snapshot replaces the store and hides the user changes in
+   * between, so all tokens are dropped.
+   */
   #attach(): void {
     const { auth } = this.#member;
     if (this.#store === auth) return;

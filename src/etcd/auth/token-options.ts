@@ -10,20 +10,24 @@ const jwtTtlSecondsDefault = 300;
 export interface TokenOptions {
   /** etcd's `--auth-token`: `simple`, or `jwt,pub-key=FILE,priv-key=FILE,sign-method=RS256,ttl=5m`. */
   readonly authToken: string;
-  /** Of simple tokens. */
+  /** The lifetime of simple tokens. */
   readonly ttlSeconds: number;
-  /** The text of a key's file. Throws a sentence. */
+  /** Reads a key file as text. Throws an error with a user-facing message. */
   readonly readFile: (path: string) => string;
-  /** Absent where tokens cannot be signed: then only `simple` is known. */
+  /** Absent on platforms that cannot sign tokens, which then support only `simple`. */
   readonly openSigner?: OpenTokenSigner;
 }
 
-/** What is wrong with `--auth-token`, in a sentence. */
+/** Reports an invalid `--auth-token` value. */
 export class TokenOptionsError extends Error {
   override readonly name = 'TokenOptionsError';
 }
 
-/** The tokens that `options.authToken` asks for. @throws TokenOptionsError; what `readFile` throws */
+/**
+ * Creates the token provider that `options.authToken` specifies.
+ *
+ * @throws TokenOptionsError, or the error of `readFile`
+ */
 export async function openTokenProvider(
   member: TokenMember,
   platform: { readonly clock: Clock; readonly random: Random },
@@ -73,7 +77,7 @@ const secondsOfUnit: Readonly<Record<string, number>> = {
   ns: 1e-9,
 };
 
-/** Go's notation of a duration: `5m`, `1h30m`. */
+/** Parses a Go duration such as `5m` or `1h30m` into seconds. */
 function ttlSeconds(text: string | undefined): number {
   if (text === undefined || text === '') return jwtTtlSecondsDefault;
   if (!/^(\d+(\.\d+)?(h|ms|m|us|ns|s))+$/.test(text)) {

@@ -1,11 +1,19 @@
 import type { AuthInfo } from '../../mvcc/auth/auth-store.ts';
 
-/** What stands for a user in the requests after Authenticate. */
+/** Issues and checks the tokens that identify a user in requests after Authenticate. */
 export interface TokenProvider {
-  /** What Authenticate puts into the log for every member to know; empty when they need not. */
+  /**
+   * Returns the token prefix that Authenticate replicates through the log, or '' if tokens are not
+   * replicated.
+   */
   prefix(): string;
-  /** The token for `username`. `applied` is what the log made of the prefix. Rejects when it can only verify. */
+  /**
+   * Returns the token for `username`. `applied` is the token that applying the log entry built from the
+   * prefix. Rejects if the provider can only verify tokens.
+   */
   issue(username: string, authRevision: number, applied: string): Promise<string>;
-  /** For whom `token` stands; undefined for nobody. A promise only when something must be waited for. */
+  /**
+   * Returns the token's user, or undefined if the token is invalid. Returns a promise only if it has to wait.
+   */
   identify(token: string): AuthInfo | undefined | Promise<AuthInfo | undefined>;
 }

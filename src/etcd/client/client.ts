@@ -14,17 +14,17 @@ import type {
 } from '../../mvcc/types.ts';
 import type { MemberId, Term } from '../../raft/types.ts';
 
-/** What the services are made of, so that a user of the store needs no other import. */
+/** Re-exports the request and response types, so that users of the store need no other import. */
 export type * from '../../mvcc/types.ts';
 export { prefixEnd, revision } from '../../mvcc/types.ts';
 export { noMember } from '../../raft/types.ts';
 
 /**
- * The store as its users see it: etcd v3's services. The API server knows nothing else of the store, so
- * a member in this process, one on another thread, or a real etcd can stand behind it.
+ * The client interface of the store: etcd v3's services. The API server depends on nothing else of the store,
+ * so it works with a member in the same thread, a member on another thread, or a real etcd.
  *
- * Promises: writes and linearizable reads are linearizable. A call that rejects with `unavailable` or
- * `deadline-exceeded` may or may not have taken effect; no implementation retries a write.
+ * Writes and non-serializable reads are linearizable. A call that rejects with `unavailable` or
+ * `deadline-exceeded` may or may not have taken effect. No implementation retries a write.
  *
  * Every method rejects with an EtcdError (etcd/errors.ts).
  */
@@ -35,29 +35,29 @@ export interface EtcdClient {
     request: DeleteRangeRequest,
   ): Promise<DeleteRangeResponse & { readonly header: ResponseHeader }>;
   txn(request: TxnRequest): Promise<TxnResponse & { readonly header: ResponseHeader }>;
-  /** Forgets all superseded revisions up to and including `revision`. */
+  /** Discards all superseded revisions up to and including `revision`. */
   compact(revision: number): Promise<{ readonly header: ResponseHeader }>;
 
   /**
-   * Watches a range. `events` is called in revision order, one revision never split, each exactly once,
-   * from `startRevision` (0 or absent: from the next change). See WatchEvents.
+   * Watches a range from `startRevision`, or from the next change if that is 0 or absent. Events are
+   * delivered exactly once and in revision order, and a revision is never split. See WatchEvents.
    */
   watch(request: WatchRequest, events: WatchEvents): Watch;
 
-  /** `id` 0n lets the server choose. `ttlSeconds` is the least time to live. */
+  /** Grants a lease that lasts at least `ttlSeconds`. An `id` of 0n lets the server choose one. */
   leaseGrant(
     ttlSeconds: number,
     id?: LeaseId,
   ): Promise<{ readonly id: LeaseId; readonly ttlSeconds: number }>;
-  /** Ends the lease and deletes its keys. */
+  /** Revokes the lease and deletes its keys. */
   leaseRevoke(id: LeaseId): Promise<void>;
-  /** Renews; resolves with 0 when the lease is unknown or has expired. */
+  /** Renews the lease. Resolves with its new TTL in seconds, or 0 if it is unknown or has expired. */
   leaseKeepAlive(id: LeaseId): Promise<number>;
 
   status(): Promise<MemberStatus>;
 }
 
-/** The same store, but for `calls`. */
+/** Returns a client that delegates to `etcd`, except for the methods that `calls` overrides. */
 export function withCalls(etcd: EtcdClient, calls: Partial<EtcdClient>): EtcdClient {
   return {
     range: (request) => etcd.range(request),
@@ -75,14 +75,14 @@ export function withCalls(etcd: EtcdClient, calls: Partial<EtcdClient>): EtcdCli
 }
 
 export interface ReadOptions {
-  /** Serve from this member's own state, possibly stale, without asking the quorum. */
+  /** Reads the member's local state without contacting a quorum. The result may be stale. */
   readonly serializable?: boolean;
 }
 
 export interface ResponseHeader {
   readonly clusterId: string;
   readonly memberId: MemberId;
-  /** The store's revision when the request was applied (for a read: when it was served). */
+  /** The store's revision when the write was applied or the read was served. */
   readonly revision: Revision;
   readonly raftTerm: Term;
 }
@@ -90,35 +90,36 @@ export interface ResponseHeader {
 export interface WatchRequest extends KeyRange {
   readonly startRevision?: number;
   readonly prevKv?: boolean;
-  /** Also send `progress` now and then while nothing happens. */
+  /** Requests periodic `progress` notifications while the range is idle. */
   readonly progressNotify?: boolean;
   readonly filters?: readonly ('no-put' | 'no-delete')[];
 }
 
 export interface WatchEvents {
-  /** The watch stands; events after `revision` will come. Called first, once. */
+  /** Called once, first, when the watch is established. Events after `revision` will follow. */
   created(revision: Revision): void;
-  /** All watched changes of one or more whole revisions; `revision` is the newest contained. */
+  /** Delivers all watched changes of one or more whole revisions. `revision` is the newest of them. */
   events(events: readonly Event[], revision: Revision): void;
-  /** Nothing in the range happened up to `revision` that was not delivered. */
+  /** Reports that all events in the range up to `revision` have been delivered. */
   progress(revision: Revision): void;
   /**
-   * The watch has ended, and nothing follows. `compactRevision` is set when the start was compacted away:
-   * list again from there. Otherwise resume from the last revision seen + 1.
+   * Called last, when the watch has ended. If `compactRevision` is set, the watch's position was compacted
+   * and the caller must list again. Otherwise it can resume from the last revision seen + 1.
    */
   closed(end: { readonly compactRevision?: Revision; readonly reason: string }): void;
 }
 
 export interface Watch {
   /**
-   * Stops and resumes `events`, for a consumer that is slower than the store: meanwhile nothing is held for it. It then gets all
-   * it missed, or is told that it was compacted.
+   * Suspends `events` until `resume`, for a consumer that is slower than the store. Nothing is buffered
+   * meanwhile. After resuming, the consumer receives everything it missed, or the watch closes because of a
+   * compaction.
    */
   pause(): void;
   resume(): void;
-  /** Asks for a `progress` as soon as everything up to now is delivered. */
+  /** Requests a `progress` notification once everything up to now has been delivered. */
   requestProgress(): void;
-  /** No callback runs after this. Idempotent. */
+  /** Cancels the watch. No callback runs afterwards. Idempotent. */
   cancel(): void;
 }
 

@@ -7,17 +7,22 @@ import { EtcdError, grpcCodes, tooManyRequestsError } from '../errors.ts';
 import { AuthenticateRequest, AuthenticateResponse } from '../proto/rpc.ts';
 
 export interface GrpcEtcdClientOptions {
-  /** The members' client addresses; at least one. */
+  /** The members' client addresses. There must be at least one. */
   readonly endpoints: readonly Address[];
-  /** `mutual`: TLS with this host's certificate and authority. Default `none`. */
+  /** `mutual` uses TLS with this host's certificate and CA. Defaults to `none`. */
   readonly tls?: 'mutual' | 'none' | TlsMaterial;
-  /** Whoever calls, where auth is on. While it is off they are not needed, and not refused. */
+  /** The user to authenticate as. Ignored while the cluster has auth disabled. */
   readonly credentials?: EtcdCredentials;
-  /** How long one endpoint may take for one call. Default 10 s: longer than etcd itself waits for a quorum. */
+  /**
+   * The timeout for one call to one endpoint. Defaults to 10 s, which is longer than etcd waits for a quorum.
+   */
   readonly requestTimeoutMillis?: number;
-  /** Default 2 s. */
+  /** The timeout for connecting to an endpoint. Defaults to 2 s. */
   readonly connectTimeoutMillis?: number;
-  /** Silence after which a member is pinged, and how long its answer may take. Default 10 s (etcd allows 5 s) and 5 s. */
+  /**
+   * The idle time before a ping, and the timeout for its reply. Defaults to 10 s (etcd's minimum is 5 s) and
+   * 5 s.
+   */
   readonly keepalive?: { readonly intervalMillis: number; readonly timeoutMillis: number };
 }
 
@@ -27,43 +32,51 @@ export interface EtcdCredentials {
 }
 
 /**
- * Why a stream ended: its endpoint failed, and is at rest now; its token is no good there, and the next stream gets another, at
- * another endpoint if it can; or whatever it was for is not wanted, which would be so at another endpoint, too.
+ * Why a stream ended:
+ * - `broken`: its endpoint failed and is now in backoff.
+ * - `token`: its token was rejected. The next stream gets a new one, at another endpoint if possible.
+ * - `refused`: the request was rejected, and any other endpoint would reject it too.
  */
 export type EndCause = 'broken' | 'token' | 'refused';
 
-/** What the owner of a stream hears. */
+/** The callbacks of a stream's owner. */
 export interface EtcdStreamEvents {
-  /** First: the stream is there to be sent to. */
+  /** Called first, when the stream is ready for sending. */
   opened(stream: EtcdStream): void;
   message(bytes: Uint8Array): void;
-  /** Once, last, unless the owner ended it. */
+  /** Called once, last, unless the owner ended the stream itself. */
   ended(error: EtcdError, cause: EndCause): void;
 }
 
-/** A stream at one endpoint. */
+/** A stream to one endpoint. */
 export interface EtcdStream {
   send(message: Uint8Array): void;
-  /** Ends it; no event follows. Idempotent. */
+  /** Ends the stream. No event follows. Idempotent. */
   end(): void;
-  /** As `end`, because the endpoint is silent. */
+  /** Ends the stream and marks its endpoint as failed. */
   abandon(reason: string): void;
-  /** As `end`, because its token was refused. False when there are no credentials to get another with. */
+  /**
+   * Abandons the stream and discards its token. Does nothing and returns false if the client has no
+   * credentials.
+   */
   refuseToken(reason: string): boolean;
 }
 
-/** Unary calls without an answer; one more is refused. */
+/** The maximum number of unary calls in flight. Further calls are rejected. */
 const callsMax = 10_000;
-/** Tokens in a row that a stream may be refused for: a member that lags behind may not know one that another gave out. */
+/**
+ * The maximum number of consecutive token rejections on a stream. A lagging member may not yet know a token
+ * that another member issued.
+ */
 export const tokenRefusalsMax = 5;
-/** How long a call waits for an endpoint's rest to end before it tries it all the same. */
+/** The longest that a call waits for an endpoint's backoff before it tries the endpoint anyway. */
 const restMillisMax = 500;
 const requestMillisDefault = 10_000;
 const connectMillisDefault = 2_000;
 const keepaliveDefault = { intervalMillis: 10_000, timeoutMillis: 5_000 };
 const leaderChanged = 'etcdserver: leader changed';
 const learner = 'etcdserver: rpc not supported for learner';
-/** What a stream that could be served elsewhere does not end with. */
+/** Status codes that another endpoint would return too, so the stream is not retried. */
 const refusalCodes = new Set<number>([
   grpcCode.invalidArgument,
   grpcCode.notFound,
@@ -72,7 +85,10 @@ const refusalCodes = new Set<number>([
   grpcCode.unauthenticated,
 ]);
 const authNotEnabled = 'etcdserver: authentication is not enabled';
-/** Refusals before anything was done, which another token may cure (clientv3's shouldRefreshToken). */
+/**
+ * Errors that are returned before a request has any effect, and that a new token may fix (clientv3's
+ * shouldRefreshToken).
+ */
 const tokenRefusals = [
   'etcdserver: invalid auth token',
   'etcdserver: revision of auth store is old',
@@ -80,13 +96,13 @@ const tokenRefusals = [
 ];
 
 /**
- * Calls of a cluster: which endpoint, with whose token, and what may be said again.
+ * Sends calls to a cluster: selects the endpoint, attaches the token, and retries where that is safe.
  *
  * Invariants
- *   E1  A call of which a byte may have been sent is repeated only if it changes nothing, or was refused for its token: that
- *       comes before anything is done.
- *   E2  A call is tried at most once more than there are endpoints, and each time with a time limit.
- *   E3  Tokens are asked for once, whoever waits.
+ * - A call of which any byte may have been sent is retried only if it is idempotent, or if its token was
+ *   rejected, which happens before the call has any effect.
+ * - A call makes at most one more attempt than there are endpoints, and each attempt has a timeout.
+ * - Concurrent calls share one Authenticate request.
  */
 export class GrpcCalls {
   readonly #platform: Platform;
@@ -94,7 +110,7 @@ export class GrpcCalls {
   readonly #credentials: EtcdCredentials | undefined;
   readonly requestTimeoutMillis: number;
   #calls = 0;
-  /** Its value is undefined while auth is off. */
+  /** Resolves with undefined if auth is disabled. */
   #token: Promise<string | undefined> | undefined;
   #closed = false;
 
@@ -117,12 +133,16 @@ export class GrpcCalls {
     return this.#closed;
   }
 
-  /** Tries of a call: all endpoints, and once more. */
+  /** The maximum number of attempts per call: one for each endpoint, plus one. */
   get attemptsMax(): number {
     return this.#endpoints.size + 1;
   }
 
-  /** One request, one reply. `repeatable`: it may be said again although it may have been done. @throws EtcdError */
+  /**
+   * Makes a unary call. `idempotent` allows a retry even if an earlier attempt may have taken effect.
+   *
+   * @throws EtcdError
+   */
   async unary(path: string, message: Uint8Array, repeatable: boolean): Promise<Uint8Array> {
     if (this.#calls >= callsMax) throw tooManyRequestsError();
     this.#calls++;
@@ -134,10 +154,10 @@ export class GrpcCalls {
   }
 
   /**
-   * Opens a stream at the endpoint to be used now, when that is no longer at rest. It ends when its member is cut off from
-   * the cluster (`hasleader`).
+   * Opens a stream to the current endpoint, after waiting for its backoff. The stream ends if that member
+   * loses its leader (`hasleader`).
    *
-   * @throws EtcdError when it gets no token, or the client is closed
+   * @throws EtcdError if authentication fails or the client is closed
    */
   async stream(path: string, events: EtcdStreamEvents): Promise<void> {
     const endpoint = await this.#rested(Number.POSITIVE_INFINITY);
@@ -190,7 +210,7 @@ export class GrpcCalls {
     });
   }
 
-  /** Calls and streams under way end. Idempotent. */
+  /** Ends all calls and streams in progress. Idempotent. */
   close(): void {
     this.#closed = true;
     this.#endpoints.close();
@@ -227,7 +247,7 @@ export class GrpcCalls {
     }
   }
 
-  /** The endpoint to use, after a time for its rest if it needs one. */
+  /** Returns the endpoint to use, after waiting up to `millisMax` for its backoff to end. */
   async #rested(millisMax: number): Promise<Endpoint> {
     const { clock } = this.#platform;
     const untilMillis = clock.monotonicMillis() + millisMax;
@@ -275,7 +295,7 @@ export function isTokenRefusal(message: string): boolean {
   return tokenRefusals.some((refusal) => message.endsWith(refusal));
 }
 
-/** Whether it is the endpoint that failed, not the call. */
+/** Reports whether the status indicates a failure of the endpoint rather than of the call. */
 function cannotServe({ code, message }: GrpcStatus): boolean {
   switch (code) {
     case grpcCode.unavailable:
@@ -298,8 +318,8 @@ function mayRepeat(error: GrpcError, repeatable: boolean): boolean {
 }
 
 /**
- * The failure under etcd's name. What the way there did to a call that was sent gets a code that says that its outcome is
- * unknown.
+ * Converts a gRPC status to an EtcdError. A transport failure of a call that was sent gets the code
+ * `unknown`, because the call may have taken effect.
  */
 function toEtcdError({ code, message }: GrpcStatus, sent: boolean): EtcdError {
   const name = grpcCodes[code];

@@ -29,13 +29,14 @@ import {
 export type { EtcdCredentials, GrpcEtcdClientOptions } from './grpc-calls.ts';
 
 /**
- * An EtcdClient of any etcd v3 cluster, over gRPC: of drydock's members and of etcd's.
+ * An EtcdClient for any etcd v3 cluster over gRPC, whether its members are drydock's or etcd's.
  *
- * Calls go to one endpoint until that fails, then to the next (grpc-endpoints.ts). Reads, renewals and calls that were not sent
- * are repeated there; a write that may have been done never is (grpc-calls.ts). Watches and renewals share one stream each
- * and go on at another endpoint when it ends: a watch with the revision after the last one delivered, so that it has
- * neither gap nor repetition (grpc-watch.ts). Watches end only when their revisions were compacted, when they are refused, or
- * with the client.
+ * Calls go to one endpoint until it fails, then to the next (grpc-endpoints.ts). Reads, lease renewals and
+ * unsent calls are retried there. A write that may have taken effect is never retried (grpc-calls.ts).
+ *
+ * All watches share one stream, and all renewals another. When a stream ends, it is reopened at another
+ * endpoint. A watch resumes after the last revision delivered, without gaps or duplicates (grpc-watch.ts). It
+ * ends only if its revision was compacted, the server rejects it, or the client is closed.
  */
 export class GrpcEtcdClient implements EtcdClient {
   readonly #calls: GrpcCalls;
@@ -94,7 +95,7 @@ export class GrpcEtcdClient implements EtcdClient {
     return this.#keepAlives.renew(id);
   }
 
-  /** Of the member at the endpoint in use. */
+  /** Returns the status of the member at the current endpoint. */
   async status(): Promise<MemberStatus> {
     const path = '/etcdserverpb.Maintenance/Status';
     const reply = await this.#calls.unary(path, pb.StatusRequest.encode({}), true);
@@ -114,14 +115,14 @@ export class GrpcEtcdClient implements EtcdClient {
     };
   }
 
-  /** Ends everything: calls fail, watches are closed. Idempotent. */
+  /** Fails all pending calls and closes all watches. Idempotent. */
   close(): void {
     this.#watches.close();
     this.#keepAlives.close();
     this.#calls.close();
   }
 
-  /** A status has no name. Empty where the caller may not know the members. */
+  /** Looks up a member's name, which StatusResponse lacks. Returns '' if the caller may not list members. */
   async #nameOf(memberId: MemberId): Promise<string> {
     try {
       const path = '/etcdserverpb.Cluster/MemberList';
@@ -141,12 +142,15 @@ export class GrpcEtcdClient implements EtcdClient {
     decode: (reply: Uint8Array) => T,
   ): Promise<T & { readonly header: ResponseHeader }> {
     const reply = await this.#calls.unary(path, message, repeatable);
-    // The wire's header is the client's, but for brands.
+    // The decoded header differs from ResponseHeader only in its branded types.
     return decoded(decode, reply) as T & { readonly header: ResponseHeader };
   }
 }
 
-/** A reply that cannot be read comes from a server that did what it was asked for, or did not. */
+/**
+ * Decodes a reply. A malformed one is reported as `unknown`, because the server may have executed the
+ * request.
+ */
 function decoded<T>(decode: (reply: Uint8Array) => T, reply: Uint8Array): T {
   try {
     return decode(reply);

@@ -3,17 +3,22 @@ import { GrpcChannel, type GrpcChannelOptions } from '../../grpc/channel.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 
-/** How long a broken endpoint is left alone: doubling, each time less a random half, so that clients do not come back in step. */
+/**
+ * The backoff of a failed endpoint doubles with each failure. Up to half is subtracted at random, so that
+ * clients do not all retry at once.
+ */
 const backoffBaseMillis = 100;
 const backoffMaxMillis = 3000;
 
-/** One member of the cluster, as a client knows it. */
+/** A client's connection to one member. */
 export class Endpoint {
   readonly name: string;
   readonly channel: GrpcChannel;
-  /** In a row, counted once per time of rest. */
+  /** The number of consecutive failures, counting at most one per backoff period. */
   failures = 0;
-  /** On the monotonic clock; until then only those come here who have no other choice. */
+  /**
+   * The end of the backoff, on the monotonic clock. Until then the endpoint is used only as a last resort.
+   */
   retryAtMillis = Number.NEGATIVE_INFINITY;
 
   constructor(name: string, channel: GrpcChannel) {
@@ -23,8 +28,9 @@ export class Endpoint {
 }
 
 /**
- * The members a client may talk to. Sticky: one is used, chosen at random first, until it fails; then the next in order
- * that is not at rest. A member that failed is tried again after its rest, and used again when the others fail.
+ * Selects the member that a client talks to. The first choice is random, and the client stays with it until
+ * it fails. It then moves to the next endpoint that is not in backoff. A failed endpoint becomes eligible
+ * again after its backoff.
  */
 export class Endpoints {
   readonly #platform: Platform;
@@ -45,7 +51,7 @@ export class Endpoints {
     return this.#endpoints.length;
   }
 
-  /** The one to use now. When all are at rest it is the one whose rest ends first. */
+  /** Returns the endpoint to use now. If all are in backoff, returns the one whose backoff ends first. */
   choose(): Endpoint {
     const current = must(this.#endpoints[this.#current]);
     if (current.failures === 0) return current;
@@ -68,7 +74,7 @@ export class Endpoints {
     return chosen;
   }
 
-  /** How long `endpoint` is still at rest. */
+  /** Returns the remaining backoff of `endpoint`. */
   restMillis(endpoint: Endpoint): number {
     if (endpoint.failures === 0) return 0;
     return Math.max(0, endpoint.retryAtMillis - this.#platform.clock.monotonicMillis());
@@ -80,7 +86,10 @@ export class Endpoints {
     endpoint.retryAtMillis = Number.NEGATIVE_INFINITY;
   }
 
-  /** It does not answer, or cannot serve. Of many calls that fail together the first one counts. */
+  /**
+   * Starts a backoff for an endpoint that is unresponsive or cannot serve. Failures during a backoff are
+   * ignored.
+   */
   failed(endpoint: Endpoint, reason: string): void {
     const nowMillis = this.#platform.clock.monotonicMillis();
     if (nowMillis < endpoint.retryAtMillis) return;

@@ -12,7 +12,7 @@ import {
 } from './grpc-calls.ts';
 import * as pb from '../proto/rpc.ts';
 
-/** Renewals without an answer; one more is refused. */
+/** The maximum number of renewals in flight. Further renewals are rejected. */
 const renewalsMax = 10_000;
 
 interface Renewal {
@@ -21,23 +21,26 @@ interface Renewal {
   attempts: number;
 }
 
-/** Renewals of leases, all on one stream, which goes on at another endpoint when it ends: renewing twice does no harm. */
+/**
+ * Renews leases over one shared stream. If the stream ends, pending renewals are resent at another endpoint,
+ * which is safe because renewal is idempotent.
+ */
 export class GrpcKeepAlives {
   readonly #calls: GrpcCalls;
-  /** In the order in which they were asked for, which is that of the answers. */
+  /** Pending renewals in request order, which is also the order of the responses. */
   readonly #renewals = new Set<Renewal>();
   #stream: EtcdStream | undefined;
   #opening = false;
-  /** In a row. */
+  /** The number of consecutive token rejections. */
   #tokenRefusals = 0;
-  /** Runs while an answer is due. */
+  /** Runs while a response is outstanding. */
   #timer: Timer | undefined;
 
   constructor(calls: GrpcCalls) {
     this.#calls = calls;
   }
 
-  /** The new time to live; 0 when the lease is unknown or has expired. @throws EtcdError */
+  /** Resolves with the new TTL in seconds, or 0 if the lease is unknown or has expired. @throws EtcdError */
   renew(id: LeaseId): Promise<number> {
     if (this.#calls.closed) return Promise.reject(closedError());
     if (this.#renewals.size >= renewalsMax) return Promise.reject(tooManyRequestsError());
@@ -80,7 +83,7 @@ export class GrpcKeepAlives {
     if (this.#timer === undefined) this.#await();
   }
 
-  /** A member that owes an answer and is silent for too long is left. */
+  /** Restarts the response timeout. When it expires, the endpoint is abandoned. */
   #await(): void {
     const { platform, requestTimeoutMillis } = this.#calls;
     this.#timer?.cancel();

@@ -16,36 +16,43 @@ import type { WatchId } from '../wire/ids.ts';
 import { encodeWatchRequest } from '../wire/requests.ts';
 import { type DecodedWatchResponse, decodeWatchResponse } from '../wire/responses.ts';
 
-/** Watches of one client; one more is closed. */
+/** The maximum number of watches per client. Further watches are closed immediately. */
 const watchesMax = 10_000;
-/** etcd answers no request for progress while a watch of the stream catches up: it is asked again, after twice the time each time. */
+/**
+ * etcd ignores a progress request while any watch on the stream is catching up, so the request is repeated
+ * with exponential backoff.
+ */
 const progressRetryMillis = { min: 100, max: 1000 };
-/** Before another stream is tried when there was no token to be had. */
+/** The delay before reopening the stream after a failure to obtain a token. */
 const reopenMillis = 200;
-/** How long after the answer to a newer request the one to an older may still come: etcd answers out of two queues. */
+/**
+ * How long the response to an older request may trail the response to a newer one. etcd sends responses from
+ * two queues.
+ */
 const overtakenMillisMax = 1000;
-/** Requests for progress without an answer; then the member is left. */
+/** The number of unanswered progress requests after which the endpoint is abandoned. */
 const requestsMax = 100;
 const compactedReason = 'etcdserver: mvcc: required revision has been compacted';
 
 type End = Parameters<WatchEvents['closed']>[0];
 
 /**
- * The watches of a client. They share one stream at one endpoint; when it ends, they all go on at the endpoint that is used then.
+ * The watches of a client. They share one stream to one endpoint. When it ends, they all resume on a new
+ * stream.
  *
  * Invariants
- *   W1  `events` carries whole revisions, each above the last one delivered: a watch resumes at `next`, and what a member
- *       sends from before it is dropped (etcd#20221).
- *   W2  `progress` is of a request that was sent after the request for the watch, never of an older one.
- *   W3  A paused watch is none of the server's: it is made again at `next` when it resumes.
- *   W4  Of a revision that comes in fragments no more is held than what has come of that revision.
+ * - `events` carries whole revisions, each above the last one delivered. A watch resumes at `next`, and older
+ *   events from the server are dropped (etcd#20221).
+ * - `progress` is only derived from a progress request that was sent after the watch's create request.
+ * - A paused watch is cancelled on the server, and created again at `next` when it resumes.
+ * - Only the fragments of the newest, incomplete revision are buffered.
  */
 export class GrpcWatches {
   readonly #calls: GrpcCalls;
   readonly #watches = new Set<GrpcWatch>();
   #stream: WatchStream | undefined;
   #opening = false;
-  /** In a row, of streams and of watches. */
+  /** The number of consecutive token rejections, of streams and of single watches. */
   #tokenRefusals = 0;
 
   constructor(calls: GrpcCalls) {
@@ -72,7 +79,7 @@ export class GrpcWatches {
     queueMicrotask(() => this.#closeAll(closedError().message));
   }
 
-  /** Asks a server for `watch`, now or when there is a stream. */
+  /** Creates `watch` on the server, now or as soon as a stream is open. */
   attach(watch: GrpcWatch): void {
     if (this.#stream === undefined) void this.#open();
     else this.#stream.create(watch);
@@ -94,7 +101,7 @@ export class GrpcWatches {
     this.#stream = undefined;
   }
 
-  /** The server refused `watch`; for its token that may be cured. */
+  /** Handles the server's rejection of `watch`. If the token was the cause, retries with a new one. */
   refused(watch: GrpcWatch, reason: string): void {
     const stream = this.#stream;
     const curable = isTokenRefusal(reason) && this.#tokenRefusals < tokenRefusalsMax;
@@ -116,7 +123,7 @@ export class GrpcWatches {
       await this.#calls.stream('/etcdserverpb.Watch/Watch', {
         opened: (opened) => {
           this.#opening = false;
-          // Whoever wanted it may have cancelled.
+          // All watches may have been cancelled while the stream was opening.
           if (this.#watches.size === 0) {
             opened.end();
             return;
@@ -147,7 +154,7 @@ export class GrpcWatches {
     this.#resume(stream);
   }
 
-  /** Its member is left: it makes no sense, or is hopelessly behind. */
+  /** Moves to another endpoint, because this one sent a malformed response or is too far behind. */
   useless(stream: WatchStream, reason: string): void {
     stream.abandon(reason);
     this.#resume(stream);
@@ -169,17 +176,17 @@ export class GrpcWatches {
   }
 }
 
-/** One watch, wherever it is served. */
+/** One watch. It outlives the streams that serve it. */
 class GrpcWatch implements Watch {
   readonly request: WatchRequest;
   readonly #consumer: WatchEvents;
   readonly #owner: GrpcWatches;
-  /** The next revision to be delivered; 0: whatever comes after the server has made the watch. */
+  /** The next revision to deliver. 0 means the first revision after the server has created the watch. */
   #next: number;
   #created = false;
   #paused = false;
   #over = false;
-  /** Of a revision that may not be complete. */
+  /** The events received so far of a revision that may be incomplete. */
   #fragments: readonly Event[] = [];
   wantsProgress = false;
 
@@ -194,12 +201,12 @@ class GrpcWatch implements Watch {
     return this.#next;
   }
 
-  /** Until it is created nothing tells where it would have to go on. */
+  /** A pause takes effect only after creation, because until then the revision to resume from is unknown. */
   get isPaused(): boolean {
     return this.#paused && this.#created;
   }
 
-  // ── The consumer's side ─────────────────────────────────────────────────────────────────────────
+  // ── Called by the consumer ──────────────────────────────────────────────────────────────────────
 
   pause(): void {
     if (this.#paused || this.#over) return;
@@ -226,9 +233,9 @@ class GrpcWatch implements Watch {
     this.#owner.over(this);
   }
 
-  // ── The server's side ───────────────────────────────────────────────────────────────────────────
+  // ── Called by the stream ────────────────────────────────────────────────────────────────────────
 
-  /** The server has made it, at its revision `at`. */
+  /** Records that the server created the watch at revision `at`. */
   created(at: Revision): void {
     this.#owner.accepted();
     if (this.#created) return;
@@ -250,13 +257,16 @@ class GrpcWatch implements Watch {
       this.#deliver(whole);
       return;
     }
-    // The next fragment may have more of the newest revision, and nothing of those before.
+    // The next fragment may continue the newest revision. All earlier revisions are complete.
     const cut = whole.findIndex(({ kv }) => kv.modRevision === newest);
     this.#fragments = whole.slice(cut);
     if (cut > 0) this.#deliver(whole.slice(0, cut));
   }
 
-  /** Whether it was told: a member that is behind the one before knows of less than was delivered. */
+  /**
+   * Delivers a progress notification and returns true, unless the member is behind what was already
+   * delivered.
+   */
   progress(at: Revision): boolean {
     if (!this.#created || at + 1 < this.#next) return false;
     this.#next = at + 1;
@@ -264,12 +274,12 @@ class GrpcWatch implements Watch {
     return true;
   }
 
-  /** No server has it now. */
+  /** Called when the watch is no longer on any stream. */
   detached(): void {
     this.#fragments = [];
   }
 
-  /** Ends it for its consumer, too. */
+  /** Ends the watch and notifies its consumer. */
   close(end: End): void {
     if (this.#over) return;
     this.#over = true;
@@ -284,42 +294,45 @@ class GrpcWatch implements Watch {
   }
 }
 
-/** A watch on a stream. */
+/** A watch's registration on a stream. */
 interface Served {
   readonly watch: GrpcWatch;
   readonly watchId: number;
-  /** The first request for progress that was sent after its consumer asked last. */
+  /** The number of the first progress request sent after the consumer last called `requestProgress`. */
   wantedRequest: number;
 }
 
-/** A request for progress that may still be answered. */
+/** A progress request that may still receive a response. */
 interface ProgressRequest {
   readonly number: number;
-  /** It was sent after the requests for the watches below this id, and before the one for this id. */
+  /** The next watch ID when the request was sent. The request covers only watches with lower IDs. */
   readonly beforeId: number;
-  /** From then on it will not be answered. */
+  /** The time after which no response is expected. */
   lostAtMillis: number;
 }
 
-/** One Watch call: the watches it serves, by the ids it has given them. */
+/** One Watch RPC and the watches on it. The client assigns the watch IDs. */
 class WatchStream {
   readonly #calls: GrpcCalls;
   readonly #owner: GrpcWatches;
   readonly #stream: EtcdStream;
   readonly #watches = new Map<WatchId, GrpcWatch>();
   readonly #served = new Map<GrpcWatch, Served>();
-  /** Asked for, and not yet answered for, in order: a refusal does not say whom it is for. */
+  /**
+   * Watches whose create requests are unanswered, in order. The order matters because a rejection may lack
+   * the ID.
+   */
   readonly #creating = new Set<WatchId>();
   #nextId = 1;
   #over = false;
-  /** Those that want progress. */
+  /** The watches that are waiting for a progress notification. */
   readonly #asking = new Set<Served>();
-  /** Oldest first. */
+  /** Unanswered progress requests, oldest first. */
   readonly #requests: ProgressRequest[] = [];
   #requestsSent = 0;
   #requestQueued = false;
   #retryMillis = progressRetryMillis.min;
-  /** Runs while an answer may be expected. */
+  /** Runs while a progress response is expected. */
   #progressTimer: Timer | undefined;
 
   constructor(calls: GrpcCalls, owner: GrpcWatches, stream: EtcdStream) {
@@ -357,7 +370,8 @@ class WatchStream {
     this.#watches.delete(served.watchId);
     this.#asking.delete(served);
     watch.detached();
-    // Also of one that the server has cancelled: etcd gives no progress to a stream with a compacted watch.
+    // Sent even if the server has cancelled the watch, because etcd sends no progress on a stream that has a
+    // compacted watch.
     this.#stream.send(encodeWatchRequest({ type: 'cancel', watchId: served.watchId }));
   }
 
@@ -374,7 +388,7 @@ class WatchStream {
     return this.#stream.refuseToken(reason);
   }
 
-  /** The stream is over; its watches are nobody's. */
+  /** Marks the stream as ended and detaches its watches. */
   forget(): void {
     this.#over = true;
     this.#progressTimer?.cancel();
@@ -395,7 +409,7 @@ class WatchStream {
       return;
     }
     const { watchId, created, canceled, events, fragment, header } = response;
-    // One that is unknown was cancelled here while the response was under way.
+    // The watch is unknown if it was cancelled locally while the response was in flight.
     const watch = this.#watches.get(watchId);
     if (created) this.#created(response);
     else if (watchId === -1) this.#progressOfAll(header.revision);
@@ -433,7 +447,7 @@ class WatchStream {
     if (served === undefined) return;
     served.wantedRequest = this.#requestsSent + 1;
     this.#asking.add(served);
-    // One at a time: the answer to the one that is out comes first, or its time is up.
+    // Sends one request at a time. The next waits until the previous one is answered or times out.
     if (this.#progressTimer === undefined) this.#queueRequest();
   }
 
@@ -462,7 +476,10 @@ class WatchStream {
     this.#retryMillis = Math.min(2 * this.#retryMillis, progressRetryMillis.max);
   }
 
-  /** The server has come as far as the request for watch `id`: what was asked before it is answered, or will be at once. */
+  /**
+   * Records that the server has processed the create request of watch `id`. Earlier progress requests will be
+   * answered shortly or never.
+   */
   #answeredUpTo(id: WatchId): void {
     const lostAtMillis = this.#calls.platform.clock.monotonicMillis() + overtakenMillisMax;
     for (const request of this.#requests) {
@@ -472,8 +489,9 @@ class WatchStream {
   }
 
   /**
-   * One answer for all watches of the stream. It does not say to which request, and some are never answered: it is taken for
-   * that of the oldest that may have one, so that no watch is told more than is true.
+   * Handles a progress response for the whole stream. It does not identify its request, and some requests are
+   * never answered. It is matched to the oldest request that is still pending, so that no watch is reported
+   * further ahead than it is.
    */
   #progressOfAll(at: Revision): void {
     const nowMillis = this.#calls.platform.clock.monotonicMillis();
@@ -485,7 +503,8 @@ class WatchStream {
       const { watch, watchId } = served;
       if (watchId >= request.beforeId || !this.#asking.has(served)) continue;
       const told = watch.progress(at);
-      // One that was not told knows more than this member, which will catch up; it may have asked again just now.
+      // Keeps waiting if the watch is ahead of this member, which will catch up, or if the consumer asked
+      // again after this request was sent.
       if (!told || served.wantedRequest > request.number) continue;
       watch.wantsProgress = false;
       this.#asking.delete(served);

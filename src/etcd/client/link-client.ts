@@ -6,15 +6,15 @@ import type { EtcdClient, MemberStatus, Watch, WatchEvents, WatchRequest } from 
 import { EtcdError, tooManyRequestsError } from '../errors.ts';
 import type { CallMethod, ClientMessage, ServerMessage } from './link-protocol.ts';
 
-/** Most calls without an answer; one more is refused. */
+/** The maximum number of calls in flight. Further calls are rejected. */
 const callsMax = 10_000;
 
 /**
- * An EtcdClient whose member is at the other end of a link.
+ * An EtcdClient for a member at the other end of a link.
  *
- * `connect` is called once with the receiver for the link's events and returns the link. When the link breaks,
- * calls in flight fail as `unavailable` (their outcome is unknown) and watches end; the client is of no
- * more use then, and `closed` resolves.
+ * `connect` is called once with the receiver of the link's events, and returns the link. When the link
+ * breaks, calls in flight fail with `unavailable` because their outcome is unknown, watches end, and `closed`
+ * resolves. The client does not reconnect.
  */
 export class LinkEtcdClient implements EtcdClient {
   readonly #link: Link;
@@ -31,7 +31,7 @@ export class LinkEtcdClient implements EtcdClient {
     });
   }
 
-  /** Resolves with the reason when the link has ended. */
+  /** Resolves with the reason when the link has closed. */
   get closed(): Promise<string> {
     return this.#closed.promise;
   }
@@ -169,7 +169,7 @@ export class LinkEtcdClient implements EtcdClient {
   }
 }
 
-/** An EtcdClient over a new link to whoever serves `address` with `serveEtcdLink`. @throws NetworkError */
+/** Connects to a member that serves `address` with `serveEtcdLink`. @throws NetworkError */
 export async function connectEtcd(links: Links, address: Address): Promise<LinkEtcdClient> {
   let receiver: LinkEvents | undefined;
   const link = await links.connect(address, {

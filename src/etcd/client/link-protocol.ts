@@ -3,8 +3,9 @@ import type { WatchRequest } from './client.ts';
 import type { GrpcCode } from '../errors.ts';
 
 /**
- * etcd calls over a message link: between an API server and the store member on another thread of the same
- * process, or on another host. One call = one `call` and one `result`; a watch = one `watch`, then events.
+ * The protocol for etcd calls over a message link, between an API server and a member on another thread or
+ * host. A call is one `call` message and one `result` or `error`. A watch is one `watch` message followed by
+ * events.
  */
 export type ClientMessage =
   | {

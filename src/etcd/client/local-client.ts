@@ -14,10 +14,10 @@ import { fromMvccError } from '../errors.ts';
 import type { Member } from '../member/member.ts';
 import type { Applied, Request } from '../member/request.ts';
 
-/** Least time to live that is granted: 1.5 election timeouts, rounded up (etcd's minTTL at defaults). */
+/** The minimum lease TTL: 1.5 election timeouts, rounded up (etcd's minTTL with default settings). */
 const ttlSecondsMin = 2;
 
-/** The EtcdClient of a member in the same thread. */
+/** An EtcdClient for a member in the same thread. */
 export class LocalEtcdClient implements EtcdClient {
   readonly #member: Member;
 
@@ -47,7 +47,7 @@ export class LocalEtcdClient implements EtcdClient {
     if (refusal !== undefined) throw fromMvccError(refusal);
     if (isReadOnly(request)) {
       await this.#member.linearizableRead();
-      // Without a write, applying changes nothing: a read-only txn runs on this member's store alone.
+      // A read-only txn changes nothing, so it runs on the local store without a log entry.
       const result = this.#member.store.txn(request);
       if (!result.ok) throw fromMvccError(result.error.code);
       return { ...result.value, header: this.#member.header() };

@@ -13,8 +13,9 @@ import type {
 } from './client.ts';
 
 /**
- * The store as somebody sees it whose keys below `from` are below `to` instead (`/registry`, `/lab/registry`): several can use one store. Other
- * keys are what they are. Neither prefix ends with a slash.
+ * Returns a client that stores the keys under `from` under `to` instead, for example `/registry` under
+ * `/lab/registry`, so that several clusters can share a store. Other keys are unchanged. Neither prefix may
+ * end with a slash.
  */
 export function withMovedKeys(client: EtcdClient, from: string, to: string): EtcdClient {
   const keys = new MovedKeys(from, to);
@@ -110,6 +111,6 @@ class MovedKeys {
 }
 
 function moveKey(key: Key, from: string, to: string): Key {
-  // The end of the range of all of them, too.
+  // The range end of the whole prefix is translated too.
   return key.startsWith(`${from}/`) || key === prefixEnd(`${from}/`) ? to + key.slice(from.length) : key;
 }

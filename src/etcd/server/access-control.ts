@@ -2,16 +2,16 @@ import { encodeUtf8 } from '../../base/bytes.ts';
 import type { HttpHandler, HttpResponse } from '../../platform/http.ts';
 
 export interface AccessOptions {
-  /** Origins whose pages may ask; `*` among them: all. */
+  /** The origins allowed by CORS. `*` allows all. */
   readonly origins: ReadonlySet<string>;
-  /** Host names by which this member may be asked without TLS; `*` among them: any. */
+  /** The Host header values accepted without TLS. `*` accepts all. */
   readonly hosts: ReadonlySet<string>;
 }
 
-/** As etcd's defaults: everybody, by any name. */
+/** etcd's defaults: all origins and all host names. */
 export const openAccess: AccessOptions = { origins: new Set(['*']), hosts: new Set(['*']) };
 
-/** Whom browsers let ask: origins are told (CORS), and a name that an attacker's DNS gave us is refused (CVE-2018-5702). */
+/** Adds CORS headers, and rejects unknown Host headers to prevent DNS rebinding (CVE-2018-5702). */
 export function controlAccess(
   handle: HttpHandler,
   { origins, hosts }: AccessOptions,
@@ -36,7 +36,7 @@ export function controlAccess(
   };
 }
 
-/** Without its port. */
+/** Strips the port and any IPv6 brackets. */
 function hostname(host: string): string {
   return host.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');
 }
