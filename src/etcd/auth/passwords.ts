@@ -31,7 +31,10 @@ export class Passwords {
 
   /** @param cost 4 to 31: the hash takes 2^cost rounds */
   constructor(bcrypt: Bcrypt, random: Random, cost: number) {
-    assert(Number.isInteger(cost) && cost >= 4 && cost <= 31, () => `not a cost of bcrypt: ${cost}`);
+    assert(
+      Number.isInteger(cost) && cost >= 4 && cost <= 31,
+      () => `invalid bcrypt cost ${cost}: expected an integer from 4 to 31`,
+    );
     this.#bcrypt = bcrypt;
     this.#random = random;
     this.#cost = String(cost).padStart(2, '0');

@@ -38,7 +38,7 @@ export async function openTokenProvider(
   if (type === 'simple') return new SimpleTokens(member, platform, options.ttlSeconds);
   if (type !== 'jwt' || options.openSigner === undefined) {
     throw new TokenOptionsError(
-      `auth: invalid auth options: ${type || 'nothing'} is no type of token; write simple or jwt`,
+      `auth: invalid auth options: unknown token type "${type}": expected simple or jwt`,
     );
   }
   const read = (name: string): string | undefined => {
@@ -59,7 +59,7 @@ function readPairs(text: string, pairs: readonly string[]): ReadonlyMap<string, 
   for (const pair of pairs) {
     const [name = '', value, ...rest] = pair.split('=');
     if (value === undefined || rest.length > 0) {
-      throw new TokenOptionsError(`auth: invalid auth options: ${pair} in ${text} is not NAME=VALUE`);
+      throw new TokenOptionsError(`auth: invalid auth options: "${pair}" in ${text}: expected NAME=VALUE`);
     }
     if (settings.has(name))
       throw new TokenOptionsError(`auth: invalid auth options: ${name} is given twice in ${text}`);
@@ -81,7 +81,9 @@ const secondsOfUnit: Readonly<Record<string, number>> = {
 function ttlSeconds(text: string | undefined): number {
   if (text === undefined || text === '') return jwtTtlSecondsDefault;
   if (!/^(\d+(\.\d+)?(h|ms|m|us|ns|s))+$/.test(text)) {
-    throw new TokenOptionsError(`auth: invalid auth options: ttl=${text} is no duration; write 5m, or 1h30m`);
+    throw new TokenOptionsError(
+      `auth: invalid auth options: ttl=${text}: expected a duration such as 5m or 1h30m`,
+    );
   }
   let seconds = 0;
   for (const [, count, unit] of text.matchAll(/(\d+(?:\.\d+)?)(h|ms|m|us|ns|s)/g)) {

@@ -38,7 +38,7 @@ export class Endpoints {
   #current: number;
 
   constructor(platform: Platform, addresses: readonly Address[], options: GrpcChannelOptions) {
-    assert(addresses.length > 0, 'an etcd client needs an endpoint');
+    assert(addresses.length > 0, 'etcd client requires at least one endpoint');
     this.#platform = platform;
     this.#endpoints = addresses.map(
       (address) =>
@@ -97,7 +97,7 @@ export class Endpoints {
     endpoint.failures++;
     endpoint.retryAtMillis = nowMillis + restMillis * (1 - this.#platform.random.float() / 2);
     if (endpoint.failures === 1) {
-      this.#platform.logger.warn('an etcd endpoint failed', { endpoint: endpoint.name, reason });
+      this.#platform.logger.warn('etcd endpoint failed', { endpoint: endpoint.name, reason });
     }
   }
 

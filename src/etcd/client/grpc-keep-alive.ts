@@ -90,7 +90,7 @@ export class GrpcKeepAlives {
     this.#timer = undefined;
     if (this.#renewals.size === 0) return;
     this.#timer = platform.clock.setTimer(requestTimeoutMillis, () => {
-      this.#stream?.abandon('no answer to a renewal');
+      this.#stream?.abandon('lease keep-alive timed out');
       this.#ended(new EtcdError('deadline-exceeded', 'context deadline exceeded'), 'broken');
     });
   }

@@ -466,7 +466,7 @@ class WatchStream {
     if (this.#over || this.#asking.size === 0) return;
     const { clock } = this.#calls.platform;
     if (this.#requests.length >= requestsMax) {
-      this.#owner.useless(this, 'no progress');
+      this.#owner.useless(this, 'progress requests went unanswered');
       return;
     }
     const number = ++this.#requestsSent;

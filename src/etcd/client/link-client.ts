@@ -158,7 +158,7 @@ export class LinkEtcdClient implements EtcdClient {
   }
 
   #close(reason: string): void {
-    this.#broken = `etcd client: the link to the member ended: ${reason}`;
+    this.#broken = `etcd client: link to member closed: ${reason}`;
     const calls = [...this.#calls.values()];
     const watches = [...this.#watches.values()];
     this.#calls.clear();

@@ -86,7 +86,7 @@ export class LocalEtcdClient implements EtcdClient {
   #answer<R extends Request>(
     applied: Applied<R>,
   ): Applied<R>['response'] & { readonly header: ResponseHeader } {
-    assert(applied.response !== null, 'this request has a response');
+    assert(applied.response !== null, 'applied request must have a response');
     return { ...applied.response, header: { ...this.#member.header(), revision: applied.revision } };
   }
 }
