@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { withMovedKeys } from '../../src/etcd/client/moved-keys.ts';
+import { withMovedKeys } from '../../src/etcd/client/remapped-prefix.ts';
 import { configMap, configMaps, Harness, pod, pods } from './harness.ts';
 import { StoreClient } from './store-client.ts';
 import { settle } from './test-platform.ts';

@@ -8,7 +8,7 @@ import { GrpcServer } from '../../grpc/server.ts';
 import type { GrpcMethods } from '../../grpc/service.ts';
 import type { KeepaliveOptions } from '../../grpc/keepalive.ts';
 import { type AccessOptions, controlAccess, openAccess } from './access-control.ts';
-import { Callers } from '../auth/callers.ts';
+import { Callers } from '../auth/authenticator.ts';
 import { Passwords } from '../auth/passwords.ts';
 import { openTokenProvider } from '../auth/token-options.ts';
 import { countCalls } from './call-metrics.ts';

@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 
-import { Callers } from '../../../src/etcd/auth/callers.ts';
+import { Callers } from '../../../src/etcd/auth/authenticator.ts';
 import { inlineBcrypt } from '../../../src/etcd/auth/inline-bcrypt.ts';
 import { Passwords } from '../../../src/etcd/auth/passwords.ts';
 import { SignedTokens } from '../../../src/etcd/auth/signed-tokens.ts';

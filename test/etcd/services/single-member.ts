@@ -3,7 +3,7 @@ import { concatBytes } from '../../../src/base/bytes.ts';
 import { apply } from '../../../src/etcd/member/applier.ts';
 import { writeApplied } from '../../../src/etcd/storage/applied-state.ts';
 import { inlineBcrypt } from '../../../src/etcd/auth/inline-bcrypt.ts';
-import { Callers } from '../../../src/etcd/auth/callers.ts';
+import { Callers } from '../../../src/etcd/auth/authenticator.ts';
 import { Passwords } from '../../../src/etcd/auth/passwords.ts';
 import { SimpleTokens } from '../../../src/etcd/auth/simple-tokens.ts';
 import type { Watch, WatchEvents, WatchRequest } from '../../../src/etcd/client/client.ts';

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 
 import type { EtcdClient } from '../../../etcd/client/client.ts';
 import { GrpcEtcdClient } from '../../../etcd/client/grpc-client.ts';
-import { withMovedKeys } from '../../../etcd/client/moved-keys.ts';
+import { withMovedKeys } from '../../../etcd/client/remapped-prefix.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { readStoreTls } from './tls.ts';
 import { readUrls } from '../etcd/flags.ts';
