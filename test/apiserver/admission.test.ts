@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 
 import type { Toleration } from '../../src/api/types/node.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
-import type { AdmissionContext, ObjectRequest } from '../../src/apiserver/admission/admission.ts';
+import type { AdmissionContext } from '../../src/apiserver/admission/plugin.ts';
+import type { ObjectRequest } from '../../src/apiserver/admission/attributes.ts';
 import { defaultTolerationSeconds } from '../../src/apiserver/admission/default-toleration-seconds.ts';
 
 function admitted(tolerations?: readonly Toleration[]): readonly Toleration[] | undefined {

@@ -3,11 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { nodes } from '../../src/api/kinds/nodes.ts';
 import { pods } from '../../src/api/kinds/pods.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
-import type {
-  AdmissionContext,
-  AdmissionRequest,
-  ObjectRequest,
-} from '../../src/apiserver/admission/admission.ts';
+import type { AdmissionContext } from '../../src/apiserver/admission/plugin.ts';
+import type { AdmissionRequest, ObjectRequest } from '../../src/apiserver/admission/attributes.ts';
 import { nodeRestriction } from '../../src/apiserver/admission/node-restriction.ts';
 import { userOf } from '../../src/apiserver/authentication/user.ts';
 

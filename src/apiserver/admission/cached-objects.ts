@@ -2,7 +2,7 @@ import type { Resource } from '../../api/meta/resource.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import { compareStrings } from '../../base/order.ts';
-import type { Registries } from '../registry/registries.ts';
+import type { RegistryLookup } from '../registry/registry-lookup.ts';
 import type { Registry } from '../registry/registry.ts';
 
 /** Identifies a resource, in the version that plugins read. */
@@ -15,9 +15,9 @@ export const namespaces = { group: '', version: 'v1', resource: 'namespaces' } a
  * objects.
  */
 export class CachedObjects {
-  readonly #registries: Registries;
+  readonly #registries: RegistryLookup;
 
-  constructor(registries: Registries) {
+  constructor(registries: RegistryLookup) {
     this.#registries = registries;
   }
 

@@ -1,7 +1,8 @@
 import { readRequest, requestBytes } from '../../api/certificates/request.ts';
 import { equalJson, listOf, mapOf, textOf } from '../../api/formats/json.ts';
 import { emptyBytes } from '../../base/bytes.ts';
-import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
+import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
+import type { AdmissionRequest } from './attributes.ts';
 import { isAbout, refusal, specOf } from './requests.ts';
 
 const group = 'certificates.k8s.io';

@@ -1,5 +1,5 @@
 import type { ApiObject } from '../../api/types/meta.ts';
-import type { AdmissionContext, AdmissionPlugin } from './admission.ts';
+import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
 import { defaultOf } from './cached-objects.ts';
 import { isAbout } from './requests.ts';
 

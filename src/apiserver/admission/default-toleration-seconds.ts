@@ -1,6 +1,6 @@
 import type { Toleration } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
-import type { AdmissionContext, AdmissionPlugin } from './admission.ts';
+import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
 import { isAbout } from './requests.ts';
 
 const byDefault = { notReady: 300, unreachable: 300 };

@@ -1,6 +1,6 @@
 import { invalid } from '../../api/meta/errors.ts';
 import { listOf, mapOf } from '../../api/formats/json.ts';
-import type { AdmissionContext, AdmissionPlugin } from './admission.ts';
+import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
 import { namespaces } from './cached-objects.ts';
 
 const label = 'resource.kubernetes.io/admin-access';

@@ -2,7 +2,8 @@ import { listOf, mapOf, textOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import { amountsOf, podTotals, quantitiesOf } from '../../api/pods/totals.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
-import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
+import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
+import type { AdmissionRequest } from './attributes.ts';
 import { limitProblems } from './limits.ts';
 import { isAbout, refusal } from './requests.ts';
 

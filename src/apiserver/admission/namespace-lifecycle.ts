@@ -1,7 +1,8 @@
 import { namespaceTerminating, notFound } from '../../api/meta/errors.ts';
 import type { Namespace } from '../../api/types/core.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
-import type { AdmissionContext, AdmissionPlugin, ObjectRequest } from './admission.ts';
+import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
+import type { ObjectRequest } from './attributes.ts';
 import { namespaces } from './cached-objects.ts';
 
 /** Rejects the creation of objects in namespaces that are missing or terminating. */

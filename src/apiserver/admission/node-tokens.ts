@@ -2,7 +2,8 @@ import { notFound } from '../../api/meta/errors.ts';
 import { listOf, mapOf, textOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
-import type { AdmissionContext, AdmissionRequest } from './admission.ts';
+import type { AdmissionContext } from './plugin.ts';
+import type { AdmissionRequest } from './attributes.ts';
 import type { CachedObjects, KindPlace } from './cached-objects.ts';
 import { specOf } from './requests.ts';
 

@@ -3,7 +3,7 @@ import { storageClassOf } from '../../api/kinds/volumes.ts';
 import { compareQuantities, mustParseQuantity } from '../../api/formats/quantity.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { ResourceList } from '../../api/types/node.ts';
-import type { AdmissionContext, AdmissionPlugin } from './admission.ts';
+import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
 import { isAbout, refusal } from './requests.ts';
 
 const storageClasses = { group: 'storage.k8s.io', version: 'v1', resource: 'storageclasses' } as const;

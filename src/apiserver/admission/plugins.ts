@@ -1,4 +1,4 @@
-import type { AdmissionContext, AdmissionPlugin } from './admission.ts';
+import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
 import { certificateApproval, certificateSigning, certificateSubjectRestriction } from './certificates.ts';
 import { defaultIngressClass } from './default-ingress-class.ts';
 import { defaultStorageClass } from './default-storage-class.ts';

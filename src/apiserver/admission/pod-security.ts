@@ -11,13 +11,17 @@ import {
   violationsOf,
   violationsText,
 } from '../../api/pod-security/policy.ts';
-import type { Policy, Standard } from '../../api/pod-security/policy.ts';
+import type { Standard } from '../../api/pod-security/policy.ts';
 import type { JudgedPod } from '../../api/pod-security/violations.ts';
 import { templatePlace } from '../../api/pods/template-path.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
-import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
+import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
+import type { AdmissionRequest } from './attributes.ts';
 import { namespaces } from './cached-objects.ts';
 import { isAbout, refusal } from './requests.ts';
+import type { PodSecurityOptions } from './pod-security-options.ts';
+
+export type { PodSecurityOptions };
 
 const pods = { group: '', version: 'v1', resource: 'pods' } as const;
 
@@ -35,18 +39,6 @@ const harmless: ReadonlySet<string> = new Set([
 
 /** The maximum number of existing pods that are checked when a namespace's enforce level changes. */
 const podsCheckedMax = 3_000;
-
-/** A PodSecurityConfiguration. */
-export interface PodSecurityOptions {
-  /** The policy for namespaces without Pod Security labels. */
-  readonly defaults: Policy;
-  /** Pods that match any of these are not checked. */
-  readonly exemptions: {
-    readonly usernames: readonly string[];
-    readonly runtimeClasses: readonly string[];
-    readonly namespaces: readonly string[];
-  };
-}
 
 const byDefault: PodSecurityOptions = {
   defaults: laxPolicy,

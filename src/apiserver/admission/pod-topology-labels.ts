@@ -1,6 +1,6 @@
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { Binding, Pod } from '../../api/types/pod.ts';
-import type { AdmissionContext, AdmissionPlugin } from './admission.ts';
+import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
 
 const nodes = { group: '', version: 'v1', resource: 'nodes' } as const;
 const topologyLabels = ['topology.kubernetes.io/zone', 'topology.kubernetes.io/region'] as const;

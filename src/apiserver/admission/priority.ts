@@ -1,6 +1,7 @@
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { Pod } from '../../api/types/pod.ts';
-import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
+import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
+import type { AdmissionRequest } from './attributes.ts';
 import type { CachedObjects } from './cached-objects.ts';
 import { isAbout, refusal } from './requests.ts';
 

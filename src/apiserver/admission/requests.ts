@@ -3,7 +3,7 @@ import { mapOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import type { ApiError } from '../../api/meta/status.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
-import type { AdmissionRequest } from './admission.ts';
+import type { AdmissionRequest } from './attributes.ts';
 
 /** Reports whether the request is for the given resource itself, not for a subresource. */
 export function isAbout(request: AdmissionRequest, group: string, name: string): boolean {

@@ -13,7 +13,8 @@ import type { Quantity } from '../../api/formats/quantity.ts';
 import { evaluatorOf, isInScopes } from '../../api/quota/evaluators.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import { ownWrites } from '../requests/write-options.ts';
-import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
+import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
+import type { AdmissionRequest } from './attributes.ts';
 import { refusal, specOf } from './requests.ts';
 import { Turns } from './turns.ts';
 

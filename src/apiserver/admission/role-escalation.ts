@@ -10,7 +10,8 @@ import { compactRules, isTooWide, missingRules } from '../authorization/rbac/cov
 import { quotedList, ruleText } from '../authorization/rbac/policy-rule.ts';
 import { rbacGroup } from '../authorization/rbac/rule-resolver.ts';
 import type { Binding } from '../authorization/rbac/rule-resolver.ts';
-import type { AdmissionContext, AdmissionPlugin, ObjectRequest } from './admission.ts';
+import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
+import type { ObjectRequest } from './attributes.ts';
 
 const fullAuthority: readonly PolicyRule[] = [
   { verbs: ['*'], apiGroups: ['*'], resources: ['*'] },

@@ -3,7 +3,8 @@ import { mergeTolerations } from '../../api/nodes/toleration.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { ResourceList, Toleration } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
-import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
+import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
+import type { AdmissionRequest } from './attributes.ts';
 import { makesPod, refusal, specOf } from './requests.ts';
 
 const runtimeClasses = { group: 'node.k8s.io', version: 'v1', resource: 'runtimeclasses' } as const;

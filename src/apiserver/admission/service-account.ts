@@ -5,7 +5,8 @@ import { isMirror } from '../../api/pods/annotations.ts';
 import { secretReferences } from '../../api/pods/secret-references.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { Pod } from '../../api/types/pod.ts';
-import type { AdmissionContext, AdmissionPlugin, AdmissionRequest } from './admission.ts';
+import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
+import type { AdmissionRequest } from './attributes.ts';
 import { makesPod, refusal } from './requests.ts';
 
 const serviceAccounts = { group: '', version: 'v1', resource: 'serviceaccounts' } as const;

@@ -1,5 +1,5 @@
 import type { ApiObject } from '../../api/types/meta.ts';
-import type { AdmissionPlugin } from './admission.ts';
+import type { AdmissionPlugin } from './plugin.ts';
 import { isAbout } from './requests.ts';
 
 const finalizers = {

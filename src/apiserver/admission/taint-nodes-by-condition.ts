@@ -1,5 +1,5 @@
 import type { Node, Taint } from '../../api/types/node.ts';
-import type { AdmissionPlugin } from './admission.ts';
+import type { AdmissionPlugin } from './plugin.ts';
 import { isAbout } from './requests.ts';
 
 const notReady: Taint = { key: 'node.kubernetes.io/not-ready', effect: 'NoSchedule' };

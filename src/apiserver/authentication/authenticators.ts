@@ -4,7 +4,7 @@ import type { CachedObjects } from '../admission/cached-objects.ts';
 import { Authentication } from './authentication.ts';
 import { clientCertificate } from './client-certificate.ts';
 import { OpenIdTokens } from './openid/openid-tokens.ts';
-import type { OpenIdIssuer } from './openid/openid-tokens.ts';
+import type { OpenIdIssuer } from './openid/issuer.ts';
 import { requestHeader } from './request-header.ts';
 import type { RequestHeaderOptions } from './request-header.ts';
 import { BearerTokens } from './tokens/bearer-tokens.ts';

@@ -2,7 +2,7 @@ import { forbidden, forbiddenPath } from '../../api/meta/errors.ts';
 import { fieldRequirementsOf } from '../../api/meta/selector.ts';
 import type { ApiError } from '../../api/meta/status.ts';
 import type { User } from '../authentication/user.ts';
-import type { Registries } from '../registry/registries.ts';
+import type { RegistryLookup } from '../registry/registry-lookup.ts';
 import type { RequestInfo } from '../requests/request-info.ts';
 import { aggregate } from './authorizer.ts';
 import type { Attributes, Authorizer, RulesOfUser, Verdict } from './authorizer.ts';
@@ -30,7 +30,7 @@ export class Authorization implements Authorizer {
   #authorizers: readonly Authorizer[] = [];
 
   /** Before, nobody may do anything. */
-  start(modes: readonly AuthorizationMode[], registries: Registries, webhook?: Authorizer): void {
+  start(modes: readonly AuthorizationMode[], registries: RegistryLookup, webhook?: Authorizer): void {
     this.rules.start(registries);
     this.#authorizers = authorizersOf(modes, this.rules, registries, webhook);
   }

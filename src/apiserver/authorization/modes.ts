@@ -1,5 +1,5 @@
 import { must } from '../../base/assert.ts';
-import type { Registries } from '../registry/registries.ts';
+import type { RegistryLookup } from '../registry/registry-lookup.ts';
 import type { Authorizer } from './authorizer.ts';
 import { NodeAuthorizer } from './node/node-authorizer.ts';
 import { RbacAuthorizer } from './rbac/rbac-authorizer.ts';
@@ -38,7 +38,7 @@ const alwaysDeny: Authorizer = {
 export function authorizersOf(
   asked: readonly AuthorizationMode[],
   rules: RuleResolver,
-  registries: Registries,
+  registries: RegistryLookup,
   webhook?: Authorizer,
 ): readonly Authorizer[] {
   const create: Readonly<Record<AuthorizationMode, () => Authorizer>> = {

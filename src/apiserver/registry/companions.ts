@@ -1,4 +1,4 @@
-import type { Change } from '../storage/storage.ts';
+import type { Change } from '../storage/claims.ts';
 
 /** What plugins want written together with an object, or not at all. One for each attempt to write it. */
 export class Companions {

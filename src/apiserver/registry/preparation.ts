@@ -9,7 +9,7 @@ import { formatTime } from '../../api/formats/time.ts';
 import type { ApiObject, NewObject, ObjectMeta } from '../../api/types/meta.ts';
 import { assert } from '../../base/assert.ts';
 import type { Platform } from '../../platform/platform.ts';
-import type { Admission, AdmissionRequest } from '../admission/admission.ts';
+import type { AdmissionChain, AdmissionRequest } from '../admission/attributes.ts';
 import { Conversions } from './conversions.ts';
 import type { Kinds } from './conversions.ts';
 import type { Companions } from './companions.ts';
@@ -62,10 +62,10 @@ export interface SentObject {
 export class Preparation {
   readonly #platform: Platform;
   readonly #resource: Resource;
-  readonly #admission: Admission;
+  readonly #admission: AdmissionChain;
   readonly #kinds: Kinds;
 
-  constructor(platform: Platform, resource: Resource, admission: Admission, kinds: Kinds) {
+  constructor(platform: Platform, resource: Resource, admission: AdmissionChain, kinds: Kinds) {
     this.#platform = platform;
     this.#resource = resource;
     this.#admission = admission;

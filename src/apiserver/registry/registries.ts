@@ -14,6 +14,7 @@ import { EventLease } from '../storage/event-lease.ts';
 import { leaseHooks } from '../storage/fence.ts';
 import { convertedByRule } from './conversions.ts';
 import { Registry } from './registry.ts';
+import type { RegistryLookup } from './registry-lookup.ts';
 import { AddressRange } from '../services/address-range.ts';
 import { defaultNodePorts } from '../services/port-range.ts';
 import type { PortRange } from '../services/port-range.ts';
@@ -53,7 +54,7 @@ interface RegistriesOptions extends StorageOptions {
  * What is served right now, each resource with its storage and cache: the built-in kinds, and those that clients
  * define while the server runs.
  */
-export class Registries {
+export class Registries implements RegistryLookup {
   readonly #platform: Platform;
   readonly #options: RegistriesOptions;
   readonly #admission: Admission;

@@ -20,7 +20,7 @@ import type { ApiError } from '../../api/meta/status.ts';
 import type { ApiObject, NewObject } from '../../api/types/meta.ts';
 import type { Key } from '../../etcd/client/client.ts';
 import type { Platform } from '../../platform/platform.ts';
-import type { Admission } from '../admission/admission.ts';
+import type { AdmissionChain } from '../admission/attributes.ts';
 import type { DeleteOptions } from '../requests/delete-options.ts';
 import { decideDeletion, isDoomed } from './deletion.ts';
 import type { EncodedObject } from '../serialization/encoded-object.ts';
@@ -33,9 +33,11 @@ import type { ListResult } from './lister.ts';
 import { Preparation } from './preparation.ts';
 import type { SentObject, UpdateOptions } from './preparation.ts';
 import type { RevisionReader } from '../storage/revision-reader.ts';
-import type { Change, Claims, Decision, Settled, Storage } from '../storage/storage.ts';
+import type { Decision, Settled, Storage } from '../storage/storage.ts';
+import type { Change, Claims } from '../storage/claims.ts';
 import type { WatchCache } from '../watch/watch-cache.ts';
 import type { WriteOptions } from '../requests/write-options.ts';
+import type { RegistryHooks } from '../storage/claims.ts';
 
 /** Names tried before the client hears that none was free. */
 const generateNameAttemptsMax = 8;
@@ -44,17 +46,6 @@ const claimAttemptsMax = 16;
 type Owners = NonNullable<UpdateOptions['owners']>;
 
 const deleteCollectionPage = 500;
-
-/** What a resource does beyond its strategy, where it takes the cluster and not only the object to know. */
-export interface RegistryHooks {
-  /** Completes a valid object with what must be unique in the cluster, and names the keys it owns. */
-  allocate?(
-    object: ApiObject,
-    old: ApiObject | undefined,
-  ): Promise<{ readonly object: ApiObject; readonly claims: Claims }>;
-  /** The keys a deleted object gives back. */
-  release?(object: ApiObject): Claims;
-}
 
 /**
  * registry/: the verbs on objects, whatever kind they are of, and what becomes of an object on its way into the store. It knows
@@ -82,7 +73,7 @@ export class Registry {
       readonly storage: Storage;
       readonly cache: WatchCache;
       readonly revisions: RevisionReader;
-      readonly admission: Admission;
+      readonly admission: AdmissionChain;
       readonly kinds: Kinds;
       readonly hooks: RegistryHooks;
     },

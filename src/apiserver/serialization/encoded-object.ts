@@ -5,7 +5,6 @@ import { encodeUtf8, equalBytes } from '../../base/bytes.ts';
 import type { Key } from '../../etcd/client/client.ts';
 import { storedJsonOf, withResourceVersion } from '../storage/stored-value.ts';
 import type { ValueCodec } from '../storage/stored-value.ts';
-import type { ListRun } from './list-run.ts';
 
 /**
  * One state of an object as the store has it, and everything that is made of it: each encoding once, when
@@ -83,4 +82,10 @@ export class EncodedObject {
   at(revision: number): EncodedObject {
     return new EncodedObject(this.#codec, this.key, this.#value, revision);
   }
+}
+
+/** Objects that follow each other in a list, encoded together. The first of them keeps it. */
+export interface ListRun {
+  readonly objects: readonly EncodedObject[];
+  readonly bytes: Uint8Array;
 }

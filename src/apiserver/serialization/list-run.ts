@@ -1,15 +1,10 @@
 import { concatBytes } from '../../base/bytes.ts';
 import type { EncodedObject } from './encoded-object.ts';
+import type { ListRun } from './encoded-object.ts';
 
 /** A run's bytes are written at once, and lost when one of its objects changes. It ends with the object that makes it so long. */
 const runObjectsMax = 64;
 const runBytesMax = 256 * 1024;
-
-/** Objects that follow each other in a list, encoded together. The first of them keeps it. */
-export interface ListRun {
-  readonly objects: readonly EncodedObject[];
-  readonly bytes: Uint8Array;
-}
 
 /** Where it keeps it: each encoding has runs of its own. */
 type RunPlace = 'jsonRun' | 'protobufRun';

@@ -5,8 +5,8 @@ import type { Lease } from '../../api/types/coordination.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import { encodeUtf8, equalBytes } from '../../base/bytes.ts';
 import type { Compare, Key, KeyValue } from '../../etcd/client/client.ts';
-import type { RegistryHooks } from '../registry/registry.ts';
-import type { Claim } from './storage.ts';
+import type { RegistryHooks } from './claims.ts';
+import type { Claim } from './claims.ts';
 
 /**
  * Fencing. A leader may be replaced while a write of its is on the way, or waits in an API server that is paused: the Lease alone

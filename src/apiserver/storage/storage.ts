@@ -10,6 +10,7 @@ import { checkTurn, holds } from './fence.ts';
 import type { Fence } from './fence.ts';
 import { EncodedObject } from '../serialization/encoded-object.ts';
 import type { ValueCodec } from './stored-value.ts';
+import type { Claims, Change } from './claims.ts';
 
 /** How often a read-modify-write is tried against concurrent writers before the client hears of it. */
 export const updateAttemptsMax = 64;
@@ -42,29 +43,6 @@ export type Outcome =
   | { readonly type: 'claimed' }
   /** Other writers won `updateAttemptsMax` times in a row. */
   | { readonly type: 'contended' };
-
-export interface Claim {
-  readonly key: Key;
-  /** JSON that tells what the key is for. */
-  readonly value: unknown;
-}
-
-/** Keys an object owns besides its own (a cluster IP): taken and freed in the transaction that writes it. */
-export interface Claims {
-  readonly take?: readonly Claim[];
-  /** Written whoever had them. */
-  readonly set?: readonly Claim[];
-  readonly free?: readonly Key[];
-  /** Other objects that change with this one, or it is not written. */
-  readonly change?: readonly Change[];
-}
-
-/** A new state of an object, made of the one that had that revision. */
-export interface Change {
-  readonly key: Key;
-  readonly revision: number;
-  readonly value: Uint8Array;
-}
 
 export interface PageRequest {
   /** 0 = all. */

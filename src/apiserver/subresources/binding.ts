@@ -4,7 +4,7 @@ import type { Condition } from '../../api/types/meta.ts';
 import type { Binding, Pod } from '../../api/types/pod.ts';
 import { refuseOtherUid } from '../registry/object-version.ts';
 import { statusResponse } from '../requests/responses.ts';
-import type { SubresourceHandler } from './subresources.ts';
+import type { SubresourceHandler } from './handler.ts';
 
 /** What refusals name: the subresource, not the pod. */
 const refused = { group: '', resource: 'pods/binding' } as const;

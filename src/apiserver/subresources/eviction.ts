@@ -15,7 +15,7 @@ import type { Registry } from '../registry/registry.ts';
 import type { ResourceCall } from '../requests/resource-call.ts';
 import { statusResponse, valueResponse } from '../requests/responses.ts';
 import { ownWrites } from '../requests/write-options.ts';
-import type { SubresourceHandler } from './subresources.ts';
+import type { SubresourceHandler } from './handler.ts';
 
 /** A budget notes so many pods that are on their way out at most; more wait for the disruption controller. */
 const disruptedPodsMax = 2_000;

@@ -5,7 +5,7 @@ import { bodyInWebSocket } from '../../streaming/body-socket.ts';
 import { webSocketHeaders } from '../../streaming/web-socket.ts';
 import { kubeletLogQuery } from './log-options.ts';
 import { containerOf, nodeOfPod } from './pod-target.ts';
-import type { SubresourceHandler } from './subresources.ts';
+import type { SubresourceHandler } from './handler.ts';
 
 const base64Protocol = 'base64.binary.k8s.io';
 

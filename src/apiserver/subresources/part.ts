@@ -1,4 +1,4 @@
-import type { SubresourceHandler } from './subresources.ts';
+import type { SubresourceHandler } from './handler.ts';
 
 /** Reads the object, and writes the part of it that the subresource is about. */
 export const part: SubresourceHandler = async (call, { name }) => {

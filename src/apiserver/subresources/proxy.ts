@@ -12,7 +12,7 @@ import type { ResourceRequest } from '../requests/request-info.ts';
 import type { ResourceCall } from '../requests/resource-call.ts';
 import { withProxiedLinks } from './proxied-links.ts';
 import { requireCreate } from './streams.ts';
-import type { SubresourceHandler } from './subresources.ts';
+import type { SubresourceHandler } from './handler.ts';
 
 interface Target {
   readonly address: Address;

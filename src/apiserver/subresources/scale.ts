@@ -17,7 +17,7 @@ import { must } from '../../base/assert.ts';
 import type { View } from '../registry/preparation.ts';
 import { customPatchTypes, strategicPatchType } from '../requests/patch-body.ts';
 import { mediaTypeOf } from '../serialization/negotiation.ts';
-import type { SubresourceHandler } from './subresources.ts';
+import type { SubresourceHandler } from './handler.ts';
 
 /** Stands for replicas that a custom resource does not have, so that a patch that says none is told from one that says 0. */
 const unset = -(2 ** 31);

@@ -1,4 +1,4 @@
-import type { SubresourceHandler } from './subresources.ts';
+import type { SubresourceHandler } from './handler.ts';
 
 /** Reads the object, writes its status and nothing else. */
 export const status: SubresourceHandler = async (call) => {

@@ -12,7 +12,7 @@ import type { ResourceCall } from '../requests/resource-call.ts';
 import { containerOf, nodeOfPod } from './pod-target.ts';
 import { Relay } from './relay.ts';
 import { commandStreams, portStreams } from './relayed-streams.ts';
-import type { SubresourceHandler } from './subresources.ts';
+import type { SubresourceHandler } from './handler.ts';
 
 const v4Protocols = ['v4.channel.k8s.io', 'v4.base64.channel.k8s.io'] as const;
 const commandProtocols = ['v5.channel.k8s.io', ...v4Protocols, 'channel.k8s.io', 'base64.channel.k8s.io', ''];

@@ -1,6 +1,3 @@
-import type { Subresource } from '../../api/meta/resource.ts';
-import type { HttpResponse } from '../../platform/http.ts';
-import type { ResourceCall } from '../requests/resource-call.ts';
 import { binding } from './binding.ts';
 import { eviction } from './eviction.ts';
 import { log } from './log.ts';
@@ -10,14 +7,7 @@ import { scale } from './scale.ts';
 import { status } from './status.ts';
 import { command, portForward } from './streams.ts';
 import { token } from './token.ts';
-
-/**
- * subresources/: what hangs below an object (`pods/log`). One file and one line here for each.
- *
- * Boundary: a handler sees its call: the request, its object's registry, and how answers are written. The verb is one that the
- * subresource has.
- */
-export type SubresourceHandler = (call: ResourceCall, subresource: Subresource) => Promise<HttpResponse>;
+import type { SubresourceHandler } from './handler.ts';
 
 /** By `RESOURCE/NAME`, or by NAME where all kinds have the same. */
 export const subresourceHandlers: Readonly<Record<string, SubresourceHandler | undefined>> = {

@@ -11,7 +11,7 @@ import type { Bound } from '../authentication/tokens/service-account-tokens.ts';
 import type { ResourceCall } from '../requests/resource-call.ts';
 import { valueResponse } from '../requests/responses.ts';
 import { completeObject, withFieldManager } from '../virtual/review-objects.ts';
-import type { SubresourceHandler } from './subresources.ts';
+import type { SubresourceHandler } from './handler.ts';
 
 const kind = { group: 'authentication.k8s.io', version: 'v1', kind: 'TokenRequest' } as const;
 const defaultSeconds = 3_600;

@@ -11,7 +11,7 @@ import { listOf, mapOf, textOf } from '../../../api/formats/json.ts';
 import { err, ok } from '../../../base/result.ts';
 import type { Result } from '../../../base/result.ts';
 import type { ApiObject } from '../../../api/types/meta.ts';
-import type { AdmissionRequest } from '../admission.ts';
+import type { AdmissionRequest } from '../attributes.ts';
 import { reviewedObject, reviewOf } from './request-review.ts';
 import type { Verdicts } from './verdicts.ts';
 

@@ -3,7 +3,8 @@ import type { JsonMap } from '../../../api/formats/json.ts';
 import { matchesLabelSelector } from '../../../api/meta/selector.ts';
 import type { ApiObject, LabelSelector } from '../../../api/types/meta.ts';
 import type { Resource } from '../../../api/meta/resource.ts';
-import type { AdmissionContext, AdmissionRequest } from '../admission.ts';
+import type { AdmissionContext } from '../plugin.ts';
+import type { AdmissionRequest } from '../attributes.ts';
 import { namespaces } from '../cached-objects.ts';
 import type { CachedObjects, KindPlace } from '../cached-objects.ts';
 

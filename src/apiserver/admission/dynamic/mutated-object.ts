@@ -5,7 +5,7 @@ import { schemaTypeOfObject } from '../../../api/formats/protobuf.ts';
 import { canonicalizeAs } from '../../../api/schema/custom-object.ts';
 import type { ApiObject } from '../../../api/types/meta.ts';
 import { schemaTypeOf } from '../../requests/body.ts';
-import type { ObjectRequest } from '../admission.ts';
+import type { ObjectRequest } from '../attributes.ts';
 import { defaulted } from '../requests.ts';
 import { isNamed } from './request-review.ts';
 

@@ -1,7 +1,7 @@
 import type { JsonMap } from '../../../api/formats/json.ts';
 import type { Resource } from '../../../api/meta/resource.ts';
 import type { DeleteOptions } from '../../requests/delete-options.ts';
-import type { AdmissionRequest, ObjectRequest } from '../admission.ts';
+import type { AdmissionRequest, ObjectRequest } from '../attributes.ts';
 
 /** Returns the admission/v1 AdmissionRequest for webhooks and expressions, without uid and objects. */
 export function reviewOf(request: AdmissionRequest): JsonMap {

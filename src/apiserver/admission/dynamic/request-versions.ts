@@ -1,7 +1,8 @@
 import { apiVersionOf } from '../../../api/meta/resource.ts';
 import type { Resource } from '../../../api/meta/resource.ts';
 import type { ApiObject } from '../../../api/types/meta.ts';
-import type { AdmissionContext, AdmissionRequest } from '../admission.ts';
+import type { AdmissionContext } from '../plugin.ts';
+import type { AdmissionRequest } from '../attributes.ts';
 
 /**
  * Converts a request to an equivalent version of its resource (matchPolicy Equivalent). Rejects with

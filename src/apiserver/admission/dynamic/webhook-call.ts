@@ -15,7 +15,8 @@ import { NetworkError } from '../../../platform/errors.ts';
 import type { Address } from '../../../platform/network.ts';
 import { answerText, httpsTarget } from '../../foreign-server.ts';
 import { uuid } from '../../registry/uuid.ts';
-import type { AdmissionContext, AdmissionRequest } from '../admission.ts';
+import type { AdmissionContext } from '../plugin.ts';
+import type { AdmissionRequest } from '../attributes.ts';
 import { reviewedObject, reviewOf } from './request-review.ts';
 
 const services = { group: '', version: 'v1', resource: 'services' } as const;

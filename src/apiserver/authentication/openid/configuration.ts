@@ -8,7 +8,7 @@ import { compileClaimExpression } from './claim-expressions.ts';
 import type { ClaimExpression, ClaimRule } from './claim-expressions.ts';
 import type { ClaimMapping } from './claim-mappings.ts';
 import { unknownFields } from './known-fields.ts';
-import type { OpenIdIssuer } from './openid-tokens.ts';
+import type { OpenIdIssuer } from './issuer.ts';
 
 /** A parsed AuthenticationConfiguration: JWT issuers and anonymous access. */
 export interface AuthenticationConfiguration {

@@ -7,22 +7,10 @@ import { unprovenClaims } from '../tokens/json-web-token.ts';
 import { InvalidToken } from '../tokens/token-authenticator.ts';
 import type { User } from '../user.ts';
 import { userOfClaims } from './claim-mappings.ts';
-import type { ClaimMappings } from './claim-mappings.ts';
 import { PublishedKeys } from './published-keys.ts';
+import type { OpenIdIssuer } from './issuer.ts';
 
-/** An OIDC issuer, from the `--oidc-*` flags or an AuthenticationConfiguration. */
-export interface OpenIdIssuer extends ClaimMappings {
-  /** The https URL that its tokens have in `iss`. */
-  readonly url: string;
-  /** The URL of its discovery document, if that is not at the well-known path below `url`. */
-  readonly discoveryUrl?: string;
-  /** The PEM CA bundle for its serving certificate. If empty, the system's roots are used. */
-  readonly ca: string;
-  /** A token must be for one of these audiences. */
-  readonly audiences: readonly string[];
-  /** The accepted signing algorithms. */
-  readonly algorithms: readonly string[];
-}
+export type { OpenIdIssuer };
 
 /** A token is accepted this long before its `nbf` time, to allow for clock skew. */
 const notBeforeLeewaySeconds = 300;

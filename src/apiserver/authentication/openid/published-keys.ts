@@ -3,7 +3,7 @@ import type { JsonMap } from '../../../api/formats/json.ts';
 import { NetworkError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { answerText, httpsTarget } from '../../foreign-server.ts';
-import type { OpenIdIssuer } from './openid-tokens.ts';
+import type { OpenIdIssuer } from './issuer.ts';
 
 /** Limits the rate of fetches, because anyone can trigger one with a token for an unknown key. */
 const betweenFetchesMillis = 1_000;

@@ -2,7 +2,7 @@ import { must } from '../../../base/assert.ts';
 import { nodeOf } from '../../authentication/well-known-users.ts';
 import type { User } from '../../authentication/user.ts';
 import { tunnelPath } from '../../kubelets/tunnels.ts';
-import type { Registries } from '../../registry/registries.ts';
+import type { RegistryLookup } from '../../registry/registry-lookup.ts';
 import type { Attributes, Authorizer, ResourceAttributes, RulesOfUser, Verdict } from '../authorizer.ts';
 import { clusterRoles } from '../rbac/bootstrap/cluster-roles.ts';
 import { parseRoles } from '../rbac/bootstrap/role-text.ts';
@@ -24,7 +24,7 @@ export class NodeAuthorizer implements Authorizer {
   readonly #rules = must(parseRoles(clusterRoles).get('system:node'));
   readonly #judges: Readonly<Record<string, Judge | undefined>>;
 
-  constructor(registries: Registries) {
+  constructor(registries: RegistryLookup) {
     this.#graph.start(registries);
     const related: Judge = (node, { resource, namespace, name }) => {
       if (name === '') return refused('No Object name found');

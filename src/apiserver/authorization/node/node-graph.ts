@@ -3,7 +3,7 @@ import type { JsonMap } from '../../../api/formats/json.ts';
 import type { ApiObject } from '../../../api/types/meta.ts';
 import type { Pod } from '../../../api/types/pod.ts';
 import { mirrorCache } from '../../watch/cache-mirror.ts';
-import type { Registries } from '../../registry/registries.ts';
+import type { RegistryLookup } from '../../registry/registry-lookup.ts';
 import { referencesOf, volumeSecrets } from './pod-references.ts';
 
 /**
@@ -19,7 +19,7 @@ export class NodeGraph {
   readonly #attachments = new Edges();
   readonly #slices = new Edges();
 
-  start(registries: Registries): void {
+  start(registries: RegistryLookup): void {
     const follow = (
       [group, version, name]: readonly [group: string, version: string, name: string],
       edges: Edges,

@@ -6,7 +6,7 @@ import { must } from '../../../base/assert.ts';
 import { compareStrings } from '../../../base/order.ts';
 import type { User } from '../../authentication/user.ts';
 import { mirrorCache } from '../../watch/cache-mirror.ts';
-import type { Registries } from '../../registry/registries.ts';
+import type { RegistryLookup } from '../../registry/registry-lookup.ts';
 import { keyCharsMax } from '../../timed-cache.ts';
 
 export const rbacGroup = 'rbac.authorization.k8s.io';
@@ -54,7 +54,7 @@ export class RuleResolver {
   readonly #known = new Map<string, Grants>();
 
   /** Follows the roles and bindings from now on. */
-  start(registries: Registries): void {
+  start(registries: RegistryLookup): void {
     const registryOf = (resource: string) =>
       registries.of(must(registries.find(rbacGroup, 'v1', resource), () => `${resource} is not served`));
     for (const resource of ['roles', 'clusterroles']) {
