@@ -85,14 +85,14 @@ export async function runStandaloneProxy(
 async function openBackend(
   platform: Platform,
   client: ApiClient,
-  { mode: wanted, podCidrs, bindAddress }: StandaloneProxyOptions,
+  { mode: requested, podCidrs, bindAddress }: StandaloneProxyOptions,
   signal: AbortSignal,
 ): Promise<{ readonly mode: string; readonly backend: ProxyBackend }> {
   const commands = new NetworkCommands(platform);
-  const problem = wanted === 'userspace' ? undefined : await nftablesProblem(commands);
-  if (wanted === 'nftables' && problem !== undefined)
+  const problem = requested === 'userspace' ? undefined : await nftablesProblem(commands);
+  if (requested === 'nftables' && problem !== undefined)
     throw new UserError(`--proxy-mode nftables: ${problem.message}`, { cause: problem });
-  if (wanted === 'userspace' || problem !== undefined) {
+  if (requested === 'userspace' || problem !== undefined) {
     if (problem !== undefined)
       platform.logger.warn(
         'nftables is unavailable, relaying only node ports and locally assigned cluster IPs',
@@ -104,11 +104,11 @@ async function openBackend(
     const backend = new UserspaceBackend(platform, { serviceAddress: (ip) => ip, nodePortHost: bindAddress });
     return { mode: 'userspace', backend };
   }
-  const place = {
+  const ranges = {
     podCidrs,
     serviceCidrs: await readServiceCidrs(platform, client, signal),
   };
-  return { mode: 'nftables', backend: new NftablesBackend(platform, { commands, ...place }) };
+  return { mode: 'nftables', backend: new NftablesBackend(platform, { commands, ...ranges }) };
 }
 
 /** Lists the cluster's Service CIDRs, retrying until the API server responds or `signal` aborts. */
@@ -150,20 +150,20 @@ async function serve(
   pages: Readonly<Record<string, () => Page>>,
 ): Promise<Listener | undefined> {
   if (address === undefined) return undefined;
-  const answer = async ({ path }: { readonly path: string }) => {
+  const handle = async ({ path }: { readonly path: string }) => {
     const [name = ''] = path.split('?');
     const [status, body] = Object.hasOwn(pages, name) ? pages[name]!() : ([404, 'not found'] as const);
     const headers = { 'content-type': 'text/plain; charset=utf-8' };
     return { status, headers, body: encodeUtf8(`${body}\n`) };
   };
   try {
-    return await platform.network.http.serve(address, answer, { tls: 'none' });
+    return await platform.network.http.serve(address, handle, { tls: 'none' });
   } catch (error) {
     if (!(error instanceof NetworkError)) throw error;
     throw new UserError(`--${flag}: ${error.message}`, { cause: error });
   }
 }
 
-export async function cleanUp(platform: Platform): Promise<void> {
+export async function removeProxyRules(platform: Platform): Promise<void> {
   await new NetworkCommands(platform).nft(deleteTableScript(tableName));
 }

@@ -9,7 +9,7 @@ import { defaultDataDirectory } from '../../host/machine-address.ts';
 import { readAgentConfig } from '../../host/agent/open-agent.ts';
 import { readServerConfig } from '../../host/server/open-server.ts';
 import { issueServerCertificates } from '../../host/server/server-files.ts';
-import { certificatesBelow, renewAgentCertificates } from '../../host/admin/host-certificates.ts';
+import { findCertificates, renewAgentCertificates } from '../../host/admin/host-certificates.ts';
 
 /** Automatic renewal happens much earlier, so a certificate this close to expiry is not being renewed. */
 const expiryWarningDays = 14;
@@ -35,9 +35,7 @@ export function addCertsCommand(program: Command): void {
       )
       .option('--json', 'print JSON'),
   ).action((options: CertsOptions & { readonly json?: boolean }) => {
-    const found = dataDirectoriesOf(options).flatMap((directory) =>
-      certificatesBelow(join(directory, 'pki')),
-    );
+    const found = dataDirectoriesOf(options).flatMap((directory) => findCertificates(join(directory, 'pki')));
     if (found.length === 0)
       throw new UserError('no certificates found: this host has no server or agent data directory');
     process.stdout.write(

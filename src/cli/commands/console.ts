@@ -8,7 +8,7 @@ import { UserError } from '../../base/user-error.ts';
 import { consolePath } from '../../host/console-files.ts';
 import { readKubeconfig, usualKubeconfig } from '../../host/files/kubeconfig-file.ts';
 import { integerOption } from '../../host/options.ts';
-import { consoleAccount, readerToken } from '../../host/admin/console-token.ts';
+import { consoleAccount, createConsoleToken } from '../../host/admin/console-token.ts';
 
 /** Adds `drydock console`, which prints the URL of the web console and a token for it. */
 export function addConsoleCommand(program: Command): void {
@@ -35,7 +35,7 @@ Examples:
       const logger = new ConsoleLogger({ level: 'warn' });
       const { client } = connect({ flag: 'kubeconfig', kubeconfig, userAgent: 'drydock-console', logger });
       try {
-        const token = await readerToken(client, seconds);
+        const token = await createConsoleToken(client, seconds);
         process.stdout.write(`${readKubeconfig('kubeconfig', kubeconfig).server}${consolePath}\n${token}\n`);
       } catch (error) {
         if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;

@@ -11,7 +11,11 @@ import { readProxyConfiguration } from '../flags/proxy-configuration-file.ts';
 import { flagGroups, type FlagName } from '../flags/proxy-flag-table.ts';
 import { usageError } from '../../host/options.ts';
 import type { Address } from '../../platform/network.ts';
-import { cleanUp, runStandaloneProxy, type StandaloneProxyOptions } from '../../host/standalone-proxy.ts';
+import {
+  removeProxyRules,
+  runStandaloneProxy,
+  type StandaloneProxyOptions,
+} from '../../host/standalone-proxy.ts';
 
 const flagSet = new FlagSet<FlagName>(flagGroups);
 
@@ -41,7 +45,7 @@ async function runProxy(explicit: ExplicitFlags<FlagName>, signal: AbortSignal):
   const flags = flagSet.values(new Map([...(file?.flags ?? []), ...explicit]), (each) => warnings.push(each));
   const logger = componentLogger(flags);
   for (const warning of warnings) logger.warn(warning);
-  if (flags.cleanup === true) return cleanUp(createOsPlatform({ hostname: hostname(), logger }));
+  if (flags.cleanup === true) return removeProxyRules(createOsPlatform({ hostname: hostname(), logger }));
   const { platform, client } = connect({
     flag: 'kubeconfig',
     kubeconfig: String(flags.kubeconfig ?? ''),

@@ -8,7 +8,7 @@ import { defaultDataDirectory } from '../../host/machine-address.ts';
 import { readServerConfig } from '../../host/server/open-server.ts';
 import { refuseRunning, serverConfigFile } from '../../host/server/server-files.ts';
 import { addAdministratorOption } from '../flags/administrator-option.ts';
-import { readSnapshotContent, restore, saveSnapshot } from '../../host/admin/snapshots.ts';
+import { readSnapshotContent, restoreServer, saveSnapshot } from '../../host/admin/snapshots.ts';
 
 /** Adds `drydock snapshot`, which backs up and restores the cluster's state. */
 export function addSnapshotCommand(program: Command): void {
@@ -49,7 +49,12 @@ Agents find the cluster again by themselves. The data that were there stay besid
         );
       }
       await refuseRunning(directory, 'server');
-      const { records, replaced } = await restore(directory, config, readSnapshotContent(file, false), file);
+      const { records, replaced } = await restoreServer(
+        directory,
+        config,
+        readSnapshotContent(file, false),
+        file,
+      );
       process.stdout.write(`${records} records restored; the previous data is in ${replaced}\n`);
     });
 }

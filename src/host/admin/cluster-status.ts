@@ -49,11 +49,11 @@ export interface ServerStatus extends StoreMember {
 export interface ClusterStatus {
   readonly servers: readonly ServerStatus[];
   /** Absent if no API server responds. */
-  readonly work?: Work;
+  readonly work?: WorkloadSummary;
 }
 
 /** Summary of the nodes and workloads. The field names appear in `drydock status --json`. */
-interface Work {
+interface WorkloadSummary {
   readonly nodesReady: number;
   readonly nodeCount: number;
   /** Nodes whose kubelet at least one server can reach only through the agent's tunnel. */
@@ -84,7 +84,7 @@ interface Place {
 /** The servers of a cluster, and a Platform with credentials for them. */
 interface Servers {
   readonly platform: Platform;
-  readonly places: readonly Place[];
+  readonly locations: readonly Place[];
 }
 
 /**
@@ -94,21 +94,21 @@ interface Servers {
 export async function findServers(options: ClusterLocation): Promise<Servers> {
   const { dataDir, kubeconfig } = options;
   const isNamed = dataDir !== undefined || existsSync(join('.drydock', 'cluster.json'));
-  if (kubeconfig === undefined && isNamed) return ofThisMachine(resolve(dataDir ?? '.drydock'));
+  if (kubeconfig === undefined && isNamed) return findLocalServers(resolve(dataDir ?? '.drydock'));
   const directory = defaultDataDirectory('server');
-  const own = readServerConfig(directory);
-  if (kubeconfig === undefined && own === undefined) return ofThisMachine(resolve('.drydock'));
-  const asker = connectAsAdministrator(kubeconfig === undefined ? {} : { kubeconfig });
-  const members = (await requestJson(asker, 'GET', membersPath)) as readonly ListedMember[];
-  const places = members.map(({ name, peerUrl }) => {
-    const { host } = addressOf(peerUrl) ?? asker.server;
-    const folder = name === own?.name ? directory : undefined;
-    return { name, apiListen: { host, port: asker.server.port }, folder };
+  const localServer = readServerConfig(directory);
+  if (kubeconfig === undefined && localServer === undefined) return findLocalServers(resolve('.drydock'));
+  const admin = connectAsAdministrator(kubeconfig === undefined ? {} : { kubeconfig });
+  const members = (await requestJson(admin, 'GET', membersPath)) as readonly ListedMember[];
+  const locations = members.map(({ name, peerUrl }) => {
+    const { host } = addressOf(peerUrl) ?? admin.server;
+    const folder = name === localServer?.name ? directory : undefined;
+    return { name, apiListen: { host, port: admin.server.port }, folder };
   });
-  return { platform: asker.platform, places };
+  return { platform: admin.platform, locations };
 }
 
-async function ofThisMachine(directory: string): Promise<Servers> {
+async function findLocalServers(directory: string): Promise<Servers> {
   const plan = readKeptPlan(directory);
   if (plan === undefined) {
     throw new UserError(
@@ -119,7 +119,7 @@ async function ofThisMachine(directory: string): Promise<Servers> {
     hostname: 'drydock-status',
     tls: await loadCertificate('kubernetes-admin', join(directory, 'pki', 'admin')),
   });
-  const places = Array.from({ length: plan.servers }, (_, i) => {
+  const locations = Array.from({ length: plan.servers }, (_, i) => {
     const folder = join(directory, `server-${i + 1}`);
     const remedy = 'run `drydock up` or `drydock init` again to regenerate it';
     const file = join(folder, 'server.json');
@@ -127,23 +127,23 @@ async function ofThisMachine(directory: string): Promise<Servers> {
     if (config === undefined) throw new UserError(`${file} does not exist: ${remedy}`);
     return { name: config.name, apiListen: config.apiListen, folder };
   });
-  return { platform, places };
+  return { platform, locations };
 }
 
-export async function askServers(
+export async function queryServers(
   platform: Platform,
-  places: readonly Place[],
+  locations: readonly Place[],
 ): Promise<readonly ServerStatus[]> {
-  const answers = await Promise.all(
-    places.map(async ({ name, apiListen }) => ({
+  const responses = await Promise.all(
+    locations.map(async ({ name, apiListen }) => ({
       name,
       address: formatAddress(apiListen),
       status: await askStore(platform, apiListen),
     })),
   );
   return Promise.all(
-    storeMembers(answers).map(async (member, i) => {
-      const { folder } = places[i]!;
+    storeMembers(responses).map(async (member, i) => {
+      const { folder } = locations[i]!;
       const pid = folder === undefined ? 0 : Number(readTextIfThere(join(folder, 'pid')));
       // A killed server leaves a stale PID file.
       return { ...member, pid: pid > 0 && (await isProcessAlive(pid, '')) ? pid : undefined };
@@ -154,9 +154,12 @@ export async function askServers(
 /**
  * Summarizes nodes and workloads. Returns undefined if no API server responds, as happens without a quorum.
  */
-export async function askWork(platform: Platform, places: readonly Place[]): Promise<Work | undefined> {
+export async function queryWorkloads(
+  platform: Platform,
+  locations: readonly Place[],
+): Promise<WorkloadSummary | undefined> {
   const client = createApiClient(platform, {
-    servers: places.map(({ apiListen }) => apiListen),
+    servers: locations.map(({ apiListen }) => apiListen),
     tls: 'mutual',
     userAgent: 'drydock-status',
     requestTimeoutMillis: 3000,
@@ -165,7 +168,7 @@ export async function askWork(platform: Platform, places: readonly Place[]): Pro
     (await client.resource(ref).list()).items;
   try {
     const [tunnelled, nodes, pods, deployments, statefulSets, daemonSets] = await Promise.all([
-      askTunnelled(platform, places),
+      queryTunnelledNodes(platform, locations),
       all(resources.nodes),
       all(resources.pods),
       all(resources.deployments),
@@ -192,13 +195,16 @@ export async function askWork(platform: Platform, places: readonly Place[]): Pro
 }
 
 /** Returns the nodes that depend on a tunnel. Servers that do not respond in time are ignored. */
-async function askTunnelled(platform: Platform, places: readonly Place[]): Promise<readonly string[]> {
+async function queryTunnelledNodes(
+  platform: Platform,
+  locations: readonly Place[],
+): Promise<readonly string[]> {
   const options = { tls: 'mutual', timeoutMillis: tunnelsMillisMax } as const;
-  const answers = await Promise.all(
-    places.map(({ apiListen }) => tryHttpGet(platform, apiListen, tunnelStatusPath, options)),
+  const responses = await Promise.all(
+    locations.map(({ apiListen }) => tryHttpGet(platform, apiListen, tunnelStatusPath, options)),
   );
-  const tunnels = answers.flatMap((answer) =>
-    answer?.status === 200 ? (JSON.parse(answer.text) as readonly TunnelStatus[]) : [],
+  const tunnels = responses.flatMap((response) =>
+    response?.status === 200 ? (JSON.parse(response.text) as readonly TunnelStatus[]) : [],
   );
   const needed = tunnels.filter(({ isNeeded }) => isNeeded).map(({ node }) => node);
   return [...new Set(needed)].toSorted(compareStrings);

@@ -37,7 +37,7 @@ const rules = [
   verbs: ['get', 'list', 'watch'],
 }));
 
-export async function readerToken(client: ApiClient, expirationSeconds: number): Promise<string> {
+export async function createConsoleToken(client: ApiClient, expirationSeconds: number): Promise<string> {
   const { name, namespace } = consoleAccount;
   const role = {
     apiVersion,

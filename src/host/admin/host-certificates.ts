@@ -16,19 +16,19 @@ interface FoundCertificate {
   readonly days: number;
 }
 
-export function certificatesBelow(folder: string): readonly FoundCertificate[] {
+export function findCertificates(folder: string): readonly FoundCertificate[] {
   if (!existsSync(folder)) return [];
   return readdirSync(folder, { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.crt'))
     .map((name) => {
       const file = join(folder, name);
       const { subject, validTo } = new X509Certificate(readFileSync(file));
-      const endsMillis = Date.parse(validTo);
+      const expiryMillis = Date.parse(validTo);
       return {
         file,
         of: /CN=(.*)/.exec(subject)?.[1] ?? subject,
-        ends: new Date(endsMillis).toISOString(),
-        days: Math.floor((endsMillis - Date.now()) / dayMillis),
+        ends: new Date(expiryMillis).toISOString(),
+        days: Math.floor((expiryMillis - Date.now()) / dayMillis),
       };
     });
 }

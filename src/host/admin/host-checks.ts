@@ -47,16 +47,16 @@ const clockSecondsMax = 60;
 /** Runs the preflight checks on this host. With `serverUrl`, also checks that server's reachability and clock. */
 export async function checkHost(serverUrl: string | undefined): Promise<readonly Finding[]> {
   return [
-    ...machine(),
-    ...kernel(),
-    ...(await isolation()),
-    ...imageTools(),
-    ...(await ports()),
-    ...(serverUrl === undefined ? [] : [await clockOf(serverUrl)]),
+    ...checkMachine(),
+    ...checkKernel(),
+    ...(await checkIsolation()),
+    ...checkImageTools(),
+    ...(await checkPorts()),
+    ...(serverUrl === undefined ? [] : [await checkClock(serverUrl)]),
   ];
 }
 
-function machine(): readonly Finding[] {
+function checkMachine(): readonly Finding[] {
   const memoryMegabytes = Math.round(totalmem() / megabyte);
   const syncMillis = measureSync();
   return [
@@ -81,8 +81,8 @@ function machine(): readonly Finding[] {
   ];
 }
 
-function kernel(): readonly Finding[] {
-  const filesystems = readIfThere('/proc/filesystems');
+function checkKernel(): readonly Finding[] {
+  const filesystems = readIfExists('/proc/filesystems');
   const cgroups = existsSync('/sys/fs/cgroup/cgroup.controllers')
     ? 'version 2'
     : existsSync('/sys/fs/cgroup/memory')
@@ -112,8 +112,8 @@ function kernel(): readonly Finding[] {
       cgroups === '' ? 'none' : `${cgroups}${canWrite('/sys/fs/cgroup') ? '' : ', read-only'}`,
       'pod limits will not be enforced: mount /sys/fs/cgroup writable for root',
     ),
-    tool('nft', ['list', 'tables'], 'nftables', "Services will use the agent's userspace proxy"),
-    tool('ip', ['-brief', 'link'], 'iproute2', 'pods will not have their own network'),
+    checkTool('nft', ['list', 'tables'], 'nftables', "Services will use the agent's userspace proxy"),
+    checkTool('ip', ['-brief', 'link'], 'iproute2', 'pods will not have their own network'),
     finding(
       'containerd',
       socket === undefined ? 'lacking' : 'good',
@@ -124,8 +124,8 @@ function kernel(): readonly Finding[] {
 }
 
 /** Probes container isolation in the same way as an agent does at startup. */
-async function isolation(): Promise<readonly Finding[]> {
-  const directory = mkdtempSync(trialPrefix());
+async function checkIsolation(): Promise<readonly Finding[]> {
+  const directory = mkdtempSync(temporaryPrefix());
   const platform = createOsPlatform({ hostname: machineName() });
   try {
     const toolPath = process.env['PATH'] ?? '';
@@ -165,23 +165,23 @@ function probedFeatures(problems: IsolationProblems): readonly Finding[] {
 }
 
 /** Checks the programs that unpack and measure images. */
-function imageTools(): readonly Finding[] {
+function checkImageTools(): readonly Finding[] {
   return [
-    tool('tar', ['--version'], 'tar', 'images cannot be unpacked'),
-    tool('gzip', ['--version'], 'gzip', 'images with gzip layers cannot be unpacked'),
-    tool('zstd', ['--version'], 'zstd', 'images with zstd layers cannot be unpacked'),
-    tool('du', ['--version'], 'coreutils', 'the disk usage of containers is not measured'),
+    checkTool('tar', ['--version'], 'tar', 'images cannot be unpacked'),
+    checkTool('gzip', ['--version'], 'gzip', 'images with gzip layers cannot be unpacked'),
+    checkTool('zstd', ['--version'], 'zstd', 'images with zstd layers cannot be unpacked'),
+    checkTool('du', ['--version'], 'coreutils', 'the disk usage of containers is not measured'),
   ];
 }
 
-async function ports(): Promise<readonly Finding[]> {
-  const wanted = [
+async function checkPorts(): Promise<readonly Finding[]> {
+  const required = [
     [6443, 'the API'],
     [2380, 'the store'],
     [10_250, 'the kubelet'],
   ] as const;
   return Promise.all(
-    wanted.map(async ([port, user]) => {
+    required.map(async ([port, user]) => {
       const failure = await bindingFailure({ host: '0.0.0.0', port });
       return finding(
         `port ${port}`,
@@ -193,7 +193,7 @@ async function ports(): Promise<readonly Finding[]> {
   );
 }
 
-async function clockOf(url: string): Promise<Finding> {
+async function checkClock(url: string): Promise<Finding> {
   const server = parseServerUrl('--server', url);
   const platform = createOsPlatform({ hostname: machineName() });
   const request = { method: 'GET', path: '/healthz', headers: {}, body: emptyBytes };
@@ -218,15 +218,15 @@ async function clockOf(url: string): Promise<Finding> {
   }
 }
 
-function tool(name: string, args: readonly string[], source: string, otherwise: string): Finding {
+function checkTool(name: string, args: readonly string[], packageName: string, consequence: string): Finding {
   try {
     execFileSync(name, args, { stdio: 'pipe' });
     return finding(name, 'good', 'works', '');
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     const needsRoot = !isMissing && !args.includes('--version');
-    const remedy = needsRoot ? 'run as root' : `install the package ${source}`;
-    return finding(name, 'lacking', isMissing ? 'not found' : 'not usable', `${otherwise}: ${remedy}`);
+    const remedy = needsRoot ? 'run as root' : `install the package ${packageName}`;
+    return finding(name, 'lacking', isMissing ? 'not found' : 'not usable', `${consequence}: ${remedy}`);
   }
 }
 
@@ -236,7 +236,7 @@ function finding(what: string, verdict: Verdict, found: string, remedy: string):
 
 /** Returns the median time in milliseconds of a 4 KiB write followed by an fsync. */
 function measureSync(): number {
-  const folder = mkdtempSync(trialPrefix());
+  const folder = mkdtempSync(temporaryPrefix());
   const file = openSync(join(folder, 'file'), 'w');
   try {
     const millis = Array.from({ length: 9 }, () => {
@@ -255,7 +255,7 @@ function measureSync(): number {
 /**
  * Returns a prefix for temporary directories, if possible on the file system that will hold drydock's data.
  */
-function trialPrefix(): string {
+function temporaryPrefix(): string {
   return join(existsSync('/var/lib') && canWrite('/var/lib') ? '/var/lib' : tmpdir(), 'drydock-check-');
 }
 
@@ -268,6 +268,6 @@ function canWrite(path: string): boolean {
   }
 }
 
-function readIfThere(path: string): string {
+function readIfExists(path: string): string {
   return existsSync(path) ? readFileSync(path, 'utf8') : '';
 }

@@ -69,33 +69,33 @@ function bump(revision: number): number {
   return Math.max(revision + 1e9, Date.now());
 }
 
-export async function restore(
+export async function restoreServer(
   directory: string,
   config: ServerConfig,
   content: Uint8Array,
   file: string,
 ): Promise<{ readonly records: number; readonly replaced: string }> {
-  const own = config.members.filter(({ name }) => name === config.name);
+  const self = config.members.filter(({ name }) => name === config.name);
   // Use a new cluster token, so that a server unaware of the restore cannot rejoin with its old data.
   const { hasJoined: _, ...rest } = config;
-  const next: ServerConfig = { ...rest, clusterToken: randomBytes(16).toString('hex'), members: own };
+  const next: ServerConfig = { ...rest, clusterToken: randomBytes(16).toString('hex'), members: self };
   const data = join(directory, 'etcd');
-  const fresh = join(directory, 'etcd-restoring');
+  const staging = join(directory, 'etcd-restoring');
   const replaced = join(directory, `etcd-replaced-${new Date().toISOString().replaceAll(':', '-')}`);
-  rmSync(fresh, { recursive: true, force: true });
+  rmSync(staging, { recursive: true, force: true });
   try {
     const { records } = await restoreDataDirectory(
       createOsPlatform({ hostname: config.name }),
       new LmdbBackends(),
       content,
-      { directory: fresh, name: config.name, cluster: { token: next.clusterToken, members: own }, bump },
+      { directory: staging, name: config.name, cluster: { token: next.clusterToken, members: self }, bump },
     );
     if (existsSync(data)) renameSync(data, replaced);
-    renameSync(fresh, data);
+    renameSync(staging, data);
     writeConfig(join(directory, serverConfigFile), next);
     return { records, replaced };
   } catch (error) {
-    rmSync(fresh, { recursive: true, force: true });
+    rmSync(staging, { recursive: true, force: true });
     if (!(error instanceof SnapshotFileError)) throw error;
     throw new UserError(`${file}: ${error.message}`, { cause: error });
   }
