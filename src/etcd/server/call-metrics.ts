@@ -13,7 +13,7 @@ import {
 } from '../../base/metrics.ts';
 import { services } from '../proto/services.ts';
 
-/** Codes by number, as Go's gRPC spells them. */
+/** The names of the status codes by number, as grpc-go spells them. */
 const codeNames = [
   'OK',
   'Canceled',
@@ -41,8 +41,8 @@ const labelNames = ['grpc_method', 'grpc_service', 'grpc_type'] as const;
 const handlingBounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
 /**
- * `methods`, each of whose calls is counted (go-grpc-prometheus' names). Costs an object a call. With a clock calls are timed,
- * too: etcd's `--metrics extensive`.
+ * Wraps `methods` so that their calls are counted under go-grpc-prometheus' metric names. This allocates one
+ * object per call. With a `clock`, calls are also timed (etcd's `--metrics extensive`).
  */
 export function countCalls(methods: GrpcMethods, metrics: Metrics, clock?: Clock): GrpcMethods {
   const handling = new HistogramFamily(labelNames, handlingBounds);
@@ -117,14 +117,14 @@ interface Timing {
   readonly seconds: Histogram;
 }
 
-/** What the calls of all methods add to. */
+/** The counters that all methods share. */
 interface Traffic {
   readonly receivedBytes: Counter;
   readonly sentBytes: Counter;
   readonly clients: ClientVersions;
 }
 
-/** Clients say which version of etcd's API they speak. They may say anything, so no more versions are told apart. */
+/** Limits the cardinality of the API version label, whose value the client controls. */
 const clientVersionsMax = 50;
 
 class ClientVersions {
@@ -155,7 +155,7 @@ class ClientVersions {
 class MethodCounts {
   readonly traffic: Traffic;
   readonly timing: Timing | undefined;
-  /** Begun and not ended. */
+  /** The number of calls in progress. */
   open = 0;
   readonly started: Counter;
   readonly received: Counter;
@@ -213,7 +213,7 @@ function countMethod(method: GrpcMethod, counts: MethodCounts): GrpcMethod {
   };
 }
 
-/** A call that counts what is sent and how it ends. */
+/** Wraps a call to count the messages it sends and its final status. */
 class CountedCall implements ServerCall {
   readonly #call: ServerCall;
   readonly #counts: MethodCounts;
@@ -285,7 +285,10 @@ class CountedCall implements ServerCall {
     this.#call.end(status);
   }
 
-  /** The end, once. A call whose client left before it ended as cancelled, whatever it says now. */
+  /**
+   * Counts the end of the call, once. If the client has already cancelled, it counts as cancelled regardless
+   * of `code`.
+   */
   count(code: number): void {
     if (this.#ended) return;
     this.#ended = true;

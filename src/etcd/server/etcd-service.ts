@@ -36,42 +36,42 @@ export interface EtcdServiceOptions extends ClientDoorOptions {
   readonly member: MemberOptions;
 }
 
-/** How clients are served by a member. */
+/** Configures how a member serves clients. */
 export interface ClientDoorOptions {
-  /** Where clients are served: gRPC, the JSON gateway and the HTTP endpoints, all on one port. */
+  /** The client addresses. Each serves gRPC, the JSON gateway and the HTTP endpoints on one port. */
   readonly listenClient: readonly Address[];
-  /** Addresses for HTTP alone; when there are any, only gRPC is served on the others. */
+  /** Separate addresses for HTTP. If any are set, `listenClient` serves only gRPC. */
   readonly listenClientHttp?: readonly Address[];
-  /** More addresses for /metrics and /health; those that are secure with the clients' certificate. */
+  /** Additional addresses for /metrics and /health. Those marked `secure` use `clientTls`. */
   readonly listenMetrics?: readonly (Address & { readonly secure?: boolean })[];
-  /** Default true. */
+  /** Enables the JSON gateway. Defaults to true. */
   readonly gateway?: boolean;
-  /** Default: everybody. */
+  /** The allowed CORS origins and host names. Defaults to all. */
   readonly access?: AccessOptions;
-  /** Also tell how long calls take. Default false. */
+  /** Adds histograms of call latency. Defaults to false. */
   readonly extensiveMetrics?: boolean;
-  /** Most streams of a client's connection. */
+  /** The maximum number of concurrent streams per client connection. */
   readonly streamsMax?: number;
-  /** Absent: plain text. */
+  /** TLS settings for the client addresses. If absent, they serve plain text. */
   readonly clientTls?: ServerTls;
   readonly authToken: string;
   readonly authTokenTtlSeconds: number;
   readonly bcrypt: Bcrypt;
   readonly bcryptCost: number;
   readonly openSigner?: OpenTokenSigner;
-  /** The text of a key's file. Throws a sentence. */
+  /** Reads a key file as text. Throws an error with a user-facing message. */
   readonly readFile: (path: string) => string;
   readonly txnOpsMax: number;
   readonly requestBytesMax: number;
   readonly progressNotifyMillis: number;
   readonly keepalive: KeepaliveOptions;
-  /** For the metrics `process_…`; absent where there is no process. */
+  /** The source of the `process_*` metrics. Absent in simulation. */
   readonly processFacts?: () => ProcessFacts;
 }
 
-/** What a message may have besides the request in it (etcd's grpcOverheadBytes). */
+/** The allowance for a gRPC message beyond the request size limit (etcd's grpcOverheadBytes). */
 const messageOverheadBytes = 512 * 1024;
-/** How long open calls have to end when the member stops. */
+/** The grace period for open calls when the member stops. */
 const drainMillis = 500;
 
 const onlyGrpc: HttpHandler = () =>
@@ -81,17 +81,20 @@ const onlyGrpc: HttpHandler = () =>
     body: encodeUtf8('this address speaks gRPC only: see --listen-client-http-urls\n'),
   });
 
-/** A member that etcd's clients can use: the services of `services/` on its client addresses. */
+/**
+ * Exposes a member to etcd clients. Serves the gRPC services of `services/`, the JSON gateway and the HTTP
+ * endpoints on the member's client addresses.
+ */
 export class EtcdService {
   readonly member: Member;
   readonly #server: GrpcServer;
   readonly #listeners: readonly Listener[];
 
   /**
-   * Starts the member, waits until it takes part in its cluster, and serves it: then says `ready to serve client requests`.
-   * A member that stops before is returned, too, for `failed` to be looked at.
+   * Starts the member, waits until it has joined its cluster, opens the listeners, and logs `ready to serve
+   * client requests`. Also returns if the member stops before that, so the caller must check `failed`.
    *
-   * @throws what Member.start throws; NetworkError when an address cannot be bound; Error for token options that make no sense
+   * @throws the errors of Member.start, NetworkError if an address cannot be bound, or TokenOptionsError
    */
   static async start(platform: Platform, options: EtcdServiceOptions): Promise<EtcdService> {
     const metrics = new Metrics();
@@ -107,7 +110,7 @@ export class EtcdService {
     }
   }
 
-  /** The same for a member that runs already; it goes on when it cannot be served. */
+  /** Like `start`, for a member that is already running. The member keeps running if this fails. */
   static async of(
     platform: Platform,
     member: Member,
@@ -146,7 +149,7 @@ export class EtcdService {
           ...electionService(context),
         ]),
       );
-      // Health and reflection know no secrets and no callers.
+      // Health and reflection expose no data, so they need no authentication.
       const methods = countCalls(
         new Map([...served, ...healthService(), ...reflectionService()]),
         metrics,
@@ -168,7 +171,8 @@ export class EtcdService {
         const serving: HttpServeOptions = { tls: secure === true ? tls : 'none' };
         listeners.push(await platform.network.http.serve(address, endpoints.handleMetrics, serving));
       }
-      // Nobody is served before, as etcd does it: what clients were told in an earlier life may be newer than what is here.
+      // As in etcd, clients are not served before publication. Until then the local state may be older than
+      // what they saw before the restart.
       if (!(await member.published)) return service;
       for (const address of apart)
         listeners.push(await platform.network.http.serve(address, handle, { tls }));
@@ -192,12 +196,12 @@ export class EtcdService {
     this.#listeners = listeners;
   }
 
-  /** Resolves with the reason when the member cannot go on. */
+  /** Resolves with the error if the member stops on a fatal one. */
   get failed(): Promise<Error> {
     return this.member.failed;
   }
 
-  /** Hands leadership over, lets open calls end for a moment, then ends everything. Idempotent. */
+  /** Transfers leadership, drains open calls briefly, and stops the member and the listeners. Idempotent. */
   async stop(): Promise<void> {
     await this.member.resign();
     const drained = this.#server.drain(drainMillis);

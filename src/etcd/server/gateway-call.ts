@@ -10,20 +10,23 @@ import type { Containment } from '../../platform/containment.ts';
 import type { Identity } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 
-/** More bytes than these wait: `send` says false. */
+/** `send` returns false once more than this many bytes are queued. */
 const sendQueueBytesMax = 1024 * 1024;
-/** A timer takes no more; whoever waits longer than 24 days waits too long. */
+/** The longest delay that a timer supports, about 24 days. Longer timeouts are clamped to it. */
 const timerMillisMax = 2 ** 31 - 1;
 export const timeIsUp: GrpcStatus = { code: grpcCode.deadlineExceeded, message: 'context deadline exceeded' };
 
 /**
- * A call that a request to the JSON gateway makes. To the method it is a gRPC call like any other; its messages are taken one by one
- * with `next`.
+ * Presents a JSON gateway request to a method as an ordinary gRPC call. The gateway reads the response
+ * messages with `next`.
  */
 export class GatewayCall implements ServerCall {
   readonly path: string;
   readonly metadata: Metadata;
-  /** In etcd the gateway is a client of its own, and its certificate would be asked for: never the caller's. */
+  /**
+   * Always undefined. In etcd the gateway is a separate gRPC client, so methods never see the caller's
+   * certificate.
+   */
   readonly identity: Identity | undefined = undefined;
   readonly remoteHost: string;
   readonly deadlineMillis: number | undefined;
@@ -39,7 +42,7 @@ export class GatewayCall implements ServerCall {
   #waiting: Deferred<void> | undefined;
   #timer: Timer | undefined;
 
-  /** @param timeoutMillis from now on; undefined: no limit */
+  /** @param timeoutMillis the time until the deadline, or undefined for none */
   constructor(
     path: string,
     metadata: Metadata,
@@ -62,7 +65,7 @@ export class GatewayCall implements ServerCall {
     return this.#cancelled;
   }
 
-  /** By the method or by the client. */
+  /** Whether the method or the client has ended the call. */
   get ended(): boolean {
     return this.#status !== undefined;
   }
@@ -96,7 +99,7 @@ export class GatewayCall implements ServerCall {
     this.#end({ code: status.code, message: status.message });
   }
 
-  /** The next message, or how the call ended after the last one. One at a time. */
+  /** Resolves with the next message, or with the final status after the last one. Calls must not overlap. */
   async next(): Promise<Uint8Array | GrpcStatus> {
     assert(this.#waiting === undefined, 'messages are taken one at a time');
     for (;;) {
@@ -117,7 +120,10 @@ export class GatewayCall implements ServerCall {
     }
   }
 
-  /** The method threw. Ends the call with INTERNAL, and has a streaming method release what it holds. */
+  /**
+   * Handles an exception from the method. Ends the call with INTERNAL, and lets a streaming method release
+   * its resources.
+   */
   crashed(error: unknown): void {
     const wasOpen = !this.ended;
     const status = unexpectedStatus(error);
@@ -125,7 +131,7 @@ export class GatewayCall implements ServerCall {
     if (wasOpen) this.#notifyCancelled(status.message);
   }
 
-  /** The client left. */
+  /** Cancels the call because the client has disconnected. */
   cancel(reason: string): void {
     this.#cancel(reason, okStatus);
   }

@@ -12,16 +12,19 @@ import { fromJson, toJson } from '../proto/json.ts';
 import { JsonError, JsonReader } from '../proto/json-reader.ts';
 import { services } from '../proto/services.ts';
 
-/** gRPC's codes as HTTP's (grpc-gateway, HTTPStatusFromCode). */
+/** HTTP statuses indexed by gRPC code (grpc-gateway's HTTPStatusFromCode). */
 const httpStatuses: readonly number[] = [
   200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401,
 ];
 
 const jsonHeaders = { 'content-type': 'application/json' };
 const answerHeaders = { ...jsonHeaders, 'grpc-metadata-content-type': 'application/grpc' };
-/** How long the head of a stream's answer waits for the first message, which may still be an error with a status of its own. */
+/**
+ * How long a stream's response headers wait for the first message, because an early error sets the HTTP
+ * status.
+ */
 const firstMessageMillis = 1000;
-/** In less than this nothing can be done. */
+/** A shorter timeout fails immediately. */
 const timeoutMillisMin = 0.1;
 /** Headers with this prefix become metadata. */
 const metadataPrefix = 'grpc-metadata-';
@@ -33,8 +36,9 @@ interface Binding {
 }
 
 /**
- * etcd's JSON gateway (grpc-gateway): `POST /v3/kv/put {"key":"Zm9v"}` calls the same methods as gRPC. Streams come as lines of
- * `{"result":…}`, the last one perhaps `{"error":…}`; several requests for one stream follow each other in the body.
+ * etcd's JSON gateway (grpc-gateway): `POST /v3/kv/put {"key":"Zm9v"}` calls the same methods as gRPC. A
+ * streamed response is a series of `{"result":…}` lines, which may end with an `{"error":…}` line. The
+ * requests of a client stream are concatenated in the body.
  */
 export class Gateway {
   readonly #platform: { readonly clock: Clock; readonly containment: Containment };
@@ -93,7 +97,12 @@ export class Gateway {
   }
 }
 
-/** The requests in a body: exactly one, and empty if it is not there, unless the client may stream them. @throws JsonError */
+/**
+ * Parses the request messages in a body. Without client streaming there is exactly one, and an empty body
+ * means an empty message.
+ *
+ * @throws JsonError
+ */
 function readMessages({ request, clientStreams }: MethodType, body: Uint8Array): Uint8Array[] {
   const reader = new JsonReader(body);
   const messages: Uint8Array[] = [];
@@ -101,7 +110,7 @@ function readMessages({ request, clientStreams }: MethodType, body: Uint8Array):
     const node = reader.next();
     if (node === undefined) break;
     messages.push(request.encode(fromJson(request, node)));
-    // What follows is not looked at.
+    // Trailing data is ignored.
     if (!clientStreams) break;
   }
   return messages.length === 0 && !clientStreams ? [request.encode({})] : messages;
@@ -120,7 +129,7 @@ function begin({ method }: Binding, call: GatewayCall, messages: readonly Uint8A
   if (!call.ended) events.halfClosed();
 }
 
-/** What went wrong before the first message is the HTTP status, too. */
+/** Builds a streamed response. An error before the first message also sets the HTTP status. */
 function streamed(
   type: MethodType,
   call: GatewayCall,
@@ -137,7 +146,10 @@ function streamed(
 
 type Next = Uint8Array | GrpcStatus;
 
-/** The messages of a stream as lines. Not a generator: one that waits for a message could not be told that the client left. */
+/**
+ * Yields the messages of a stream as lines. This is not a generator, because a generator that is waiting for
+ * a message cannot be interrupted when the client disconnects.
+ */
 class Lines implements AsyncIterator<Uint8Array, undefined> {
   readonly #type: MethodType;
   readonly #call: GatewayCall;
@@ -176,7 +188,7 @@ function answerText({ response }: MethodType, message: Uint8Array): string {
 }
 
 function failure({ code, message }: GrpcStatus): HttpResponse {
-  // Not every sentence can stand in a header.
+  // Only printable ASCII is safe in a header value.
   const challenge = code === grpcCode.unauthenticated && /^[\x20-\x7e]*$/.test(message);
   return {
     status: httpStatuses[code]!,
@@ -194,7 +206,10 @@ const unitNanos: Readonly<Record<string, bigint>> = {
   n: 1n,
 };
 
-/** Less strict than gRPC's own: any integer of 64 bits, and what is too long in nanoseconds wraps, as Go's numbers do. */
+/**
+ * Parses `grpc-timeout` less strictly than gRPC does. Accepts any 64-bit integer, and wraps on overflow in
+ * nanoseconds as Go does.
+ */
 function parseTimeout(text: string): number | undefined | 'malformed' {
   if (text === '') return undefined;
   const match = /^([+-]?\d+)([HMSmun])$/.exec(text);
@@ -205,7 +220,7 @@ function parseTimeout(text: string): number | undefined | 'malformed' {
   return nanos === 0n ? undefined : Number(nanos) / 1e6;
 }
 
-/** HTTP headers as a call's metadata: `authorization`, and what is named `Grpc-Metadata-…`. */
+/** Exposes the `authorization` and `Grpc-Metadata-*` HTTP headers as call metadata. */
 class HeaderMetadata implements Metadata {
   readonly #headers: Readonly<Record<string, string>>;
 

@@ -5,13 +5,16 @@ import { EtcdError } from '../errors.ts';
 import type { EtcdServer } from '../member/etcd-server.ts';
 import type { Counter, Metrics } from '../../base/metrics.ts';
 
-/** How a check went: `failure` is its sentence. */
+/** The result of one check. `failure` is the error message if it failed. */
 export interface CheckResult {
   readonly name: string;
   readonly failure?: string;
 }
 
-/** What etcd asks of a member, besides `/health`: `livez` whether it is to be restarted, `readyz` whether to send it traffic. */
+/**
+ * etcd's checks for each probe. `livez` decides whether to restart the member, and `readyz` whether to send
+ * it traffic.
+ */
 const checksOf = {
   livez: ['serializable_read'],
   readyz: ['data_corruption', 'serializable_read', 'linearizable_read', 'non_learner'],
@@ -40,9 +43,9 @@ export class HealthChecks {
   }
 
   /**
-   * What is wrong, or undefined.
+   * Returns the reason why the member is unhealthy, or undefined if it is healthy.
    *
-   * @param excluded names of alarms, `NOSPACE`, that are not to matter
+   * @param excluded the names of alarms to ignore, such as `NOSPACE`
    * @param serializable whether a member that cannot reach a quorum counts as healthy
    */
   async health(excluded: readonly string[], serializable: boolean): Promise<string | undefined> {
@@ -63,14 +66,16 @@ export class HealthChecks {
     return failure === undefined ? undefined : `RANGE ERROR:${failure}`;
   }
 
-  /** The checks of an endpoint, or the one that is asked for; undefined when it has no such check. */
+  /**
+   * Returns the names of a probe's checks, or just `only`. Returns undefined if the probe has no such check.
+   */
   names(kind: Kind, only: string | undefined): readonly string[] | undefined {
     const names: readonly string[] = checksOf[kind];
     if (only === undefined) return names;
     return names.includes(only) ? [only] : undefined;
   }
 
-  /** Runs checks, one after the other. */
+  /** Runs the named checks in sequence. */
   async run(names: readonly string[]): Promise<readonly CheckResult[]> {
     const results: CheckResult[] = [];
     for (const name of names) {
@@ -83,7 +88,7 @@ export class HealthChecks {
   readonly #runs: Readonly<Record<string, () => Promise<string | undefined>>> = {
     data_corruption: async () =>
       this.#member.alarms().some(({ alarm }) => alarm === 'corrupt') ? 'alarm activated: CORRUPT' : undefined,
-    // A member that answers here has its store in hand.
+    // The store is open whenever the member can serve this request.
     serializable_read: async () => undefined,
     linearizable_read: () => this.#linearizableRead(),
     non_learner: async () => (this.#member.learner ? 'the member is a learner' : undefined),

@@ -8,19 +8,19 @@ import type { Metrics } from '../../base/metrics.ts';
 
 const textType = 'text/plain; charset=utf-8';
 const noSniff = { 'x-content-type-options': 'nosniff' };
-/** A client that thinks its certificate says who it is would be surprised: at the gateway only tokens do. */
+/** The gateway authenticates only by token, so it rejects a client that seems to rely on its certificate. */
 const certified = text(
   400,
   'CommonName of client sending a request against gateway will be ignored and not used as expected\n',
   noSniff,
 );
-/** How the gateway was called before it was done. */
+/** The gateway's path prefix in older etcd releases. */
 const betaPrefix = '/v3beta/';
 const notFound = text(404, '404 page not found\n', noSniff);
 
 /**
- * What a member serves over plain HTTP, bodies as etcd writes them: `/health`, `/livez`, `/readyz`, `/version`, `/metrics`, and the
- * JSON gateway below `/v3/`.
+ * Serves a member's HTTP endpoints with the same bodies as etcd: `/health`, `/livez`, `/readyz`, `/version`,
+ * `/metrics`, and the JSON gateway under `/v3/`.
  */
 export class HttpEndpoints {
   readonly #member: EtcdServer;
@@ -30,8 +30,8 @@ export class HttpEndpoints {
   readonly #byCertificate: boolean;
 
   /**
-   * @param byCertificate whether clients are known by their certificates (`--client-cert-auth`)
-   * @param withGateway whether there is a gateway
+   * @param byCertificate whether certificates identify clients (`--client-cert-auth`)
+   * @param withGateway whether to serve the JSON gateway
    */
   constructor(
     member: EtcdServer,
@@ -48,7 +48,7 @@ export class HttpEndpoints {
     this.#byCertificate = byCertificate;
   }
 
-  /** Everything. Bound. */
+  /** Handles all endpoints. */
   readonly handle: HttpHandler = async (asked) => {
     const request = asked.path.startsWith(betaPrefix)
       ? { ...asked, path: `/v3/${asked.path.slice(betaPrefix.length)}` }
@@ -63,7 +63,7 @@ export class HttpEndpoints {
     return this.handleMetrics(request);
   };
 
-  /** For the addresses of `--listen-metrics-urls`: metrics and health alone. Bound. */
+  /** Handles only metrics and health checks, for the addresses of `--listen-metrics-urls`. */
   readonly handleMetrics: HttpHandler = async (request) => {
     const { path, query } = splitPath(request);
     if (path === '/metrics') {
@@ -137,7 +137,7 @@ const htmlEscapes: Readonly<Record<string, string>> = {
   "'": '&#39;',
 };
 
-/** As Go's ServeMux sends a path on to the tree of that name. */
+/** Redirects `/v3` to `/v3/`, as Go's ServeMux does. */
 function moved({ method, path }: HttpServerRequest): HttpResponse {
   const location = path.replace('/v3', '/v3/');
   if (method !== 'GET' && method !== 'HEAD') return { status: 301, headers: { location }, body: emptyBytes };

@@ -13,7 +13,10 @@ function plain({ type, kv, prevKv }: Event): Event {
   return prevKv === undefined ? { type, kv } : { type, kv, prevKv };
 }
 
-/** Serves `client` to whoever is at the other end of `link`. The link's events go to the returned receiver. */
+/**
+ * Serves `client` to the other end of `link`. The caller must pass the link's events to the returned
+ * receiver.
+ */
 export function serveEtcdLink(client: EtcdClient, link: Link, containment = noContainment): LinkEvents {
   const watches = new Map<number, Watch>();
   const send = (message: ServerMessage): void => link.send(message);
@@ -43,7 +46,7 @@ export function serveEtcdLink(client: EtcdClient, link: Link, containment = noCo
             id,
             client.watch(message.request, {
               created: (revision) => send({ type: 'watch-created', id, revision }),
-              // A store's event has getters, which do not travel.
+              // The store's events have getters, which would be lost in serialization.
               events: (events, revision) =>
                 send({ type: 'watch-events', id, events: events.map(plain), revision }),
               progress: (revision) => send({ type: 'watch-progress', id, revision }),
