@@ -78,7 +78,7 @@ const onlyGrpc: HttpHandler = () =>
   Promise.resolve({
     status: 404,
     headers: { 'content-type': 'text/plain; charset=utf-8' },
-    body: encodeUtf8('this address speaks gRPC only: see --listen-client-http-urls\n'),
+    body: encodeUtf8('this address serves only gRPC: see --listen-client-http-urls\n'),
   });
 
 /**

@@ -101,7 +101,7 @@ export class GatewayCall implements ServerCall {
 
   /** Resolves with the next message, or with the final status after the last one. Calls must not overlap. */
   async next(): Promise<Uint8Array | GrpcStatus> {
-    assert(this.#waiting === undefined, 'messages are taken one at a time');
+    assert(this.#waiting === undefined, 'next() must not be called concurrently');
     for (;;) {
       const message = this.#queue.shift();
       if (message !== undefined) {

@@ -77,7 +77,7 @@ export class Gateway {
     if (timeoutMillis !== undefined && timeoutMillis < timeoutMillisMin) return failure(timeIsUp);
     const metadata = new HeaderMetadata(request.headers);
     const call = new GatewayCall(binding.path, metadata, request.remoteHost, this.#platform, timeoutMillis);
-    request.left?.().addEventListener('abort', () => call.cancel('the client left'), { once: true });
+    request.left?.().addEventListener('abort', () => call.cancel('client disconnected'), { once: true });
     try {
       begin(binding, call, messages);
     } catch (error) {
@@ -174,7 +174,7 @@ class Lines implements AsyncIterator<Uint8Array, undefined> {
 
   async return(): Promise<IteratorResult<Uint8Array, undefined>> {
     this.#done = true;
-    this.#call.cancel('the client left');
+    this.#call.cancel('client disconnected');
     return { done: true, value: undefined };
   }
 }
