@@ -4,11 +4,14 @@ import type { JsonMap } from '../formats/json.ts';
 import { dnsSubdomainProblems } from '../validation/names.ts';
 import { parseUrl } from '../formats/url.ts';
 
-/** Where a webhook is, whether it admits or converts: at a URL, or behind a Service. */
+/**
+ * Defaults and validates the `clientConfig` of an admission or conversion webhook, which is a URL or a
+ * Service.
+ */
 
 const portMax = 65_535;
 
-/** `hook` with the port that its `clientConfig` means when it names a Service and no port. */
+/** Returns `hook` with the Service port in its `clientConfig` defaulted to 443. */
 export function withServicePort(hook: JsonMap): JsonMap {
   const client = mapOf(hook['clientConfig']);
   const { service } = client;
@@ -25,7 +28,7 @@ export function checkClientConfig({ url, service }: JsonMap, path: string, error
 function checkUrl(text: string, field: string, errors: FieldErrors): void {
   const form = '; desired format: https://host[/path]';
   const [address = '', fragment = ''] = text.split(/#(.*)/s);
-  // What has no scheme is read as a path.
+  // A URL without a scheme is parsed as a path.
   const parsed = parseUrl(address.includes(':') ? address : `/${address}`);
   if (!parsed.ok) {
     const detail = `url must be a valid URL: parse ${JSON.stringify(text)}: ${parsed.error}${form}`;

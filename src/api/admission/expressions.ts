@@ -74,7 +74,7 @@ const namespaceType = structOf('kubernetes.Namespace', {
   status: structOf('kubernetes.NamespaceStatus', { conditions: listType(conditionType), phase: string }),
 });
 
-/** The expressions of one webhook or policy: what each may read, and what it must give. */
+/** Compiles the CEL expressions of one webhook or policy, and checks their variables and result types. */
 export class ExpressionRules {
   readonly #errors: FieldErrors;
   readonly #environment: Environment;
@@ -93,12 +93,15 @@ export class ExpressionRules {
     });
   }
 
-  /** `results` are the types that it may give; none = any. Returns the type, if it has one. */
+  /**
+   * Checks an expression and returns its type, if it compiles. `results` lists the allowed types; empty
+   * allows any.
+   */
   check(source: string, field: string, results: readonly Type[]): Type | undefined {
     return this.#check(source, field, results, this.#environment);
   }
 
-  /** Only mutations may make objects. */
+  /** Checks a mutation expression. Only these may construct objects. */
   checkMutation(source: string, field: string, result: Type): void {
     this.#check(source, field, [result], environmentOf(this.#environment.variables, mutationAdditions));
   }
@@ -124,7 +127,7 @@ export class ExpressionRules {
     return type;
   }
 
-  /** Variables, of which each may read those before it. */
+  /** Checks a list of variables. Each may refer to the ones before it. */
   checkVariables(variables: unknown, path: string): void {
     eachAt(variables, path, (variable, at) => {
       const name = textOf(variable['name']);

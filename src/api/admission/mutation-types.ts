@@ -4,7 +4,7 @@ import { global } from '../cel/functions.ts';
 import { dyn, listOf, string } from '../cel/types.ts';
 import type { ObjectType, Type } from '../cel/types.ts';
 
-/** Types whose fields are not declared have any. */
+/** The fields of a type without a declaration: every name exists and has the type dyn. */
 class AnyFields extends Map<string, Type> {
   override get(): Type {
     return dyn;
@@ -14,10 +14,10 @@ class AnyFields extends Map<string, Type> {
   }
 }
 
-/** `Object{spec: Object.spec{…}}` is a part of the object. */
+/** The type of a partial object, as in `Object{spec: Object.spec{…}}`. */
 const partNamed = (name: string): ObjectType => ({ kind: 'object', name, fields: new AnyFields() });
 
-/** `JSONPatch{op: …}` is one operation on it. */
+/** The type of one patch operation, as in `JSONPatch{op: …}`. */
 const operationType: ObjectType = {
   kind: 'object',
   name: 'JSONPatch',
@@ -27,7 +27,7 @@ const operationType: ObjectType = {
 export const applyConfigurationType: Type = partNamed('Object');
 export const jsonPatchType: Type = listOf(operationType);
 
-/** What the expressions of mutations have beyond all others. */
+/** The additional types and functions that mutation expressions can use. */
 export const mutationAdditions: Pick<Environment, 'findStruct' | 'functions'> = {
   findStruct(name) {
     if (name === operationType.name) return operationType;

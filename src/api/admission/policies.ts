@@ -5,7 +5,7 @@ import { checkLabelSelector } from '../meta/label-selector.ts';
 import { dns1035LabelProblems, dnsSubdomainProblems, pathSegmentProblems } from '../validation/names.ts';
 import { checkMatchResources, failurePolicies, withMatchDefaults } from './rules.ts';
 
-/** What policies that judge and policies that change have in common, and their bindings. */
+/** Defaults and validation shared by validating and mutating admission policies and their bindings. */
 
 export function withPolicyDefaults(policy: JsonMap): JsonMap {
   const spec = mapOf(policy['spec']);
@@ -21,7 +21,7 @@ export function withBindingDefaults(binding: JsonMap): JsonMap {
   return { ...binding, spec: { ...spec, matchResources: withMatchDefaults(matchResources) } };
 }
 
-/** All of a policy's spec but its expressions. */
+/** Validates a policy spec, except for its expressions. */
 export function checkPolicySpec(spec: JsonMap, errors: FieldErrors): void {
   const { failurePolicy, paramKind, matchConstraints } = spec;
   errors.among('spec.failurePolicy', failurePolicy, failurePolicies);
@@ -78,13 +78,13 @@ function checkParamRef(reference: JsonMap, errors: FieldErrors): void {
   errors.oneOf(`${path}.parameterNotFoundAction`, action, ['Deny', 'Allow']);
 }
 
-/** `v1/ConfigMap`. */
+/** Formats `paramKind` for a table, for example as `v1/ConfigMap`. */
 export function paramKindText(policy: JsonMap): string {
   const { paramKind } = mapOf(policy['spec']);
   return isMap(paramKind) ? `${textOf(paramKind['apiVersion'])}/${textOf(paramKind['kind'])}` : '<unset>';
 }
 
-/** `default/limits`, or the selector as Go prints it. */
+/** Formats `paramRef` for a table: `default/limits`, or the selector as Go prints it. */
 export function paramRefText(binding: JsonMap): string {
   const { paramRef } = mapOf(binding['spec']);
   if (!isMap(paramRef)) return '<unset>';

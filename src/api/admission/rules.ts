@@ -7,10 +7,10 @@ import { eachAt } from '../pods/each.ts';
 import { isRepeatedAt } from '../validation/duplicates.ts';
 
 /**
- * admission/: what webhook configurations and admission policies have in common: which requests they are about, and the
- * expressions in them.
+ * This directory has the parts that webhook configurations and admission policies share: the rules that match
+ * requests, and the CEL expressions.
  *
- * Boundary: rules and defaults of the stored objects only. Who asks them about requests is the API server's admission.
+ * It only defaults and validates the stored objects. src/apiserver/admission evaluates them against requests.
  */
 
 export const failurePolicies = ['Fail', 'Ignore'];
@@ -18,12 +18,12 @@ export const matchPolicies = ['Equivalent', 'Exact'];
 const scopes = ['*', 'Cluster', 'Namespaced'];
 const operations = ['*', 'CONNECT', 'CREATE', 'DELETE', 'UPDATE'];
 
-/** Rules with their default scope. */
+/** Defaults the scope of each rule to `*`. */
 export function withScopes(rules: unknown): unknown {
   return Array.isArray(rules) ? rules.map((rule) => ({ scope: '*', ...mapOf(rule) })) : rules;
 }
 
-/** `matchConstraints` of a policy, `matchResources` of a binding. */
+/** Defaults the `matchConstraints` of a policy or the `matchResources` of a binding. */
 export function withMatchDefaults(match: JsonMap): JsonMap {
   const rules = ['resourceRules', 'excludeResourceRules'].filter((name) => match[name] !== undefined);
   return {
@@ -51,7 +51,7 @@ export function checkMatchResources(match: JsonMap, path: string, errors: FieldE
   }
 }
 
-/** Policies that change objects: there is nothing to change in what goes. */
+/** Rejects DELETE in the rules of a mutating policy, because a deletion has no object to mutate. */
 export function checkMutableOperations(match: unknown, path: string, errors: FieldErrors): void {
   const allowed = operations.filter((operation) => operation !== 'DELETE');
   for (const rule of listOf(mapOf(match)['resourceRules']).filter(isMap)) {
@@ -62,7 +62,7 @@ export function checkMutableOperations(match: unknown, path: string, errors: Fie
   }
 }
 
-/** Which requests: operations on resources of groups and versions. */
+/** Validates a rule, which matches requests by operation, API group, version and resource. */
 export function checkRule(rule: JsonMap, path: string, errors: FieldErrors): void {
   const list = (name: string): readonly string[] => listOf(rule[name]).map(textOf);
   const checkWildcard = (name: string, others: string): void => {
@@ -87,7 +87,7 @@ export function checkRule(rule: JsonMap, path: string, errors: FieldErrors): voi
     errors.notSupported(`${path}.scope`, scope, scopes);
 }
 
-// `pods`, `pods/status`, `pods/*`, `*/status`, `*`, `*/*`: no two may speak of the same.
+// Validates resource patterns such as `pods`, `pods/status` and their wildcard forms. No two may overlap.
 function checkResources(resources: readonly string[], path: string, errors: FieldErrors): void {
   if (resources.length === 0) errors.required(path);
   const wholeResources = new Set<string>();

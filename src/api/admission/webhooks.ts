@@ -9,7 +9,7 @@ import { isRepeatedAt } from '../validation/duplicates.ts';
 import { ExpressionRules } from './expressions.ts';
 import { checkRule, failurePolicies, matchPolicies, withScopes } from './rules.ts';
 
-/** The webhooks of a configuration: what is asked of others about requests. */
+/** Defaults and validates the webhooks of a validating or mutating webhook configuration. */
 
 const reviewVersions = ['v1', 'v1beta1'];
 const harmless = ['None', 'NoneOnDryRun'];
@@ -34,7 +34,7 @@ function withHookDefaults(hook: JsonMap, defaults: JsonMap): JsonMap {
   };
 }
 
-/** `checkHook` knows what only one of the two kinds has. */
+/** Validates the webhooks. `checkHook` validates the fields that are specific to one of the two kinds. */
 export function webhookProblems(
   configuration: JsonMap,
   checkHook: (hook: JsonMap, path: string, errors: FieldErrors) => void = () => undefined,
@@ -77,7 +77,7 @@ export function checkChoice(
   if (value !== undefined && !choices.includes(textOf(value))) errors.notSupported(field, value, choices);
 }
 
-/** `a.example.com`. */
+/** Checks that `name` is a domain with at least three labels, such as `a.example.com`. */
 function checkQualifiedName(name: string, field: string, errors: FieldErrors): void {
   if (name === '') return errors.required(field);
   const problems = dnsSubdomainProblems(name);

@@ -4,7 +4,9 @@ import type { JsonMap } from '../formats/json.ts';
 import { eachAt } from '../pods/each.ts';
 import { mustParseQuantity, quantityMilliValue } from '../formats/quantity.ts';
 
-/** How fast a HorizontalPodAutoscaler may scale, either way. */
+/**
+ * Defaults and validates `spec.behavior`, which limits how fast a HorizontalPodAutoscaler scales up and down.
+ */
 
 const tenfold = { type: 'Percent', value: 100, periodSeconds: 15 };
 const upRules = {
@@ -14,7 +16,7 @@ const upRules = {
 };
 const downRules = { selectPolicy: 'Max', policies: [tenfold] };
 
-/** Who says something of one way gets the usual rules for all that is left open. */
+/** Fills in the default rules for both directions wherever `behavior` leaves a field unset. */
 export function defaultBehavior(behavior: JsonMap): JsonMap {
   return {
     scaleUp: { ...upRules, ...mapOf(behavior['scaleUp']) },

@@ -5,7 +5,7 @@ import { sourceFields } from './metrics.ts';
 
 const maxShown = 2;
 
-/** `cpu: 12%/50%, 3/5 (avg) + 1 more...`: what each metric is, and what it should be. */
+/** Formats the current and target value of each metric: `cpu: 12%/50%, 3/5 (avg) + 1 more...`. */
 export function metricsText(metrics: unknown, current: unknown): string {
   const states = listOf(current);
   const texts = listOf(metrics).map((metric, index) => metricText(mapOf(metric), mapOf(states[index])));

@@ -7,9 +7,9 @@ import { checkContainerResource } from '../pods/resources.ts';
 import { mustParseQuantity, quantityMilliValue } from '../formats/quantity.ts';
 import { checkTarget } from './target.ts';
 
-/** What a HorizontalPodAutoscaler looks at: each metric has a type, and one source of that type. */
+/** Validates the metrics of a HorizontalPodAutoscaler. Each has a type and one source of that type. */
 
-/** Where the source of a type is, in the order in which they are checked. */
+/** The source field for each metric type, in validation order. */
 export const sourceFields: ReadonlyMap<string, string> = new Map([
   ['Object', 'object'],
   ['External', 'external'],
@@ -24,7 +24,7 @@ export function checkMetrics(metrics: unknown, path: string, errors: FieldErrors
   eachAt(metrics, path, (metric, metricPath) => {
     const type = textOf(metric['type']);
     if (type === '') errors.required(`${metricPath}.type`, 'must specify a metric source type');
-    // The real server says this twice.
+    // kube-apiserver reports this error twice.
     if (!types.includes(type)) errors.notSupported(`${metricPath}.type`, type, types);
     const present = [...sourceFields.values()].filter((field) => isMap(metric[field]));
     const [first] = present;
@@ -98,7 +98,7 @@ function checkResource(source: JsonMap, path: string, errors: FieldErrors, check
     );
 }
 
-/** Which metric it is, and what it should be. */
+/** Validates the metric identifier and the target. */
 function checkValues(source: JsonMap, path: string, errors: FieldErrors): void {
   const name = textOf(mapOf(source['metric'])['name']);
   if (name === '') errors.required(`${path}.metric.name`, 'must specify a metric name');

@@ -3,8 +3,9 @@ import { mapOf, textOf } from '../formats/json.ts';
 import { pathSegmentProblems } from '../validation/names.ts';
 
 /**
- * `reference` to an object of any kind, by its apiVersion, kind and name. `grouped` ones must say a group: what scales is
- * in one. `as it is` are those that an update did not change.
+ * Validates a reference to an object by apiVersion, kind and name. With `grouped`, the apiVersion must
+ * include a group, as a scale target needs. `unchanged` skips the apiVersion check for a reference that an
+ * update did not change.
  */
 export function checkTarget(
   reference: unknown,

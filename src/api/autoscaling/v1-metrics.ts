@@ -1,9 +1,12 @@
 import { mapOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 
-/** Metrics as autoscaling/v1 wrote them: the fields of one source side by side, each with a name of its own. */
+/**
+ * Converts metrics to and from autoscaling/v1, where the fields of a source are flat and have different
+ * names.
+ */
 
-/** What the old field is called, for each place in the new source; `target` stands for `current` in a status. */
+/** Maps each field path in a v2 source to its v1 field name. A status has `current` in place of `target`. */
 interface Names {
   readonly [newPlace: string]: string;
 }
@@ -74,12 +77,12 @@ function fromOld(source: JsonMap, names: Names): JsonMap {
   return result;
 }
 
-/** What the new form says and the old one implied. */
+/** Adds the target type, which is explicit in v2 and implied in v1. */
 function withTargetType(source: JsonMap): JsonMap {
   const { value, ...target } = mapOf(source['target']);
   if (target['averageUtilization'] !== undefined)
     return { ...source, target: { type: 'Utilization', ...target } };
-  // The old form could not leave out the value of an object.
+  // In v1 an Object metric always has a value, so "0" means that it is unset.
   return target['averageValue'] !== undefined && (value === undefined || value === '0')
     ? { ...source, target: { type: 'AverageValue', ...target } }
     : { ...source, target: { type: 'Value', value, ...target } };

@@ -7,8 +7,9 @@ import { fromInternalForm, internalForm } from '../schema/internal-form.ts';
 import { fromOldMetric, fromOldState, toOldMetric, toOldState } from './v1-metrics.ts';
 
 /**
- * HorizontalPodAutoscalers as autoscaling/v1 has them: of all metrics they know the use of CPU. What else there is travels
- * in annotations, so that a client of v1 that writes back what it read loses nothing.
+ * Converts HorizontalPodAutoscalers to and from autoscaling/v1, which supports only CPU utilization. All
+ * other fields are carried in annotations, so that a v1 client loses nothing when it writes back what it
+ * read.
  */
 export const version1: Conversion = {
   fromStored(object) {
@@ -72,7 +73,7 @@ const behaviorType = 'autoscaling/v2.HorizontalPodAutoscalerBehavior';
 const prefix = 'autoscaling.alpha.kubernetes.io/';
 const ownNames = ['metrics', 'behavior', 'current-metrics', 'conditions'];
 
-/** Without the annotations that a conversion made, and with these new ones where they say something. */
+/** Replaces the conversion annotations with the non-empty entries of `texts`. */
 export function withAnnotations(object: JsonMap, texts: Readonly<Record<string, string>>): JsonMap {
   const { annotations, ...metadata } = mapOf(object['metadata']);
   const result: Record<string, unknown> = { ...mapOf(annotations) };
@@ -100,7 +101,7 @@ function listText(list: readonly JsonMap[], type: string): string {
   return list.length === 0 ? '' : JSON.stringify(list.map((item) => inForm(item, `autoscaling/v1.${type}`)));
 }
 
-/** The objects of that type which `text` lists; none if it does not. */
+/** Parses `text` as a list of the given type. Returns an empty list if it is invalid. */
 function listIn(text: unknown, type: string): readonly JsonMap[] {
   const items = listOf(parsed(text)).map((item) => inForm(item, `autoscaling/v1.${type}`));
   return items.every((item) => item !== undefined) ? items : [];
@@ -116,7 +117,7 @@ function inForm(value: unknown, type: string): JsonMap | undefined {
   return result.ok ? result.value.value : undefined;
 }
 
-/** What nobody can read says nothing. */
+/** Parses an annotation. Invalid JSON is treated as absent. */
 function parsed(text: unknown): unknown {
   return typeof text === 'string' ? parseEmbeddedJson(text) : undefined;
 }

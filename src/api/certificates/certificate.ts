@@ -7,7 +7,10 @@ import { parseTime } from '../formats/time.ts';
 const versionTag = 0xa0;
 const shortTimeTag = 0x17;
 
-/** Until when the first certificate in `certificate` (base64 of PEM) is valid (RFC 5280 §4.1.2.5); undefined when it is none. */
+/**
+ * Returns the notAfter time (RFC 5280 §4.1.2.5) of the first certificate in base64-encoded PEM, or undefined
+ * if it cannot be parsed.
+ */
 export function expiryMillis(certificate: string): number | undefined {
   const [block] = pemBlocks(decodeUtf8(decodeBase64(certificate) ?? emptyBytes));
   const [content] = derValues(derValues(block?.bytes)[0]?.content);
@@ -16,7 +19,7 @@ export function expiryMillis(certificate: string): number | undefined {
   const [, notAfter] = derValues(validity?.content);
   if (notAfter === undefined) return undefined;
   const text = decodeUtf8(notAfter.content);
-  // Two digits of a year: 1950 to 2049.
+  // UTCTime has a two-digit year, which covers 1950 to 2049.
   const century = notAfter.tag === shortTimeTag ? (Number(text.slice(0, 2)) < 50 ? '20' : '19') : '';
   const [year, month, day, hour, minute, second] =
     /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)Z$/.exec(century + text)?.slice(1) ?? [];

@@ -5,9 +5,11 @@ import type { DerValue } from '../../base/der.ts';
 import { ipText } from '../formats/ip.ts';
 import { pemBlocks } from '../formats/pem.ts';
 
-/** Whom and what a certificate is asked for (PKCS #10, RFC 2986), as far as signers have rules for it. */
+/**
+ * The subject and alternative names of a certificate request (PKCS #10, RFC 2986), which signers validate.
+ */
 export interface RequestedCertificate {
-  /** The last one, if there are several. */
+  /** The last common name, if there are several. */
   readonly commonName: string;
   readonly organizations: readonly string[];
   readonly dnsNames: readonly string[];
@@ -16,7 +18,7 @@ export interface RequestedCertificate {
   readonly ipAddresses: readonly string[];
 }
 
-/** Object identifiers, in hex as DER has them. */
+/** DER-encoded object identifiers, in hex. */
 const commonNameType = '550403';
 const organizationType = '55040a';
 const extensionRequest = '2a864886f70d01090e';
@@ -24,18 +26,23 @@ const subjectAlternativeName = '551d11';
 
 const attributesTag = 0xa0;
 const octetStringTag = 0x04;
-/** Of the alternatives of GeneralName (RFC 5280 §4.2.1.6). */
+/** The tags of the GeneralName choices (RFC 5280 §4.2.1.6). */
 const [emailTag, dnsTag, uriTag, ipTag] = [0x81, 0x82, 0x86, 0x87];
-/** UTF8String, PrintableString, TeletexString, IA5String: all that names are written in today. */
+/** UTF8String, PrintableString, TeletexString and IA5String: the string types in current use for names. */
 const textTags: ReadonlySet<number> = new Set([0x0c, 0x13, 0x14, 0x16]);
 
-/** `spec.request` of a CertificateSigningRequest (base64 of PEM) as DER; undefined when it is none. */
+/**
+ * Decodes `spec.request` of a CertificateSigningRequest (base64-encoded PEM) to DER. Returns undefined if it
+ * is invalid.
+ */
 export function requestBytes(request: string): Uint8Array | undefined {
   const [block] = pemBlocks(decodeUtf8(decodeBase64(request) ?? emptyBytes));
   return block?.type === 'CERTIFICATE REQUEST' ? block.bytes : undefined;
 }
 
-/** Reads a request in DER; undefined when it is damaged, or names somebody in letters that we cannot read. */
+/**
+ * Parses a DER request. Returns undefined if it is malformed or its subject uses an unsupported string type.
+ */
 export function readRequest(bytes: Uint8Array): RequestedCertificate | undefined {
   const [info] = derValues(derValues(bytes)[0]?.content);
   const [version, subject, key, ...more] = derValues(info?.content);
@@ -59,7 +66,7 @@ export function readRequest(bytes: Uint8Array): RequestedCertificate | undefined
   };
 }
 
-/** Four bytes or sixteen. */
+/** Formats an address of 4 or 16 bytes. */
 function addressText(bytes: Uint8Array): string {
   return ipText({ family: bytes.length === 4 ? 'IPv4' : 'IPv6', value: BigInt(`0x0${toHex(bytes)}`) });
 }

@@ -7,7 +7,7 @@ import { parseTime } from '../formats/time.ts';
 import { parseJsonPath } from './json-path.ts';
 import type { JsonPath } from './json-path.ts';
 
-/** The table of a custom resource: the name, and what its definition says. */
+/** The table of a custom resource: the name, followed by the printer columns of its definition. */
 export interface Columns {
   readonly columns: readonly Column[];
   cellsOf(object: JsonMap, nowMillis: number): readonly unknown[];
@@ -18,11 +18,14 @@ const nameDescription =
 const ageDescription =
   'CreationTimestamp is a timestamp representing the server time when this object was created. It is not guaranteed to be set in happens-before order across separate operations. Clients may not set this value. It is represented in RFC3339 form and is in UTC.\n\nPopulated by the system. Read-only. Null for lists. More info: https://git.k8s.io/community/contributors/devel/sig-architecture/api-conventions.md#metadata';
 
-/** Each column may show the whole object once more, and a table is one text. */
+/**
+ * These limits bound the size of a table, which is one string in which every column could repeat the whole
+ * object.
+ */
 const columnsMax = 100;
 const cellLengthMax = 16_384;
 
-/** When a definition has no columns, the age is shown. */
+/** The column for a definition that has no printer columns. */
 const ageColumn: JsonMap = {
   name: 'Age',
   type: 'date',
@@ -60,7 +63,7 @@ function columnOf(column: JsonMap): Column {
   };
 }
 
-/** Of several values that a path leads to the first is shown. What is not of the column's type is not there. */
+/** Returns the first value that the path matches, or null if it does not have the type of the column. */
 function cellOf(type: string, read: JsonPath, object: JsonMap, nowMillis: number): unknown {
   const [value] = read(object);
   if (value === undefined) return null;
@@ -83,7 +86,7 @@ function cellOf(type: string, read: JsonPath, object: JsonMap, nowMillis: number
   }
 }
 
-/** As Go prints it; lists and objects as JSON. */
+/** Formats a value as Go prints it. Lists and objects become JSON. */
 function shown(value: unknown): string {
   if (value === null) return '<no value>';
   if (typeof value === 'string') return value;

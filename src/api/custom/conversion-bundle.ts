@@ -4,13 +4,16 @@ import { mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { isDerSequence, pemBlocks } from '../formats/pem.ts';
 
-/** The `caBundle` of a definition's conversion webhook, in base64; '' = none. */
+/** Returns the base64 `caBundle` of a definition's conversion webhook, or '' if it has none. */
 export function conversionBundleOf(definition: JsonMap): string {
   const { webhook } = mapOf(mapOf(definition['spec'])['conversion']);
   return textOf(mapOf(mapOf(webhook)['clientConfig'])['caBundle']);
 }
 
-/** Why no authority can be read from it, as client-go says it. Manifests often hold a line break until somebody fills it in. */
+/**
+ * Returns client-go's error if no CA certificate can be loaded from `bundle`. Manifests often contain just a
+ * newline until a CA injector fills it in.
+ */
 export function bundleProblem(bundle: string): string | undefined {
   if (bundle === '') return undefined;
   const blocks = pemBlocks(decodeUtf8(decodeBase64(bundle) ?? emptyBytes));

@@ -3,14 +3,14 @@ import type { JsonMap } from '../formats/json.ts';
 import { stringifyJson } from '../formats/large-integers.ts';
 
 /**
- * Finds what the items of a list were before an update: only lists of type `map` say which is which, by their keys. The
- * function returns undefined for an item that is new.
+ * Returns a function that maps a list item to its value before the update, or to undefined for a new item.
+ * Only lists of type `map` can be correlated, by their keys.
  */
 export function oldItems(schema: JsonMap, old: unknown): (item: unknown) => unknown {
   if (schema['x-kubernetes-list-type'] !== 'map' || !Array.isArray(old)) return () => undefined;
   const keys = listOf(schema['x-kubernetes-list-map-keys']).map(textOf);
   const keyOf = (item: JsonMap): string => stringifyJson(keys.map((key) => item[key]));
-  // Of items with the same keys the first counts.
+  // If several items have the same keys, the first one wins.
   const items = new Map(
     old
       .filter(isMap)
@@ -20,7 +20,7 @@ export function oldItems(schema: JsonMap, old: unknown): (item: unknown) => unkn
   return (item) => (isMap(item) ? items.get(keyOf(item)) : undefined);
 }
 
-/** Whether a value is as it was before an update. The order of a list of type `map` does not count. */
+/** Reports whether an update left a value unchanged. The order of a list of type `map` is ignored. */
 export function isAsBefore(schema: JsonMap, value: unknown, old: unknown): boolean {
   return equalJson(value, old) || isReordered(schema, value, old);
 }

@@ -9,16 +9,18 @@ import { formsOf, storedAs } from './stored-forms.ts';
 import { compareVersions } from './version-order.ts';
 
 /**
- * custom/: kinds that clients define. A CustomResourceDefinition becomes a `Resource` like those in kinds/, one for each
- * served version, and from then on nothing asks where it came from.
+ * This directory implements custom resources. A CustomResourceDefinition becomes one `Resource` per served
+ * version, which the rest of the server treats like the built-in ones in kinds/.
  *
- * Boundary: pure, as all of api/. Who serves them, and when, is the API server's (apiserver/definitions/).
+ * The code is pure, like all of src/api. src/apiserver/definitions decides what is served and when.
  *
- * Invariants
- *   X1  A schema is compiled once, when its version begins to be served: types for pruning and defaults, rules to programs.
- *   X2  Whatever validateDefinition accepts can be served; it says what is wrong in the words of the real server.
- *   X3  An object is checked in this order: metadata, values by the schema, embedded resources, lists, rules. Rules see only
- *       objects of the right shape.
+ * Invariants:
+ * - A schema is compiled once per served version: into types for pruning and defaulting, and into CEL
+ *   programs.
+ * - Every definition that `validateDefinition` accepts can be served. Its errors match those of
+ *   kube-apiserver.
+ * - An object is validated in this order: metadata, schema constraints, embedded resources, list types, CEL
+ *   rules. The rules run only on objects that have the right structure.
  */
 
 const verbs: readonly Verb[] = [
@@ -33,7 +35,7 @@ const verbs: readonly Verb[] = [
 ];
 const subresourceVerbs: readonly Verb[] = ['get', 'patch', 'update'];
 
-/** What `definition` says of one of its versions, ready to be served. */
+/** Builds the resource for one version of `definition`. */
 export function resourceOf(definition: JsonMap, versionName: string): Resource {
   const spec = mapOf(definition['spec']);
   const versions = listOf(spec['versions']).map(mapOf);
@@ -42,7 +44,7 @@ export function resourceOf(definition: JsonMap, versionName: string): Resource {
     () => `no version ${versionName}`,
   );
   const storage = textOf(versions.find((one) => one['storage'] === true)?.['name']);
-  // Of names that others have had before it keeps those that it was given.
+  // If the requested names conflict with another definition, the accepted names remain in use.
   const accepted = mapOf(mapOf(definition['status'])['acceptedNames']);
   const names = textOf(accepted['plural']) === '' ? mapOf(spec['names']) : accepted;
   const group = textOf(spec['group']);
@@ -94,7 +96,7 @@ export function resourceOf(definition: JsonMap, versionName: string): Resource {
       return read && ((object) => fieldText(read(object)[0]));
     },
     ...(converts && { conversion: { storedVersion: stored, webhook: mapOf(conversion['webhook']) } }),
-    // With a webhook what comes from the store is in this version already.
+    // With a conversion webhook, objects from the store have already been converted to this version.
     storedAs: storedAs(forms, seen, converts ? seen : stored),
     storageVersion: storage,
     isCustom: true,
@@ -118,7 +120,10 @@ function scalingOf(scale: JsonMap): NonNullable<Resource['scaling']> {
   };
 }
 
-/** What users of a deprecated version hear: its own words, or which version there is instead. */
+/**
+ * Returns the warning for a deprecated version: its `deprecationWarning`, or a default that names a newer
+ * version.
+ */
 function deprecationOf(spec: JsonMap, version: JsonMap): string {
   if (typeof version['deprecationWarning'] === 'string') return version['deprecationWarning'];
   const [group, kind] = [textOf(spec['group']), textOf(mapOf(spec['names'])['kind'])];

@@ -18,13 +18,13 @@ import { validateValue } from './value-validation.ts';
 interface CustomKind {
   readonly form: Form;
   readonly namespaced: boolean;
-  /** The status is written by itself. */
+  /** Whether the status subresource is enabled. */
   readonly hasStatus: boolean;
-  /** The paths of the subresource, if there is one. */
+  /** The field paths of the scale subresource. Empty if it is not enabled. */
   readonly scale: JsonMap;
 }
 
-/** After these nothing is certain enough for rules to look at it. */
+/** After an error of these types, the structure of the object is too uncertain to run CEL rules on it. */
 const blocking: ReadonlySet<FieldErrorType> = new Set([
   'Required',
   'NotSupported',
@@ -33,7 +33,7 @@ const blocking: ReadonlySet<FieldErrorType> = new Set([
   'TypeInvalid',
 ]);
 
-/** How all custom resources behave, by what their schema says. */
+/** The strategy of every custom resource, driven by its schema. */
 export class CustomStrategy implements Strategy {
   readonly allowCreateOnUpdate = false;
   readonly allowUnconditionalUpdate = false;
@@ -70,7 +70,7 @@ export class CustomStrategy implements Strategy {
     return outer({ ...next, metadata: { ...object.metadata, generation } });
   }
 
-  /** Of the metadata only who owns the fields changes with the status. */
+  /** A status update changes no metadata except `managedFields`. */
   prepareForStatusUpdate(object: ApiObject, old: ApiObject): ApiObject {
     const { managedFields } = object.metadata as ApiObject['metadata'] & { readonly managedFields?: unknown };
     const metadata = { ...old.metadata, ...(managedFields === undefined ? {} : { managedFields }) };
@@ -123,13 +123,15 @@ export class CustomStrategy implements Strategy {
     );
   }
 
-  /** An object that repeated something in a set or a map before may do so anywhere. */
+  /**
+   * Returns duplicate errors for lists of type set or map, unless the old object already had any such error.
+   */
   #newListErrors(value: JsonMap, old: JsonMap): readonly FieldError[] {
     const errors = validateListTypes(this.#schema, value, '');
     return errors.length === 0 || validateListTypes(this.#schema, old, '').length > 0 ? [] : errors;
   }
 
-  /** Older kinds refuse such finalizers. */
+  /** Warns about finalizers without a domain prefix, which the older built-in kinds reject. */
   warningsOf({ metadata }: ApiObject, old?: ApiObject): readonly string[] {
     const known = new Set([...standardFinalizers, ...(old?.metadata.finalizers ?? [])]);
     return (metadata.finalizers ?? [])
@@ -146,9 +148,9 @@ export class CustomStrategy implements Strategy {
     check: () => readonly FieldError[],
     warn?: Warn,
   ): readonly FieldError[] {
-    // Rules have a budget of their own.
+    // CEL rules have a separate budget.
     const errors = budgeted('<nil>', check)();
-    // Most versions that are served are never written to: their rules wait for the first who does.
+    // Rules are compiled on the first write, because most served versions are never written to.
     this.#rules ??= compileRules(this.#schema, true) ?? 'none';
     if (this.#rules === 'none') return errors;
     if (!errors.some(({ type }) => blocking.has(type))) {
@@ -175,7 +177,7 @@ function withStatusOf(object: JsonMap, other: JsonMap): JsonMap {
   return other['status'] === undefined ? rest : { ...rest, status: other['status'] };
 }
 
-/** What generations count. */
+/** Returns the part of an object whose changes increment the generation. */
 function contentOf(object: JsonMap): JsonMap {
   const { metadata: _, ...content } = object;
   return content;

@@ -7,14 +7,14 @@ import { structFromOpenApi } from '../schema/structural.ts';
 import { validateEmbedded } from './structure.ts';
 import { validateValue } from './value-validation.ts';
 
-/** Whether the defaults in the schema of a resource are values that it allows. */
+/** Validates the default values in a resource schema against that schema. */
 export function validateDefaults(root: JsonMap, field: string): readonly FieldError[] {
   const errors = new FieldErrors();
   checkDefaults({ ...root, 'x-kubernetes-embedded-resource': true }, field, false, errors);
   return errors.list;
 }
 
-/** Metadata has its fields whatever the schema says. */
+/** Defaults inside metadata are not checked for unknown fields, because the schema does not define those. */
 function checkDefaults(schema: JsonMap, field: string, isInMetadata: boolean, errors: FieldErrors): void {
   const { default: value, items } = schema;
   if (value !== undefined && value !== null) {

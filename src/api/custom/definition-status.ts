@@ -5,12 +5,12 @@ import type { JsonMap } from '../formats/json.ts';
 import { bundleProblem, conversionBundleOf } from './conversion-bundle.ts';
 import { approvalOf } from './definition-validation.ts';
 
-/** The finalizer that keeps a definition until all of its objects are gone. */
+/** The finalizer that blocks the removal of a definition until all of its objects are deleted. */
 export const cleanupFinalizer = 'customresourcecleanup.apiextensions.k8s.io';
 
 /**
- * The status of a definition among `others`, all that there are in its group: which of its names it has, and whether it is
- * served. A name belongs to whoever was first to be told that it is his.
+ * Computes the accepted names and the conditions of a definition. `others` are the other definitions in its
+ * group. A name belongs to the first definition whose status accepts it.
  */
 export function statusOf(definition: JsonMap, others: readonly JsonMap[], now: string): JsonMap {
   const status = mapOf(definition['status']);
@@ -62,12 +62,14 @@ const approvals = {
   invalid: ['False', 'InvalidAnnotation'],
 } as const;
 
-/** Names that resources share (plural, singular, short names), and those that kinds share. */
+/** Resource names (plural, singular, short names) share one namespace, and kind names share another. */
 const resourceNames = (names: JsonMap): readonly string[] =>
   [names['plural'], names['singular'], ...listOf(names['shortNames'])].map(textOf);
 const kindNames = (names: JsonMap): readonly string[] => [names['kind'], names['listKind']].map(textOf);
 
-/** Each name that is free is taken; of those that are not the old ones stay. */
+/**
+ * Accepts each requested name that is free. For a name that conflicts, the previously accepted one is kept.
+ */
 function acceptedNames(
   wanted: JsonMap,
   accepted: JsonMap,
@@ -102,7 +104,7 @@ function acceptedNames(
   return conflict === undefined ? { names } : { names, conflict };
 }
 
-/** A definition from the moment that somebody deletes it: it waits for its objects to go. */
+/** Marks a definition as terminating and adds the finalizer that waits for its objects to be deleted. */
 export function markedForDeletion(definition: JsonMap, now: string): JsonMap {
   const metadata = mapOf(definition['metadata']);
   const finalizers = listOf(metadata['finalizers']);

@@ -14,10 +14,13 @@ import { parseFieldPath } from './field-path.ts';
 import { runRulesOnDefaults } from './rules.ts';
 import { validateSchema } from './schema-validation.ts';
 
-/** Each is served with a cache and a watch of its own. One that is stored with more may keep them. */
+/**
+ * Limited because each version has its own cache and watch. A stored definition with more versions may keep
+ * them.
+ */
 const versionsMax = 100;
 
-/** The rules for a CustomResourceDefinition beyond its metadata; `old` is what an update changes. */
+/** Validates a CustomResourceDefinition, except for its metadata. On update, `old` is the previous object. */
 export function validateDefinition(definition: JsonMap, old?: JsonMap): readonly FieldError[] {
   const errors = new FieldErrors();
   const spec = mapOf(definition['spec']);
@@ -41,7 +44,7 @@ export function validateDefinition(definition: JsonMap, old?: JsonMap): readonly
   return errors.list;
 }
 
-/** The rules for a status that is written by itself. */
+/** Validates an update through the status subresource. */
 export function validateDefinitionStatus(definition: JsonMap): readonly FieldError[] {
   const errors = new FieldErrors();
   checkNames(mapOf(mapOf(definition['status'])['acceptedNames']), 'status.acceptedNames', errors);
@@ -78,14 +81,14 @@ function checkSpec(spec: JsonMap, old: JsonMap | undefined, errors: FieldErrors)
   checkSchemaOf(spec['validation'], old?.['validation'], 'spec.validation', hasAnyStatus(spec), errors);
   checkVersionParts(spec, 'spec', mapOf(spec['validation']), errors);
   checkConversion(spec['conversion'], errors);
-  // Only rules that have been found sound are run.
+  // CEL rules are run on defaults only if the definition is otherwise valid.
   if (errors.list.length > 0) return;
   const before = schemasOf(old ?? {});
   const changed = [...schemasOf(spec)].filter(([field, schema]) => !equalJson(schema, before.get(field)));
   errors.addAll(runRulesOnDefaults(new Map(changed)));
 }
 
-/** By their fields. */
+/** Returns the schemas in a spec, keyed by field path. */
 function schemasOf(spec: JsonMap): ReadonlyMap<string, JsonMap> {
   const schemaIn = (part: unknown): JsonMap => mapOf(mapOf(part)['openAPIV3Schema']);
   const schemas = new Map([['spec.validation.openAPIV3Schema', schemaIn(spec['validation'])]]);
@@ -118,7 +121,10 @@ function checkVersion(
   checkVersionParts(version, field, mapOf(version['schema']), errors);
 }
 
-/** A schema that was accepted stays accepted: what a rule is reckoned to cost may change from release to release. */
+/**
+ * Validates a schema unless it is unchanged. Rule cost estimates can differ between releases, and an accepted
+ * schema must stay valid.
+ */
 function checkSchemaOf(
   part: unknown,
   old: unknown,
@@ -131,7 +137,9 @@ function checkSchemaOf(
   errors.addAll(validateSchema(schema, `${field}.openAPIV3Schema`, withStatus));
 }
 
-/** What a version has beside its schema, or what all versions share. */
+/**
+ * Validates the subresources, columns and selectable fields of one version, or those that all versions share.
+ */
 function checkVersionParts(part: JsonMap, field: string, schema: JsonMap, errors: FieldErrors): void {
   const scale = mapOf(part['subresources'])['scale'];
   if (isMap(scale)) checkScale(scale, `${field}.subresources.scale`, errors);
@@ -159,7 +167,7 @@ function checkVersionsTogether(versions: readonly JsonMap[], errors: FieldErrors
   }
 }
 
-/** Go shows lists that nobody made as null. */
+/** Go prints nil slices as null. */
 function nullWhenEmpty(value: unknown): unknown {
   return Object.fromEntries(
     Object.entries(mapOf(value)).map(([key, part]) => [
@@ -192,7 +200,7 @@ function checkDeprecationWarning(version: JsonMap, field: string, errors: FieldE
 
 function checkNames(names: JsonMap, field: string, errors: FieldErrors): void {
   const check = (place: string, name: string, shown = name, prefix = ''): void => {
-    // A name may be absent; an item of a list is not.
+    // A single name is optional, but a list item may not be empty.
     const problems = name === '' && !place.endsWith(']') ? [] : dns1035LabelProblems(name);
     if (problems.length > 0) errors.invalid(`${field}.${place}`, prefix + problems.join(','), shown);
   };
@@ -315,7 +323,10 @@ function checkConversion(conversion: unknown, errors: FieldErrors): void {
   }
 }
 
-/** A definition that is served does not lose a sound bundle. One that is not yet served waits for it. */
+/**
+ * An established definition may not replace a valid CA bundle with an invalid one. A new definition is not
+ * established until its bundle is valid.
+ */
 function checkBundle(definition: JsonMap, old: JsonMap, errors: FieldErrors): void {
   if (!hasCondition(old, 'Established') || bundleProblem(conversionBundleOf(old)) !== undefined) return;
   const bundle = conversionBundleOf(definition);
@@ -328,7 +339,7 @@ function checkBundle(definition: JsonMap, old: JsonMap, errors: FieldErrors): vo
   );
 }
 
-/** What the keys and the kind of stored objects depend on. */
+/** Rejects changes to the fields that determine the storage keys and the kind of stored objects. */
 function checkImmutable(spec: JsonMap, old: JsonMap, errors: FieldErrors): void {
   const before = mapOf(old['spec']);
   const [names, oldNames] = [mapOf(spec['names']), mapOf(before['names'])];
@@ -362,7 +373,9 @@ function checkStoredVersions(stored: readonly unknown[], spec: JsonMap, errors: 
 const approvalAnnotation = 'api-approved.kubernetes.io';
 const seePolicy = 'see https://github.com/kubernetes/enhancements/pull/1111';
 
-/** How Kubernetes' community stands to a definition in one of its own groups; undefined for all others. */
+/**
+ * Returns the approval state of a definition in a protected Kubernetes group, or undefined for other groups.
+ */
 export function approvalOf(
   definition: JsonMap,
 ): { readonly state: 'approved' | 'bypassed' | 'missing' | 'invalid'; readonly message: string } | undefined {
