@@ -10,7 +10,7 @@ import { pathSegmentProblems } from '../validation/names.ts';
 export function checkTarget(
   reference: unknown,
   path: string,
-  rule: 'any' | 'grouped' | 'as it is',
+  rule: 'any' | 'grouped' | 'unchanged',
   errors: FieldErrors,
 ): void {
   const target = mapOf(reference);
@@ -19,7 +19,7 @@ export function checkTarget(
     if (value === '') errors.required(`${path}.${field}`);
     else errors.problems(`${path}.${field}`, value, pathSegmentProblems(value));
   }
-  if (rule === 'as it is') return;
+  if (rule === 'unchanged') return;
   const apiVersion = textOf(target['apiVersion']);
   const parts = apiVersion.split('/');
   if (parts.length > 2)

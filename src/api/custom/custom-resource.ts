@@ -41,7 +41,7 @@ export function resourceOf(definition: JsonMap, versionName: string): Resource {
   const versions = listOf(spec['versions']).map(mapOf);
   const version = must(
     versions.find(({ name }) => name === versionName),
-    () => `no version ${versionName}`,
+    () => `definition has no version ${versionName}`,
   );
   const storage = textOf(versions.find((one) => one['storage'] === true)?.['name']);
   // If the requested names conflict with another definition, the accepted names remain in use.
