@@ -24,7 +24,7 @@ export function withBindingDefaults(binding: JsonMap): JsonMap {
 /** Validates a policy spec, except for its expressions. */
 export function checkPolicySpec(spec: JsonMap, errors: FieldErrors): void {
   const { failurePolicy, paramKind, matchConstraints } = spec;
-  errors.among('spec.failurePolicy', failurePolicy, failurePolicies);
+  errors.optionalOneOf('spec.failurePolicy', failurePolicy, failurePolicies);
   if (isMap(paramKind)) checkParamKind(paramKind, errors);
   const field = 'spec.matchConstraints';
   if (!isMap(matchConstraints)) return errors.required(field);

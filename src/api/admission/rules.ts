@@ -36,7 +36,7 @@ export function withMatchDefaults(match: JsonMap): JsonMap {
 }
 
 export function checkMatchResources(match: JsonMap, path: string, errors: FieldErrors): void {
-  errors.among(`${path}.matchPolicy`, match['matchPolicy'], matchPolicies);
+  errors.optionalOneOf(`${path}.matchPolicy`, match['matchPolicy'], matchPolicies);
   checkLabelSelector(match['namespaceSelector'], `${path}.namespaceSelector`, errors);
   checkLabelSelector(match['objectSelector'], `${path}.objectSelector`, errors);
   for (const name of ['resourceRules', 'excludeResourceRules']) {

@@ -5,8 +5,8 @@ import type { Declaration } from '../cel/environment.ts';
 import { valueOfJson } from '../cel/json-values.ts';
 import { Optional } from '../cel/values.ts';
 import type { Value } from '../cel/values.ts';
-import { Complaints } from '../validation/bounded-error-list.ts';
-import { fieldErrorText, unshown } from '../validation/field-error.ts';
+import { BoundedErrorList } from '../validation/bounded-error-list.ts';
+import { fieldErrorText, omitValue } from '../validation/field-error.ts';
 import type { FieldError, FieldErrorType } from '../validation/field-error.ts';
 import { FieldErrors } from '../validation/field-errors.ts';
 import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
@@ -110,7 +110,7 @@ const outOfBudget =
 
 class RulesRun {
   readonly errors = new FieldErrors();
-  readonly warnings = new Complaints();
+  readonly warnings = new BoundedErrorList();
   /** Below zero nothing more is run. */
   #budget = budgetMax;
 
@@ -188,7 +188,12 @@ class RulesRun {
       else if (result.value !== true) {
         const message = this.#messageOf(rule, variable);
         const place = [path, rule.fieldPath].filter((part) => part !== '').join('.') || '<nil>';
-        const error = errorOf(rule, place, message, type === 'object' || type === 'array' ? unshown : value);
+        const error = errorOf(
+          rule,
+          place,
+          message,
+          type === 'object' || type === 'array' ? omitValue : value,
+        );
         if (isTransition || !isUnchanged()) this.errors.addAll([error]);
         else if (!this.warnings.isFull) this.warnings.add(fieldErrorText(error));
       }

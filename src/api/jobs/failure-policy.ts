@@ -60,7 +60,7 @@ function checkConditions(patterns: unknown, path: string, errors: FieldErrors): 
   eachAt(patterns, path, ({ type, status }, patternPath) => {
     errors.problems(`${patternPath}.type`, type, qualifiedNameProblems(textOf(type)));
     // A CronJob's has none until a Job is made of it.
-    if (textOf(status) !== '') errors.among(`${patternPath}.status`, status, statuses);
+    if (textOf(status) !== '') errors.optionalOneOf(`${patternPath}.status`, status, statuses);
   });
 }
 

@@ -1,6 +1,6 @@
 import type { FieldError } from '../validation/field-error.ts';
 import { FieldErrors } from '../validation/field-errors.ts';
-import { checkAtMostAll, checkIntOrPercent, numberIn } from '../validation/int-or-percent.ts';
+import { checkAtMost100Percent, checkIntOrPercent, intOrPercentValue } from '../validation/int-or-percent.ts';
 import { equalJson, isMap, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { checkLabelSelector, isEmptySelector, selectorText, selects } from '../meta/label-selector.ts';
@@ -137,10 +137,10 @@ function checkUpdateStrategy(strategy: JsonMap, errors: FieldErrors): void {
   const { maxUnavailable, maxSurge } = mapOf(rollingUpdate);
   checkIntOrPercent(maxUnavailable, `${field}.maxUnavailable`, errors);
   checkIntOrPercent(maxSurge, `${field}.maxSurge`, errors);
-  checkAtMostAll(maxUnavailable, `${field}.maxUnavailable`, errors);
-  checkAtMostAll(maxSurge, `${field}.maxSurge`, errors);
-  const goes = numberIn(maxUnavailable) !== 0;
-  const comes = numberIn(maxSurge) !== 0;
+  checkAtMost100Percent(maxUnavailable, `${field}.maxUnavailable`, errors);
+  checkAtMost100Percent(maxSurge, `${field}.maxSurge`, errors);
+  const goes = intOrPercentValue(maxUnavailable) !== 0;
+  const comes = intOrPercentValue(maxSurge) !== 0;
   if (goes && comes)
     errors.invalid(`${field}.maxSurge`, 'may not be set when maxUnavailable is non-zero', maxSurge);
   if (!goes && !comes) errors.required(`${field}.maxUnavailable`, 'cannot be 0 when maxSurge is 0');

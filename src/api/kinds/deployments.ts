@@ -1,6 +1,6 @@
 import type { FieldError } from '../validation/field-error.ts';
 import { FieldErrors } from '../validation/field-errors.ts';
-import { checkAtMostAll, checkIntOrPercent, numberIn } from '../validation/int-or-percent.ts';
+import { checkAtMost100Percent, checkIntOrPercent, intOrPercentValue } from '../validation/int-or-percent.ts';
 import { isMap, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { selectorText } from '../meta/label-selector.ts';
@@ -121,10 +121,10 @@ function checkStrategy(strategy: JsonMap, errors: FieldErrors): void {
     const { maxUnavailable, maxSurge } = rollingUpdate;
     checkIntOrPercent(maxUnavailable, `${field}.maxUnavailable`, errors);
     checkIntOrPercent(maxSurge, `${field}.maxSurge`, errors);
-    if (numberIn(maxUnavailable) === 0 && numberIn(maxSurge) === 0) {
+    if (intOrPercentValue(maxUnavailable) === 0 && intOrPercentValue(maxSurge) === 0) {
       const detail = 'may not be 0 when `maxSurge` is 0';
       errors.invalid(`${field}.maxUnavailable`, detail, maxUnavailable);
     }
-    checkAtMostAll(maxUnavailable, `${field}.maxUnavailable`, errors);
+    checkAtMost100Percent(maxUnavailable, `${field}.maxUnavailable`, errors);
   }
 }

@@ -79,7 +79,7 @@ function checkPorts(ports: readonly unknown[], errors: FieldErrors): void {
     if (name !== '') errors.problems(`${field}.name`, name, dnsLabelProblems(name));
     if (names.has(name)) errors.duplicate(`${field}.name`, name);
     names.add(name);
-    errors.among(`${field}.protocol`, port['protocol'], ['SCTP', 'TCP', 'UDP']);
+    errors.optionalOneOf(`${field}.protocol`, port['protocol'], ['SCTP', 'TCP', 'UDP']);
     if (typeof appProtocol === 'string') {
       errors.problems(`${field}.appProtocol`, appProtocol, qualifiedNameProblems(appProtocol));
     }

@@ -95,7 +95,7 @@ export function checkVolumeSpec(spec: JsonMap, path: string, isInline: boolean, 
     else errors.problems(field, storageClass, dnsSubdomainProblems(storageClass));
   }
   const { volumeMode, volumeAttributesClassName: attributes } = spec;
-  errors.among(`${path}.volumeMode`, volumeMode, ['Block', 'Filesystem']);
+  errors.optionalOneOf(`${path}.volumeMode`, volumeMode, ['Block', 'Filesystem']);
   if (attributes === undefined) return;
   const field = `${path}.volumeAttributesClassName`;
   if (attributes === '') errors.required(field, 'an empty string is disallowed');

@@ -1,7 +1,7 @@
 import { checkConditions } from '../meta/conditions.ts';
 import type { FieldError } from '../validation/field-error.ts';
 import { FieldErrors } from '../validation/field-errors.ts';
-import { checkAtMostAll, checkIntOrPercent } from '../validation/int-or-percent.ts';
+import { checkAtMost100Percent, checkIntOrPercent } from '../validation/int-or-percent.ts';
 import { mapOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { checkLabelSelector } from '../meta/label-selector.ts';
@@ -48,7 +48,7 @@ function validateBudget(object: JsonMap): readonly FieldError[] {
   for (const field of limits) {
     if (spec[field] === undefined) continue;
     checkIntOrPercent(spec[field], `spec.${field}`, errors);
-    checkAtMostAll(spec[field], `spec.${field}`, errors);
+    checkAtMost100Percent(spec[field], `spec.${field}`, errors);
   }
   checkLabelSelector(spec['selector'], 'spec.selector', errors);
   const { unhealthyPodEvictionPolicy: policy } = spec;

@@ -139,7 +139,7 @@ function checkFamilies(spec: JsonMap, configured: readonly IpFamily[], errors: F
     if (family !== 'IPv4' && family !== 'IPv6') errors.notSupported(field, family, ['IPv4', 'IPv6']);
     if (isRepeatedAt(families, index)) errors.duplicate(field, family);
   }
-  errors.among('spec.ipFamilyPolicy', policy, familyPolicies);
+  errors.optionalOneOf('spec.ipFamilyPolicy', policy, familyPolicies);
   let areIps = true;
   for (const [index, ip] of ips.entries()) {
     if (index === 0 && ip === 'None') {
@@ -250,8 +250,8 @@ function checkPolicies(spec: JsonMap, errors: FieldErrors): void {
     if (needsHealthCheck(spec)) checkPort(healthPort, field, errors);
     else errors.invalid(field, detail, healthPort);
   }
-  errors.among('spec.internalTrafficPolicy', spec['internalTrafficPolicy'], ['Cluster', 'Local']);
-  errors.among('spec.trafficDistribution', spec['trafficDistribution'], distributions);
+  errors.optionalOneOf('spec.internalTrafficPolicy', spec['internalTrafficPolicy'], ['Cluster', 'Local']);
+  errors.optionalOneOf('spec.trafficDistribution', spec['trafficDistribution'], distributions);
 }
 
 /** What a service says that nobody will heed. */

@@ -1,7 +1,7 @@
 import { checkClaimSpec, claimWarnings } from '../storage/claim-spec.ts';
 import type { FieldError } from '../validation/field-error.ts';
 import { FieldErrors } from '../validation/field-errors.ts';
-import { checkAtMostAll, checkIntOrPercent, numberIn } from '../validation/int-or-percent.ts';
+import { checkAtMost100Percent, checkIntOrPercent, intOrPercentValue } from '../validation/int-or-percent.ts';
 import { equalJson, isMap, listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { dnsLabelProblems } from '../validation/names.ts';
@@ -188,8 +188,8 @@ function checkUpdateStrategy(strategy: JsonMap, errors: FieldErrors): void {
     errors.notNegative(`${field}.partition`, partition);
     if (maxUnavailable === undefined) return;
     checkIntOrPercent(maxUnavailable, `${field}.maxUnavailable`, errors);
-    if (numberIn(maxUnavailable) === 0)
+    if (intOrPercentValue(maxUnavailable) === 0)
       errors.invalid(`${field}.maxUnavailable`, 'cannot be 0', maxUnavailable);
-    checkAtMostAll(maxUnavailable, `${field}.maxUnavailable`, errors);
+    checkAtMost100Percent(maxUnavailable, `${field}.maxUnavailable`, errors);
   }
 }

@@ -1,4 +1,4 @@
-import { Complaints } from '../validation/bounded-error-list.ts';
+import { BoundedErrorList } from '../validation/bounded-error-list.ts';
 import { isMap } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { isJsonNumber, stringifyJson } from '../formats/large-integers.ts';
@@ -13,7 +13,7 @@ import { defaultKey, shapeOf } from './shape.ts';
  * nothing wrong. Stricter than decoding: what the schema does not have is refused, and so are items named twice.
  */
 export function typedProblemOf(object: JsonMap, struct: Struct): string | undefined {
-  const complaints = new Complaints();
+  const complaints = new BoundedErrorList();
   checkStruct(object, struct, [], complaints, false);
   const problems = complaints.list;
   const [only] = problems;
@@ -27,7 +27,7 @@ function checkStruct(
   value: unknown,
   struct: Struct,
   path: Path,
-  problems: Complaints,
+  problems: BoundedErrorList,
   isOpen: boolean,
 ): void {
   if (!isMap(value)) {
@@ -48,7 +48,7 @@ function checkValue(
   value: unknown,
   type: FieldType,
   path: Path,
-  problems: Complaints,
+  problems: BoundedErrorList,
   isOpen: boolean,
 ): void {
   if (value === null) return;
@@ -74,7 +74,13 @@ function checkValue(
   }
 }
 
-function checkList(value: unknown, type: ListType, path: Path, problems: Complaints, isOpen: boolean): void {
+function checkList(
+  value: unknown,
+  type: ListType,
+  path: Path,
+  problems: BoundedErrorList,
+  isOpen: boolean,
+): void {
   if (!Array.isArray(value)) {
     tell(problems, path, `expected list, got &{${goText(value)}}`);
     return;
@@ -136,7 +142,7 @@ function scalarProblem(value: unknown, { scalar }: ScalarType): string | undefin
   }
 }
 
-function tell(problems: Complaints, path: Path, problem: string): void {
+function tell(problems: BoundedErrorList, path: Path, problem: string): void {
   if (!problems.isFull) problems.add(path.length === 0 ? problem : `${pathText(path)}: ${problem}`);
 }
 

@@ -1,4 +1,4 @@
-import { complaintsLengthMax } from '../validation/bounded-error-list.ts';
+import { errorsLengthMax } from '../validation/bounded-error-list.ts';
 import type { Resource, Verb } from './resource.ts';
 import type { FieldError } from '../validation/field-error.ts';
 import { fieldErrorBody, fieldErrorReason, fieldErrorText } from '../validation/field-error.ts';
@@ -54,7 +54,7 @@ export function applyConflict(conflicts: readonly Conflict[]): ApiError {
   let [count, length] = [0, 0];
   for (const { entry, fields } of conflicts) {
     count += fields.size;
-    if (length > complaintsLengthMax) continue;
+    if (length > errorsLengthMax) continue;
     const manager = managerText(entry);
     lines.push(`conflicts with ${manager}:`);
     for (const path of fields.paths()) {
@@ -62,7 +62,7 @@ export function applyConflict(conflicts: readonly Conflict[]): ApiError {
       causes.push({ reason: 'FieldManagerConflict', message: `conflict with ${manager}`, field });
       lines.push(`- ${field}`);
       length += manager.length + field.length;
-      if (length > complaintsLengthMax) break;
+      if (length > errorsLengthMax) break;
     }
   }
   const [only] = causes;
@@ -107,7 +107,7 @@ export function invalid(
 /** Returns the leading errors, up to and including the one that exceeds the length limit. */
 function truncateErrors(errors: readonly FieldError[]): readonly FieldError[] {
   let length = 0;
-  const last = errors.findIndex((error) => (length += fieldErrorText(error).length) > complaintsLengthMax);
+  const last = errors.findIndex((error) => (length += fieldErrorText(error).length) > errorsLengthMax);
   return last === -1 ? errors : errors.slice(0, last + 1);
 }
 

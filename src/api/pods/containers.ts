@@ -176,15 +176,15 @@ function checkRestartPolicy(container: JsonMap, path: string, errors: FieldError
     if (rules.length === 0) return;
     errors.required(`${path}.restartPolicy`, 'must specify restartPolicy when restart rules are used');
   } else {
-    errors.among(`${path}.restartPolicy`, restartPolicy, ['Always', 'Never', 'OnFailure']);
+    errors.optionalOneOf(`${path}.restartPolicy`, restartPolicy, ['Always', 'Never', 'OnFailure']);
   }
   if (rules.length > restartRulesMax)
     errors.tooMany(`${path}.restartPolicyRules`, rules.length, restartRulesMax);
   eachAt(rules, `${path}.restartPolicyRules`, ({ action, exitCodes }, field) => {
-    errors.among(`${field}.action`, textOf(action), ['Restart', 'RestartAllContainers']);
+    errors.optionalOneOf(`${field}.action`, textOf(action), ['Restart', 'RestartAllContainers']);
     if (!isMap(exitCodes)) return errors.required(`${field}.exitCodes`, 'must be specified');
     const { operator, values } = exitCodes;
-    errors.among(`${field}.exitCodes.operator`, textOf(operator), ['In', 'NotIn']);
+    errors.optionalOneOf(`${field}.exitCodes.operator`, textOf(operator), ['In', 'NotIn']);
     const count = listOf(values).length;
     if (count > exitCodesMax) errors.tooMany(`${field}.exitCodes.values`, count, exitCodesMax);
   });

@@ -64,7 +64,7 @@ function checkMount(
   }
   if (mountPropagation !== undefined) {
     const at = `${list}.mountPropagation`;
-    errors.among(at, mountPropagation, ['Bidirectional', 'HostToContainer', 'None']);
+    errors.optionalOneOf(at, mountPropagation, ['Bidirectional', 'HostToContainer', 'None']);
     if (mountPropagation === 'Bidirectional' && !privileged)
       errors.forbidden(at, 'Bidirectional mount propagation is available only to privileged containers');
   }

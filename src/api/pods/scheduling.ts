@@ -76,7 +76,7 @@ export function checkSpreadConstraints(constraints: unknown, path: string, error
       }
     }
     for (const name of ['nodeAffinityPolicy', 'nodeTaintsPolicy'])
-      errors.among(`${field}.${name}`, constraint[name], ['Honor', 'Ignore']);
+      errors.optionalOneOf(`${field}.${name}`, constraint[name], ['Honor', 'Ignore']);
     checkSpreadKeys(constraint['matchLabelKeys'], `${field}.matchLabelKeys`, labelSelector, errors);
     checkKeysOnce(listOf(constraint['matchLabelKeys']), labelSelector, field, errors);
     checkLabelSelector(labelSelector, `${field}.labelSelector`, errors);

@@ -86,7 +86,7 @@ export function checkSecurityContext(
   checkId(`${path}.runAsGroup`, context['runAsGroup'], errors);
   const { procMount } = context;
   if (procMount !== undefined) {
-    errors.among(`${path}.procMount`, procMount, ['Default', 'Unmasked']);
+    errors.optionalOneOf(`${path}.procMount`, procMount, ['Default', 'Unmasked']);
     if (hostUsers && procMount === 'Unmasked')
       errors.invalid(`${path}.procMount`, '`hostUsers` must be false to use `Unmasked`', procMount);
   }

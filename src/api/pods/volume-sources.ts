@@ -282,8 +282,8 @@ function checkAzureDisk(source: JsonMap, path: string, errors: FieldErrors): voi
   needs('diskName', 'diskURI')(source, path, errors);
   const { cachingMode, kind } = source;
   const address = textOf(source['diskURI']);
-  errors.among(`${path}.cachingMode`, cachingMode, ['None', 'ReadOnly', 'ReadWrite']);
-  errors.among(`${path}.kind`, kind, ['Dedicated', 'Managed', 'Shared']);
+  errors.optionalOneOf(`${path}.cachingMode`, cachingMode, ['None', 'ReadOnly', 'ReadWrite']);
+  errors.optionalOneOf(`${path}.kind`, kind, ['Dedicated', 'Managed', 'Shared']);
   const isManaged = kind === 'Managed';
   if (address.startsWith(isManaged ? '/subscriptions/' : 'https://')) return;
   errors.notSupported(`${path}.diskURI`, address, [

@@ -2,7 +2,7 @@ import { sortTexts } from '../../base/order.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { base64Problem } from '../formats/base64.ts';
-import { Complaints } from '../validation/bounded-error-list.ts';
+import { BoundedErrorList } from '../validation/bounded-error-list.ts';
 import { isMap, listOf, setOwn } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { isJsonNumber } from '../formats/large-integers.ts';
@@ -72,7 +72,7 @@ function isPlainText(type: FieldType, value: unknown): boolean {
 }
 
 class Walk {
-  readonly unknownFields = new Complaints();
+  readonly unknownFields = new BoundedErrorList();
   /** The first thing that was wrong. */
   problem: string | undefined;
   problemPath: readonly (string | number)[] | undefined;

@@ -1,6 +1,6 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
-import { Complaints } from '../validation/bounded-error-list.ts';
+import { BoundedErrorList } from '../validation/bounded-error-list.ts';
 import { exactNumber } from '../formats/large-integers.ts';
 import { nestingMax } from '../formats/nesting.ts';
 
@@ -104,7 +104,7 @@ type FieldListener = (path: string, isDuplicate: boolean, depth: number) => void
 
 class Reader {
   readonly #text: string;
-  readonly #duplicates = new Complaints();
+  readonly #duplicates = new BoundedErrorList();
   readonly #onField: FieldListener | undefined;
   #at = 0;
   #problem = '';

@@ -1,4 +1,4 @@
-import { Complaints } from '../validation/bounded-error-list.ts';
+import { BoundedErrorList } from '../validation/bounded-error-list.ts';
 import { fieldErrorText } from '../validation/field-error.ts';
 import { isMap, mapOf, setOwn } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
@@ -20,13 +20,13 @@ export interface Pruned {
 }
 
 interface Findings {
-  readonly unknownFields: Complaints;
-  readonly unknownMetadata: Complaints;
+  readonly unknownFields: BoundedErrorList;
+  readonly unknownMetadata: BoundedErrorList;
   problem?: string;
 }
 
 export function prune(object: JsonMap, struct: Struct): Pruned {
-  const found: Findings = { unknownFields: new Complaints(), unknownMetadata: new Complaints() };
+  const found: Findings = { unknownFields: new BoundedErrorList(), unknownMetadata: new BoundedErrorList() };
   const value = pruneStruct(object, struct, '', found);
   const { unknownFields, unknownMetadata, problem } = found;
   return { value, unknownFields: unknownFields.list, unknownMetadata: unknownMetadata.list, problem };

@@ -1,4 +1,4 @@
-import { Complaints } from '../validation/bounded-error-list.ts';
+import { BoundedErrorList } from '../validation/bounded-error-list.ts';
 import { forEachField } from './json-reader.ts';
 
 /** Longer paths are not put in order, because looking up a path takes time in proportion to its length. */
@@ -18,7 +18,7 @@ export function duplicateFieldError(path: string): string {
  */
 export function strictErrorsInOrder(text: string, unknownFields: readonly string[]): readonly string[] {
   const unknown = new Set(unknownFields);
-  const errors = new Complaints();
+  const errors = new BoundedErrorList();
   /** The depth of the unknown field that is being skipped. */
   let skippedDepth = Infinity;
   forEachField(text, (path, isDuplicate, depth) => {

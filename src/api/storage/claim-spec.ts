@@ -25,7 +25,7 @@ export function checkClaimSpec(spec: JsonMap, path: string, errors: FieldErrors)
   if (storageClass !== '')
     errors.problems(`${path}.storageClassName`, storageClass, dnsSubdomainProblems(storageClass));
   const { volumeMode } = spec;
-  errors.among(`${path}.volumeMode`, volumeMode, ['Block', 'Filesystem']);
+  errors.optionalOneOf(`${path}.volumeMode`, volumeMode, ['Block', 'Filesystem']);
   checkDataSources(spec, path, errors);
   const attributes = textOf(spec['volumeAttributesClassName']);
   if (attributes !== '')

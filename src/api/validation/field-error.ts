@@ -27,9 +27,9 @@ export interface FieldError {
 }
 
 /** Omits the value from the message, as in `Invalid value: specifying both is not supported`. */
-export const unshown = Symbol('unshown');
+export const omitValue = Symbol('unshown');
 
-const words: Readonly<
+const errorTypes: Readonly<
   Record<FieldErrorType, { readonly reason: string; readonly text: string; readonly showsValue: boolean }>
 > = {
   Required: { reason: 'FieldValueRequired', text: 'Required value', showsValue: false },
@@ -46,13 +46,13 @@ const words: Readonly<
 
 /** Returns the `reason` for the Status cause. */
 export function fieldErrorReason(error: FieldError): string {
-  return words[error.type].reason;
+  return errorTypes[error.type].reason;
 }
 
 /** Returns the message without the field path: `Invalid value: "X": must be lower case`. */
 export function fieldErrorBody(error: FieldError): string {
-  const { text, showsValue } = words[error.type];
-  const value = showsValue && error.value !== unshown ? `: ${showValue(error.value)}` : '';
+  const { text, showsValue } = errorTypes[error.type];
+  const value = showsValue && error.value !== omitValue ? `: ${showValue(error.value)}` : '';
   return error.detail === '' ? `${text}${value}` : `${text}${value}: ${error.detail}`;
 }
 

@@ -1,4 +1,4 @@
-import { unshown } from './field-error.ts';
+import { omitValue } from './field-error.ts';
 import type { FieldError, FieldErrorType } from './field-error.ts';
 import { equalJson } from '../formats/json.ts';
 import { charge } from './work-budget.ts';
@@ -36,7 +36,7 @@ export class FieldErrors {
   }
 
   /** Adds an Invalid error. The message includes `value` only if it is given. */
-  invalid(field: string, detail: string, value: unknown = unshown): void {
+  invalid(field: string, detail: string, value: unknown = omitValue): void {
     this.add('Invalid', field, value, detail);
   }
 
@@ -61,11 +61,11 @@ export class FieldErrors {
   /** Checks that a required value is one of `supported`. */
   oneOf(field: string, value: unknown, supported: readonly string[]): void {
     if (value === undefined || value === '') this.required(field);
-    else this.among(field, value, supported);
+    else this.optionalOneOf(field, value, supported);
   }
 
   /** Checks that an optional value is one of `supported`. An empty string does not count as absent. */
-  among(field: string, value: unknown, supported: readonly string[]): void {
+  optionalOneOf(field: string, value: unknown, supported: readonly string[]): void {
     if (value !== undefined && !supported.includes(value as string))
       this.notSupported(field, value, supported);
   }

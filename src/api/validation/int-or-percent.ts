@@ -16,13 +16,13 @@ export function checkIntOrPercent(value: unknown, field: string, errors: FieldEr
   }
 }
 
-export function checkAtMostAll(value: unknown, field: string, errors: FieldErrors): void {
-  if (typeof value === 'string' && percent.test(value) && numberIn(value) > 100)
+export function checkAtMost100Percent(value: unknown, field: string, errors: FieldErrors): void {
+  if (typeof value === 'string' && percent.test(value) && intOrPercentValue(value) > 100)
     errors.invalid(field, 'must not be greater than 100%', value);
 }
 
 /** Returns the numeric part of a number or percentage. */
-export function numberIn(value: unknown): number {
+export function intOrPercentValue(value: unknown): number {
   if (typeof value !== 'string') return Number(value ?? 0);
   return percent.test(value) ? Number(value.slice(0, -1)) : /^[+-]?\d+$/.test(value) ? Number(value) : 0;
 }

@@ -124,9 +124,9 @@ const suffixLength = 5;
 const baseMaxLength = labelMaxLength - suffixLength;
 
 /** Returns `base` with a random 5-character suffix. `randomBelow(n)` must return an integer in [0, n). */
-export function generateName(base: string, draw: (below: number) => number): string {
+export function generateName(base: string, randomBelow: (below: number) => number): string {
   let suffix = '';
-  for (let i = 0; i < suffixLength; i++) suffix += suffixAlphabet[draw(suffixAlphabet.length)]!;
+  for (let i = 0; i < suffixLength; i++) suffix += suffixAlphabet[randomBelow(suffixAlphabet.length)]!;
   return base.slice(0, baseMaxLength) + suffix;
 }
 

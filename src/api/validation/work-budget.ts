@@ -11,7 +11,7 @@ const workMax = 1_000_000;
 
 let budget: { left: number; readonly paid: Set<string> } | undefined;
 
-class BudgetSpent extends Error {
+class BudgetExceededError extends Error {
   override readonly name = 'BudgetSpent';
 }
 
@@ -24,7 +24,7 @@ export function withinBudget<T extends object>(work: () => T): T | undefined {
   try {
     return work();
   } catch (error) {
-    if (error instanceof BudgetSpent) return undefined;
+    if (error instanceof BudgetExceededError) return undefined;
     throw error;
   } finally {
     budget = outer;
@@ -47,7 +47,7 @@ export function budgeted<Given extends readonly unknown[]>(
 export function charge(work: number): void {
   if (budget === undefined) return;
   budget.left -= work;
-  if (budget.left < 0) throw new BudgetSpent();
+  if (budget.left < 0) throw new BudgetExceededError();
 }
 
 /** Charges once per budget for work whose result is cached by `source`. */

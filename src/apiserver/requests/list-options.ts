@@ -123,7 +123,7 @@ function listProblems({ version, match, continueToken, sendInitialEvents }: Star
       errors.forbidden(matchField, `${matchField} is forbidden unless resourceVersion is provided`);
     if (continueToken !== '')
       errors.forbidden(matchField, `${matchField} is forbidden when continue is provided`);
-    errors.among(matchField, match, [...versionMatches, '']);
+    errors.optionalOneOf(matchField, match, [...versionMatches, '']);
     if (match === 'Exact' && version === '0')
       errors.forbidden(matchField, `${matchField} "exact" is forbidden for resourceVersion "0"`);
   }
@@ -143,7 +143,7 @@ function watchProblems({ match, continueToken, sendInitialEvents }: Start): read
         matchField,
         `${matchField} is forbidden for watch unless sendInitialEvents is provided`,
       );
-    errors.among(matchField, match, ['NotOlderThan']);
+    errors.optionalOneOf(matchField, match, ['NotOlderThan']);
     if (continueToken !== '')
       errors.forbidden(matchField, `${matchField} is forbidden when continue is provided`);
   }
