@@ -1,7 +1,7 @@
 import { equalJson, listOf, mapOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 
-/** The parts of a version that stand at the top in older forms of a definition, and where. */
+/** Maps each per-version field to its top-level name in the internal and v1beta1 forms of a definition. */
 const sharedParts = {
   schema: 'validation',
   subresources: 'subresources',
@@ -10,8 +10,8 @@ const sharedParts = {
 } as const;
 
 /**
- * The spec as the server works with it inside: what all versions share stands once, at the top (`validation`,
- * `subresources`, …). Errors name fields by where they are in this form.
+ * Converts a spec to the internal form of kube-apiserver, in which fields that are equal in all versions move
+ * to the top level (`validation`, `subresources`, …). Validation errors use the field paths of this form.
  */
 export function internalSpec(spec: JsonMap): JsonMap {
   const versions = listOf(spec['versions']).map(mapOf);
@@ -31,7 +31,7 @@ export function internalSpec(spec: JsonMap): JsonMap {
   };
 }
 
-/** A spec of v1beta1, which is that form with some older names, as v1 has it. */
+/** Converts a v1beta1 spec, which is the internal form with some older field names, to v1. */
 export function specOfBeta(beta: JsonMap): JsonMap {
   const versions = listOf(beta['versions']).map((given) => {
     const version: Record<string, unknown> = { ...mapOf(given) };
@@ -60,7 +60,7 @@ export function specOfBeta(beta: JsonMap): JsonMap {
   };
 }
 
-/** Whether a definition has a condition of that type that is true. */
+/** Reports whether the definition has a condition of this type with status True. */
 export function hasCondition(definition: JsonMap, type: string): boolean {
   return listOf(mapOf(definition['status'])['conditions'])
     .map(mapOf)

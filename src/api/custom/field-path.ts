@@ -3,16 +3,19 @@ import type { Result } from '../../base/result.ts';
 import { isMap, mapOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 
-/** A path of fields and map keys in an object, checked against its schema. */
+/** A path of fields and map keys, resolved against a schema. */
 export interface FieldPath {
-  /** As errors name it: `spec.labels[a]`. */
+  /** The path as errors print it: `spec.labels[a]`. */
   readonly text: string;
   readonly steps: readonly string[];
-  /** Of what it leads to. */
+  /** The schema of the field that the path refers to. */
   readonly schema: JsonMap;
 }
 
-/** Reads `.spec.labels['a']`; without `allowsKeys` brackets are refused. The error is the real server's. */
+/**
+ * Parses a path such as `.spec.labels['a']`. Brackets are accepted only with `allowsKeys`. Errors match
+ * kube-apiserver.
+ */
 export function parseFieldPath(path: string, schema: JsonMap, allowsKeys = true): Result<FieldPath, string> {
   const tokens = path.match(/'(?:[^'\\]|\\[^])*'|[.[\]]|[^.[\]]+/g) ?? [];
   const steps: string[] = [];

@@ -7,7 +7,7 @@ import { growthMax, growthOf } from './growth.ts';
 import type { Growth } from './growth.ts';
 import { withoutNulls } from './nulls.ts';
 
-/** What one version's schema makes of an object: which fields it keeps, and which it fills in. */
+/** Prunes and defaults objects according to the schema of one version. */
 export class Form {
   readonly schema: JsonMap;
   readonly struct: Struct;
@@ -23,7 +23,7 @@ export class Form {
     return prune(object, this.struct).value;
   }
 
-  /** Undefined: it would become too large. */
+  /** Applies the defaults. Returns undefined if they would make the object too large. */
   defaulted(object: JsonMap): JsonMap | undefined {
     if ((this.#growth?.(object) ?? 0) > growthMax) return undefined;
     return withDefaults(withoutNulls(object, this.schema), this.struct);

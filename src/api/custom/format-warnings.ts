@@ -2,7 +2,10 @@ import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { hasStringFormat } from '../formats/string-formats.ts';
 
-/** One for each format of a string in a definition's schemas that checks nothing, unless `old` named it already. */
+/**
+ * Returns a warning for each unrecognized string format in the schemas of a definition, unless `old` already
+ * used it.
+ */
 export function formatWarnings(definition: JsonMap, old: JsonMap | undefined): readonly string[] {
   const told = new Set(unknownFormats(old ?? {}));
   return unknownFormats(definition)

@@ -2,21 +2,27 @@ import { isMap, mapOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { stringifyJson } from '../formats/large-integers.ts';
 
-/** As much as a request may have. Each `{},` of a list may get kilobytes of defaults. */
+/**
+ * The maximum size that defaults may add, equal to the request size limit. Each `{},` in a list can gain
+ * kilobytes of defaults.
+ */
 export const growthMax = 3 * 1024 * 1024;
-/** To look for a field that may hold defaults takes its time too. */
+/** The cost of looking up a field that can have defaults, which takes time even if nothing is added. */
 const growthPerLook = 0.5;
 
-/** About how many characters of JSON the defaults of a schema add to a value, known before they are filled in. Beyond the bound it counts no further. */
+/**
+ * Estimates how many characters of JSON the defaults of a schema would add to a value, without applying them.
+ * Stops counting above `growthMax`.
+ */
 export type Growth = (value: unknown) => number;
 
-/** Undefined where there are no defaults. */
+/** Returns the estimator for a schema, or undefined if it has no defaults. */
 export function growthOf(schema: unknown): Growth | undefined {
   if (!isMap(schema)) return undefined;
   const within = growthWithin(schema);
   const given = schema['default'];
   if (given === undefined) return within;
-  // A default gets defaults too.
+  // Defaults also apply inside a default value.
   const whole = stringifyJson(given).length + (within?.(given) ?? 0);
   const isNullable = schema['nullable'] === true;
   return (value) => (value === undefined || (value === null && !isNullable) ? whole : (within?.(value) ?? 0));

@@ -1,7 +1,10 @@
 import { equalJson, isMap, listOf } from '../formats/json.ts';
 import { exactNumber, isJsonNumber } from '../formats/large-integers.ts';
 
-/** Finds values in an object: what `.spec.containers[*].name` or `.status.conditions[?(@.type=="Ready")].status` leads to. */
+/**
+ * A compiled JSONPath such as `.spec.containers[*].name` or `.status.conditions[?(@.type=="Ready")].status`.
+ * Returns the values that it matches in an object.
+ */
 export type JsonPath = (object: unknown) => readonly unknown[];
 
 type Step = (value: unknown) => readonly unknown[];
@@ -21,11 +24,11 @@ const slicePattern = /^(-?\d*)(?::(-?\d*)(?::(\d*))?)?$/;
 /** A string in single or double quotes. Captures the quote and the content. */
 const stringLiteralPattern = /^(['"])(.*)\1$/;
 
-/** Reads the JSONPath of a printer column; undefined when it is none. */
+/** Compiles the JSONPath of a printer column. Returns undefined if it is invalid. */
 export function parseJsonPath(path: string): JsonPath | undefined {
   const steps: Step[] = [];
   let rest = path.replace(/^\$/, '').trim();
-  // The path stands in braces: one that closes them ends it.
+  // Kubernetes wraps the path in braces, so a closing brace ends it.
   while (rest !== '' && !rest.startsWith('}')) {
     const step = nextStep(rest);
     if (step === undefined) return undefined;
@@ -35,7 +38,7 @@ export function parseJsonPath(path: string): JsonPath | undefined {
   return (object) => steps.reduce<readonly unknown[]>((values, step) => values.flatMap(step), [object]);
 }
 
-/** The step that `text` begins with, and how long it is. */
+/** Parses the step at the start of `text`, and returns it with its length. */
 function nextStep(text: string): readonly [Step, number] | undefined {
   const field = fieldPattern.exec(text);
   if (field !== null) {
@@ -47,7 +50,7 @@ function nextStep(text: string): readonly [Step, number] | undefined {
   if (filter !== null) return [matching(filter[1]!, filter[2], filter[3] ?? ''), filter[0].length];
   const bracket = subscriptsPattern.exec(text);
   if (bracket === null) return undefined;
-  // Only the first value of a path is ever used, so the first choice that has one is enough.
+  // Only the first value of a path is ever used, so the first subscript that matches is enough.
   const choices = bracket[1]!.split(',').map((choice) => choiceOf(choice.trim()));
   if (!choices.every((choice) => choice !== undefined)) return undefined;
   return [(value) => firstOf(choices, value), bracket[0].length];
@@ -61,7 +64,7 @@ function firstOf(choices: readonly Step[], value: unknown): readonly unknown[] {
   return [];
 }
 
-/** What stands in brackets. A name in quotes is a path again: its dots need their backslashes. */
+/** Parses one subscript. A quoted name is itself parsed as a path, so its dots must be escaped. */
 function choiceOf(text: string): Step | undefined {
   const name = quotedNamePattern.exec(text)?.[1];
   if (name !== undefined) return parseJsonPath(`.${name}`);
@@ -87,12 +90,15 @@ function all(value: unknown): readonly unknown[] {
   return isMap(value) ? Object.values(value) : [];
 }
 
-/** The fields of that name at any depth. */
+/** Returns the fields with this name at any depth. */
 function everywhere(value: unknown, name: string): readonly unknown[] {
   return [...own(value, name), ...all(value).flatMap((part) => everywhere(part, name))];
 }
 
-/** The items of a list for which a comparison holds; without one those that have the field. */
+/**
+ * Returns a step that selects the list items for which the comparison holds. Without an operator, it selects
+ * the items that have the field.
+ */
 function matching(path: string, operator: string | undefined, literal: string): Step {
   const read = parseJsonPath(path) ?? (() => []);
   const readWanted = literal.startsWith('@') ? parseJsonPath(literal.slice(1)) : () => [literalOf(literal)];

@@ -1,7 +1,10 @@
 import { isMap, mapOf, setOwn } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 
-/** What is null and may not be is as good as absent: it gets its default, and a field without one goes. What has none is not copied. */
+/**
+ * Treats null in a non-nullable field as absent: the field gets its default, or is removed if it has none.
+ * Unchanged values are not copied.
+ */
 export function withoutNulls(object: JsonMap, schema: JsonMap): JsonMap {
   const properties = mapOf(schema['properties']);
   const kept: Record<string, unknown> = {};

@@ -6,23 +6,26 @@ import { textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { parseFieldPath } from './field-path.ts';
 
-/** One entry of x-kubernetes-validations, ready to run. */
+/** A compiled entry of x-kubernetes-validations. */
 export interface Rule {
   readonly source: JsonMap;
-  /** Absent when it does not compile; then `problem` says why. */
+  /** Absent if the rule does not compile, in which case `problem` has the error. */
   readonly program?: Program;
   readonly problem?: string;
-  /** Gives the message; like the rule itself. */
+  /** The compiled `messageExpression`. If it does not compile, `messageProblem` has the error. */
   readonly messageProgram?: Program;
   readonly messageProblem?: string;
-  /** It compares with the state before: it is no rule for what is new. */
+  /** True for a transition rule, which uses `oldSelf` and normally does not apply to new values. */
   readonly isTransition: boolean;
   readonly hasOptionalOldSelf: boolean;
-  /** Where it says its errors belong, below its own place: `spec.replicas`. */
+  /** The path at which errors are reported, relative to the rule's own location: `spec.replicas`. */
   readonly fieldPath: string;
 }
 
-/** Compiles the rule `source` on values of the schema that `declaration` was made of. `isStrict`: it is being written. */
+/**
+ * Compiles a rule for values of `schema`, whose CEL type is `declaration`. `isStrict` is set when the
+ * definition is being written.
+ */
 export function compileRule(
   source: JsonMap,
   declaration: Declaration,

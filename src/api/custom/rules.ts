@@ -15,12 +15,15 @@ import { isAsBefore, oldItems } from './correlation.ts';
 import { compileRule } from './rule.ts';
 import type { Rule } from './rule.ts';
 
-/** What all rules of a schema may cost for one object: about a second. */
+/** The total cost limit of all rules for one object, about one second of evaluation. */
 const budgetMax = 10 * callCostMax;
 
-/** The rules of a schema (x-kubernetes-validations) where they stand in it; parts without rules are left out. */
+/**
+ * The compiled rules of a schema (x-kubernetes-validations), in a tree that mirrors it. Subtrees without
+ * rules are omitted.
+ */
 export interface RuleTree {
-  /** Of the value itself; absent when they are only about its parts. */
+  /** The rules on this node. Absent if only its descendants have rules. */
   readonly own?: {
     readonly rules: readonly Rule[];
     readonly declaration: Declaration;
@@ -31,7 +34,10 @@ export interface RuleTree {
   readonly items: RuleTree | undefined;
 }
 
-/** Compiles them all; undefined when there are none. `isResource`: the schema is that of a whole resource. */
+/**
+ * Compiles all rules in a schema, or returns undefined if it has none. `isResource` is true for the schema of
+ * a whole resource.
+ */
 export function compileRules(schema: JsonMap, isResource: boolean): RuleTree | undefined {
   const inner = (part: unknown): RuleTree | undefined =>
     isMap(part) ? compileRules(part, part['x-kubernetes-embedded-resource'] === true) : undefined;
@@ -57,14 +63,14 @@ export function compileRules(schema: JsonMap, isResource: boolean): RuleTree | u
   };
 }
 
-/** What rules say of an object. */
+/** The result of running the rules on an object. */
 export interface Verdict {
   readonly errors: readonly FieldError[];
-  /** What is as wrong as it was before an update. */
+  /** Failures that are tolerated because the update did not change the value (ratcheting). */
   readonly warnings: readonly string[];
 }
 
-/** Runs all rules on `value`; `old` is what it was before an update. */
+/** Runs all rules on `value`. On update, `old` is the previous value. */
 export function runRules(tree: RuleTree, value: unknown, old?: unknown): Verdict {
   const run = new RulesRun();
   run.check(
@@ -77,13 +83,16 @@ export function runRules(tree: RuleTree, value: unknown, old?: unknown): Verdict
   return { errors: run.errors.list, warnings: run.warnings.list };
 }
 
-/** What rules say of the defaults in these schemas, by their fields. One budget is for all: a definition may have thousands. */
+/**
+ * Runs the rules on the default values in `schemas`, which are keyed by field path. All share one budget,
+ * because a definition can have thousands of defaults.
+ */
 export function runRulesOnDefaults(schemas: ReadonlyMap<string, JsonMap>): readonly FieldError[] {
   const run = new RulesRun();
   const checkAll = (tree: RuleTree, field: string): void => {
     const value = tree.schema['default'];
     const errorsBefore = run.errors.list.length;
-    // As in a new object, and as in an update that leaves it alone.
+    // Check the default both as in a create and as in an update that does not change it.
     for (const old of [undefined, value]) {
       if (run.errors.list.length === errorsBefore)
         run.check(tree, `${field}.default`, value, old, () => false);
@@ -91,7 +100,7 @@ export function runRulesOnDefaults(schemas: ReadonlyMap<string, JsonMap>): reado
     if (tree.items !== undefined) checkAll(tree.items, `${field}.items`);
     for (const [name, property] of tree.properties) checkAll(property, `${field}.properties[${name}]`);
   };
-  // Rules above all defaults need not be compiled.
+  // Only the rules at or below a default need to be compiled.
   const search = (schema: JsonMap, field: string, isRoot = false): void => {
     if (schema['default'] !== undefined) {
       const tree = compileRules(schema, isRoot || schema['x-kubernetes-embedded-resource'] === true);
@@ -111,10 +120,13 @@ const outOfBudget =
 class RulesRun {
   readonly errors = new FieldErrors();
   readonly warnings = new BoundedErrorList();
-  /** Below zero nothing more is run. */
+  /** The remaining cost budget. No further rule runs once it is negative. */
   #budget = budgetMax;
 
-  /** `isUnchanged` tells whether the value, or what it is in, is as it was. */
+  /**
+   * `isUnchanged` reports whether the update left the value unchanged, or its nearest ancestor that can be
+   * correlated.
+   */
   check(tree: RuleTree, path: string, value: unknown, old: unknown, isUnchanged: () => boolean): void {
     if (value === null || value === undefined || this.#budget < 0) return;
     if (tree.own !== undefined)
@@ -148,7 +160,10 @@ class RulesRun {
     );
   }
 
-  /** A rule that does not hold shows the value if it is simple; one that cannot be run shows the type. */
+  /**
+   * Runs the rules of one node. The error for a failed rule includes the value if it is a scalar. The error
+   * for a rule that cannot be evaluated includes the type instead.
+   */
   #runOwn(
     { rules, declaration }: NonNullable<RuleTree['own']>,
     type: string,
@@ -171,10 +186,11 @@ class RulesRun {
         this.#stop(field, outOfBudget, type);
         return;
       }
-      // Read within the run: a text that is no duration or time is an error of the rule.
+      // Values are converted during evaluation, so that an invalid duration or timestamp becomes an error of
+      // the rule.
       const variable = (name: string): Value | undefined => {
         if (name === 'self') return valueOfJson(value, declaration);
-        // A message knows the old value only if its rule asks for it.
+        // A message expression can use `oldSelf` only if its rule does.
         const oldSelf = hasOld && isTransition ? valueOfJson(old, declaration) : undefined;
         return hasOptionalOldSelf ? new Optional(oldSelf) : oldSelf;
       };
@@ -222,7 +238,10 @@ class RulesRun {
     } else this.errors.invalid(field, `${message} evaluating rule: ${shown}`, type);
   }
 
-  /** What messageExpression gives, when it gives one line; else the message, else the rule. */
+  /**
+   * Returns the result of `messageExpression` if it is a single line. Falls back to `message`, then to the
+   * rule text.
+   */
   #messageOf(rule: Rule, variable: (name: string) => Value | undefined): string {
     const { messageProgram, source } = rule;
     if (messageProgram !== undefined) {

@@ -7,7 +7,10 @@ import { goText } from '../patch/strategic-merge-patch.ts';
 
 const replicasMax = 2 ** 31 - 1;
 
-/** Whether an object has what a Scale can show at the paths that the subresource `scale` names, whatever its schema allows there. */
+/**
+ * Checks that the fields behind the `scale` subresource hold values that fit a Scale, regardless of what the
+ * schema allows.
+ */
 export function validateScale(scale: JsonMap, object: JsonMap): readonly FieldError[] {
   const errors = new FieldErrors();
   for (const path of [textOf(scale['specReplicasPath']), textOf(scale['statusReplicasPath'])]) {
@@ -19,7 +22,7 @@ export function validateScale(scale: JsonMap, object: JsonMap): readonly FieldEr
   return errors.list;
 }
 
-/** Undefined where there is nothing, or nothing of that type. */
+/** Returns the value at `path`, or undefined if it is absent. A value of the wrong type adds an error. */
 function read(object: JsonMap, path: string, type: 'int64' | 'string', errors: FieldErrors): unknown {
   if (path === '') return undefined;
   const value = path

@@ -10,13 +10,13 @@ import { parseFieldPath } from './field-path.ts';
 import { compileRule } from './rule.ts';
 import { validateStructural } from './structural-validation.ts';
 
-/** What one rule may cost at worst, and all of a schema. */
+/** Limits on the estimated worst-case cost of one rule and of all rules in a schema. */
 const ruleCostMax = 10 * callCostMax;
 const schemaCostMax = 10 * ruleCostMax;
-/** So many of the most expensive rules are named when all together cost too much. */
+/** How many of the most expensive rules are reported when the total cost exceeds the limit. */
 const expensiveMax = 4;
 
-/** Whether `schema` can be the schema of a custom resource. */
+/** Validates the OpenAPI schema of a custom resource. */
 export function validateSchema(schema: JsonMap, field: string, hasStatus: boolean): readonly FieldError[] {
   const errors = new FieldErrors();
   if (hasStatus) checkRoot(schema, field, errors);
@@ -34,7 +34,7 @@ export function validateSchema(schema: JsonMap, field: string, hasStatus: boolea
   return errors.list;
 }
 
-/** Go's names of what may stand at the root of a schema whose status is written by itself. */
+/** The Go names of the fields allowed at the root of a schema if the status subresource is enabled. */
 const rootFields =
   'Description Type Format Title Maximum ExclusiveMaximum Minimum ExclusiveMinimum MaxLength MinLength Pattern MaxItems MinItems UniqueItems MultipleOf Required Items Properties ExternalDocs Example XPreserveUnknownFields XValidations';
 const rootNames: ReadonlySet<string> = new Set([
@@ -55,16 +55,19 @@ function checkRoot(schema: JsonMap, field: string, errors: FieldErrors): void {
   }
 }
 
-/** Where a schema stands, and what that forbids. */
+/** The location of a subschema, and the restrictions that follow from it. */
 interface Place {
   readonly field: string;
   readonly isRoot: boolean;
   readonly isInMetadata: boolean;
-  /** Why there may be no defaults here. */
+  /** The reason why defaults are forbidden here, if they are. */
   readonly noDefaults?: string;
-  /** Of what surrounds it and cannot be compared with its state before an update. */
+  /** The path of the enclosing list whose items cannot be correlated with their old values, if any. */
   readonly uncorrelated?: string;
-  /** How many values of the schema there can be in an object; Infinity where no schema around it says. */
+  /**
+   * The maximum number of values of this schema in one object. Infinity if an enclosing list or map is
+   * unbounded.
+   */
   readonly cardinality: number;
 }
 
@@ -77,7 +80,7 @@ const metadataFields: ReadonlySet<string> = new Set(['metadata', 'kind', 'apiVer
 class SchemaWalk {
   readonly schemaErrors = new FieldErrors();
   readonly ruleErrors = new FieldErrors();
-  /** Nothing is said of rules on a schema that is wrong itself. */
+  /** False if the schema is not structural or has invalid defaults, in which case rules are not checked. */
   readonly #checksRules: boolean;
   readonly #costs: { readonly field: string; readonly cost: number }[] = [];
 
@@ -221,7 +224,7 @@ class SchemaWalk {
     if (cost > ruleCostMax) this.ruleErrors.forbidden(field, costText(what, cost, ruleCostMax));
   }
 
-  /** Whether all rules together cost too much, and which of them most. */
+  /** Returns errors if the total cost of all rules exceeds the limit, naming the most expensive rules. */
   costErrors(field: string): readonly FieldError[] {
     const total = this.#costs.reduce((sum, { cost }) => sum + cost, 0);
     if (total <= schemaCostMax) return [];
@@ -252,7 +255,7 @@ function costText(what: string, cost: number, max: number): string {
   return `${what} exceeds budget by factor of ${shown}x (${remedy})`;
 }
 
-/** A rule as errors show it: by the names of Go's struct. */
+/** Returns a rule with the field names of the Go struct, which is how errors print it. */
 function inGo(rule: JsonMap): JsonMap {
   return {
     Rule: textOf(rule['rule']),
@@ -264,7 +267,7 @@ function inGo(rule: JsonMap): JsonMap {
   };
 }
 
-/** x-kubernetes-list-type, -list-map-keys and -map-type stand on what they are for. */
+/** Validates x-kubernetes-list-type, -list-map-keys and -map-type against the type of the schema. */
 function checkCollectionTypes(schema: JsonMap, field: string, errors: FieldErrors): void {
   const type = textOf(schema['type']);
   const check = (name: string, wanted: string, values: readonly string[]): string | undefined => {
@@ -340,7 +343,7 @@ function checkMapItems(items: unknown, keys: readonly string[], field: string, e
 
 const reasons = ['FieldValueDuplicate', 'FieldValueForbidden', 'FieldValueInvalid', 'FieldValueRequired'];
 
-/** What can be said of a rule before it is compiled. */
+/** Validates the parts of a rule that need no compilation. */
 function checkRuleTexts(rule: JsonMap, schema: JsonMap, field: string, errors: FieldErrors): void {
   const text = (name: string): string => textOf(rule[name]);
   const hasLineBreak = (name: string): boolean => /[\n\r]/.test(text(name).trim());

@@ -5,7 +5,10 @@ import type { Resource } from '../meta/resource.ts';
 import type { ApiObject } from '../types/meta.ts';
 import { Form } from './form.ts';
 
-/** The forms of a kind's versions by their apiVersion, each made when it is first asked for; undefined for one that is gone. */
+/**
+ * Returns the schema of a kind for an apiVersion, compiling it on first use. Undefined if the version has
+ * been removed.
+ */
 export type Forms = (apiVersion: string) => Form | undefined;
 
 export function formsOf(group: string, kind: string, versions: readonly JsonMap[]): Forms {
@@ -21,8 +24,9 @@ export function formsOf(group: string, kind: string, versions: readonly JsonMap[
 }
 
 /**
- * Objects that are `seen` in one version and `stored` in another. Each version that an object passes takes away what it does not know;
- * defaults come from the one in which it is read from the store, whose schema may have changed since.
+ * Returns the conversions between the `served` and the `stored` version. Each version that an object passes
+ * through prunes the fields that it does not define. Defaults come from the version in which the object was
+ * stored, whose schema may have changed since.
  */
 export function storedAs(forms: Forms, seen: string, stored: string): NonNullable<Resource['storedAs']> {
   const inVersion = (object: JsonMap, apiVersion: string): ApiObject =>
@@ -34,7 +38,7 @@ export function storedAs(forms: Forms, seen: string, stored: string): NonNullabl
     fromStored(object) {
       const form = forms(object.apiVersion) ?? must(forms(seen));
       const pruned = form.pruned(object as unknown as JsonMap);
-      // Defaults that came later must not keep it from being read and deleted.
+      // Defaults that were added later must not make the object too large to read or delete.
       return inVersion(form.defaulted(pruned) ?? pruned, seen);
     },
   };

@@ -6,7 +6,7 @@ import { FieldErrors } from '../validation/field-errors.ts';
 import { equalJson, isMap, listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 
-/** Where a schema stands: it is that of the whole resource, of the items of a list, or of a field. */
+/** The position of a schema: the whole resource, the items of a list, or a field. */
 type Level = 'root' | 'item' | 'field';
 
 const emptyType: Readonly<Record<Level, string>> = {
@@ -16,8 +16,8 @@ const emptyType: Readonly<Record<Level, string>> = {
 };
 
 /**
- * Whether a schema is structural: every field that it speaks of has a type at its own place, outside of allOf, anyOf,
- * oneOf and not. Only then can objects be pruned and defaulted by it.
+ * Checks that a schema is structural: every field that it mentions has a type outside allOf, anyOf, oneOf and
+ * not. Pruning and defaulting depend on this.
  */
 export function validateStructural(schema: JsonMap, field: string): readonly FieldError[] {
   const errors = new FieldErrors();
@@ -72,10 +72,13 @@ function checkSchema(schema: JsonMap, level: Level, field: string, errors: Field
   }
 }
 
-/** No part of a structural schema. */
+/** Keywords that are not part of a structural schema. */
 const remarks: ReadonlySet<string> = new Set(['example', 'externalDocs']);
 
-/** What every resource has is not for a schema to say, but for rules on names. */
+/**
+ * Checks the schemas of kind, apiVersion and metadata. At the root, a schema may restrict only the name and
+ * generateName in metadata.
+ */
 function checkTypeMeta(properties: JsonMap, level: Level, field: string, errors: FieldErrors): void {
   const wanted = { kind: 'string', apiVersion: 'string', metadata: 'object' };
   for (const [name, type] of Object.entries(wanted)) {
@@ -98,7 +101,7 @@ function checkTypeMeta(properties: JsonMap, level: Level, field: string, errors:
 
 const intOrString = [{ type: 'integer' }, { type: 'string' }];
 
-/** The junctors of a schema: what stands in them may only be about values. */
+/** Checks that the logical junctors of a schema contain only value validations. */
 function checkValueRules(
   schema: JsonMap,
   field: string,
@@ -152,7 +155,10 @@ function checkNested(schema: JsonMap, field: string, mayBeIntOrString: boolean, 
   }
 }
 
-/** Whatever a junctor at the root speaks of must be there outside of it. The real server does not ask that of those below. */
+/**
+ * Checks that every field mentioned in a root-level junctor is also defined outside it. kube-apiserver does
+ * not check this for deeper junctors.
+ */
 function checkCompleteness(schema: JsonMap, field: string, errors: FieldErrors): void {
   for (const [junctor, one, place] of junctorsOf(schema)) {
     checkMentioned(one, schema, field, `${field}.${junctor}${place}`, errors);

@@ -5,9 +5,12 @@ import type { JsonMap } from '../formats/json.ts';
 import { dns1035LabelProblems, dnsLabelProblems, pathSegmentProblems } from '../validation/names.ts';
 import { validateObjectMeta } from '../meta/object-meta.ts';
 
-/** What the extensions of a schema ask of an object: embedded resources say what they are, sets and maps repeat nothing. */
+/**
+ * Validates objects against the Kubernetes schema extensions: embedded resources need a kind and apiVersion,
+ * and lists of type set or map must not have duplicates.
+ */
 
-/** Embedded resources in `value`. */
+/** Validates the embedded resources in `value`. */
 export function validateEmbedded(schema: JsonMap, value: unknown, path: string): readonly FieldError[] {
   const errors = new FieldErrors();
   if (isMap(value)) {
@@ -25,7 +28,7 @@ export function validateEmbedded(schema: JsonMap, value: unknown, path: string):
   return errors.list;
 }
 
-/** The parts of an object that its schema describes, with the paths that Go's field paths give them. */
+/** Yields the fields of an object that its schema describes, with paths in the format of Go's field.Path. */
 function* partsOf(
   schema: JsonMap,
   value: JsonMap,
@@ -63,7 +66,7 @@ function validateResource(object: JsonMap, path: string): readonly FieldError[] 
   return errors.list;
 }
 
-/** An embedded resource needs no name, and may be in any namespace or none. */
+/** An embedded resource needs no name, and its namespace is optional. */
 function validateMetadata(metadata: JsonMap): readonly FieldError[] {
   const errors = new FieldErrors();
   const namespace = textOf(metadata['namespace']);
@@ -109,7 +112,7 @@ function validateListMap(schema: JsonMap, value: readonly unknown[], path: strin
   return repeated(keys, path);
 }
 
-/** What is there a second time; a third time is not told. */
+/** Reports the second occurrence of each duplicate value. Further occurrences are not reported. */
 function repeated(values: readonly unknown[], path: string): readonly FieldError[] {
   const errors = new FieldErrors();
   const counts = new Map<string, number>();

@@ -9,13 +9,13 @@ import { hasStringFormat } from '../formats/string-formats.ts';
 import { charge } from '../validation/work-budget.ts';
 import { isAsBefore, oldItems } from './correlation.ts';
 
-/** Stands for an old value that there is none of, or that nothing says is the same as the new one. */
+/** Marks that there is no old value, or none that can be correlated with the new one. */
 const nothing = Symbol('nothing');
 
 /**
- * What is wrong with `value` by the OpenAPI `schema`, in the order and with the sentences of the real validator. `field`
- * goes before the paths of fields, not into sentences. On an update what is as it was in `old` is not held against the
- * client: schemas may have become stricter since.
+ * Validates `value` against an OpenAPI `schema`, with the error order and messages of kube-apiserver. `field`
+ * prefixes the field paths of errors, but not their messages. On update, values that are unchanged from `old`
+ * are not validated, because the schema may have become stricter (ratcheting).
  */
 export function validateValue(
   schema: JsonMap,
@@ -53,7 +53,7 @@ class Validation {
     if (typeof value === 'string') this.#text(schema, value, name, errors);
     if (isJsonNumber(value)) this.#number(schema, value, name, errors);
     if (Array.isArray(value)) this.#list(schema, value, name, old, errors);
-    // The real server finds null in no enum, not even where it stands.
+    // kube-apiserver never accepts null for an enum, even if the enum lists it.
     if (
       Array.isArray(schema['enum']) &&
       !schema['enum'].some((one) => one !== null && equalJson(one, value))
@@ -73,7 +73,7 @@ class Validation {
     errors.invalid(this.#place(name), `${name} in body ${what}`, value);
   }
 
-  /** What is said of a value as a whole has no field. */
+  /** Adds an error about the value as a whole, which has no field path of its own. */
   #sayOfWhole(errors: FieldErrors, sentence: string): void {
     errors.invalid(this.#place(''), sentence, '');
   }
@@ -109,7 +109,7 @@ class Validation {
     }
   }
 
-  /** Of length and pattern the first that is broken is told. */
+  /** Of maxLength, minLength and pattern, only the first violation is reported. */
   #text(schema: JsonMap, value: string, name: string, errors: FieldErrors): void {
     const { maxLength, minLength, pattern } = schema;
     const length = characterCount(value);
@@ -128,7 +128,7 @@ class Validation {
 
   #number(schema: JsonMap, value: number | bigint, name: string, errors: FieldErrors): void {
     const { type, format, multipleOf, maximum, minimum } = schema;
-    // A bound that its own type cannot hold refuses every value.
+    // A bound that is out of range for the schema's own type makes every value invalid.
     const numbers = {
       Checked: value,
       MultipleOf: multipleOf,
@@ -211,7 +211,7 @@ class Validation {
 const workPerCharacter = 0.005;
 const workPerComparison = 0.05;
 
-/** What it takes to hold a value to a schema, apart from their parts and the pattern. */
+/** Returns the work of validating one value, excluding its children and pattern matching. */
 function workOf(schema: JsonMap, value: unknown): number {
   const keyCount = isMap(value) ? Object.keys(value).length : 0;
   const comparisons = listOf(schema['enum']).length * (1 + keyCount) + listOf(schema['required']).length;
@@ -220,13 +220,13 @@ function workOf(schema: JsonMap, value: unknown): number {
   return 1 + keyCount + comparisons * workPerComparison + characters * workPerCharacter;
 }
 
-/** What an alternative says of a value, and at how many of its parts it has looked. */
+/** The errors from one alternative, and the number of values that it visited. */
 interface Attempt {
   readonly errors: readonly FieldError[];
   readonly looks: number;
 }
 
-/** Of alternatives that all fail the first of those that got furthest is explained. */
+/** Returns the errors of the first alternative that visited the most values, to explain why all failed. */
 function furthest(attempts: readonly Attempt[]): readonly FieldError[] {
   return attempts.reduce((best, one) => (one.looks > best.looks ? one : best)).errors;
 }
@@ -243,19 +243,22 @@ function typeProblem(
   return fits ? undefined : { wanted, found };
 }
 
-/** The name that JSON schemas have for what a value is. */
+/** Returns the JSON Schema type of a value. */
 function typeOf(value: unknown): string {
   if (value === null) return 'null';
   if (Array.isArray(value)) return 'array';
   return typeof value === 'bigint' || Number.isSafeInteger(value) ? 'integer' : typeof value;
 }
 
-/** Go reads a number beyond that as a float. */
+/** Go parses numbers outside this range as floats. */
 function isInt64(value: number): boolean {
   return Number.isInteger(value) && Math.abs(value) <= 2 ** 63;
 }
 
-/** The type and format in words, when they have no room for `value`. Formats but these say nothing. */
+/**
+ * Returns a description of the type and format if `value` is out of range for them. Other formats impose no
+ * range.
+ */
 function missedRange(value: number, type: unknown, format: unknown): string | undefined {
   if (type === 'number')
     return format === 'float' && !Number.isFinite(Math.fround(value))
@@ -267,7 +270,7 @@ function missedRange(value: number, type: unknown, format: unknown): string | un
   return format === 'int64' ? 'integer with format int64' : 'integer (default format)';
 }
 
-/** 0.3 is a multiple of 0.1, though not for a machine. */
+/** Allows for floating-point error, so that 0.3 is a multiple of 0.1. */
 function isMultiple(value: number | bigint, of: number): boolean {
   if (typeof value === 'bigint' && Number.isInteger(of)) return value % BigInt(of) === 0n;
   const quotient = Number(value) / of;

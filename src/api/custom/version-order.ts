@@ -1,6 +1,6 @@
 import { compareStrings } from '../../base/order.ts';
 
-/** `v2` → [2, 'stable', 0]; undefined for names that say nothing of their age. */
+/** Parses a Kubernetes version name such as `v2` or `v1beta1`. Returns undefined for other names. */
 function partsOf(version: string): readonly [major: number, stability: number, minor: number] | undefined {
   const match = /^v([1-9]\d*)(?:(alpha|beta)([1-9]\d*))?$/.exec(version);
   if (match === null) return undefined;
@@ -8,7 +8,7 @@ function partsOf(version: string): readonly [major: number, stability: number, m
   return [Number(match[1]), stability, Number(match[3] ?? 0)];
 }
 
-/** Newest first: v10, v2, v1, v3beta1, v1alpha1, then all others by name. */
+/** Orders versions by priority: v10, v2, v1, v3beta1, v1alpha1, then all others by name. */
 export function compareVersions(a: string, b: string): number {
   const [x, y] = [partsOf(a), partsOf(b)];
   if (x === undefined || y === undefined) {

@@ -19,7 +19,7 @@ import {
 } from './claim.ts';
 import { checkEach, checkPoolName, checkUnique } from './names.ts';
 
-/** What a claim got, and who uses it: `status` of claims. */
+/** Validates the `status` of a ResourceClaim: its allocation and its consumers. */
 
 const usersMax = 256;
 const resultsMax = 32;
@@ -78,7 +78,7 @@ function checkDeviceName(device: JsonMap, path: string, errors: FieldErrors): vo
   if (typeof shareID === 'string') errors.problems(`${path}.shareID`, shareID, uuidProblems(shareID));
 }
 
-/** Go reads UUIDs in four forms, each of its own length; only the usual one will do. */
+/** Go parses UUIDs in four forms, each with a different length. Only the canonical form is valid here. */
 function uuidProblems(text: string): readonly string[] {
   if (/^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(text)) return [];
   const length = utf8Length(text);
@@ -107,7 +107,7 @@ function checkAllocation(allocation: JsonMap, names: ReadonlySet<string>, errors
   if (isMap(nodeSelector)) checkNodeSelector(nodeSelector, 'status.allocation.nodeSelector', errors);
 }
 
-/** What drivers tell of the devices that were given. */
+/** Validates the status that drivers report for allocated devices. */
 function checkDevices(devices: unknown, allocated: ReadonlySet<string>, errors: FieldErrors): void {
   const field = 'status.devices';
   eachAt(devices, field, (device, path) => {

@@ -17,7 +17,10 @@ import { eachAt } from '../pods/each.ts';
 import { checkDriverName } from '../pods/volume-sources.ts';
 import { checkEach, checkFullName, checkUnique } from './names.ts';
 
-/** What a claim asks for: `spec.devices` of claims and of their templates, selectors and configuration of classes. */
+/**
+ * Validates device requests: `spec.devices` of claims and claim templates, and the selectors and
+ * configuration of classes.
+ */
 
 const listMax = 32;
 const alternativesMax = 8;
@@ -39,7 +42,7 @@ const deviceType: ObjectType = {
 };
 const environment = environmentOf({ device: { type: deviceType } }, { isStrict: true });
 
-/** `claim` (`{requests, constraints, config}`) with what clients leave out. */
+/** Applies the defaults to a device claim (`{requests, constraints, config}`). */
 export function withClaimDefaults(claim: JsonMap): JsonMap {
   const { requests } = claim;
   if (!Array.isArray(requests)) return claim;
@@ -65,7 +68,10 @@ function withCount(request: JsonMap): JsonMap {
   return { ...request, allocationMode, count: allocationMode === 'ExactCount' && count === 0 ? 1 : count };
 }
 
-/** `request` and `request/alternative`: what constraints, configuration and results may speak of. */
+/**
+ * Returns the names that constraints, configuration and results can refer to: `request` and
+ * `request/subrequest`.
+ */
 export function requestNames(claim: unknown): ReadonlySet<string> {
   return new Set(
     listOf(mapOf(claim)['requests'])
@@ -147,7 +153,7 @@ export function checkSelectors(selectors: unknown, path: string, errors: FieldEr
     const program = compile(source, environment);
     if (!program.ok) return errors.invalid(field, `compilation failed: ${program.error}`, source);
     const { type, problem } = program.value;
-    // An attribute may be of any type.
+    // Attributes have the type dyn.
     if (type.kind !== 'bool' && type.kind !== 'dyn') {
       errors.invalid(field, `must evaluate to bool or the unknown type, not ${typeText(type)}`, source);
     } else if (problem !== undefined) {
@@ -169,7 +175,7 @@ export function checkToleration(toleration: JsonMap, path: string, errors: Field
     errors.notSupported(`${path}.effect`, effect, taintEffects);
 }
 
-/** Names of requests that there are. */
+/** Checks that each reference names an existing request. */
 export function checkReferences(
   references: unknown,
   names: ReadonlySet<string>,
@@ -196,14 +202,14 @@ export function checkReference(
   errors.invalid(field, detail, name);
 }
 
-/** What a driver is told, and only it understands. */
+/** Validates the opaque configuration for a driver. */
 export function checkConfiguration({ opaque }: JsonMap, path: string, errors: FieldErrors): void {
   if (!isMap(opaque)) return errors.required(`${path}.opaque`);
   checkDriverName(textOf(opaque['driver']), `${path}.opaque.driver`, errors);
   checkObject(opaque['parameters'], `${path}.opaque.parameters`, errors);
 }
 
-/** Any JSON object of a bearable size. */
+/** Checks that `value` is a JSON object within the size limit. */
 export function checkObject(value: unknown, field: string, errors: FieldErrors): void {
   if (value === undefined || value === null) errors.required(field);
   else if (utf8Length(stringifyJson(value)) > parametersMaxBytes) errors.tooLong(field, parametersMaxBytes);
