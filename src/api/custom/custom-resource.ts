@@ -5,7 +5,7 @@ import type { Resource, Subresource, Verb } from '../meta/resource.ts';
 import { columnsOf } from './columns.ts';
 import { CustomStrategy } from './custom-strategy.ts';
 import { parseJsonPath } from './json-path.ts';
-import { formsOf, storedAs } from './stored-forms.ts';
+import { formsOf, storedAs } from './storage-conversion.ts';
 import { compareVersions } from './version-order.ts';
 
 /**

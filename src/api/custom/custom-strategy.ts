@@ -7,8 +7,8 @@ import { standardFinalizers, validateObjectMeta, validateObjectMetaUpdate } from
 import type { Strategy, Warn } from '../meta/resource.ts';
 import type { ApiObject } from '../types/meta.ts';
 import { budgeted } from '../validation/work-budget.ts';
-import type { Form } from './form.ts';
-import { growthMax } from './growth.ts';
+import type { Form } from './version-schema.ts';
+import { growthMax } from './default-growth.ts';
 import { compileRules, runRules } from './rules.ts';
 import type { RuleTree } from './rules.ts';
 import { validateScale } from './scale-validation.ts';

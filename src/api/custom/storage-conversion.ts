@@ -3,7 +3,7 @@ import { mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import type { Resource } from '../meta/resource.ts';
 import type { ApiObject } from '../types/meta.ts';
-import { Form } from './form.ts';
+import { Form } from './version-schema.ts';
 
 /**
  * Returns the schema of a kind for an apiVersion, compiling it on first use. Undefined if the version has

@@ -3,8 +3,8 @@ import { withDefaults } from '../schema/defaults.ts';
 import { prune } from '../schema/prune.ts';
 import type { Struct } from '../schema/schema.ts';
 import { structFromOpenApi } from '../schema/structural.ts';
-import { growthMax, growthOf } from './growth.ts';
-import type { Growth } from './growth.ts';
+import { growthMax, growthOf } from './default-growth.ts';
+import type { Growth } from './default-growth.ts';
 import { withoutNulls } from './nulls.ts';
 
 /** Prunes and defaults objects according to the schema of one version. */
