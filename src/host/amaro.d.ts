@@ -1,5 +1,11 @@
-/** Node's own type stripping, for versions of Node that do not offer it; the package comes without types. */
+/**
+ * Types for amaro, which ships none. It provides Node's type stripping on Node versions that do not expose
+ * it.
+ */
 declare module 'amaro' {
-  /** @throws Error for what is more than types: enums, parameter properties */
+  /**
+   * Strips types from `code`. @throws Error for syntax that emits code, such as enums and parameter
+   * properties
+   */
   export function transformSync(code: string, options: { mode: 'strip-only' }): { readonly code: string };
 }

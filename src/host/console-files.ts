@@ -8,7 +8,7 @@ import { packageFolder } from './program.ts';
 
 export const consolePath = '/console/';
 
-/** Only what came from this server runs, and it speaks to nobody else. */
+/** Content Security Policy: the page runs only scripts from this server and connects only to this server. */
 const policy =
   "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
 
@@ -26,7 +26,12 @@ const page = `<!doctype html>
 </html>
 `;
 
-/** The console of `npm run build`, as an API server gives it to anybody: it holds nothing of the cluster. @throws UserError when it was not built */
+/**
+ * Returns the web console's static files by URL path. They contain no cluster data, so the API server serves
+ * them without authentication.
+ *
+ * @throws UserError if the console has not been built
+ */
 export function consoleFiles(): ReadonlyMap<string, HttpResponse> {
   const path = join(packageFolder, 'dist/console/page.js');
   let script: string;

@@ -4,8 +4,9 @@ import { DiskError, NetworkError, ProcessError } from '../platform/errors.ts';
 import { WalError } from '../wal/errors.ts';
 
 /**
- * Whether `error` is a refusal by the environment (a disk, a port, a damaged file, an API server): its message is a sentence for
- * whoever runs drydock. Everything else is a bug, and bugs show their stack.
+ * Reports whether `error` comes from the environment, such as a disk, a port, a corrupt file or an API
+ * server. The message of such an error is meant for the user. Any other error is a bug, and is printed with
+ * its stack.
  */
 export function isEnvironmentError(error: unknown): error is Error {
   return [ApiError, DiskError, NetworkError, ProcessError, WalError, DataDirectoryError].some(

@@ -5,10 +5,17 @@ import { join } from 'node:path';
 
 import { UserError } from '../base/user-error.ts';
 
-/** Nobody is there, and nothing is sent: the system only says from which of its addresses it would be. */
+/**
+ * A documentation address (RFC 5737). Connecting a UDP socket to it sends nothing, but selects a source
+ * address.
+ */
 const farAway = '192.0.2.1';
 
-/** The address by which others reach this machine: the one from which it would speak to them. @throws UserError when it has none */
+/**
+ * Returns the address at which other hosts reach this one: the source address of its default route.
+ *
+ * @throws UserError if the host has only loopback addresses
+ */
 export async function machineAddress(): Promise<string> {
   const socket = createSocket('udp4');
   try {
@@ -16,7 +23,7 @@ export async function machineAddress(): Promise<string> {
     await once(socket, 'connect');
     return socket.address().address;
   } catch {
-    // No way out of the local network: its own address there will do.
+    // There is no default route, so use the first external IPv4 address.
     const own = Object.values(networkInterfaces())
       .flat()
       .find((one) => one !== undefined && !one.internal && one.family === 'IPv4');
@@ -29,14 +36,17 @@ export async function machineAddress(): Promise<string> {
   }
 }
 
-/** A name that nodes and certificates can have (RFC 1123). */
+/** Returns the host name, normalized to be valid for nodes and certificates (RFC 1123). */
 export function machineName(): string {
   return hostname()
     .toLowerCase()
     .replaceAll(/[^a-z0-9.-]/g, '-');
 }
 
-/** Where a `part` of drydock keeps its data when nobody says: `/var/lib/drydock/server` as root, a folder in the home otherwise. */
+/**
+ * Returns the default data directory of a role: under `/var/lib/drydock` for root, and under the XDG data
+ * directory for other users.
+ */
 export function defaultDataDirectory(part: 'server' | 'agent'): string {
   if (process.getuid?.() === 0) return join('/var/lib/drydock', part);
   return join(process.env['XDG_DATA_HOME'] ?? join(homedir(), '.local/share'), 'drydock', part);

@@ -5,7 +5,7 @@ import type { MachineUsage } from '../kubelet/node/usage.ts';
 
 const nanosPerMilli = 1e6;
 
-/** What this machine uses. Without /proc the memory of caches counts as used. */
+/** Returns the host's CPU, memory and process usage. Without /proc, the page cache counts as used memory. */
 export function readMachineUsage(): MachineUsage {
   const busyMillis = cpus().reduce(
     (sum, { times: { user, nice, sys, irq } }) => sum + user + nice + sys + irq,
@@ -19,7 +19,7 @@ export function readMachineUsage(): MachineUsage {
   };
 }
 
-/** The kernel counts threads, and the lower of two bounds holds. */
+/** Returns the number of threads and its limit, which is the lower of pid_max and threads-max. */
 function processes(): Pick<MachineUsage, 'processes'> {
   try {
     const running = Number(/\/(\d+) /.exec(readFileSync('/proc/loadavg', 'utf8'))?.[1]);

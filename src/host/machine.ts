@@ -5,13 +5,15 @@ import { canonicalQuantity } from '../api/formats/quantity.ts';
 import { fnv1a64 } from '../base/hash.ts';
 import type { KubeletOptions } from '../kubelet/kubelet-options.ts';
 
-/** The Kubernetes version whose kubelet behaviour this is, as a node tells it. */
+/** The kubelet version that nodes report: the Kubernetes release whose behavior the kubelet implements. */
 const kubeletVersion = 'v1.36.0+drydock';
 
-/** The machine's, as images and nodes name it. */
+/** The host's CPU architecture, as named in images and node status. */
 export const architecture = arch() === 'x64' ? 'amd64' : arch();
 
-/** What a kubelet with its data in `directory` tells of the machine it runs on. */
+/**
+ * Returns the capacity and system information that the kubelet reports. `directory` is its data directory.
+ */
 export function describeMachine(directory: string): Pick<KubeletOptions, 'capacity' | 'nodeInfo'> {
   const { blocks, bsize } = statfsSync(directory);
   const inKi = (bytes: number): string => canonicalQuantity(`${Math.floor(bytes / 1024)}Ki`);
@@ -36,10 +38,13 @@ export function describeMachine(directory: string): Pick<KubeletOptions, 'capaci
   };
 }
 
-/** Where Linux keeps files in memory, for everybody. */
+/** The world-writable tmpfs on Linux. */
 const memoryRoot = '/dev/shm';
 
-/** A folder in memory for the agent whose data is in `directory`: secrets of its pods never reach a disk. Nothing where there is none. */
+/**
+ * Returns a tmpfs directory for the agent with the given data directory, so that its pods' Secrets never
+ * reach a disk. Returns an empty object if the host has no writable tmpfs.
+ */
 export function memoryDirectoryFor(directory: string): { readonly memoryDirectory?: string } {
   try {
     accessSync(memoryRoot, constants.W_OK);
@@ -54,7 +59,9 @@ function osImage(): string {
   return pretty?.[1] ?? type();
 }
 
-/** The beginning of a file, or '' where there is none (not every system has it). */
+/**
+ * Returns the first `lines` lines of a file, or '' if it cannot be read. Not every system has these files.
+ */
 function firstLine(path: string, lines = 1): string {
   try {
     return readFileSync(path, 'utf8').split('\n').slice(0, lines).join('\n');

@@ -6,7 +6,7 @@ import { formatAddress } from '../cluster/address.ts';
 import { UserError } from '../base/user-error.ts';
 
 /**
- * Binds each address for a moment, so that a busy port is told before anything is started.
+ * Briefly binds each address, so that a busy port is reported before anything starts.
  *
  * @throws UserError naming the address and `remedy`
  */
@@ -23,14 +23,14 @@ export async function checkPortsFree(addresses: readonly Address[], remedy: stri
 }
 
 /**
- * Where free ports are looked for: below those that systems give to whoever dials (32768 on Linux), which would take
- * the port of a member before it starts, or while it is down.
+ * The range searched for free ports. It lies below the ephemeral range (from 32768 on Linux), where an
+ * outgoing connection could take a member's port before it starts or while it is down.
  */
 export const portMin = 28_000;
 export const portMax = 32_000;
 const portAttemptsMax = 200;
 
-/** As many different ports of 127.0.0.1, on which nothing listens at the moment. */
+/** Returns `count` distinct ports that are currently free on 127.0.0.1. */
 export async function freePorts(count: number): Promise<readonly number[]> {
   const found = new Set<number>();
   for (let attempt = 0; attempt < portAttemptsMax && found.size < count; attempt++) {
@@ -42,14 +42,16 @@ export async function freePorts(count: number): Promise<readonly number[]> {
   return [...found];
 }
 
-/** Where a cluster holds a loopback block: the last host of the block, on a port that nothing else uses. */
+/**
+ * A cluster reserves a loopback block by listening on this otherwise unused port at the block's last address.
+ */
 const holdPort = 16_439;
 
 /**
- * Keeps loopback blocks to this cluster until the returned function is called or the process ends: two clusters
- * on one block would give their pods the same addresses.
+ * Reserves loopback blocks until the returned function is called or the process exits. Two clusters that
+ * shared a block would give their pods the same addresses.
  *
- * @throws UserError naming the block and `remedy` when another cluster holds one
+ * @throws UserError naming the block and `remedy` if another cluster has reserved it
  */
 export async function holdLoopbackBlocks(first: number, count: number, remedy: string): Promise<() => void> {
   const held: Server[] = [];
@@ -62,13 +64,13 @@ export async function holdLoopbackBlocks(first: number, count: number, remedy: s
       const why = failure === 'EADDRINUSE' ? 'is in use by another cluster' : `cannot be used (${failure})`;
       throw new UserError(`the loopback block 127.${block}.0.0/16 ${why}: stop that one, or ${remedy}`);
     }
-    // A refusal later on must end the process, not wait for these.
+    // These listeners must not keep the process alive after a later startup error.
     held.push(server.unref());
   }
   return release;
 }
 
-/** Why nobody can listen there at the moment, as the system's code; undefined where somebody can. */
+/** Tries to bind `address`. Returns the system error code on failure, or undefined if the address is free. */
 export async function bindingFailure(address: Address): Promise<string | undefined> {
   const server = createServer();
   const failure = await listen(server, address);
@@ -76,7 +78,7 @@ export async function bindingFailure(address: Address): Promise<string | undefin
   return failure;
 }
 
-/** Resolves with undefined once it listens, else with the system's code. */
+/** Resolves with undefined once the server is listening, or with the system error code. */
 function listen(server: Server, { host, port }: Address): Promise<string | undefined> {
   return new Promise((resolve) => {
     server.once('error', (error: NodeJS.ErrnoException) => resolve(error.code ?? error.message));

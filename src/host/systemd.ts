@@ -11,10 +11,10 @@ export function unitName(command: 'server' | 'agent'): string {
 }
 
 /**
- * Writes the unit that runs a server or an agent that has its configuration already, so that no token is in it. `flags` are those that no
- * configuration keeps.
+ * Writes the systemd unit for a server or an agent. The configuration file must already exist, so that the
+ * unit needs no token. `flags` are the flags that the configuration file does not persist.
  *
- * @throws UserError where there is no systemd
+ * @throws UserError if the host has no systemd
  */
 export function writeUnit(
   command: 'server' | 'agent',
@@ -33,7 +33,10 @@ export function writeUnit(
   );
 }
 
-/** Pods are processes of the agent's group: a stop of the agent alone leaves them to it. */
+/**
+ * Renders a unit file. Pods run in the agent's cgroup, so its KillMode is `process`: stopping the agent
+ * leaves them running.
+ */
 export function unitOf(command: 'server' | 'agent', directory: string, flags: readonly string[]): string {
   const quoted = [process.execPath, scriptPath('drydock'), command, '--data-dir', directory, ...flags].map(
     (word, i) => quoteUnitWord(word, i === 0),

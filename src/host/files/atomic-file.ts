@@ -4,7 +4,12 @@ import { dirname } from 'node:path';
 import { diskError } from '../../platform/os/system-errors.ts';
 import { UserError } from '../../base/user-error.ts';
 
-/** Durable when it returns: keys and who a host is have to outlast a power cut. @throws UserError or DiskError naming the path */
+/**
+ * Replaces a file atomically, with mode 0600. The write is durable on return, because keys and the host's
+ * identity must survive a power failure.
+ *
+ * @throws UserError or DiskError naming the path
+ */
 export function writeFileAtomically(path: string, text: string): void {
   makeFolder(dirname(path));
   const temporary = `${path}.tmp`;
@@ -27,14 +32,14 @@ function sync(path: string): void {
   }
 }
 
-/** Makes a folder and its parents, for this user alone. @throws UserError that names the one that cannot be made */
+/** Creates a directory and its parents with mode 0700. @throws UserError naming the directory that failed */
 export function makeFolder(path: string): void {
   const found = statSync(path, { throwIfNoEntry: false });
   if (found?.isDirectory() === true) return;
   if (found !== undefined) {
     throw new UserError(`${path} is a file, not a folder: choose another --data-dir`);
   }
-  // One by one: on some file systems (/proc) Node's recursive mkdir never returns.
+  // Create the parents one by one: Node's recursive mkdir never returns on some file systems, such as /proc.
   makeFolder(dirname(path));
   try {
     mkdirSync(path, { mode: 0o700 });

@@ -6,10 +6,12 @@ import { diskError, systemCode } from '../../platform/os/system-errors.ts';
 import { writeFileAtomically } from './atomic-file.ts';
 import { UserError } from '../../base/user-error.ts';
 
-/** The compiler has checked the schemas: to do so again would add 50 ms to every start. */
+/**
+ * The compiler has already checked the schemas. Validating them at run time would add 50 ms to every start.
+ */
 const ajv = new Ajv({ meta: false, validateSchema: false });
 
-/** The text of a file, or undefined when there is none. @throws DiskError */
+/** Reads a text file. Returns undefined if it does not exist. @throws DiskError */
 export function readTextIfThere(path: string): string | undefined {
   try {
     return readFileSync(path, 'utf8');
@@ -20,9 +22,9 @@ export function readTextIfThere(path: string): string | undefined {
 }
 
 /**
- * Reads a JSON file that drydock wrote, or undefined when there is none.
+ * Reads and validates a JSON file that drydock wrote. Returns undefined if it does not exist.
  *
- * @throws UserError naming the file, what is wrong with it and `remedy`
+ * @throws UserError naming the file, the problem and `remedy`
  */
 export function readConfig<T>(path: string, schema: JSONSchemaType<T>, remedy: string): T | undefined {
   const text = readTextIfThere(path);
@@ -41,7 +43,10 @@ export function readConfig<T>(path: string, schema: JSONSchemaType<T>, remedy: s
   throw new UserError(`${path} is damaged (${where} ${problem?.message}): ${remedy}`);
 }
 
-/** Replaces a file at once, so that a crash leaves the old or the new one. Mode 0600. */
+/**
+ * Writes `value` as JSON with mode 0600. The write is atomic, so a crash leaves either the old or the new
+ * file.
+ */
 export function writeConfig(path: string, value: unknown): void {
   writeFileAtomically(path, `${JSON.stringify(value, null, 2)}\n`);
 }

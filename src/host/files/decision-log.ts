@@ -6,16 +6,21 @@ import { UserError } from '../../base/user-error.ts';
 import { readInput } from './input-file.ts';
 import { backupsOf, RotatingFile } from './rotating-file.ts';
 
-/** In the data directory of a server. */
+/** File name of the decision log in a server's data directory. */
 export const decisionLogName = 'decisions.jsonl';
 
-/** A line of the log. */
+/** One line of the decision log. */
 export interface LoggedDecision extends DecisionRecord {
-  /** By the clock of the host, RFC 3339. */
+  /** Time of the decision in RFC 3339 format, by the host's clock. */
   readonly time: string;
 }
 
-/** Writes each decision as one line of JSON. Full, the file is put aside, and the one before it goes. @throws UserError */
+/**
+ * Returns a function that appends each decision as a JSON line. The file is rotated at `megabytesMax`, and
+ * one backup is retained.
+ *
+ * @throws UserError
+ */
 export function openDecisionLog(path: string, megabytesMax: number): (record: DecisionRecord) => void {
   const bounds = {
     bytesMax: megabytesMax * 1024 * 1024,
@@ -33,7 +38,11 @@ export function openDecisionLog(path: string, megabytesMax: number): (record: De
   };
 }
 
-/** The same for a simulated cluster, whose time is its own: the file is written anew. @throws UserError */
+/**
+ * Like `openDecisionLog`, but for a simulation: it truncates the file, uses simulated time and never rotates.
+ *
+ * @throws UserError
+ */
 export function writeDecisions(path: string): (record: DecisionRecord) => void {
   const write = (text: string, flag: 'w' | 'a'): void => {
     try {
@@ -52,10 +61,10 @@ export function writeDecisions(path: string): (record: DecisionRecord) => void {
   };
 }
 
-/** The last decision about a pod in these logs and what was put aside of them; `pod` is `namespace/name`. */
+/** Returns the latest decision for `pod` (`namespace/name`) in the given logs and their backups. */
 export function findDecision(paths: readonly string[], pod: string): LoggedDecision | undefined {
   const found = paths.map((path) => {
-    // Their names are in order of time.
+    // Backup names sort chronologically.
     const backups = backupsOf(path).map(({ name }) => join(dirname(path), name));
     for (const file of [path, ...backups.toSorted().toReversed()]) {
       const decision = lastIn(readInput(file) ?? '', pod);
@@ -73,7 +82,7 @@ function lastIn(text: string, pod: string): LoggedDecision | undefined {
   const at = text.lastIndexOf(`,"pod":${JSON.stringify(pod)},`);
   if (at < 0) return undefined;
   const end = text.indexOf('\n', at);
-  // The last line may still be on its way to the file.
+  // The last line may be only partially written.
   if (end < 0) return lastIn(text.slice(0, text.lastIndexOf('\n') + 1), pod);
   return JSON.parse(text.slice(text.lastIndexOf('\n', at) + 1, end)) as LoggedDecision;
 }

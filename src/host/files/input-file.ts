@@ -2,7 +2,11 @@ import { readTextIfThere } from './config-file.ts';
 import { UserError } from '../../base/user-error.ts';
 import { isEnvironmentError } from '../environment-error.ts';
 
-/** The text of a file that a user named, or undefined when there is none. @throws UserError, exit code 2 */
+/**
+ * Reads a text file that the user specified. Returns undefined if it does not exist.
+ *
+ * @throws UserError with exit code 2
+ */
 export function readInput(path: string): string | undefined {
   try {
     return readTextIfThere(path);

@@ -8,20 +8,20 @@ import { listOf, mapOf, textOf, type JsonMap } from '../../api/formats/json.ts';
 import { readTextFile } from '../pki/tls-files.ts';
 import { usageError } from '../options.ts';
 
-/** Where a kubeconfig leads, and who goes there: its current context. */
+/** The cluster and user of a kubeconfig's current context. */
 export interface KubeconfigContext {
-  /** `https://HOST:PORT/PATH`. */
+  /** URL of the server, such as `https://HOST:PORT/PATH`. */
   readonly server: string;
-  /** Who signs the server's certificate, as PEM; empty: those whom the system trusts. */
+  /** CA bundle that verifies the server, in PEM. If empty, the system's root CAs are used. */
   readonly ca: string;
-  /** Whether any certificate of the server will do. */
+  /** Whether verification of the server's certificate is skipped. */
   readonly isUnchecked: boolean;
-  /** What the user shows, as PEM; empty: nothing. */
+  /** Client certificate and key, in PEM. Both are empty if the user has none. */
   readonly client: { readonly cert: string; readonly key: string };
   readonly token: string;
 }
 
-/** Reads the file that `--flag` names. @throws UserError */
+/** Reads the current context of a kubeconfig. `flag` is used in error messages. @throws UserError */
 export function readKubeconfig(flag: string, path: string): KubeconfigContext {
   let config: JsonMap;
   try {
@@ -38,7 +38,7 @@ export function readKubeconfig(flag: string, path: string): KubeconfigContext {
       `--${flag}: the user in ${path} asks a program who it is: give it a token or a certificate`,
     );
   }
-  /** A text that is in the kubeconfig, or in a file beside it. */
+  /** Returns the inline `KEY-data` value, or else reads the file `KEY`, relative to the kubeconfig. */
   const partOf = (from: JsonMap, key: string): string => {
     const data = textOf(from[`${key}-data`]);
     if (data !== '') return Buffer.from(data, 'base64').toString();
@@ -56,13 +56,15 @@ export function readKubeconfig(flag: string, path: string): KubeconfigContext {
   };
 }
 
-/** The entry of that name; the first where no name was given. */
+/** Returns the entry with the given name, or the first entry if `name` is empty. */
 function named(entries: unknown, name: string): JsonMap {
   const all = listOf(entries).map(mapOf);
   return (name === '' ? all[0] : all.find((entry) => entry['name'] === name)) ?? {};
 }
 
-/** Where kubectl looks, after the cluster that is here. */
+/**
+ * Returns the kubeconfig of the local cluster, or else the one that kubectl would use, or '' if none exists.
+ */
 export function usualKubeconfig(dataDirectory: string): string {
   const places = [
     join(dataDirectory, 'kubeconfig'),

@@ -6,8 +6,9 @@ import { formatAddress } from '../../cluster/address.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
 
 /**
- * A kubeconfig whose user is the administrator `tls` belongs to: context `drydock` is the first server, and every
- * server has a context of its own name, for when the first one is down. Holds a private key: write it 0600.
+ * Renders an administrator kubeconfig with the credentials in `tls`. The context `drydock` points to the
+ * first server. Each server also has its own context, for use when the first is down. The result contains a
+ * private key, so write it with mode 0600.
  */
 export function kubeconfig(
   servers: readonly Pick<ServerConfig, 'name' | 'apiListen'>[],

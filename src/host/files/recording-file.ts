@@ -5,7 +5,11 @@ import type { Logger } from '../../platform/logger.ts';
 import type { RecordedLine } from '../../scheduler/recording.ts';
 import { UserError } from '../../base/user-error.ts';
 
-/** Writes what a scheduler hears, a JSON line for each, until the file is full. @throws UserError */
+/**
+ * Returns a function that records each scheduler input as a JSON line, until the file reaches `megabytesMax`.
+ *
+ * @throws UserError
+ */
 export function openRecording(
   path: string,
   megabytesMax: number,
@@ -33,7 +37,10 @@ export function openRecording(
   };
 }
 
-/** @throws UserError for what is no recording; a last line that was cut off is left out */
+/**
+ * Yields the lines of a recording, ignoring a truncated last line. @throws UserError if the file is not a
+ * recording
+ */
 export async function* readRecording(path: string): AsyncGenerator<RecordedLine> {
   const lines = createInterface({ input: createReadStream(path), crlfDelay: Infinity });
   let number = 0;

@@ -6,19 +6,19 @@ import { finished, pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 
 export interface Rotation {
-  /** Of one file. A text that is longer by itself has a file of its own. */
+  /** Maximum size of one file. A single write that is larger gets a file of its own. */
   readonly bytesMax: number;
-  /** Old files that are kept, and for how many days. */
+  /** Maximum number of backups, and their maximum age in days. */
   readonly backupsMax: number;
   readonly daysMax: number;
-  /** Whether old files become `.gz`. */
+  /** Whether backups are compressed with gzip. */
   readonly compresses: boolean;
 }
 
-/** An old file, as it was written or compressed; for a moment it may be there as both. */
+/** A rotated file. During compression, the plain and the compressed file briefly both exist. */
 export interface Backup {
   readonly name: string;
-  /** As its name tells it: texts whose order is that of time. */
+  /** The timestamp in the file name. These strings sort chronologically. */
   readonly time: string;
 }
 
@@ -26,8 +26,9 @@ const dayMillis = 86_400_000;
 const compressed = '.gz';
 
 /**
- * A log that only grows, until it is long enough: then it is put aside as `audit-2026-01-31T10-20-30.456.log` (in UTC) and begun
- * anew, and what is too old or too many goes. The names are those that tools for kube-apiserver's logs look for.
+ * An append-only log with size-based rotation. A full file is renamed with a UTC timestamp, as in
+ * `audit-2026-01-31T10-20-30.456.log`, and backups beyond the count or age limit are deleted. The names match
+ * those of kube-apiserver, so that existing tools find them.
  */
 export class RotatingFile {
   readonly #path: string;
@@ -35,10 +36,13 @@ export class RotatingFile {
   readonly #fail: (error: Error) => never;
   #stream: WriteStream;
   #bytes = 0;
-  /** Old files are compressed one after the other. */
+  /** Tail of the promise chain that compresses backups one at a time. */
   #compressed = Promise.resolve();
 
-  /** `fail` hears of errors while writing. @throws whatever `fail` throws when the file cannot be opened */
+  /**
+   * Opens the log. `fail` is called for every I/O error and must throw, including if the file cannot be
+   * opened.
+   */
   constructor(path: string, rotation: Rotation, fail: (error: Error) => never) {
     this.#path = path;
     this.#rotation = rotation;
@@ -59,7 +63,7 @@ export class RotatingFile {
     this.#stream.write(text);
   }
 
-  /** Opened at once: a file that is renamed before it is there would be lost. */
+  /** Opens the file synchronously, so that it exists before a rotation can try to rename it. */
   #open(): WriteStream {
     const fd = openSync(this.#path, 'a', 0o600);
     this.#bytes = fstatSync(fd).size;
@@ -69,9 +73,9 @@ export class RotatingFile {
   #rotate(): void {
     let millis = Date.now();
     while (existsSync(this.#backupPath(millis))) millis++;
-    // Somebody else may have put it away.
+    // An external tool may already have moved the file.
     if (existsSync(this.#path)) renameSync(this.#path, this.#backupPath(millis));
-    // What still waits to be written goes where its file went.
+    // Buffered writes still go to the renamed file, through its open descriptor.
     const written = finished(this.#stream.end());
     this.#stream = this.#open();
     this.#removeOld();
@@ -92,7 +96,9 @@ export class RotatingFile {
     for (const { name, time } of backups) if (!kept.has(time)) this.#remove(name);
   }
 
-  /** All old files that are not yet, once `written`: one of an earlier life, too. */
+  /**
+   * Once `written` resolves, compresses all uncompressed backups, including those left by an earlier process.
+   */
   #compressSoon(written: Promise<void> = Promise.resolve()): void {
     if (!this.#rotation.compresses) return;
     const work = async (): Promise<void> => {
@@ -105,7 +111,7 @@ export class RotatingFile {
 
   async #compress(name: string): Promise<void> {
     const path = join(dirname(this.#path), name);
-    // It may have become too old meanwhile.
+    // The retention limits may have deleted the backup in the meantime.
     if (!existsSync(path)) return;
     const source = createReadStream(path, { fd: openSync(path, 'r') });
     await pipeline(source, createGzip(), createWriteStream(path + compressed, { mode: 0o600 }));
@@ -125,7 +131,7 @@ export class RotatingFile {
   }
 }
 
-/** What was put aside of the log at `path`. In no order. */
+/** Lists the backups of the log at `path`, in no particular order. */
 export function backupsOf(path: string): readonly Backup[] {
   const own = parse(path);
   return readdirSync(dirname(path)).flatMap((name) => {
@@ -136,7 +142,7 @@ export function backupsOf(path: string): readonly Backup[] {
   });
 }
 
-/** UTC, fit for names of files. */
+/** Formats a time in UTC for use in a file name. */
 function timeText(millis: number): string {
   return new Date(millis).toISOString().slice(0, -1).replaceAll(':', '-');
 }

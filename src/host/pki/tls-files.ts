@@ -7,7 +7,10 @@ import { writeFileAtomically } from '../files/atomic-file.ts';
 import { UserError } from '../../base/user-error.ts';
 import { usageError } from '../options.ts';
 
-/** Go's names of the suites of TLS 1.2, and OpenSSL's. Those of TLS 1.3 cannot be chosen, as in Go. */
+/**
+ * Maps Go's names of the TLS 1.2 cipher suites to OpenSSL's. As in Go, the TLS 1.3 suites are not
+ * configurable.
+ */
 const cipherSuites: Readonly<Record<string, string>> = {
   TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256: 'ECDHE-ECDSA-AES128-GCM-SHA256',
   TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256: 'ECDHE-RSA-AES128-GCM-SHA256',
@@ -28,7 +31,7 @@ const cipherSuites: Readonly<Record<string, string>> = {
 };
 const suitesOfTls13 = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'];
 
-/** OpenSSL's list of the suites that `--flag` names as Go does. @throws UserError for an unknown one */
+/** Converts Go cipher suite names to an OpenSSL cipher list. @throws UserError for an unknown suite */
 export function ciphersOf(flag: string, suites: readonly string[]): string {
   const names = suites
     .filter((suite) => !suitesOfTls13.includes(suite))
@@ -40,7 +43,7 @@ export function ciphersOf(flag: string, suites: readonly string[]): string {
   return [...suitesOfTls13, ...names].join(':');
 }
 
-/** The text of the file that a flag names. @throws UserError */
+/** Reads the text file given as the value of `flag`. @throws UserError */
 export function readTextFile(flag: string, path: string): string {
   try {
     return readFileSync(path, 'utf8');
@@ -50,9 +53,9 @@ export function readTextFile(flag: string, path: string): string {
 }
 
 /**
- * Tries what will be used: a handshake that fails later could only say that it failed.
+ * Validates TLS material at startup, because a later handshake failure would not identify the faulty file.
  *
- * @throws UserError naming the first flag whose file is no good
+ * @throws UserError naming the first flag whose file is invalid
  */
 export function checkTlsParts(parts: readonly (readonly [string, SecureContextOptions])[]): void {
   for (const [flag, part] of parts) {
@@ -66,13 +69,16 @@ export function checkTlsParts(parts: readonly (readonly [string, SecureContextOp
   }
 }
 
-/** A certificate that vouches for itself. What was made once is used again: clients may have come to know it. */
+/**
+ * Loads a self-signed certificate, generating it on first use. It is reused because clients may have pinned
+ * it.
+ */
 export async function keepSelfSigned(
   paths: { readonly cert: string; readonly key: string },
   request: SelfSignedRequest,
 ): Promise<{ readonly cert: string; readonly key: string }> {
   if (!existsSync(paths.cert) || !existsSync(paths.key)) {
-    // What makes certificates takes longer to load than a server to start.
+    // Import lazily: loading the certificate library takes longer than starting a server.
     const { createSelfSigned } = await import('../../platform/os/pki.ts');
     const made = await createSelfSigned(request);
     writeFileAtomically(paths.key, made.key);
@@ -81,7 +87,7 @@ export async function keepSelfSigned(
   return { cert: readFileSync(paths.cert, 'utf8'), key: readFileSync(paths.key, 'utf8') };
 }
 
-/** Those that a certificate of one's own is for: where it listens, and this machine. */
+/** Returns the hosts for a self-signed certificate: the listen addresses, loopback and the host name. */
 export function certificateHosts(listened: readonly string[]): readonly string[] {
   const hosts = listened.filter((host) => host !== '0.0.0.0' && host !== '::');
   return [...new Set([...hosts, 'localhost', '127.0.0.1', '::1', hostname()])];

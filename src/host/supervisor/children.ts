@@ -5,21 +5,21 @@ import { join } from 'node:path';
 import { makeFolder } from '../files/atomic-file.ts';
 import { scriptPath } from '../program.ts';
 
-/** How long a process may take to end after SIGTERM before it is killed. */
+/** Time that a process has to exit after SIGTERM before it is killed. */
 const stopMillisMax = 8000;
 
 export interface Child {
   readonly name: string;
   readonly pid: number;
   readonly logFile: string;
-  /** Where in the file its own log begins: a restart appends. */
+  /** Offset in `logFile` at which this process's output starts. Restarts append to the same file. */
   readonly logStart: number;
-  /** Set when it has ended: "exit code 1", "SIGKILL". */
+  /** How the process exited, such as "exit code 1" or "SIGKILL". Undefined while it runs. */
   ended: string | undefined;
   readonly exited: Promise<string>;
 }
 
-/** The processes that one `drydock up` started; each writes its log to a file of its own. */
+/** The child processes of one `drydock up`. Each writes to its own log file. */
 export class Children {
   readonly all: Child[] = [];
   readonly #processes = new Map<Child, ChildProcess>();
@@ -28,19 +28,19 @@ export class Children {
   constructor(logDirectory: string) {
     this.#logDirectory = logDirectory;
     makeFolder(logDirectory);
-    // However this process ends, by a bug or a second Ctrl-C, what it started ends with it.
+    // Kill the children however this process exits, including after a bug or a second Ctrl-C.
     process.once('exit', () => {
       for (const child of this.all)
         if (child.ended === undefined) this.#processes.get(child)!.kill('SIGKILL');
     });
   }
 
-  /** Starts `drydock ...args` as a process of its own. */
+  /** Spawns `drydock ...args` as a child process. */
   start(name: string, args: readonly string[]): Child {
     const logFile = join(this.#logDirectory, `${name}.log`);
     const log = openSync(logFile, 'a', 0o600);
     const entry = scriptPath('drydock');
-    // A group of its own: Ctrl-C on the terminal reaches `up` alone, which then stops the rest in order.
+    // Use a separate process group, so that Ctrl-C reaches only `up`, which then stops the children in order.
     const process_ = spawn(process.execPath, [entry, ...args], {
       stdio: ['ignore', log, log],
       detached: true,
@@ -61,7 +61,9 @@ export class Children {
     return child;
   }
 
-  /** Asks every process to end, newest first, and kills those that do not. */
+  /**
+   * Sends SIGTERM to the agents and then to the servers, and kills any process that does not exit in time.
+   */
   async stopAll(): Promise<void> {
     const stop = async (child: Child): Promise<void> => {
       if (child.ended !== undefined) return;
@@ -71,15 +73,15 @@ export class Children {
       await child.exited;
       clearTimeout(timer);
     };
-    // Agents first: they stop their pods and say so to API servers that are still there.
+    // Stop the agents first, so that the API servers are still up to record that their pods have stopped.
     await Promise.all(this.all.filter((child) => child.name.startsWith('agent')).map(stop));
     await Promise.all(this.all.filter((child) => !child.name.startsWith('agent')).map(stop));
   }
 }
 
 /**
- * The fatal error that a child printed, or undefined if it crashed or was killed. Background tasks may still log
- * after the error, so it need not be the last line.
+ * Returns the fatal error that a child printed, or undefined if it crashed or was killed. Background tasks
+ * may still log after the error, so it need not be the last line.
  */
 export function refusalOf(child: Child): string | undefined {
   const prefix = 'drydock: ';
@@ -88,7 +90,7 @@ export function refusalOf(child: Child): string | undefined {
     ?.slice(prefix.length);
 }
 
-/** The last lines of a child's log, for an error message. */
+/** Returns the last lines of a child's log, for an error message. */
 export function tailOf(child: Child, lines = 8): string {
   return logOf(child).slice(-lines).join('\n');
 }

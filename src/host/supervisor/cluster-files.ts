@@ -32,7 +32,7 @@ import { saveNodeCertificate } from '../../cluster/certificates/node-certificate
 import { keepTokenKey } from '../pki/token-key.ts';
 import { integerOption } from '../options.ts';
 
-/** The flags of `drydock up` that shape the cluster, as they were typed. */
+/** The unparsed flags of `drydock up` that define the cluster. */
 export interface PlanOptions {
   readonly servers: string;
   readonly agents: string;
@@ -41,10 +41,10 @@ export interface PlanOptions {
 }
 
 /**
- * The plan of the cluster in `dataDirectory`: the one that is kept, or a new one. Writes nothing, so that a
- * start that is refused leaves no trace.
+ * Returns the plan for the cluster in `dataDirectory`, resuming the saved one if it exists. Writes nothing,
+ * so that a rejected start leaves no files behind.
  *
- * @throws UserError when the options contradict what is kept
+ * @throws UserError if the options conflict with the saved plan
  */
 export function loadOrPlan(dataDirectory: string, options: PlanOptions): ClusterPlan {
   const servers = integerOption('--servers', options.servers, 1, 5);
@@ -71,7 +71,11 @@ export function loadOrPlan(dataDirectory: string, options: PlanOptions): Cluster
   return planCluster({ dataDirectory, token, basePort, loopbackBlock, servers, agents });
 }
 
-/** Keeps a plan, for a second start to resume it, and writes each process its configuration. @throws UserError, DiskError */
+/**
+ * Saves a plan so that a later start can resume it, and writes each process's configuration file.
+ *
+ * @throws UserError, DiskError
+ */
 export function keepPlan(dataDirectory: string, plan: ClusterPlan): void {
   if (readKeptPlan(dataDirectory) === undefined) {
     const { token, servers, basePort, loopbackBlock } = plan;
@@ -82,7 +86,7 @@ export function keepPlan(dataDirectory: string, plan: ClusterPlan): void {
   for (const agent of plan.agents) writeConfig(join(dataDirectory, agent.nodeName, 'agent.json'), agent);
 }
 
-/** What `drydock up` keeps of the cluster in `dataDirectory`, or undefined when it holds none. @throws UserError */
+/** Reads the saved plan in `dataDirectory`. Returns undefined if there is no cluster. @throws UserError */
 export function readKeptPlan(dataDirectory: string): KeptPlan | undefined {
   return readConfig(
     join(dataDirectory, 'cluster.json'),
@@ -91,7 +95,7 @@ export function readKeptPlan(dataDirectory: string): KeptPlan | undefined {
   );
 }
 
-/** A new token would turn the data of servers that are there already into that of another cluster. */
+/** Rejects a directory that has server data but no plan. A new cluster token would not match that data. */
 function refuseOrphans(dataDirectory: string): void {
   if (statSync(dataDirectory, { throwIfNoEntry: false })?.isDirectory() !== true) return;
   let names: readonly string[];
@@ -110,9 +114,10 @@ function refuseOrphans(dataDirectory: string): void {
 }
 
 /**
- * The cluster's authority and one certificate per process, made once. Returns the administrator's.
+ * Creates the cluster CA and each process's certificates, unless they exist. Returns the administrator's
+ * credentials.
  *
- * @throws UserError when what is there is incomplete or does not belong together
+ * @throws UserError if the existing files are incomplete or inconsistent
  */
 export async function prepareCertificates(dataDirectory: string, plan: ClusterPlan): Promise<TlsMaterial> {
   const authority = await prepareAuthority(join(dataDirectory, 'pki'));
@@ -145,7 +150,7 @@ export async function prepareCertificates(dataDirectory: string, plan: ClusterPl
   const tokenKey = keepTokenKey(join(dataDirectory, 'pki', tokenKeyFile));
   for (const { name, pkiDirectory } of plan.servers) {
     writeFileAtomically(join(pkiDirectory, tokenKeyFile), tokenKey);
-    // Whichever leads the controllers signs certificates for who asks.
+    // Every server needs the CA key, because whichever one leads the controllers signs certificate requests.
     writeFileAtomically(join(pkiDirectory, authorityKeyFile), clusterCa.key);
     await ensure(pkiDirectory, serverUser(name), 'system:masters', localHostsOf(name));
     await ensureCaCertificate(pkiDirectory, clusterCa, derivedCas.kubeletServing);

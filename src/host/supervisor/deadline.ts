@@ -5,7 +5,7 @@ import { UserError } from '../../base/user-error.ts';
 
 const pollMillis = 50;
 
-/** Waiting, with one end for everything: the time allowed, Ctrl-C, or the death of a process. */
+/** A deadline shared by all startup waits. A wait also fails on Ctrl-C or when a child process exits. */
 export class Deadline {
   readonly #endsAt: number;
   readonly #seconds: number;
@@ -19,7 +19,9 @@ export class Deadline {
     this.#signal = signal;
   }
 
-  /** Polls `reached` until it says true. Its refusals by the API or the network count as "not yet". */
+  /**
+   * Polls `reached` until it returns true. API and network errors are reported through `detail` and retried.
+   */
   async until(what: string, detail: (text: string) => void, reached: () => Promise<boolean>): Promise<void> {
     let latest = '';
     for (;;) {

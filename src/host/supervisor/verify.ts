@@ -23,10 +23,10 @@ import { readInput } from '../files/input-file.ts';
 import { httpGet, tryHttpGet } from '../../client/http-get.ts';
 
 /**
- * Reads a manifest; its objects in order, each checked as the API server will check its fields: before anything
- * is started.
+ * Reads the objects of a manifest, in order. Validates their fields as the API server will, so that errors
+ * surface before anything starts.
  *
- * @throws UserError naming the file, the object and what is wrong; exit code 2
+ * @throws UserError with exit code 2, naming the file, the object and the problem
  */
 export function readManifest(file: string): readonly NewObject<ApiObject>[] {
   const shown = relative(process.cwd(), file);
@@ -44,13 +44,13 @@ export function readManifest(file: string): readonly NewObject<ApiObject>[] {
   return parsed.value;
 }
 
-/** Whether an API server says that it is ready. */
+/** Reports whether the API server at `address` passes /readyz. */
 export async function isReady(platform: Platform, address: Address): Promise<boolean> {
   const answer = await tryHttpGet(platform, address, '/readyz', { tls: 'mutual', timeoutMillis: 1000 });
   return answer?.status === 200;
 }
 
-/** Ready, and without the taints of a node that was lost. */
+/** Reports whether a node is Ready and has none of the node.kubernetes.io taints. */
 export function isNodeUsable(node: Node): boolean {
   return (
     isNodeReady(node) && !(node.spec.taints ?? []).some(({ key }) => key.startsWith('node.kubernetes.io/'))
@@ -66,7 +66,9 @@ const applicable: Readonly<Record<string, ResourceRef<ApiObject>>> = {
   ConfigMap: resources.configMaps as ResourceRef<ApiObject>,
 };
 
-/** Creates what is not there yet; what is there stays as it is (a second start resumes). */
+/**
+ * Creates the objects that do not exist yet. Existing objects are left unchanged, so that a restart resumes.
+ */
 export async function applyAll(
   client: ApiClient,
   objects: readonly NewObject<ApiObject>[],
@@ -85,7 +87,7 @@ export async function applyAll(
   return true;
 }
 
-/** The pods of the manifest's ReplicationControllers, once all of them are ready. */
+/** Waits until the manifest's ReplicationControllers have enough ready pods, and returns the pods. */
 export async function waitForPods(
   client: ApiClient,
   objects: readonly NewObject<ApiObject>[],
@@ -100,7 +102,8 @@ export async function waitForPods(
     let wanted = 0;
     for (const { kind, metadata } of objects) {
       if (kind !== 'ReplicationController') continue;
-      // The live object says how many: it may have been scaled since the manifest was applied.
+      // Read the replica count from the live object, which may have been scaled since the manifest was
+      // applied.
       const controller: ReplicationController = await client
         .resource(resources.replicationControllers)
         .get(metadata.name!, metadata.namespace ?? 'default');
@@ -113,7 +116,7 @@ export async function waitForPods(
   return pods;
 }
 
-/** Asks each Service over HTTP through the proxy of each agent. */
+/** Waits until each Service in the manifest responds to HTTP through every agent's proxy. */
 export async function waitForServices(
   platform: Platform,
   client: ApiClient,

@@ -6,7 +6,7 @@ import * as resources from '../../client/resources.ts';
 import { createInformer } from '../../client/shared-informer.ts';
 import type { Platform } from '../../platform/platform.ts';
 
-/** Tells, line by line, what happens to nodes and pods while a cluster is up. */
+/** Calls `print` with one line for each state change of a node or pod, until `signal` aborts. */
 export async function watchCluster(
   platform: Platform,
   client: ApiClient,

@@ -1,6 +1,6 @@
 import { createColors } from 'picocolors';
 
-/** Colours for people at a terminal; plain text for files, pipes and whoever sets NO_COLOR (no-color.org). */
+/** Enables colors only if `stream` is a terminal and NO_COLOR (no-color.org) is not set. */
 function colorsFor(stream: NodeJS.WriteStream): ReturnType<typeof createColors> {
   return createColors(stream.isTTY === true && (process.env['NO_COLOR'] ?? '') === '');
 }
