@@ -29,7 +29,7 @@ export async function machineAddress(): Promise<string> {
       .find((one) => one !== undefined && !one.internal && one.family === 'IPv4');
     if (own !== undefined) return own.address;
     throw new UserError(
-      'this machine has no address but that of its loopback: name the one by which others reach it with --advertise-address',
+      'this host has only loopback addresses: specify the address at which other hosts reach it with --advertise-address',
     );
   } finally {
     socket.close();

@@ -16,8 +16,8 @@ export async function checkPortsFree(addresses: readonly Address[], remedy: stri
     if (failure === undefined) continue;
     throw new UserError(
       failure === 'EADDRINUSE'
-        ? `${formatAddress(address)} is in use: stop what listens there (another \`drydock up\`?), or ${remedy}`
-        : `${formatAddress(address)} cannot be used (${failure}): ${remedy}`,
+        ? `${formatAddress(address)} is in use: stop the process that listens there (another \`drydock up\`?), or ${remedy}`
+        : `failed to bind ${formatAddress(address)} (${failure}): ${remedy}`,
     );
   }
 }
@@ -38,7 +38,7 @@ export async function freePorts(count: number): Promise<readonly number[]> {
     if (found.has(port)) continue;
     if ((await bindingFailure({ host: '127.0.0.1', port })) === undefined) found.add(port);
   }
-  assert(found.size === count, () => `no ${count} ports are free from ${portMin} to ${portMax}`);
+  assert(found.size === count, () => `failed to find ${count} free ports from ${portMin} to ${portMax}`);
   return [...found];
 }
 
@@ -62,7 +62,9 @@ export async function holdLoopbackBlocks(first: number, count: number, remedy: s
     if (failure !== undefined) {
       release();
       const why = failure === 'EADDRINUSE' ? 'is in use by another cluster' : `cannot be used (${failure})`;
-      throw new UserError(`the loopback block 127.${block}.0.0/16 ${why}: stop that one, or ${remedy}`);
+      throw new UserError(
+        `the loopback block 127.${block}.0.0/16 ${why}: stop the other cluster, or ${remedy}`,
+      );
     }
     // These listeners must not keep the process alive after a later startup error.
     held.push(server.unref());

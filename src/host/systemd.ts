@@ -23,13 +23,13 @@ export function writeUnit(
 ): void {
   if (!existsSync(unitFolder)) {
     throw new UserError(
-      `this host has no ${unitFolder}: leave out --systemd, and let what starts programs here run \`drydock ${command}\``,
+      `${unitFolder} does not exist on this host: omit --systemd and run \`drydock ${command}\` from the host's service manager`,
     );
   }
   const path = `${unitFolder}/${unitName(command)}`;
   writeFileAtomically(path, unitOf(command, directory, flags));
   process.stdout.write(
-    `${path} is written. Start it, now and with the host:\n  systemctl daemon-reload && systemctl enable --now ${unitName(command)}\nIts log:\n  journalctl -u ${unitName(command)} -f\n`,
+    `Wrote ${path}. To start the service now and at boot:\n  systemctl daemon-reload && systemctl enable --now ${unitName(command)}\nTo follow its log:\n  journalctl -u ${unitName(command)} -f\n`,
   );
 }
 

@@ -37,14 +37,14 @@ export function makeFolder(path: string): void {
   const found = statSync(path, { throwIfNoEntry: false });
   if (found?.isDirectory() === true) return;
   if (found !== undefined) {
-    throw new UserError(`${path} is a file, not a folder: choose another --data-dir`);
+    throw new UserError(`${path} is not a directory: choose another --data-dir`);
   }
   // Create the parents one by one: Node's recursive mkdir never returns on some file systems, such as /proc.
   makeFolder(dirname(path));
   try {
     mkdirSync(path, { mode: 0o700 });
   } catch (error) {
-    const { message } = diskError(error, 'make the folder', path);
+    const { message } = diskError(error, 'create directory', path);
     throw new UserError(`${message}; choose another --data-dir`, { cause: error });
   }
 }

@@ -34,13 +34,13 @@ export function readConfig<T>(path: string, schema: JSONSchemaType<T>, remedy: s
     value = JSON.parse(text);
   } catch (error) {
     const [what] = String((error as Error).message).split('\n');
-    throw new UserError(`${path} is damaged (${what}): ${remedy}`, { cause: error });
+    throw new UserError(`${path} is corrupt (${what}): ${remedy}`, { cause: error });
   }
   const validate = ajv.compile(schema);
   if (validate(value)) return value;
   const [problem] = validate.errors ?? [];
   const where = problem?.instancePath === '' ? 'it' : problem?.instancePath.slice(1).replaceAll('/', '.');
-  throw new UserError(`${path} is damaged (${where} ${problem?.message}): ${remedy}`);
+  throw new UserError(`${path} is corrupt (${where} ${problem?.message}): ${remedy}`);
 }
 
 /**

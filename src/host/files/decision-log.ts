@@ -29,7 +29,7 @@ export function openDecisionLog(path: string, megabytesMax: number): (record: De
     compresses: false,
   };
   const fail = (error: Error): never => {
-    throw new UserError(`the decision log ${path} cannot be written: ${error.message}`, { cause: error });
+    throw new UserError(`failed to write decision log ${path}: ${error.message}`, { cause: error });
   };
   const log = new RotatingFile(path, bounds, fail);
   return (record) => {
@@ -48,7 +48,7 @@ export function writeDecisions(path: string): (record: DecisionRecord) => void {
     try {
       writeFileSync(path, text, { flag });
     } catch (error) {
-      throw new UserError(`${path} cannot be written: ${(error as Error).message}`, {
+      throw new UserError(`failed to write ${path}: ${(error as Error).message}`, {
         exitCode: 2,
         cause: error,
       });

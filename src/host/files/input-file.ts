@@ -12,6 +12,6 @@ export function readInput(path: string): string | undefined {
     return readTextIfThere(path);
   } catch (error) {
     if (!isEnvironmentError(error)) throw error;
-    throw new UserError(`${error.message}; name a file that can be read`, { exitCode: 2, cause: error });
+    throw new UserError(`${error.message}; specify a readable file`, { exitCode: 2, cause: error });
   }
 }

@@ -28,14 +28,14 @@ export function readKubeconfig(flag: string, path: string): KubeconfigContext {
     config = mapOf(parse(readTextFile(flag, path)));
   } catch (error) {
     if (!(error instanceof Error) || error.name !== 'YAMLParseError') throw error;
-    throw usageError(`--${flag}: ${path} is no YAML: ${error.message.split('\n')[0]}`);
+    throw usageError(`invalid --${flag}: ${path} is not valid YAML: ${error.message.split('\n')[0]}`);
   }
   const context = mapOf(named(config['contexts'], textOf(config['current-context']))['context']);
   const cluster = mapOf(named(config['clusters'], textOf(context['cluster']))['cluster']);
   const user = mapOf(named(config['users'], textOf(context['user']))['user']);
   if (user['exec'] !== undefined || user['auth-provider'] !== undefined) {
     throw usageError(
-      `--${flag}: the user in ${path} asks a program who it is: give it a token or a certificate`,
+      `invalid --${flag}: the user in ${path} has a credential plugin, which is not supported; use a token or a client certificate`,
     );
   }
   /** Returns the inline `KEY-data` value, or else reads the file `KEY`, relative to the kubeconfig. */

@@ -16,7 +16,7 @@ export function openRecording(
   logger: Logger,
 ): (line: RecordedLine) => void {
   const fail = (error: Error): never => {
-    throw new UserError(`the recording ${path} cannot be written: ${error.message}`, { cause: error });
+    throw new UserError(`failed to write recording ${path}: ${error.message}`, { cause: error });
   };
   const open = (): number => {
     try {
@@ -33,7 +33,7 @@ export function openRecording(
     bytesLeft -= Buffer.byteLength(text);
     stream.write(text);
     if (bytesLeft <= 0)
-      logger.warn('the recording is full, and ends here', { path, megabytes: megabytesMax });
+      logger.warn('recording reached its size limit, stopping it', { path, megabytes: megabytesMax });
   };
 }
 
@@ -54,11 +54,11 @@ export async function* readRecording(path: string): AsyncGenerator<RecordedLine>
       else yield line;
     }
   } catch (error) {
-    throw new UserError(`cannot read ${path}: ${(error as Error).message}`, { exitCode: 2, cause: error });
+    throw new UserError(`failed to read ${path}: ${(error as Error).message}`, { exitCode: 2, cause: error });
   }
   if (number === 0 || broken === 1 || (broken !== undefined && broken < number)) {
-    const where = number === 0 ? 'is empty' : `has something else in line ${broken}`;
-    throw new UserError(`${path} ${where}: name a file that \`drydock scheduler --recording\` wrote`, {
+    const where = number === 0 ? 'is empty' : `has an invalid record on line ${broken}`;
+    throw new UserError(`${path} ${where}: specify a file written by \`drydock scheduler --recording\``, {
       exitCode: 2,
     });
   }

@@ -48,7 +48,7 @@ export function readTextFile(flag: string, path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch (error) {
-    throw new UserError(`--${flag}: cannot read ${path}: ${(error as Error).message}`, { cause: error });
+    throw new UserError(`failed to read --${flag} ${path}: ${(error as Error).message}`, { cause: error });
   }
 }
 
@@ -62,7 +62,7 @@ export function checkTlsParts(parts: readonly (readonly [string, SecureContextOp
     try {
       createSecureContext(part);
     } catch (error) {
-      throw new UserError(`--${flag}: its file is no good for TLS: ${(error as Error).message}`, {
+      throw new UserError(`invalid --${flag}: the file is not usable for TLS: ${(error as Error).message}`, {
         cause: error,
       });
     }

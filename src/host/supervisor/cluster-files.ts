@@ -64,7 +64,7 @@ export function loadOrPlan(dataDirectory: string, options: PlanOptions): Cluster
     (known.servers === servers && known.basePort === basePort && known.loopbackBlock === loopbackBlock);
   if (!same) {
     throw new UserError(
-      `${dataDirectory} holds a cluster of another shape: start it with --servers ${known.servers} --base-port ${known.basePort} --loopback-block ${known.loopbackBlock}, or choose another --data-dir`,
+      `${dataDirectory} contains a cluster with different settings: start it with --servers ${known.servers} --base-port ${known.basePort} --loopback-block ${known.loopbackBlock}, or choose another --data-dir`,
     );
   }
   const token = known?.token ?? randomBytes(16).toString('hex');
@@ -138,7 +138,7 @@ export async function prepareCertificates(dataDirectory: string, plan: ClusterPl
     const material = await loadCertificate(commonName, folder);
     if (material.ca !== authority.certificatePem) {
       throw new UserError(
-        `${folder} holds a certificate of another authority than ${dataDirectory}/pki: remove it, and \`drydock up\` makes a new one`,
+        `the certificate in ${folder} was not issued by the CA in ${dataDirectory}/pki: remove that directory, and \`drydock up\` will issue a new one`,
       );
     }
     return material;
@@ -182,23 +182,20 @@ function localHostsOf(name: string): readonly string[] {
 }
 
 async function prepareAuthority(directory: string): Promise<Authority> {
-  const remedy = `restore ${directory} from a backup, or remove every pki folder below ${join(directory, '..')} to let new ones be made`;
+  const remedy = `restore ${directory} from a backup, or remove every pki directory under ${join(directory, '..')} to generate new certificates`;
   const [hasCertificate, hasKey] = [tlsFiles.ca, authorityKeyFile].map((name) =>
     existsSync(join(directory, name)),
   );
   if (hasKey === false && hasCertificate === false) return createAuthority(directory);
   if (hasKey === false || hasCertificate === false) {
-    throw new UserError(`${directory} lacks ${hasKey === true ? tlsFiles.ca : 'ca.key'}: ${remedy}`);
+    throw new UserError(`${directory} is missing ${hasKey === true ? tlsFiles.ca : 'ca.key'}: ${remedy}`);
   }
   try {
     return await loadAuthority(directory);
   } catch (error) {
     if (error instanceof DiskError) throw error;
-    throw new UserError(
-      `${directory} holds a damaged authority (ca.crt or ca.key cannot be parsed): ${remedy}`,
-      {
-        cause: error,
-      },
-    );
+    throw new UserError(`the CA in ${directory} is corrupt (failed to parse ca.crt or ca.key): ${remedy}`, {
+      cause: error,
+    });
   }
 }

@@ -38,14 +38,14 @@ export class Deadline {
       const dead = this.#children.all.find((child) => child.ended !== undefined);
       if (dead !== undefined) {
         const refusal = refusalOf(dead);
-        if (refusal !== undefined) throw new UserError(`${dead.name} could not go on: ${refusal}`);
+        if (refusal !== undefined) throw new UserError(`${dead.name} failed: ${refusal}`);
         throw new UserError(
-          `${dead.name} ended (${dead.ended}) while waiting for ${what}; its log ${dead.logFile} ends:\n${tailOf(dead)}`,
+          `${dead.name} exited (${dead.ended}) while waiting for ${what}; last lines of ${dead.logFile}:\n${tailOf(dead)}`,
         );
       }
       if (performance.now() > this.#endsAt) {
         throw new UserError(
-          `waited ${this.#seconds} s for ${what}${latest === '' ? '' : ` (last: ${latest})`}: see the logs in ${resolve(this.#children.all[0]?.logFile ?? '.', '..')}`,
+          `timed out after ${this.#seconds} s waiting for ${what}${latest === '' ? '' : ` (last error: ${latest})`}: see the logs in ${resolve(this.#children.all[0]?.logFile ?? '.', '..')}`,
         );
       }
       await new Promise((resume) => {

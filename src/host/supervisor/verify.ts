@@ -34,12 +34,13 @@ export function readManifest(file: string): readonly NewObject<ApiObject>[] {
     throw new UserError(sentence, { exitCode: 2 });
   };
   const text =
-    readInput(file) ?? refuse(`--manifest ${shown} does not exist: name a YAML file with Kubernetes objects`);
+    readInput(file) ??
+    refuse(`--manifest ${shown} does not exist: specify a YAML file with Kubernetes objects`);
   const kinds = Object.values(applicable);
   const parsed = parseManifests(text, shown, (object) => validateManifest(object, kinds, '`drydock up`'));
   if (!parsed.ok) return refuse(parsed.error);
   if (parsed.value.length === 0) {
-    return refuse(`${shown} holds no objects: put one Kubernetes object in each of its YAML documents`);
+    return refuse(`${shown} contains no objects: put one Kubernetes object in each YAML document`);
   }
   return parsed.value;
 }
@@ -79,7 +80,7 @@ export async function applyAll(
       await resource.create(object, object.metadata.namespace ?? 'default');
     } catch (error) {
       if (isApiError(error, 'Invalid') || isApiError(error, 'BadRequest')) {
-        throw new UserError(`the manifest was refused: ${error.message}`, { cause: error });
+        throw new UserError(`the API server rejected the manifest: ${error.message}`, { cause: error });
       }
       if (!isApiError(error, 'AlreadyExists')) throw error;
     }
@@ -134,7 +135,7 @@ export async function waitForServices(
       const host = mapServiceAddress(service.spec.clusterIP!, agent.serviceCidr, agent.serviceBlock);
       const address = { host, port: service.spec.ports![0]!.port };
       await deadline.until(
-        `${metadata.name} to answer at ${formatAddress(address)} (${agent.nodeName})`,
+        `${metadata.name} to respond at ${formatAddress(address)} (${agent.nodeName})`,
         detail,
         async () => {
           const answer = await httpGet(platform, address, '/', { tls: 'none', timeoutMillis: 2000 });

@@ -24,7 +24,7 @@ export async function watchCluster(
       if (pods.synced) tell(`pod ${keyOf(pod)}: created`);
     },
     updated: (before, after) => tellChange(`pod ${keyOf(after)}`, podState(before), podState(after)),
-    deleted: (pod) => tell(`pod ${keyOf(pod)}: gone`),
+    deleted: (pod) => tell(`pod ${keyOf(pod)}: deleted`),
   });
   await Promise.all([nodes.run(signal), pods.run(signal)]);
 
@@ -39,7 +39,7 @@ function nodeState(node: Node): string {
 }
 
 function podState(pod: Pod): string {
-  const where = pod.spec.nodeName === undefined ? 'waits for a node' : `on ${pod.spec.nodeName}`;
+  const where = pod.spec.nodeName === undefined ? '(not scheduled)' : `on ${pod.spec.nodeName}`;
   const phase =
     pod.metadata.deletionTimestamp === undefined ? (pod.status?.phase ?? 'Pending') : 'Terminating';
   return `${phase} ${where}`;
