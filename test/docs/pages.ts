@@ -1,0 +1,37 @@
+/**
+ * Reads the commands in the manual. Words after `sh` in a code fence tell the tests how to run the block:
+ *
+ * - `exit=N`: the block must fail with that exit code.
+ * - `hosts=h1,h2`: the block runs on those test hosts.
+ * - `keep-running`: the block starts a server or an agent, which stays in the foreground.
+ *
+ * The HTML comment `<!-- power-off HOST -->` marks a step that the reader performs by hand.
+ */
+import { readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+
+export const root = resolve(import.meta.dirname, '../..');
+
+export const readPage = (page) => readFileSync(join(root, page), 'utf8');
+
+export function readSteps(page) {
+  const matches = readPage(page).matchAll(/^```sh\b(.*)\n([\s\S]*?)^```$|^<!-- power-off (\w+) -->$/gm);
+  return [...matches].map(([, words = '', script, powerOff]) => {
+    const options = Object.fromEntries(words.split(' ').map((word) => word.split('=')));
+    return {
+      script,
+      powerOff,
+      exitCode: Number(options.exit ?? 0),
+      hosts: options.hosts?.split(','),
+      keepsRunning: 'keep-running' in options,
+    };
+  });
+}
+
+/** Joins steps into one bash script that traces its commands and stops at the first unexpected exit code. */
+export function joinSteps(steps) {
+  const blocks = steps.map(({ script, exitCode }) =>
+    exitCode === 0 ? script : `code=0\n{ ${script}} || code=$?\n[ $code = ${exitCode} ]\n`,
+  );
+  return `set -ex -o pipefail\n${blocks.join('')}`;
+}

@@ -1,0 +1,122 @@
+/** Runs the commands of the manual as they are written, with the installed package. */
+import { execFile } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+
+import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { installPackage } from '../hosts/installed-package.ts';
+import { requires } from '../requirements.ts';
+import { findTool } from '../tools.ts';
+import { joinSteps, readSteps } from './pages.ts';
+
+const timeout = 300_000;
+const serverDirectory = '/var/lib/drydock/server';
+
+let directory;
+let setPath;
+
+beforeAll(async () => {
+  directory = mkdtempSync(join(tmpdir(), 'drydock-tutorials-'));
+  const bin = dirname(await installPackage(directory));
+  for (const tool of ['kubectl', 'etcdctl']) {
+    if (findTool(tool) !== undefined) symlinkSync(findTool(tool), join(bin, tool));
+  }
+  setPath = `export PATH=${bin}:$PATH\n`;
+}, timeout);
+
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
+
+function expectSuccess({ code, stdout, stderr }) {
+  expect(code, `${stdout}\n${stderr}`).toBe(0);
+  return stdout;
+}
+
+async function runLocally(name) {
+  const cwd = join(directory, name);
+  mkdirSync(cwd);
+  const script = setPath + joinSteps(readSteps(`docs/guides/${name}.md`));
+  const result = await new Promise((resolve) =>
+    execFile('bash', ['-c', script], { cwd }, (error, stdout, stderr) =>
+      resolve({ code: error === null ? 0 : error.code, stdout, stderr }),
+    ),
+  );
+  return { stdout: expectSuccess(result), read: (path) => readFileSync(join(cwd, path), 'utf8') };
+}
+
+const shellArguments = (script) => ['-c', `${setPath}mkdir -p ~ && cd\n${script}`];
+
+const runOn = async (host, script) => expectSuccess(await host.run('bash', shellArguments(script)));
+
+describe('the manual', { timeout }, () => {
+  it('finds, shrinks and fixes a failing scenario', async () => {
+    const { stdout, read } = await runLocally('failure-scenarios');
+    expect(stdout).toContain('write-gap');
+    expect(read('outage.shrunk.yaml')).toMatch(/cut:[\s\S]*crash:/);
+    expect(read('outage.shrunk.yaml')).not.toContain('clock:');
+  });
+
+  it('compares policies and replays a job log', async () => {
+    const { read } = await runLocally('scheduling-policies');
+    expect(read('results/report.html')).toContain('<svg');
+  });
+
+  it('builds and operates a cluster on three hosts', requires('test-hosts', 'kubectl'), async () => {
+    await using hosts = await TestHosts.create(3);
+    const [first] = hosts.all;
+    const hostNamed = (name) => hosts.all.find((host) => host.name === name);
+    let exports = '';
+
+    for (const step of [
+      ...readSteps('docs/guides/three-hosts.md'),
+      ...readSteps('docs/guides/operations.md'),
+    ]) {
+      if (step.powerOff !== undefined) {
+        await hostNamed(step.powerOff).crash({ silently: true });
+        continue;
+      }
+      const script = exports + joinSteps([step]).replaceAll('10.0.0.1', first.address);
+      for (const host of (step.hosts ?? ['h1']).map(hostNamed)) {
+        if (step.keepsRunning) await startOn(host, script);
+        else await runOn(host, script);
+      }
+      exports += step.script.match(/^export .*\n/m) ?? '';
+    }
+
+    async function startOn(host, script) {
+      const started = host.start('bash', shellArguments(script));
+      const readyLine = script.includes('drydock agent') ? /kubelet runs/ : /ready to serve client requests/;
+      await vi.waitFor(() => expect(started.output).toMatch(readyLine), 60_000);
+      for (const role of ['server', 'agent']) {
+        const path = first.pathOf(`${serverDirectory}/${role}-token`);
+        const token = await vi.waitFor(() => readFileSync(path, 'utf8').trim(), 60_000);
+        exports += `${role.toUpperCase()}_TOKEN=${token}\n`;
+      }
+    }
+
+    const nodeNames = `kubectl get pods -o jsonpath='{.items[?(@.status.containerStatuses[0].ready==true)].spec.nodeName}'`;
+    expect((await runOn(first, exports + nodeNames)).match(/h[12]/g)).toHaveLength(3);
+  });
+
+  // These pages use the default ports, so they need a network of their own.
+  it('runs single components', requires('test-hosts', 'kubectl', 'etcdctl'), async () => {
+    await using hosts = await TestHosts.create(1);
+    const stdout = await runOn(hosts.all[0], joinSteps(readSteps('docs/guides/components.md')));
+    expect(stdout).toContain('deployment.apps/web condition met');
+  });
+
+  it('runs the examples of the reference on a local cluster', requires('test-hosts', 'kubectl'), async () => {
+    await using hosts = await TestHosts.create(1);
+    const [host] = hosts.all;
+    const up = host.start('bash', shellArguments('drydock up'));
+    await vi.waitFor(() => expect(up.output).toContain('everything verified'), 120_000);
+    const pages = [
+      'guides/console',
+      ...['apiserver', 'controllers', 'nodes'].map((name) => `reference/${name}`),
+    ];
+    const steps = pages.flatMap((page) => readSteps(`docs/${page}.md`));
+    const stdout = await runOn(host, `export KUBECONFIG=$PWD/.drydock/kubeconfig\n${joinSteps(steps)}`);
+    expect(stdout).toContain('node_cpu_usage_seconds_total');
+  });
+});
