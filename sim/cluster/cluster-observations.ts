@@ -1,6 +1,6 @@
 import type { ApiObject, WatchEvent } from '../../src/api/types/meta.ts';
 import type { ApiClient, ResourceClient, ResourceRef } from '../../src/client/api-client.ts';
-import { withCalls, type EtcdClient } from '../../src/etcd/client/client.ts';
+import { withOverrides, type EtcdClient } from '../../src/etcd/client/client.ts';
 import type { Host } from '../core/host.ts';
 import type { ObservationBus } from './observations.ts';
 
@@ -83,7 +83,7 @@ export function observeApiClient(
 
 /** Tells of each list that an API server takes from the store; passes everything on as it is. */
 export function observeStoreClient(etcd: EtcdClient, bus: ObservationBus, server: string): EtcdClient {
-  return withCalls(etcd, {
+  return withOverrides(etcd, {
     range: (request) => {
       if (request.rangeEnd !== undefined && request.countOnly !== true)
         bus.emit({ type: 'store-listed', server });

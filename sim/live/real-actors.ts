@@ -3,7 +3,7 @@ import { compactionAsked } from '../checkers/offline/hindsight.ts';
 import { connectForWorkload } from '../workloads/boot-workloads.ts';
 import { workloads, type Workloads } from '../workloads/registry.ts';
 import type { Actor, StoreConnection, WorkloadStage } from '../workloads/workload.ts';
-import { withCalls } from '../../src/etcd/client/client.ts';
+import { withOverrides } from '../../src/etcd/client/client.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import { ConsoleLogger } from '../../src/platform/os/console-logger.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
@@ -100,7 +100,7 @@ export class RealActors {
       hindsight.know(told.header.revision);
       return told;
     };
-    const client = withCalls(etcd, {
+    const client = withOverrides(etcd, {
       range: (request) => noted(etcd.range(request)),
       put: (request) => noted(etcd.put(request)),
       deleteRange: (request) => noted(etcd.deleteRange(request)),

@@ -3,7 +3,7 @@ import { dictionary } from '../base/dictionary.ts';
 import { Histogram, HistogramFamily, Metrics } from '../base/metrics.ts';
 import type { Counter, CounterFamily } from '../base/metrics.ts';
 import { addProcessMetrics, type ProcessFacts } from '../base/process-metrics.ts';
-import { withCalls, type EtcdClient, type TxnRequest } from '../etcd/client/client.ts';
+import { withOverrides, type EtcdClient, type TxnRequest } from '../etcd/client/client.ts';
 import { addContainmentMetrics, type Containment } from '../platform/containment.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { AuditCounters } from './audit/audit.ts';
@@ -136,7 +136,7 @@ export class ServerMetrics {
         this.#storeDurations.of(group, operation, resource).observe(seconds);
       }
     };
-    return withCalls(etcd, {
+    return withOverrides(etcd, {
       range: (request) => timed(request.rangeEnd === undefined ? 'get' : 'list', etcd.range(request)),
       txn: (request) => timed(operationOf(request), etcd.txn(request)),
     });

@@ -108,51 +108,54 @@ export function fromAuthError(code: AuthErrorCode): EtcdError {
 }
 
 /** Returns a factory instead of a shared instance, so that each error has its own stack trace. */
-const make = (code: GrpcCode, message: string) => (): EtcdError => new EtcdError(code, message);
+const errorFactory = (code: GrpcCode, message: string) => (): EtcdError => new EtcdError(code, message);
 
-export const noLeaderError = make('unavailable', 'etcdserver: no leader');
-export const leaderChangedError = make('unavailable', 'etcdserver: leader changed');
-export const stoppedError = make('unavailable', 'etcdserver: server stopped');
-export const timeoutError = make('unavailable', 'etcdserver: request timed out');
-export const unhealthyError = make('unavailable', 'etcdserver: unhealthy cluster');
+export const noLeaderError = errorFactory('unavailable', 'etcdserver: no leader');
+export const leaderChangedError = errorFactory('unavailable', 'etcdserver: leader changed');
+export const stoppedError = errorFactory('unavailable', 'etcdserver: server stopped');
+export const timeoutError = errorFactory('unavailable', 'etcdserver: request timed out');
+export const unhealthyError = errorFactory('unavailable', 'etcdserver: unhealthy cluster');
 /** etcd 3.5 and 3.6 map these errors to no gRPC status, so they are `unknown` on the wire. */
-export const tooManyRequestsError = make('unknown', 'etcdserver: too many requests');
-export const notEnoughStartedMembersError = make(
+export const tooManyRequestsError = errorFactory('unknown', 'etcdserver: too many requests');
+export const notEnoughStartedMembersError = errorFactory(
   'unknown',
   'etcdserver: re-configuration failed due to not enough started members',
 );
-export const leaderTransferTimeoutError = make(
+export const leaderTransferTimeoutError = errorFactory(
   'unknown',
   'etcdserver: request timed out, leader transfer took too long',
 );
-export const requestTooLargeError = make('invalid-argument', 'etcdserver: request is too large');
-export const badMemberUrlsError = make('invalid-argument', 'etcdserver: given member URLs are invalid');
-export const learnerNotReadyError = make(
+export const requestTooLargeError = errorFactory('invalid-argument', 'etcdserver: request is too large');
+export const badMemberUrlsError = errorFactory(
+  'invalid-argument',
+  'etcdserver: given member URLs are invalid',
+);
+export const learnerNotReadyError = errorFactory(
   'failed-precondition',
   'etcdserver: can only promote a learner member which is in sync with leader',
 );
-export const notSupportedForLearnerError = make(
+export const notSupportedForLearnerError = errorFactory(
   'failed-precondition',
   'etcdserver: rpc not supported for learner',
 );
-export const notLeaderError = make('failed-precondition', 'etcdserver: not leader');
-export const badTransfereeError = make('failed-precondition', 'etcdserver: bad leader transferee');
-export const noSpaceError = make('resource-exhausted', 'etcdserver: mvcc: database space exceeded');
-export const corruptError = make('data-loss', 'etcdserver: corrupt cluster');
-export const clusterVersionUnavailableError = make(
+export const notLeaderError = errorFactory('failed-precondition', 'etcdserver: not leader');
+export const badTransfereeError = errorFactory('failed-precondition', 'etcdserver: bad leader transferee');
+export const noSpaceError = errorFactory('resource-exhausted', 'etcdserver: mvcc: database space exceeded');
+export const corruptError = errorFactory('data-loss', 'etcdserver: corrupt cluster');
+export const clusterVersionUnavailableError = errorFactory(
   'failed-precondition',
   'etcdserver: cluster version not found during downgrade',
 );
-export const badDowngradeVersionFormatError = make(
+export const badDowngradeVersionFormatError = errorFactory(
   'invalid-argument',
   'etcdserver: wrong downgrade target version format',
 );
-export const badDowngradeVersionError = make(
+export const badDowngradeVersionError = errorFactory(
   'invalid-argument',
   'etcdserver: invalid downgrade target version',
 );
-export const downgradeInProgressError = make(
+export const downgradeInProgressError = errorFactory(
   'failed-precondition',
   'etcdserver: cluster has a downgrade job in progress',
 );
-export const noDowngradeError = make('failed-precondition', 'etcdserver: no inflight downgrade job');
+export const noDowngradeError = errorFactory('failed-precondition', 'etcdserver: no inflight downgrade job');

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { withMovedKeys } from '../../src/etcd/client/remapped-prefix.ts';
+import { withRemappedPrefix } from '../../src/etcd/client/remapped-prefix.ts';
 import { configMap, configMaps, Harness, pod, pods } from './harness.ts';
 import { StoreClient } from './store-client.ts';
 import { settle } from './test-platform.ts';
@@ -28,7 +28,7 @@ it('leaves out versions of groups that are switched off', async () => {
 
 it('keeps its keys wherever the store has room for them', async () => {
   const store = new StoreClient();
-  const h = await Harness.start({ more: { etcd: withMovedKeys(store, '/registry', '/lab/east') } });
+  const h = await Harness.start({ more: { etcd: withRemappedPrefix(store, '/registry', '/lab/east') } });
   const watch = await h.watch(`${configMaps}?watch=true`);
   await h.must('POST', configMaps, configMap('a', { size: '1' }));
   await h.patch(`${configMaps}/a`, { data: { size: '2' } });

@@ -23,7 +23,7 @@ export interface CallCredentials {
  * uses the certificate's common name. Gateway requests are never identified by certificate, because in etcd
  * it would be the gateway's own.
  */
-export class Callers {
+export class Authenticator {
   readonly #member: { readonly auth: AuthStore };
   readonly #tokens: TokenProvider;
   readonly #byCertificate: boolean;
@@ -45,7 +45,7 @@ export class Callers {
     const { auth } = this.#member;
     if (!auth.enabled) return undefined;
     const token = tokenOf(call);
-    if (token === undefined) return this.#certified(call, auth.revision);
+    if (token === undefined) return this.#identifyByCertificate(call, auth.revision);
     const info = this.#tokens.identify(token);
     // A promise means that the lookup in `admit` did not find the token. The new lookup's result is ignored.
     if (info instanceof Promise) info.catch(ignore);
@@ -69,10 +69,10 @@ export class Callers {
   #admitUnary(method: UnaryMethod): UnaryMethod {
     return {
       handle: (request, call) => {
-        const unknown = this.#unknown(call);
-        if (unknown === undefined) method.handle(request, call);
+        const lookup = this.#pendingLookup(call);
+        if (lookup === undefined) method.handle(request, call);
         else {
-          void unknown
+          void lookup
             .then((failure) => {
               if (failure === undefined) method.handle(request, call);
               else call.fail(failure);
@@ -86,13 +86,13 @@ export class Callers {
   #admitStream(method: StreamingMethod): StreamingMethod {
     return {
       open: (call) => {
-        const unknown = this.#unknown(call);
-        if (unknown === undefined) return method.open(call);
-        const held = new HeldCall(call);
-        void unknown
-          .then((failure) => held.begin(method, failure))
+        const lookup = this.#pendingLookup(call);
+        if (lookup === undefined) return method.open(call);
+        const buffered = new BufferedCall(call);
+        void lookup
+          .then((failure) => buffered.begin(method, failure))
           .catch((error: unknown) => call.end(unexpectedStatus(error)));
-        return held;
+        return buffered;
       },
     };
   }
@@ -102,7 +102,7 @@ export class Callers {
    * rejects. It resolves with a failure status only if the lookup itself failed, for example without a
    * quorum, because the token may still be valid. `authenticate` rejects an invalid token later.
    */
-  #unknown(call: CallCredentials): Promise<GrpcStatus | undefined> | undefined {
+  #pendingLookup(call: CallCredentials): Promise<GrpcStatus | undefined> | undefined {
     if (!this.#member.auth.enabled) return undefined;
     const token = tokenOf(call);
     const info = token === undefined ? undefined : this.#tokens.identify(token);
@@ -113,7 +113,7 @@ export class Callers {
     });
   }
 
-  #certified(call: CallCredentials, authRevision: number): AuthInfo | undefined {
+  #identifyByCertificate(call: CallCredentials, authRevision: number): AuthInfo | undefined {
     if (!this.#byCertificate || call.identity === undefined) return undefined;
     if (call.metadata.get('grpcgateway-accept') !== undefined) return undefined;
     return { username: call.identity.user, authRevision };
@@ -121,23 +121,23 @@ export class Callers {
 }
 
 /** The maximum number of messages buffered before a call starts. A call that sends more is rejected. */
-const heldMessagesMax = 100;
+const bufferedMessagesMax = 100;
 
 /** Buffers the events of a streaming call until its caller has been identified. */
-class HeldCall implements CallEvents {
+class BufferedCall implements CallEvents {
   readonly #call: ServerCall;
   #waiting: ((events: CallEvents) => void)[] = [];
   #events: CallEvents | undefined;
-  #over = false;
+  #ended = false;
 
   constructor(call: ServerCall) {
     this.#call = call;
   }
 
   begin(method: StreamingMethod, failure: GrpcStatus | undefined): void {
-    if (this.#over) return;
+    if (this.#ended) return;
     if (failure !== undefined) {
-      this.#over = true;
+      this.#ended = true;
       this.#call.end(failure);
       return;
     }
@@ -147,15 +147,15 @@ class HeldCall implements CallEvents {
   }
 
   message(bytes: Uint8Array): void {
-    this.#later((events) => events.message(bytes));
+    this.#dispatch((events) => events.message(bytes));
   }
 
   halfClosed(): void {
-    this.#later((events) => events.halfClosed());
+    this.#dispatch((events) => events.halfClosed());
   }
 
   cancelled(reason: string): void {
-    this.#over = true;
+    this.#ended = true;
     this.#events?.cancelled(reason);
   }
 
@@ -163,11 +163,11 @@ class HeldCall implements CallEvents {
     this.#events?.drained();
   }
 
-  #later(step: (events: CallEvents) => void): void {
+  #dispatch(step: (events: CallEvents) => void): void {
     if (this.#events !== undefined) step(this.#events);
-    else if (this.#waiting.length < heldMessagesMax) this.#waiting.push(step);
-    else if (!this.#over) {
-      this.#over = true;
+    else if (this.#waiting.length < bufferedMessagesMax) this.#waiting.push(step);
+    else if (!this.#ended) {
+      this.#ended = true;
       this.#call.end({ code: grpcCode.resourceExhausted, message: 'etcdserver: too many requests' });
     }
   }

@@ -14,7 +14,7 @@ const passwordBytesMax = 72;
  * The maximum number of concurrent hashes. Each takes about 100 ms, and unauthenticated callers can request
  * them.
  */
-const passwordsMax = 1000;
+const concurrentHashesMax = 1000;
 
 /** The base64 alphabet of bcrypt (OpenBSD). */
 const alphabet = './ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
@@ -27,7 +27,7 @@ export class Passwords {
   readonly #bcrypt: Bcrypt;
   readonly #random: Random;
   readonly #cost: string;
-  #working = 0;
+  #inFlight = 0;
 
   /** @param cost 4 to 31: the hash takes 2^cost rounds */
   constructor(bcrypt: Bcrypt, random: Random, cost: number) {
@@ -58,12 +58,12 @@ export class Passwords {
   }
 
   async #run(password: string, salt: string): Promise<string> {
-    if (this.#working >= passwordsMax) throw tooManyRequestsError();
-    this.#working++;
+    if (this.#inFlight >= concurrentHashesMax) throw tooManyRequestsError();
+    this.#inFlight++;
     try {
       return await this.#bcrypt(password, salt);
     } finally {
-      this.#working--;
+      this.#inFlight--;
     }
   }
 

@@ -78,7 +78,7 @@ export class SimpleTokens implements TokenProvider, TokenObserver {
   }
 
   assigned(token: string, username: string): void {
-    this.#forgetExpired();
+    this.#evictExpired();
     if (this.#tokens.size >= simpleTokensMax) {
       for (const oldest of this.#tokens.keys()) {
         this.#tokens.delete(oldest);
@@ -99,7 +99,7 @@ export class SimpleTokens implements TokenProvider, TokenObserver {
   }
 
   #lookUp(token: string): AuthInfo | undefined {
-    this.#forgetExpired();
+    this.#evictExpired();
     const known = this.#tokens.get(token);
     if (known === undefined) return undefined;
     known.expiryMillis = this.#clock.monotonicMillis() + this.#ttlMillis;
@@ -108,7 +108,7 @@ export class SimpleTokens implements TokenProvider, TokenObserver {
     return { username: known.username, authRevision: this.#member.auth.revision };
   }
 
-  #forgetExpired(): void {
+  #evictExpired(): void {
     const now = this.#clock.monotonicMillis();
     for (const [token, { expiryMillis }] of this.#tokens) {
       if (expiryMillis > now) return;

@@ -51,7 +51,7 @@ export async function openTokenProvider(
     .catch((error: Error) => {
       throw new TokenOptionsError(error.message, { cause: error });
     });
-  return new SignedTokens(signer, platform.clock, ttlSeconds(settings.get('ttl')));
+  return new SignedTokens(signer, platform.clock, parseTtlSeconds(settings.get('ttl')));
 }
 
 function readPairs(text: string, pairs: readonly string[]): ReadonlyMap<string, string> {
@@ -78,7 +78,7 @@ const secondsOfUnit: Readonly<Record<string, number>> = {
 };
 
 /** Parses a Go duration such as `5m` or `1h30m` into seconds. */
-function ttlSeconds(text: string | undefined): number {
+function parseTtlSeconds(text: string | undefined): number {
   if (text === undefined || text === '') return jwtTtlSecondsDefault;
   if (!/^(\d+(\.\d+)?(h|ms|m|us|ns|s))+$/.test(text)) {
     throw new TokenOptionsError(

@@ -58,7 +58,7 @@ export interface EtcdClient {
 }
 
 /** Returns a client that delegates to `etcd`, except for the methods that `calls` overrides. */
-export function withCalls(etcd: EtcdClient, calls: Partial<EtcdClient>): EtcdClient {
+export function withOverrides(etcd: EtcdClient, calls: Partial<EtcdClient>): EtcdClient {
   return {
     range: (request) => etcd.range(request),
     put: (request) => etcd.put(request),

@@ -59,7 +59,7 @@ export interface EtcdStream {
    * Abandons the stream and discards its token. Does nothing and returns false if the client has no
    * credentials.
    */
-  refuseToken(reason: string): boolean;
+  discardToken(reason: string): boolean;
 }
 
 /** The maximum number of unary calls in flight. Further calls are rejected. */
@@ -68,16 +68,16 @@ const callsMax = 10_000;
  * The maximum number of consecutive token rejections on a stream. A lagging member may not yet know a token
  * that another member issued.
  */
-export const tokenRefusalsMax = 5;
+export const tokenRejectionsMax = 5;
 /** The longest that a call waits for an endpoint's backoff before it tries the endpoint anyway. */
-const restMillisMax = 500;
+const backoffWaitMillisMax = 500;
 const requestMillisDefault = 10_000;
 const connectMillisDefault = 2_000;
 const keepaliveDefault = { intervalMillis: 10_000, timeoutMillis: 5_000 };
 const leaderChanged = 'etcdserver: leader changed';
 const learner = 'etcdserver: rpc not supported for learner';
 /** Status codes that another endpoint would return too, so the stream is not retried. */
-const refusalCodes = new Set<number>([
+const terminalCodes = new Set<number>([
   grpcCode.invalidArgument,
   grpcCode.notFound,
   grpcCode.permissionDenied,
@@ -89,7 +89,7 @@ const authNotEnabled = 'etcdserver: authentication is not enabled';
  * Errors that are returned before a request has any effect, and that a new token may fix (clientv3's
  * shouldRefreshToken).
  */
-const tokenRefusals = [
+const tokenErrorMessages = [
   'etcdserver: invalid auth token',
   'etcdserver: revision of auth store is old',
   'etcdserver: user name is empty',
@@ -143,11 +143,11 @@ export class GrpcCalls {
    *
    * @throws EtcdError
    */
-  async unary(path: string, message: Uint8Array, repeatable: boolean): Promise<Uint8Array> {
+  async unary(path: string, message: Uint8Array, idempotent: boolean): Promise<Uint8Array> {
     if (this.#calls >= callsMax) throw tooManyRequestsError();
     this.#calls++;
     try {
-      return await this.#unary(path, message, repeatable, this.#credentials !== undefined);
+      return await this.#unary(path, message, idempotent, this.#credentials !== undefined);
     } finally {
       this.#calls--;
     }
@@ -160,28 +160,28 @@ export class GrpcCalls {
    * @throws EtcdError if authentication fails or the client is closed
    */
   async stream(path: string, events: EtcdStreamEvents): Promise<void> {
-    const endpoint = await this.#rested(Number.POSITIVE_INFINITY);
+    const endpoint = await this.#awaitEndpoint(Number.POSITIVE_INFINITY);
     const token = this.#credentials === undefined ? undefined : this.#currentToken();
     const text = await token;
     if (this.#closed) throw closedError();
     const metadata = { hasleader: 'true', ...(text !== undefined && { token: text }) };
-    let heard = false;
-    let over = false;
+    let responded = false;
+    let ended = false;
     const call: ClientCall = endpoint.channel.stream(
       path,
       {
         message: (bytes) => {
-          if (over) return;
-          if (!heard) this.#endpoints.worked(endpoint);
-          heard = true;
+          if (ended) return;
+          if (!responded) this.#endpoints.markHealthy(endpoint);
+          responded = true;
           events.message(bytes);
         },
         ended: (status) => {
-          if (over) return;
-          over = true;
+          if (ended) return;
+          ended = true;
           const cause = this.#endCause(status, token !== undefined);
-          if (cause === 'token' && token !== undefined) this.#forget(token);
-          if (cause !== 'refused') this.#endpoints.failed(endpoint, status.message);
+          if (cause === 'token' && token !== undefined) this.#invalidateToken(token);
+          if (cause !== 'refused') this.#endpoints.markFailed(endpoint, status.message);
           events.ended(this.#closed ? closedError() : toEtcdError(status, true), cause);
         },
         drained: () => {},
@@ -189,21 +189,21 @@ export class GrpcCalls {
       { metadata },
     );
     const end = (): void => {
-      over = true;
+      ended = true;
       call.cancel();
     };
     events.opened({
       send: (message) => void call.send(message),
       end,
       abandon: (reason) => {
-        if (over) return;
-        this.#endpoints.failed(endpoint, reason);
+        if (ended) return;
+        this.#endpoints.markFailed(endpoint, reason);
         end();
       },
-      refuseToken: (reason) => {
+      discardToken: (reason) => {
         if (token === undefined) return false;
-        this.#forget(token);
-        this.#endpoints.failed(endpoint, reason);
+        this.#invalidateToken(token);
+        this.#endpoints.markFailed(endpoint, reason);
         end();
         return true;
       },
@@ -216,12 +216,17 @@ export class GrpcCalls {
     this.#endpoints.close();
   }
 
-  async #unary(path: string, message: Uint8Array, repeatable: boolean, known: boolean): Promise<Uint8Array> {
+  async #unary(
+    path: string,
+    message: Uint8Array,
+    idempotent: boolean,
+    authenticated: boolean,
+  ): Promise<Uint8Array> {
     let renewed = false;
     for (let attempt = 1; ; attempt++) {
       let endpoint = this.#endpoints.choose();
-      if (endpoint.failures > 0) endpoint = await this.#rested(restMillisMax);
-      const token = known ? this.#currentToken() : undefined;
+      if (endpoint.failures > 0) endpoint = await this.#awaitEndpoint(backoffWaitMillisMax);
+      const token = authenticated ? this.#currentToken() : undefined;
       const text = token && (await token);
       if (this.#closed) throw closedError();
       try {
@@ -229,42 +234,41 @@ export class GrpcCalls {
           timeoutMillis: this.requestTimeoutMillis,
           ...(text !== undefined && { metadata: { token: text } }),
         });
-        this.#endpoints.worked(endpoint);
+        this.#endpoints.markHealthy(endpoint);
         return reply;
       } catch (error) {
         if (!(error instanceof GrpcError)) throw error;
         if (this.#closed) throw toEtcdError(error, error.sent);
-        if (token !== undefined && !renewed && isTokenRefusal(error.message)) {
+        if (token !== undefined && !renewed && isTokenRejection(error.message)) {
           renewed = true;
-          this.#forget(token);
+          this.#invalidateToken(token);
           continue;
         }
-        if (cannotServe(error)) this.#endpoints.failed(endpoint, error.message);
-        else this.#endpoints.worked(endpoint);
-        if (attempt >= this.attemptsMax || !mayRepeat(error, repeatable))
-          throw toEtcdError(error, error.sent);
+        if (isEndpointFailure(error)) this.#endpoints.markFailed(endpoint, error.message);
+        else this.#endpoints.markHealthy(endpoint);
+        if (attempt >= this.attemptsMax || !mayRetry(error, idempotent)) throw toEtcdError(error, error.sent);
       }
     }
   }
 
   /** Returns the endpoint to use, after waiting up to `millisMax` for its backoff to end. */
-  async #rested(millisMax: number): Promise<Endpoint> {
+  async #awaitEndpoint(millisMax: number): Promise<Endpoint> {
     const { clock } = this.#platform;
     const untilMillis = clock.monotonicMillis() + millisMax;
     for (;;) {
       if (this.#closed) throw closedError();
       const endpoint = this.#endpoints.choose();
-      const restMillis = this.#endpoints.restMillis(endpoint);
+      const backoffMillis = this.#endpoints.backoffMillis(endpoint);
       const leftMillis = untilMillis - clock.monotonicMillis();
-      if (restMillis === 0 || leftMillis <= 0) return endpoint;
-      await clock.sleep(Math.min(restMillis, leftMillis));
+      if (backoffMillis === 0 || leftMillis <= 0) return endpoint;
+      await clock.sleep(Math.min(backoffMillis, leftMillis));
     }
   }
 
   #endCause({ code, message }: GrpcStatus, withToken: boolean): EndCause {
     if (this.#closed) return 'refused';
-    if (isTokenRefusal(message)) return withToken ? 'token' : 'refused';
-    return refusalCodes.has(code) && message !== learner ? 'refused' : 'broken';
+    if (isTokenRejection(message)) return withToken ? 'token' : 'refused';
+    return terminalCodes.has(code) && message !== learner ? 'refused' : 'broken';
   }
 
   #currentToken(): Promise<string | undefined> {
@@ -272,7 +276,7 @@ export class GrpcCalls {
     return this.#token;
   }
 
-  #forget(token: Promise<string | undefined>): void {
+  #invalidateToken(token: Promise<string | undefined>): void {
     if (this.#token === token) this.#token = undefined;
   }
 
@@ -283,7 +287,7 @@ export class GrpcCalls {
       (reply) => AuthenticateResponse.decode(reply).token,
       (error: unknown) => {
         if (error instanceof EtcdError && error.message === authNotEnabled) return undefined;
-        this.#forget(token);
+        this.#invalidateToken(token);
         throw error;
       },
     );
@@ -291,12 +295,12 @@ export class GrpcCalls {
   }
 }
 
-export function isTokenRefusal(message: string): boolean {
-  return tokenRefusals.some((refusal) => message.endsWith(refusal));
+export function isTokenRejection(message: string): boolean {
+  return tokenErrorMessages.some((suffix) => message.endsWith(suffix));
 }
 
 /** Reports whether the status indicates a failure of the endpoint rather than of the call. */
-function cannotServe({ code, message }: GrpcStatus): boolean {
+function isEndpointFailure({ code, message }: GrpcStatus): boolean {
   switch (code) {
     case grpcCode.unavailable:
       return message !== leaderChanged;
@@ -309,9 +313,9 @@ function cannotServe({ code, message }: GrpcStatus): boolean {
   }
 }
 
-function mayRepeat(error: GrpcError, repeatable: boolean): boolean {
-  if (error.code === grpcCode.unavailable) return repeatable || !error.sent;
-  if (!repeatable) return false;
+function mayRetry(error: GrpcError, idempotent: boolean): boolean {
+  if (error.code === grpcCode.unavailable) return idempotent || !error.sent;
+  if (!idempotent) return false;
   return (
     error.code === grpcCode.deadlineExceeded || error.code === grpcCode.internal || error.message === learner
   );
@@ -324,11 +328,11 @@ function mayRepeat(error: GrpcError, repeatable: boolean): boolean {
 function toEtcdError({ code, message }: GrpcStatus, sent: boolean): EtcdError {
   const name = grpcCodes[code];
   if (name === undefined || name === 'ok') return new EtcdError('unknown', message);
-  const doubtful =
+  const ambiguous =
     name === 'canceled' ||
     name === 'internal' ||
     (name === 'resource-exhausted' && !/^etcdserver: |^grpc: /.test(message));
-  return new EtcdError(sent && doubtful ? 'unknown' : name, message);
+  return new EtcdError(sent && ambiguous ? 'unknown' : name, message);
 }
 
 export function closedError(): EtcdError {

@@ -50,26 +50,26 @@ export class GrpcEtcdClient implements EtcdClient {
   }
 
   range(request: Parameters<EtcdClient['range']>[0]): ReturnType<EtcdClient['range']> {
-    return this.#ask('/etcdserverpb.KV/Range', encodeRangeRequest(request), true, decodeRangeResponse);
+    return this.#call('/etcdserverpb.KV/Range', encodeRangeRequest(request), true, decodeRangeResponse);
   }
 
   put(request: Parameters<EtcdClient['put']>[0]): ReturnType<EtcdClient['put']> {
-    return this.#ask('/etcdserverpb.KV/Put', encodePutRequest(request), false, decodePutResponse);
+    return this.#call('/etcdserverpb.KV/Put', encodePutRequest(request), false, decodePutResponse);
   }
 
   deleteRange(request: Parameters<EtcdClient['deleteRange']>[0]): ReturnType<EtcdClient['deleteRange']> {
     const message = encodeDeleteRangeRequest(request);
-    return this.#ask('/etcdserverpb.KV/DeleteRange', message, false, decodeDeleteRangeResponse);
+    return this.#call('/etcdserverpb.KV/DeleteRange', message, false, decodeDeleteRangeResponse);
   }
 
   txn(request: Parameters<EtcdClient['txn']>[0]): ReturnType<EtcdClient['txn']> {
     const message = encodeTxnRequest(request);
-    return this.#ask('/etcdserverpb.KV/Txn', message, isReadOnly(request), decodeTxnResponse);
+    return this.#call('/etcdserverpb.KV/Txn', message, isReadOnly(request), decodeTxnResponse);
   }
 
   compact(at: number): ReturnType<EtcdClient['compact']> {
     const message = encodeCompactionRequest({ revision: at, physical: false });
-    return this.#ask('/etcdserverpb.KV/Compact', message, false, decodeCompactionResponse);
+    return this.#call('/etcdserverpb.KV/Compact', message, false, decodeCompactionResponse);
   }
 
   watch(request: WatchRequest, events: WatchEvents): Watch {
@@ -79,7 +79,7 @@ export class GrpcEtcdClient implements EtcdClient {
   async leaseGrant(ttlSeconds: number, id: LeaseId = noLease): ReturnType<EtcdClient['leaseGrant']> {
     const message = pb.LeaseGrantRequest.encode({ TTL: ttlSeconds, ID: id });
     const reply = await this.#calls.unary('/etcdserverpb.Lease/LeaseGrant', message, false);
-    const { ID, TTL } = decoded(pb.LeaseGrantResponse.decode, reply);
+    const { ID, TTL } = decodeReply(pb.LeaseGrantResponse.decode, reply);
     return { id: ID as LeaseId, ttlSeconds: TTL };
   }
 
@@ -99,7 +99,7 @@ export class GrpcEtcdClient implements EtcdClient {
   async status(): Promise<MemberStatus> {
     const path = '/etcdserverpb.Maintenance/Status';
     const reply = await this.#calls.unary(path, pb.StatusRequest.encode({}), true);
-    const status = decoded(pb.StatusResponse.decode, reply);
+    const status = decodeReply(pb.StatusResponse.decode, reply);
     const { header } = status;
     const id = memberIdOfBig(header?.memberId ?? 0n) ?? noMember;
     return {
@@ -127,7 +127,7 @@ export class GrpcEtcdClient implements EtcdClient {
     try {
       const path = '/etcdserverpb.Cluster/MemberList';
       const reply = await this.#calls.unary(path, pb.MemberListRequest.encode({}), true);
-      const { members } = decoded(pb.MemberListResponse.decode, reply);
+      const { members } = decodeReply(pb.MemberListResponse.decode, reply);
       return members.find(({ ID }) => memberIdOfBig(ID) === memberId)?.name ?? '';
     } catch (error) {
       if (!(error instanceof EtcdError) || error.outcomeUnknown) throw error;
@@ -135,15 +135,15 @@ export class GrpcEtcdClient implements EtcdClient {
     }
   }
 
-  async #ask<T extends { readonly header: DecodedHeader }>(
+  async #call<T extends { readonly header: DecodedHeader }>(
     path: string,
     message: Uint8Array,
-    repeatable: boolean,
+    idempotent: boolean,
     decode: (reply: Uint8Array) => T,
   ): Promise<T & { readonly header: ResponseHeader }> {
-    const reply = await this.#calls.unary(path, message, repeatable);
+    const reply = await this.#calls.unary(path, message, idempotent);
     // The decoded header differs from ResponseHeader only in its branded types.
-    return decoded(decode, reply) as T & { readonly header: ResponseHeader };
+    return decodeReply(decode, reply) as T & { readonly header: ResponseHeader };
   }
 }
 
@@ -151,7 +151,7 @@ export class GrpcEtcdClient implements EtcdClient {
  * Decodes a reply. A malformed one is reported as `unknown`, because the server may have executed the
  * request.
  */
-function decoded<T>(decode: (reply: Uint8Array) => T, reply: Uint8Array): T {
+function decodeReply<T>(decode: (reply: Uint8Array) => T, reply: Uint8Array): T {
   try {
     return decode(reply);
   } catch (error) {

@@ -75,12 +75,12 @@ export class Endpoints {
   }
 
   /** Returns the remaining backoff of `endpoint`. */
-  restMillis(endpoint: Endpoint): number {
+  backoffMillis(endpoint: Endpoint): number {
     if (endpoint.failures === 0) return 0;
     return Math.max(0, endpoint.retryAtMillis - this.#platform.clock.monotonicMillis());
   }
 
-  worked(endpoint: Endpoint): void {
+  markHealthy(endpoint: Endpoint): void {
     if (endpoint.failures === 0) return;
     endpoint.failures = 0;
     endpoint.retryAtMillis = Number.NEGATIVE_INFINITY;
@@ -90,12 +90,15 @@ export class Endpoints {
    * Starts a backoff for an endpoint that is unresponsive or cannot serve. Failures during a backoff are
    * ignored.
    */
-  failed(endpoint: Endpoint, reason: string): void {
+  markFailed(endpoint: Endpoint, reason: string): void {
     const nowMillis = this.#platform.clock.monotonicMillis();
     if (nowMillis < endpoint.retryAtMillis) return;
-    const restMillis = Math.min(backoffMaxMillis, backoffBaseMillis * 2 ** Math.min(endpoint.failures, 32));
+    const backoffMillis = Math.min(
+      backoffMaxMillis,
+      backoffBaseMillis * 2 ** Math.min(endpoint.failures, 32),
+    );
     endpoint.failures++;
-    endpoint.retryAtMillis = nowMillis + restMillis * (1 - this.#platform.random.float() / 2);
+    endpoint.retryAtMillis = nowMillis + backoffMillis * (1 - this.#platform.random.float() / 2);
     if (endpoint.failures === 1) {
       this.#platform.logger.warn('etcd endpoint failed', { endpoint: endpoint.name, reason });
     }

@@ -8,7 +8,7 @@ import {
   type EndCause,
   type EtcdStream,
   type GrpcCalls,
-  tokenRefusalsMax,
+  tokenRejectionsMax,
 } from './grpc-calls.ts';
 import * as pb from '../proto/rpc.ts';
 
@@ -17,7 +17,7 @@ const renewalsMax = 10_000;
 
 interface Renewal {
   readonly id: LeaseId;
-  readonly answer: Deferred<number>;
+  readonly result: Deferred<number>;
   attempts: number;
 }
 
@@ -32,7 +32,7 @@ export class GrpcKeepAlives {
   #stream: EtcdStream | undefined;
   #opening = false;
   /** The number of consecutive token rejections. */
-  #tokenRefusals = 0;
+  #tokenRejections = 0;
   /** Runs while a response is outstanding. */
   #timer: Timer | undefined;
 
@@ -44,11 +44,11 @@ export class GrpcKeepAlives {
   renew(id: LeaseId): Promise<number> {
     if (this.#calls.closed) return Promise.reject(closedError());
     if (this.#renewals.size >= renewalsMax) return Promise.reject(tooManyRequestsError());
-    const renewal: Renewal = { id, answer: deferred(), attempts: 0 };
+    const renewal: Renewal = { id, result: deferred(), attempts: 0 };
     this.#renewals.add(renewal);
     if (this.#stream === undefined) void this.#open();
     else this.#send(this.#stream, renewal);
-    return renewal.answer.promise;
+    return renewal.result.promise;
   }
 
   close(): void {
@@ -67,8 +67,8 @@ export class GrpcKeepAlives {
           this.#opening = false;
           for (const renewal of this.#renewals) this.#send(stream, renewal);
         },
-        message: (bytes) => this.#answered(bytes),
-        ended: (error, cause) => this.#ended(error, cause),
+        message: (bytes) => this.#onResponse(bytes),
+        ended: (error, cause) => this.#onEnded(error, cause),
       });
     } catch (error) {
       this.#opening = false;
@@ -80,56 +80,56 @@ export class GrpcKeepAlives {
   #send(stream: EtcdStream, renewal: Renewal): void {
     renewal.attempts++;
     stream.send(pb.LeaseKeepAliveRequest.encode({ ID: renewal.id }));
-    if (this.#timer === undefined) this.#await();
+    if (this.#timer === undefined) this.#resetTimeout();
   }
 
   /** Restarts the response timeout. When it expires, the endpoint is abandoned. */
-  #await(): void {
+  #resetTimeout(): void {
     const { platform, requestTimeoutMillis } = this.#calls;
     this.#timer?.cancel();
     this.#timer = undefined;
     if (this.#renewals.size === 0) return;
     this.#timer = platform.clock.setTimer(requestTimeoutMillis, () => {
       this.#stream?.abandon('lease keep-alive timed out');
-      this.#ended(new EtcdError('deadline-exceeded', 'context deadline exceeded'), 'broken');
+      this.#onEnded(new EtcdError('deadline-exceeded', 'context deadline exceeded'), 'broken');
     });
   }
 
-  #answered(bytes: Uint8Array): void {
-    let answer;
+  #onResponse(bytes: Uint8Array): void {
+    let response;
     try {
-      answer = pb.LeaseKeepAliveResponse.decode(bytes);
+      response = pb.LeaseKeepAliveResponse.decode(bytes);
     } catch (error) {
       if (!(error instanceof ProtoError)) throw error;
       this.#stream?.abandon(error.message);
-      this.#ended(new EtcdError('unknown', `etcd client: malformed reply: ${error.message}`), 'broken');
+      this.#onEnded(new EtcdError('unknown', `etcd client: malformed reply: ${error.message}`), 'broken');
       return;
     }
-    this.#tokenRefusals = 0;
+    this.#tokenRejections = 0;
     for (const renewal of this.#renewals) {
-      if (renewal.id !== answer.ID) continue;
+      if (renewal.id !== response.ID) continue;
       this.#renewals.delete(renewal);
-      renewal.answer.resolve(Math.max(0, answer.TTL));
+      renewal.result.resolve(Math.max(0, response.TTL));
       break;
     }
-    this.#await();
+    this.#resetTimeout();
   }
 
-  #ended(error: EtcdError, cause: EndCause): void {
+  #onEnded(error: EtcdError, cause: EndCause): void {
     this.#stream = undefined;
     this.#timer?.cancel();
     this.#timer = undefined;
-    if (cause === 'refused' || (cause === 'token' && this.#tokenRefusals >= tokenRefusalsMax)) {
-      this.#tokenRefusals = 0;
+    if (cause === 'refused' || (cause === 'token' && this.#tokenRejections >= tokenRejectionsMax)) {
+      this.#tokenRejections = 0;
       this.#fail(error);
       return;
     }
-    if (cause === 'token') this.#tokenRefusals++;
+    if (cause === 'token') this.#tokenRejections++;
     else {
       for (const renewal of this.#renewals) {
         if (renewal.attempts < this.#calls.attemptsMax) continue;
         this.#renewals.delete(renewal);
-        renewal.answer.reject(error);
+        renewal.result.reject(error);
       }
     }
     if (this.#renewals.size > 0) void this.#open();
@@ -140,6 +140,6 @@ export class GrpcKeepAlives {
     this.#renewals.clear();
     this.#timer?.cancel();
     this.#timer = undefined;
-    for (const { answer } of renewals) answer.reject(error);
+    for (const { result: response } of renewals) response.reject(error);
   }
 }

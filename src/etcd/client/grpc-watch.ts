@@ -9,8 +9,8 @@ import {
   type EndCause,
   type EtcdStream,
   type GrpcCalls,
-  isTokenRefusal,
-  tokenRefusalsMax,
+  isTokenRejection,
+  tokenRejectionsMax,
 } from './grpc-calls.ts';
 import type { WatchId } from '../wire/ids.ts';
 import { encodeWatchRequest } from '../wire/requests.ts';
@@ -29,7 +29,7 @@ const reopenMillis = 200;
  * How long the response to an older request may trail the response to a newer one. etcd sends responses from
  * two queues.
  */
-const overtakenMillisMax = 1000;
+const reorderMillisMax = 1000;
 /** The number of unanswered progress requests after which the endpoint is abandoned. */
 const requestsMax = 100;
 const compactedReason = 'etcdserver: mvcc: required revision has been compacted';
@@ -53,7 +53,7 @@ export class GrpcWatches {
   #stream: WatchStream | undefined;
   #opening = false;
   /** The number of consecutive token rejections, of streams and of single watches. */
-  #tokenRefusals = 0;
+  #tokenRejections = 0;
 
   constructor(calls: GrpcCalls) {
     this.#calls = calls;
@@ -61,15 +61,15 @@ export class GrpcWatches {
 
   watch(request: WatchRequest, events: WatchEvents): Watch {
     const watch = new GrpcWatch(request, events, this);
-    const refusal = this.#calls.closed
+    const rejection = this.#calls.closed
       ? closedError().message
       : this.#watches.size >= watchesMax
         ? 'etcdserver: too many requests'
         : undefined;
-    if (refusal === undefined) {
+    if (rejection === undefined) {
       this.#watches.add(watch);
       this.attach(watch);
-    } else queueMicrotask(() => watch.close({ reason: refusal }));
+    } else queueMicrotask(() => watch.close({ reason: rejection }));
     return watch;
   }
 
@@ -89,11 +89,11 @@ export class GrpcWatches {
     this.#stream?.cancel(watch);
   }
 
-  askProgress(watch: GrpcWatch): void {
-    this.#stream?.askProgress(watch);
+  requestProgress(watch: GrpcWatch): void {
+    this.#stream?.requestProgress(watch);
   }
 
-  over(watch: GrpcWatch): void {
+  remove(watch: GrpcWatch): void {
     this.#stream?.cancel(watch);
     this.#watches.delete(watch);
     if (this.#watches.size > 0) return;
@@ -102,17 +102,17 @@ export class GrpcWatches {
   }
 
   /** Handles the server's rejection of `watch`. If the token was the cause, retries with a new one. */
-  refused(watch: GrpcWatch, reason: string): void {
+  rejected(watch: GrpcWatch, reason: string): void {
     const stream = this.#stream;
-    const curable = isTokenRefusal(reason) && this.#tokenRefusals < tokenRefusalsMax;
-    if (curable && stream?.refuseToken(reason) === true) {
-      this.#tokenRefusals++;
+    const retriable = isTokenRejection(reason) && this.#tokenRejections < tokenRejectionsMax;
+    if (retriable && stream?.discardToken(reason) === true) {
+      this.#tokenRejections++;
       this.#resume(stream);
     } else watch.close({ reason });
   }
 
   accepted(): void {
-    this.#tokenRefusals = 0;
+    this.#tokenRejections = 0;
   }
 
   async #open(): Promise<void> {
@@ -145,9 +145,9 @@ export class GrpcWatches {
   }
 
   #ended(stream: WatchStream, error: EtcdError, cause: EndCause): void {
-    if (cause === 'token' && this.#tokenRefusals < tokenRefusalsMax) this.#tokenRefusals++;
+    if (cause === 'token' && this.#tokenRejections < tokenRejectionsMax) this.#tokenRejections++;
     else if (cause !== 'broken') {
-      this.#forget(stream);
+      this.#dropStream(stream);
       this.#closeAll(error.message);
       return;
     }
@@ -155,18 +155,18 @@ export class GrpcWatches {
   }
 
   /** Moves to another endpoint, because this one sent a malformed response or is too far behind. */
-  useless(stream: WatchStream, reason: string): void {
+  failOver(stream: WatchStream, reason: string): void {
     stream.abandon(reason);
     this.#resume(stream);
   }
 
   #resume(stream: WatchStream): void {
-    this.#forget(stream);
+    this.#dropStream(stream);
     if (this.#watches.size > 0) void this.#open();
   }
 
-  #forget(stream: WatchStream): void {
-    stream.forget();
+  #dropStream(stream: WatchStream): void {
+    stream.detachAll();
     if (this.#stream === stream) this.#stream = undefined;
   }
 
@@ -185,7 +185,7 @@ class GrpcWatch implements Watch {
   #next: number;
   #created = false;
   #paused = false;
-  #over = false;
+  #finished = false;
   /** The events received so far of a revision that may be incomplete. */
   #fragments: readonly Event[] = [];
   wantsProgress = false;
@@ -209,28 +209,28 @@ class GrpcWatch implements Watch {
   // ── Called by the consumer ──────────────────────────────────────────────────────────────────────
 
   pause(): void {
-    if (this.#paused || this.#over) return;
+    if (this.#paused || this.#finished) return;
     this.#paused = true;
     if (this.#created) this.#owner.detach(this);
   }
 
   resume(): void {
-    if (!this.#paused || this.#over) return;
+    if (!this.#paused || this.#finished) return;
     const detached = this.isPaused;
     this.#paused = false;
     if (detached) this.#owner.attach(this);
   }
 
   requestProgress(): void {
-    if (this.#over) return;
+    if (this.#finished) return;
     this.wantsProgress = true;
-    this.#owner.askProgress(this);
+    this.#owner.requestProgress(this);
   }
 
   cancel(): void {
-    if (this.#over) return;
-    this.#over = true;
-    this.#owner.over(this);
+    if (this.#finished) return;
+    this.#finished = true;
+    this.#owner.remove(this);
   }
 
   // ── Called by the stream ────────────────────────────────────────────────────────────────────────
@@ -242,7 +242,7 @@ class GrpcWatch implements Watch {
     this.#created = true;
     if (this.#next === 0) this.#next = at + 1;
     this.#consumer.created(at);
-    if (this.#paused && !this.#over) this.#owner.detach(this);
+    if (this.#paused && !this.#finished) this.#owner.detach(this);
   }
 
   received(events: readonly Event[], fragment: boolean): void {
@@ -281,9 +281,9 @@ class GrpcWatch implements Watch {
 
   /** Ends the watch and notifies its consumer. */
   close(end: End): void {
-    if (this.#over) return;
-    this.#over = true;
-    this.#owner.over(this);
+    if (this.#finished) return;
+    this.#finished = true;
+    this.#owner.remove(this);
     this.#consumer.closed(end);
   }
 
@@ -295,7 +295,7 @@ class GrpcWatch implements Watch {
 }
 
 /** A watch's registration on a stream. */
-interface Served {
+interface Registration {
   readonly watch: GrpcWatch;
   readonly watchId: number;
   /** The number of the first progress request sent after the consumer last called `requestProgress`. */
@@ -308,7 +308,7 @@ interface ProgressRequest {
   /** The next watch ID when the request was sent. The request covers only watches with lower IDs. */
   readonly beforeId: number;
   /** The time after which no response is expected. */
-  lostAtMillis: number;
+  expiresAtMillis: number;
 }
 
 /** One Watch RPC and the watches on it. The client assigns the watch IDs. */
@@ -317,16 +317,16 @@ class WatchStream {
   readonly #owner: GrpcWatches;
   readonly #stream: EtcdStream;
   readonly #watches = new Map<WatchId, GrpcWatch>();
-  readonly #served = new Map<GrpcWatch, Served>();
+  readonly #registrations = new Map<GrpcWatch, Registration>();
   /**
    * Watches whose create requests are unanswered, in order. The order matters because a rejection may lack
    * the ID.
    */
   readonly #creating = new Set<WatchId>();
   #nextId = 1;
-  #over = false;
+  #finished = false;
   /** The watches that are waiting for a progress notification. */
-  readonly #asking = new Set<Served>();
+  readonly #awaitingProgress = new Set<Registration>();
   /** Unanswered progress requests, oldest first. */
   readonly #requests: ProgressRequest[] = [];
   #requestsSent = 0;
@@ -344,7 +344,7 @@ class WatchStream {
   create(watch: GrpcWatch): void {
     const watchId = this.#nextId++;
     this.#watches.set(watchId, watch);
-    this.#served.set(watch, { watch, watchId, wantedRequest: 0 });
+    this.#registrations.set(watch, { watch, watchId, wantedRequest: 0 });
     this.#creating.add(watchId);
     const { key, rangeEnd = '', progressNotify = false, prevKv = false, filters = [] } = watch.request;
     this.#stream.send(
@@ -360,59 +360,59 @@ class WatchStream {
         fragment: true,
       }),
     );
-    if (watch.wantsProgress) this.askProgress(watch);
+    if (watch.wantsProgress) this.requestProgress(watch);
   }
 
   cancel(watch: GrpcWatch): void {
-    const served = this.#served.get(watch);
-    if (served === undefined) return;
-    this.#served.delete(watch);
-    this.#watches.delete(served.watchId);
-    this.#asking.delete(served);
+    const registration = this.#registrations.get(watch);
+    if (registration === undefined) return;
+    this.#registrations.delete(watch);
+    this.#watches.delete(registration.watchId);
+    this.#awaitingProgress.delete(registration);
     watch.detached();
     // Sent even if the server has cancelled the watch, because etcd sends no progress on a stream that has a
     // compacted watch.
-    this.#stream.send(encodeWatchRequest({ type: 'cancel', watchId: served.watchId }));
+    this.#stream.send(encodeWatchRequest({ type: 'cancel', watchId: registration.watchId }));
   }
 
   end(): void {
     this.#stream.end();
-    this.forget();
+    this.detachAll();
   }
 
   abandon(reason: string): void {
     this.#stream.abandon(reason);
   }
 
-  refuseToken(reason: string): boolean {
-    return this.#stream.refuseToken(reason);
+  discardToken(reason: string): boolean {
+    return this.#stream.discardToken(reason);
   }
 
   /** Marks the stream as ended and detaches its watches. */
-  forget(): void {
-    this.#over = true;
+  detachAll(): void {
+    this.#finished = true;
     this.#progressTimer?.cancel();
-    for (const watch of this.#served.keys()) watch.detached();
+    for (const watch of this.#registrations.keys()) watch.detached();
     this.#watches.clear();
-    this.#served.clear();
-    this.#asking.clear();
+    this.#registrations.clear();
+    this.#awaitingProgress.clear();
   }
 
   received(bytes: Uint8Array): void {
-    if (this.#over) return;
+    if (this.#finished) return;
     let response: DecodedWatchResponse;
     try {
       response = decodeWatchResponse(bytes);
     } catch (error) {
       if (!(error instanceof ProtoError)) throw error;
-      this.#owner.useless(this, `malformed watch response: ${error.message}`);
+      this.#owner.failOver(this, `malformed watch response: ${error.message}`);
       return;
     }
     const { watchId, created, canceled, events, fragment, header } = response;
     // The watch is unknown if it was cancelled locally while the response was in flight.
     const watch = this.#watches.get(watchId);
     if (created) this.#created(response);
-    else if (watchId === -1) this.#progressOfAll(header.revision);
+    else if (watchId === -1) this.#onStreamProgress(header.revision);
     else if (watch === undefined) return;
     else if (canceled) this.#canceled(watch, response);
     else if (events.length > 0 || fragment) watch.received(events, fragment);
@@ -424,10 +424,10 @@ class WatchStream {
     const id = canceled && !this.#creating.has(watchId) ? oldest : watchId;
     if (id === undefined) return;
     this.#creating.delete(id);
-    this.#answeredUpTo(id);
+    this.#expireRequestsBefore(id);
     const watch = this.#watches.get(id);
     if (watch === undefined) return;
-    if (canceled) this.#owner.refused(watch, cancelReason);
+    if (canceled) this.#owner.rejected(watch, cancelReason);
     else watch.created(header.revision);
   }
 
@@ -437,16 +437,16 @@ class WatchStream {
         compactRevision: revision(compactRevision),
         reason: cancelReason === '' ? compactedReason : cancelReason,
       });
-    } else this.#owner.refused(watch, cancelReason === '' ? 'etcdserver: watch canceled' : cancelReason);
+    } else this.#owner.rejected(watch, cancelReason === '' ? 'etcdserver: watch canceled' : cancelReason);
   }
 
   // ── Progress ────────────────────────────────────────────────────────────────────────────────────
 
-  askProgress(watch: GrpcWatch): void {
-    const served = this.#served.get(watch);
-    if (served === undefined) return;
-    served.wantedRequest = this.#requestsSent + 1;
-    this.#asking.add(served);
+  requestProgress(watch: GrpcWatch): void {
+    const registration = this.#registrations.get(watch);
+    if (registration === undefined) return;
+    registration.wantedRequest = this.#requestsSent + 1;
+    this.#awaitingProgress.add(registration);
     // Sends one request at a time. The next waits until the previous one is answered or times out.
     if (this.#progressTimer === undefined) this.#queueRequest();
   }
@@ -463,14 +463,14 @@ class WatchStream {
   #requestProgress(): void {
     this.#progressTimer?.cancel();
     this.#progressTimer = undefined;
-    if (this.#over || this.#asking.size === 0) return;
+    if (this.#finished || this.#awaitingProgress.size === 0) return;
     const { clock } = this.#calls.platform;
     if (this.#requests.length >= requestsMax) {
-      this.#owner.useless(this, 'progress requests went unanswered');
+      this.#owner.failOver(this, 'progress requests went unanswered');
       return;
     }
     const number = ++this.#requestsSent;
-    this.#requests.push({ number, beforeId: this.#nextId, lostAtMillis: Number.POSITIVE_INFINITY });
+    this.#requests.push({ number, beforeId: this.#nextId, expiresAtMillis: Number.POSITIVE_INFINITY });
     this.#stream.send(encodeWatchRequest({ type: 'progress' }));
     this.#progressTimer = clock.setTimer(this.#retryMillis, () => this.#requestProgress());
     this.#retryMillis = Math.min(2 * this.#retryMillis, progressRetryMillis.max);
@@ -480,11 +480,11 @@ class WatchStream {
    * Records that the server has processed the create request of watch `id`. Earlier progress requests will be
    * answered shortly or never.
    */
-  #answeredUpTo(id: WatchId): void {
-    const lostAtMillis = this.#calls.platform.clock.monotonicMillis() + overtakenMillisMax;
+  #expireRequestsBefore(id: WatchId): void {
+    const expiresAtMillis = this.#calls.platform.clock.monotonicMillis() + reorderMillisMax;
     for (const request of this.#requests) {
       if (request.beforeId > id) return;
-      request.lostAtMillis = Math.min(request.lostAtMillis, lostAtMillis);
+      request.expiresAtMillis = Math.min(request.expiresAtMillis, expiresAtMillis);
     }
   }
 
@@ -493,27 +493,27 @@ class WatchStream {
    * never answered. It is matched to the oldest request that is still pending, so that no watch is reported
    * further ahead than it is.
    */
-  #progressOfAll(at: Revision): void {
+  #onStreamProgress(at: Revision): void {
     const nowMillis = this.#calls.platform.clock.monotonicMillis();
     let request = this.#requests.shift();
-    while (request !== undefined && request.lostAtMillis < nowMillis) request = this.#requests.shift();
+    while (request !== undefined && request.expiresAtMillis < nowMillis) request = this.#requests.shift();
     if (request === undefined) return;
-    const asking = [...this.#asking];
-    for (const served of asking) {
-      const { watch, watchId } = served;
-      if (watchId >= request.beforeId || !this.#asking.has(served)) continue;
-      const told = watch.progress(at);
+    const awaiting = [...this.#awaitingProgress];
+    for (const registration of awaiting) {
+      const { watch, watchId } = registration;
+      if (watchId >= request.beforeId || !this.#awaitingProgress.has(registration)) continue;
+      const delivered = watch.progress(at);
       // Keeps waiting if the watch is ahead of this member, which will catch up, or if the consumer asked
       // again after this request was sent.
-      if (!told || served.wantedRequest > request.number) continue;
+      if (!delivered || registration.wantedRequest > request.number) continue;
       watch.wantsProgress = false;
-      this.#asking.delete(served);
+      this.#awaitingProgress.delete(registration);
     }
     this.#retryMillis = progressRetryMillis.min;
-    if (this.#asking.size === 0) {
+    if (this.#awaitingProgress.size === 0) {
       this.#progressTimer?.cancel();
       this.#progressTimer = undefined;
-    } else if ([...this.#asking].some(({ wantedRequest }) => wantedRequest > this.#requestsSent)) {
+    } else if ([...this.#awaitingProgress].some(({ wantedRequest }) => wantedRequest > this.#requestsSent)) {
       this.#queueRequest();
     }
   }

@@ -80,23 +80,23 @@ export class LinkEtcdClient implements EtcdClient {
       queueMicrotask(() => {
         if (!cancelled) events.closed({ reason: broken });
       });
-      const nothing = (): void => {};
+      const noop = (): void => {};
       return {
-        pause: nothing,
-        resume: nothing,
-        requestProgress: nothing,
+        pause: noop,
+        resume: noop,
+        requestProgress: noop,
         cancel: () => void (cancelled = true),
       };
     }
     this.#watches.set(id, events);
     this.#send({ type: 'watch', id, request });
-    const ask = (type: 'watch-pause' | 'watch-resume' | 'watch-progress'): void => {
+    const sendControl = (type: 'watch-pause' | 'watch-resume' | 'watch-progress'): void => {
       if (this.#watches.has(id)) this.#send({ type, id });
     };
     return {
-      pause: () => ask('watch-pause'),
-      resume: () => ask('watch-resume'),
-      requestProgress: () => ask('watch-progress'),
+      pause: () => sendControl('watch-pause'),
+      resume: () => sendControl('watch-resume'),
+      requestProgress: () => sendControl('watch-progress'),
       cancel: () => {
         if (this.#watches.delete(id)) this.#send({ type: 'watch-cancel', id });
       },
@@ -114,10 +114,10 @@ export class LinkEtcdClient implements EtcdClient {
       return Promise.reject(tooManyRequestsError());
     }
     const id = this.#nextId++;
-    const answer = deferred<unknown>();
-    this.#calls.set(id, answer);
+    const result = deferred<unknown>();
+    this.#calls.set(id, result);
     this.#send({ type: 'call', id, method, arguments: args });
-    return answer.promise as Promise<T>;
+    return result.promise as Promise<T>;
   }
 
   #send(message: ClientMessage): void {

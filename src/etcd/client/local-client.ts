@@ -33,18 +33,18 @@ export class LocalEtcdClient implements EtcdClient {
   }
 
   async put(request: Parameters<EtcdClient['put']>[0]): ReturnType<EtcdClient['put']> {
-    return this.#answer(await this.#member.propose({ type: 'put', request }));
+    return this.#toResponse(await this.#member.propose({ type: 'put', request }));
   }
 
   async deleteRange(
     request: Parameters<EtcdClient['deleteRange']>[0],
   ): ReturnType<EtcdClient['deleteRange']> {
-    return this.#answer(await this.#member.propose({ type: 'delete-range', request }));
+    return this.#toResponse(await this.#member.propose({ type: 'delete-range', request }));
   }
 
   async txn(request: Parameters<EtcdClient['txn']>[0]): ReturnType<EtcdClient['txn']> {
-    const refusal = checkTxn(request);
-    if (refusal !== undefined) throw fromMvccError(refusal);
+    const invalid = checkTxn(request);
+    if (invalid !== undefined) throw fromMvccError(invalid);
     if (isReadOnly(request)) {
       await this.#member.linearizableRead();
       // A read-only txn changes nothing, so it runs on the local store without a log entry.
@@ -52,7 +52,7 @@ export class LocalEtcdClient implements EtcdClient {
       if (!result.ok) throw fromMvccError(result.error.code);
       return { ...result.value, header: this.#member.header() };
     }
-    return this.#answer(await this.#member.propose({ type: 'txn', request }));
+    return this.#toResponse(await this.#member.propose({ type: 'txn', request }));
   }
 
   async compact(revision: number): ReturnType<EtcdClient['compact']> {
@@ -83,7 +83,7 @@ export class LocalEtcdClient implements EtcdClient {
     return this.#member.status();
   }
 
-  #answer<R extends Request>(
+  #toResponse<R extends Request>(
     applied: Applied<R>,
   ): Applied<R>['response'] & { readonly header: ResponseHeader } {
     assert(applied.response !== null, 'applied request must have a response');

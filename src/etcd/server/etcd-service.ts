@@ -8,7 +8,7 @@ import { GrpcServer } from '../../grpc/server.ts';
 import type { GrpcMethods } from '../../grpc/service.ts';
 import type { KeepaliveOptions } from '../../grpc/keepalive.ts';
 import { type AccessOptions, controlAccess, openAccess } from './access-control.ts';
-import { Callers } from '../auth/authenticator.ts';
+import { Authenticator } from '../auth/authenticator.ts';
 import { Passwords } from '../auth/passwords.ts';
 import { openTokenProvider } from '../auth/token-options.ts';
 import { countCalls } from './call-metrics.ts';
@@ -130,7 +130,7 @@ export class EtcdService {
       });
       const passwords = new Passwords(options.bcrypt, platform.random, options.bcryptCost);
       const byCertificate = options.clientTls?.clientCertificates === 'required';
-      const callers = new Callers(member, tokens, byCertificate);
+      const callers = new Authenticator(member, tokens, byCertificate);
       const context: ServiceContext = {
         member,
         header: new HeaderEncoder(member.clusterId, member.id),

@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 
-import { Callers } from '../../../src/etcd/auth/authenticator.ts';
+import { Authenticator } from '../../../src/etcd/auth/authenticator.ts';
 import { inlineBcrypt } from '../../../src/etcd/auth/inline-bcrypt.ts';
 import { Passwords } from '../../../src/etcd/auth/passwords.ts';
 import { SignedTokens } from '../../../src/etcd/auth/signed-tokens.ts';
@@ -284,7 +284,7 @@ describe('who calls', () => {
     user: string | undefined,
     byCertificate = true,
   ): AuthInfo | string | undefined => {
-    const callers = new Callers(member, tokens, byCertificate);
+    const callers = new Authenticator(member, tokens, byCertificate);
     try {
       return callers.authenticate({
         metadata: { get: (name) => metadata[name] },
@@ -311,7 +311,7 @@ describe('who calls', () => {
 
   test('a call waits until its token is known here, with all that it brings', async () => {
     const { member: behind, tokens: its } = setUp();
-    const callers = new Callers(behind, its, false);
+    const callers = new Authenticator(behind, its, false);
     const heard: string[] = [];
     const who = (call: ServerCall): string => {
       try {

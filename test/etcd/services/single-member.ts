@@ -3,7 +3,7 @@ import { concatBytes } from '../../../src/base/bytes.ts';
 import { apply } from '../../../src/etcd/member/applier.ts';
 import { writeApplied } from '../../../src/etcd/storage/applied-state.ts';
 import { inlineBcrypt } from '../../../src/etcd/auth/inline-bcrypt.ts';
-import { Callers } from '../../../src/etcd/auth/authenticator.ts';
+import { Authenticator } from '../../../src/etcd/auth/authenticator.ts';
 import { Passwords } from '../../../src/etcd/auth/passwords.ts';
 import { SimpleTokens } from '../../../src/etcd/auth/simple-tokens.ts';
 import type { Watch, WatchEvents, WatchRequest } from '../../../src/etcd/client/client.ts';
@@ -105,7 +105,7 @@ export class Desk {
 
   constructor() {
     const tokens = new SimpleTokens(this.member, this.member.platform);
-    const callers = new Callers(this.member, tokens, true);
+    const callers = new Authenticator(this.member, tokens, true);
     const context: ServiceContext = {
       // What the services in test do not touch is not there.
       member: this.member as unknown as EtcdServer,

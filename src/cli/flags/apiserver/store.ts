@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 
 import type { EtcdClient } from '../../../etcd/client/client.ts';
 import { GrpcEtcdClient } from '../../../etcd/client/grpc-client.ts';
-import { withMovedKeys } from '../../../etcd/client/remapped-prefix.ts';
+import { withRemappedPrefix } from '../../../etcd/client/remapped-prefix.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { readStoreTls } from './tls.ts';
 import { readUrls } from '../etcd/flags.ts';
@@ -31,7 +31,7 @@ export async function openStore(platform: Platform, flags: ApiServerFlags): Prom
   const prefix = `/${String(flags['etcd-prefix']).replace(/^\/+|\/+$/g, '')}`;
   if (prefix === keysPrefix) return store;
   if (prefix === '/') throw usageError('invalid --etcd-prefix: the prefix must not be empty');
-  return { ...store, client: withMovedKeys(store.client, keysPrefix, prefix) };
+  return { ...store, client: withRemappedPrefix(store.client, keysPrefix, prefix) };
 }
 
 async function openUnprefixedStore(platform: Platform, flags: ApiServerFlags): Promise<BackingStore> {
