@@ -11,7 +11,7 @@ import { checkNodeSelector } from '../pods/affinity.ts';
 import { taintEffects } from './claim.ts';
 import { checkEach, checkQualifiedName, checkUnique } from './names.ts';
 
-/** What drivers tell of their devices: `spec.devices` of slices. */
+/** Validates the devices that drivers publish in `spec.devices` of a ResourceSlice. */
 
 const propertiesMax = 32;
 const valueMaxLength = 64;
@@ -23,7 +23,7 @@ const countersMax = 32;
 const version =
   /^(0|[1-9]\d*)\.(0|[1-9]\d*)\.(0|[1-9]\d*)(-(0|[1-9]\d*|\d*[a-zA-Z-][0-9a-zA-Z-]*)(\.(0|[1-9]\d*|\d*[a-zA-Z-][0-9a-zA-Z-]*))*)?(\+[0-9a-zA-Z-]+(\.[0-9a-zA-Z-]+)*)?$/;
 
-/** `isPlaced`: each device says itself which nodes reach it. */
+/** With `perDeviceNodeSelection`, each device specifies the nodes that can access it. */
 export function checkDevice(device: JsonMap, isPlaced: boolean, path: string, errors: FieldErrors): void {
   const name = textOf(device['name']);
   errors.problems(`${path}.name`, name, dnsLabelProblems(name));
@@ -60,7 +60,7 @@ export function checkDevice(device: JsonMap, isPlaced: boolean, path: string, er
   checkBindings(device, path, errors);
 }
 
-/** A set of counters, or what a device takes of one. */
+/** Validates a counter set, or the amounts that a device consumes from one. */
 export function checkCounters(
   name: string,
   nameField: string,

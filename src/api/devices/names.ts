@@ -6,16 +6,16 @@ import { eachAt } from '../pods/each.ts';
 import { checkDriverName } from '../pods/volume-sources.ts';
 
 /**
- * devices/: what resource claims, classes and slices have in common (resource.k8s.io): what devices are called, how they
- * are asked for, and what is told of them.
+ * This directory validates the resource.k8s.io kinds (claims, classes and slices): device names, requests and
+ * status.
  *
- * Boundary: rules of the stored objects only. Who allocates devices is the scheduler.
+ * It only validates the stored objects. Allocating devices is the job of a scheduler.
  */
 
 const poolMaxLength = 253;
 const identifierMaxLength = 32;
 
-/** Calls `check` with each object of a list that has no more than `max`. */
+/** Calls `check` on each object in a list, or reports TooMany if the list has more than `max` items. */
 export function checkEach(
   list: unknown,
   max: number,
@@ -28,7 +28,7 @@ export function checkEach(
   else eachAt(list, path, check);
 }
 
-/** No two are the same; `keys` in the order of the list. */
+/** Reports duplicates. `keys` has one key per list item, in order. */
 export function checkUnique(keys: readonly string[], path: string, errors: FieldErrors): void {
   const seen = new Set<string>();
   for (const [index, key] of keys.entries()) {
@@ -37,14 +37,14 @@ export function checkUnique(keys: readonly string[], path: string, errors: Field
   }
 }
 
-/** `node-1/gpus`. */
+/** Validates a pool name such as `node-1/gpus`. */
 export function checkPoolName(name: string, field: string, errors: FieldErrors): void {
   if (name === '') return errors.required(field);
   if (name.length > poolMaxLength) errors.tooLong(field, poolMaxLength);
   for (const part of name.split('/')) errors.problems(field, part, dnsSubdomainProblems(part));
 }
 
-/** `memory`, `gpu.example.com/memory`: what attributes and capacities are called. */
+/** Validates the name of an attribute or capacity, such as `memory` or `gpu.example.com/memory`. */
 export function checkQualifiedName(name: string, field: string, errors: FieldErrors): void {
   const [first = '', second, ...others] = name.split('/');
   if (others.length > 0) return;
@@ -55,7 +55,7 @@ export function checkQualifiedName(name: string, field: string, errors: FieldErr
   else checkIdentifier(second, field, errors);
 }
 
-/** The same, with a domain. */
+/** Like `checkQualifiedName`, but requires the domain. */
 export function checkFullName(name: string, field: string, errors: FieldErrors): void {
   checkQualifiedName(name, field, errors);
   if (name.includes('/')) return;

@@ -5,7 +5,7 @@ import { qualifiedNameProblems } from '../validation/names.ts';
 import { eachAt } from '../pods/each.ts';
 import { isRepeatedAt } from '../validation/duplicates.ts';
 
-/** What a Job makes of pods that fail: rules by their exit codes and conditions. */
+/** Validates the pod failure policy of a Job, whose rules match on exit codes and pod conditions. */
 
 const actions = ['Count', 'FailIndex', 'FailJob', 'Ignore'];
 const operators = ['In', 'NotIn'];
@@ -59,7 +59,7 @@ function checkConditions(patterns: unknown, path: string, errors: FieldErrors): 
   atMost(patterns, path, maxPatterns, errors);
   eachAt(patterns, path, ({ type, status }, patternPath) => {
     errors.problems(`${patternPath}.type`, type, qualifiedNameProblems(textOf(type)));
-    // A CronJob's has none until a Job is made of it.
+    // In the template of a CronJob, the status is not defaulted until a Job is created from it.
     if (textOf(status) !== '') errors.optionalOneOf(`${patternPath}.status`, status, statuses);
   });
 }
@@ -69,7 +69,7 @@ function atMost(list: unknown, path: string, max: number, errors: FieldErrors): 
   if (count > max) errors.tooMany(path, count, max);
 }
 
-/** The same as `FieldErrors.oneOf`, but it tells those who said nothing what they may say. */
+/** Like `FieldErrors.oneOf`, but the error for a missing value lists the valid values. */
 function checkOneOf(value: unknown, path: string, supported: readonly string[], errors: FieldErrors): void {
   if (textOf(value) !== '') errors.oneOf(path, value, supported);
   else errors.required(path, `valid values: [${supported.map((one) => JSON.stringify(one)).join(' ')}]`);

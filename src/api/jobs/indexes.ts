@@ -1,6 +1,6 @@
-/** Which of the indexes of a Job: `1,3-5,7`. */
+/** Parses sets of Job completion indexes such as `1,3-5,7`. */
 
-/** [first, last], inclusive; or what is wrong. */
+/** An inclusive range [first, last], or an error message. */
 type Interval = readonly [number, number] | string;
 
 function parseInterval(text: string, completions: number): Interval {
@@ -22,7 +22,7 @@ function orderProblem(previous: number, current: number): string {
   return `non-increasing order, previous: ${previous}, current: ${current}`;
 }
 
-/** How many indexes `text` names, or what is wrong with it. Each must be below `completions`. */
+/** Returns the number of indexes in `text`, or an error message. Each index must be below `completions`. */
 export function countIndexes(text: string, completions: number): number | string {
   let total = 0;
   let previous = -1;
@@ -37,7 +37,7 @@ export function countIndexes(text: string, completions: number): number | string
   return total;
 }
 
-/** The first index that both name; parts that cannot be read name none. */
+/** Returns the first index that is in both sets. Invalid intervals are ignored. */
 export function sharedIndex(one: string, other: string, completions: number): number | undefined {
   const intervals = (text: string): (readonly [number, number])[] =>
     text

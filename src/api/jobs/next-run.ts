@@ -1,11 +1,11 @@
 import { assert } from '../../base/assert.ts';
 import { parseDurationMillis } from '../../base/duration.ts';
 
-/** When schedules of CronJobs are due. Only for those that schedule.ts has nothing against. */
+/** Computes when a CronJob is next due. The schedule must have passed the validation in schedule.ts. */
 
 const minuteMillis = 60_000;
 const hourMillis = 3_600_000;
-/** `0 0 30 2 *` never comes. */
+/** Bounds the search, because a schedule such as `0 0 30 2 *` never fires. */
 const searchMillisMax = 5 * 366 * 24 * hourMillis;
 
 const descriptors: Readonly<Record<string, string>> = {
@@ -26,7 +26,10 @@ const fields = [
   { min: 0, max: 6, names: 'sunmontuewedthufrisat' },
 ] as const;
 
-/** The first time after `afterMillis`, both wall time; undefined: never. `timeZone` is for schedules that name none. */
+/**
+ * Returns the first scheduled wall-clock time after `afterMillis`, or undefined if there is none. `timeZone`
+ * applies unless the schedule specifies one.
+ */
 export function nextRun(schedule: string, timeZone: string, afterMillis: number): number | undefined {
   const [, zone = timeZone, body = ''] = /^(?:(?:CRON_)?TZ=(\S*)\s+)?(.*)$/.exec(schedule.trim()) ?? [];
   if (body.startsWith('@every '))
@@ -40,7 +43,7 @@ export function nextRun(schedule: string, timeZone: string, afterMillis: number)
     Values,
     Values,
   ];
-  // Both said, either will do (man 5 crontab).
+  // If both day of month and day of week are restricted, either may match (crontab(5)).
   const isEither = !/^[*?]/.test(texts[2]!) && !/^[*?]/.test(texts[4]!);
   const local = localTimes(zone === '' || zone === 'Local' ? 'UTC' : zone);
   let at = (Math.floor(afterMillis / minuteMillis) + 1) * minuteMillis;
@@ -49,7 +52,7 @@ export function nextRun(schedule: string, timeZone: string, afterMillis: number)
     const [isDay, isWeekday] = [days.has(day), weekdays.has(weekday)];
     const untilHour = (60 - minute) * minuteMillis;
     if (!months.has(month) || !(isEither ? isDay || isWeekday : isDay && isWeekday)) {
-      // To the next midnight, carefully: a day may have 23 hours.
+      // Advance toward midnight without overshooting, because a day can have 23 hours.
       at += hour < 22 ? untilHour + (21 - hour) * hourMillis : untilHour;
     } else if (!hours.has(hour)) at += untilHour;
     else if (!minutes.has(minute)) at += minuteMillis;

@@ -1,12 +1,12 @@
 import { isDuration } from '../../base/duration.ts';
 import { isTimeZone } from './time-zones.ts';
 
-/** Schedules of CronJobs: `0 8-17 * * MON-FRI`, `@daily`, `@every 90m`. */
+/** Validates CronJob schedules such as `0 8-17 * * MON-FRI`, `@daily` and `@every 90m`. */
 
 interface Bounds {
   readonly min: number;
   readonly max: number;
-  /** What its numbers are also called, from `min` on. */
+  /** Alternative names for the values, starting at `min`. */
   readonly names?: readonly string[];
 }
 
@@ -30,7 +30,7 @@ const descriptors = new Set([
 
 const zonePrefix = /^(?:CRON_)?TZ=/;
 
-/** What is wrong with a schedule, in the words of the parser that Kubernetes uses (robfig/cron). */
+/** Validates a schedule. Errors match robfig/cron, the parser that Kubernetes uses. */
 export function scheduleProblem(schedule: string): string | undefined {
   const prefix = zonePrefix.exec(schedule)?.[0];
   if (prefix === undefined) return bodyProblem(schedule);
@@ -73,7 +73,7 @@ function durationProblem(text: string): string {
     : `unknown unit ${JSON.stringify(unit)} in duration ${quoted}`;
 }
 
-/** `*`, `5`, `1-5`, each perhaps with `/2`. */
+/** Validates `*`, `5` or `1-5`, each with an optional step such as `/2`. */
 function rangeProblem(range: string, { min, max, names }: Bounds): string | undefined {
   const [extent = '', step, ...steps] = range.split('/');
   const [first = '', last, ...others] = extent.split('-');

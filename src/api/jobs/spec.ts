@@ -7,7 +7,7 @@ import { internalForm } from '../schema/internal-form.ts';
 import { checkFailurePolicy } from './failure-policy.ts';
 import { checkSuccessPolicy } from './success-policy.ts';
 
-/** What Jobs and the templates of CronJobs are held to (batch's `validateJobSpec`). */
+/** Validates the spec of a Job or of a CronJob's template (batch's `validateJobSpec`). */
 
 const counts = [
   'parallelism',
@@ -19,7 +19,7 @@ const counts = [
   'maxFailedIndexes',
 ];
 
-/** Beyond so many completions, Jobs that count failures per index must be narrower. */
+/** Above this number of completions, Jobs with `backoffLimitPerIndex` have lower limits. */
 const manyCompletions = 100_000;
 const maxParallelism = 100_000;
 const maxFailures = 100_000;
@@ -82,7 +82,7 @@ function checkPolicies(spec: JsonMap, path: string, errors: FieldErrors): void {
     errors.notSupported(`${path}.podReplacementPolicy`, podReplacementPolicy, supported);
 }
 
-/** Pods of Jobs end. */
+/** The pods of a Job must terminate, so their restart policy cannot be Always. */
 function checkEnds(spec: JsonMap, policy: unknown, path: string, errors: FieldErrors): void {
   if (policy === undefined || policy === 'Always')
     errors.required(path, 'valid values: "OnFailure", "Never"');
@@ -95,7 +95,7 @@ function checkEnds(spec: JsonMap, policy: unknown, path: string, errors: FieldEr
 const managerMaxLength = 63;
 const urlPath = /^[A-Za-z0-9/\-._~%!$&'()*+,;=:]+$/;
 
-/** `example.com/name`. */
+/** Validates `managedBy`, a domain-prefixed path such as `example.com/name`. */
 function checkManager(manager: string, path: string, errors: FieldErrors): void {
   const [, host = '', rest = ''] = /^([^/]+)\/(.+)$/s.exec(manager) ?? [];
   if (manager === '') errors.required(path);

@@ -5,9 +5,9 @@ import { internalForm } from '../schema/internal-form.ts';
 import { countIndexes, sharedIndex } from './indexes.ts';
 
 /**
- * What controllers may say of a Job. They need not be Kubernetes' own (`managedBy`), and others rely on what they say:
- * what has ended stays ended, and counts agree. Only what an update changes is held to most of these rules: a status
- * may lag behind its spec.
+ * Validates Job status updates. They can come from an external controller (`managedBy`), and clients rely on
+ * terminal conditions being permanent and on counters being consistent. Most rules apply only to fields that
+ * the update changes, because a status can lag behind its spec.
  */
 
 export function hasCondition(status: JsonMap, type: string, value = 'True'): boolean {
@@ -20,7 +20,7 @@ interface Change {
   readonly spec: JsonMap;
   readonly status: JsonMap;
   readonly before: JsonMap;
-  /** Whether the condition is met, and whether that is new. */
+  /** Whether a condition is true after the update (`is`) and before it (`was`). */
   readonly is: (type: string) => boolean;
   readonly was: (type: string) => boolean;
   readonly changed: (...fieldsOrTypes: readonly string[]) => boolean;
@@ -64,7 +64,7 @@ function checkUncounted(pods: unknown, errors: FieldErrors): void {
   }
 }
 
-/** Which conditions go together, and when there is a completion time. */
+/** Checks that the terminal conditions are consistent with each other and with `completionTime`. */
 function checkEnd({ status, is, changed, errors }: Change): void {
   const { completionTime, startTime } = status;
   if (is('Complete') && is('Failed') && changed('Complete', 'Failed'))
@@ -82,7 +82,7 @@ function checkEnd({ status, is, changed, errors }: Change): void {
     if (completionTime === undefined && is('Complete'))
       errors.required(path, 'completionTime is required for Complete jobs');
   }
-  // Times in their canonical form sort as text.
+  // Canonical times can be compared as strings.
   if (changed('startTime', 'completionTime') && textOf(completionTime || startTime) < textOf(startTime))
     errors.invalid(path, 'must be equal to or after `startTime`', completionTime);
   if (is('Failed') && !is('FailureTarget') && changed('Failed', 'failedIndexes'))
@@ -94,7 +94,7 @@ function checkEnd({ status, is, changed, errors }: Change): void {
     );
 }
 
-/** A finished Job has started, and no pods are left. */
+/** Checks that a finished Job has a start time and no active or uncounted pods. */
 function checkFinished({ spec, status, is, was, changed, errors }: Change): void {
   if (!is('Complete') && !is('Failed')) return;
   const isNew = !was('Complete') && !was('Failed');
@@ -162,7 +162,7 @@ function checkExclusions({ spec, is, errors }: Change): void {
     );
 }
 
-/** What was said is not taken back. */
+/** Checks that terminal conditions, counters and times do not regress. */
 function checkProgress({ spec, status, before, is, was, errors }: Change): void {
   for (const type of ['Failed', 'Complete', 'FailureTarget']) {
     if (was(type) && !is(type))

@@ -4,7 +4,7 @@ import type { JsonMap } from '../formats/json.ts';
 import { eachAt } from '../pods/each.ts';
 import { countIndexes } from './indexes.ts';
 
-/** Which indexes are enough for a Job to have succeeded. */
+/** Validates the success policy of a Job, which specifies the indexes that must succeed. */
 
 const maxRules = 20;
 const maxIndexesLength = 64 * 1024;

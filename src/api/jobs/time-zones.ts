@@ -1,4 +1,4 @@
-/** The time zones of the IANA database (2025), by area. Those without one have none for an area. */
+/** The time zones of the IANA database (2025), by area. The key '' holds the zones without an area. */
 const areas: Readonly<Record<string, string>> = {
   '':
     'CET CST6CDT Cuba EET EST EST5EDT Egypt Eire Factory GB GB-Eire GMT GMT+0 GMT-0 GMT0 Greenwich HST Hongkong ' +

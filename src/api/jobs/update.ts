@@ -4,7 +4,7 @@ import type { JsonMap } from '../formats/json.ts';
 import { internalForm } from '../schema/internal-form.ts';
 import { hasCondition } from './status.ts';
 
-/** What may change of a Job: hardly anything, until it runs. */
+/** Validates Job updates. Most of the spec is immutable. */
 
 const policies: Readonly<Record<string, string | undefined>> = {
   completionMode: undefined,
@@ -49,14 +49,17 @@ function checkTemplateUpdate(template: JsonMap, old: JsonMap, errors: FieldError
     errors.invalid('spec.template.spec', 'field is immutable', internalForm(spec, 'v1.PodSpec'));
 }
 
-/** Queues hold Jobs back, and decide where their pods go and how large they are before they let them run. */
+/**
+ * The template of a suspended Job can change, so that a queue controller can set placement and resources
+ * before it runs.
+ */
 function mayChangeTemplate(job: JsonMap): boolean {
   const status = mapOf(job['status']);
   if (mapOf(job['spec'])['suspend'] !== true || Number(status['active'] ?? 0) > 0) return false;
   return status['startTime'] === undefined || hasCondition(status, 'Suspended');
 }
 
-/** What never changes of a pod template's spec. */
+/** Returns the part of a pod template spec that is immutable even while the Job is suspended. */
 function lastingPart(spec: JsonMap): JsonMap {
   const { nodeSelector: _n, tolerations: _t, schedulingGates: _g, affinity, ...rest } = spec;
   const { nodeAffinity: _a, ...affinities } = mapOf(affinity);

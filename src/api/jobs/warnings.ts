@@ -5,7 +5,7 @@ import { podWarnings } from '../pods/warnings.ts';
 const manyCompletions = 100_000;
 const muchParallelism = 10_000;
 
-/** `spec` of a Job at `path`. */
+/** Returns the warnings for the Job spec at `path`. */
 export function jobWarnings(spec: JsonMap, path: string): string[] {
   const isVast =
     spec['completionMode'] === 'Indexed' &&

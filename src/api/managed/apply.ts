@@ -12,20 +12,21 @@ import { apply } from './managers.ts';
 import { emptyObject, trackUpdate } from './tracking.ts';
 import type { Writer } from './tracking.ts';
 
-/** Fields that somebody else owns with another value. */
+/** Fields that another manager owns and that the apply would change. */
 export interface Conflict {
   readonly entry: ManagedFieldsEntry;
   readonly fields: FieldSet;
 }
 
-/** By this name kubectl applies, on the client and on the server. */
+/** The field manager name of kubectl's server-side apply. */
 const kubectl = 'kubectl';
-/** What kubectl applied last when it merged on the client. */
+/** The configuration that kubectl last applied with client-side apply. */
 const lastAppliedAnnotation = 'kubectl.kubernetes.io/last-applied-configuration';
 
 /**
- * Server-side apply: `live` (undefined = there is none) with what `applied` says, and who owns what after it. The result
- * lacks defaults. Conflicts are refused unless `force` takes the fields over.
+ * Server-side apply: merges `applied` into `live` (undefined for a new object) and updates field ownership.
+ * The result has no defaults yet. Conflicts are returned as an error, unless `force` takes ownership of the
+ * fields.
  */
 export function applyConfiguration(
   live: JsonMap | undefined,
@@ -37,7 +38,7 @@ export function applyConfiguration(
   const result = applyOnce(live, applied, struct, writer, force);
   if (writer.manager !== kubectl || live === undefined) return result;
   if (result.ok) return ok(withLastApplied(result.value, applied));
-  // What kubectl applied on the client is its own, though another name stands there.
+  // kubectl may take over the fields of its own client-side apply, although another manager name owns them.
   const allowed = fieldsOfLastApplied(live, struct, writer.apiVersion);
   if (allowed === undefined) return result;
   const conflicts = result.error
@@ -56,7 +57,8 @@ function applyOnce(
   force: boolean,
 ): Result<JsonMap, readonly Conflict[]> {
   const { manager, apiVersion, subresource, time, resetFields, inVersion } = writer;
-  // Until somebody applies, objects may have no owners; then all that is there gets one.
+  // An object may have no managedFields before its first apply. Its existing fields then get a synthetic
+  // owner.
   const before =
     live === undefined
       ? emptyObject(struct)
@@ -97,7 +99,7 @@ function applyOnce(
   return ok(withEntries(object, sorted(after)));
 }
 
-/** The fields of kubectl's last client-side apply that still are as it left them. */
+/** Returns the fields of kubectl's last client-side apply that have not changed since. */
 function fieldsOfLastApplied(live: JsonMap, struct: Struct, apiVersion: string): FieldSet | undefined {
   const text = lastAppliedOf(live);
   if (text === '') return undefined;
@@ -107,7 +109,7 @@ function fieldsOfLastApplied(live: JsonMap, struct: Struct, apiVersion: string):
   return fieldSetOf(last, struct).difference(changed).difference(removed);
 }
 
-/** Keeps the annotation true for clients that still apply on their side. */
+/** Keeps the annotation up to date for clients that still use client-side apply. */
 function withLastApplied(object: JsonMap, applied: JsonMap): JsonMap {
   if (lastAppliedOf(object) === '') return object;
   const metadata = mapOf(object['metadata']);
@@ -124,7 +126,7 @@ function lastAppliedOf(object: JsonMap): string {
   return textOf(mapOf(mapOf(object['metadata'])['annotations'])[lastAppliedAnnotation]);
 }
 
-/** The annotations have been through a map of texts by then, which knows no null. */
+/** Null annotations become '', because kube-apiserver has stored them in a map of strings by this point. */
 function withoutLastApplied(object: JsonMap): JsonMap {
   const { annotations: given, ...metadata } = mapOf(object['metadata']);
   if (!isMap(given)) return { ...object, metadata };

@@ -5,14 +5,14 @@ import { FieldSet } from './field-set.ts';
 import { Namesakes, at, isEmptyValue, itemsByStep, shapeOf, structShape } from './shape.ts';
 import type { Shape } from './shape.ts';
 
-/** What is different between two objects, as sets of fields. */
+/** The differences between two objects, as field sets. */
 export interface Comparison {
-  /** Fields that are new or have another value. */
+  /** The fields that were added or modified. */
   readonly changed: FieldSet;
   readonly removed: FieldSet;
 }
 
-/** From `before` to `after`. What came or went as a whole is in the set together with all that is in it. */
+/** Compares two objects. A subtree that was added or removed is included together with all of its fields. */
 export function compareObjects(before: JsonMap, after: JsonMap, struct: Struct): Comparison {
   const found: Found = {};
   compareBelow(structShape(struct), before, after, found);
@@ -21,7 +21,7 @@ export function compareObjects(before: JsonMap, after: JsonMap, struct: Struct):
 
 const noFields = new FieldSet();
 
-/** Sets are made when there is something to put into them: most of two states of an object is the same. */
+/** The sets are allocated lazily, because two versions of an object are mostly equal. */
 interface Found {
   changed?: FieldSet;
   removed?: FieldSet;
@@ -39,7 +39,7 @@ function compareStep(
     after !== undefined &&
     before instanceof Namesakes !== after instanceof Namesakes
   ) {
-    // One item is not a part of several: it goes and they come, or the other way round.
+    // A single item and a group of duplicates are not compared: one is removed and the other is added.
     compareStep(type, before, undefined, step, found);
     compareStep(type, undefined, after, step, found);
     return;
@@ -50,12 +50,13 @@ function compareStep(
     (before ?? null) !== null &&
     shapeOf(type, before).kind !== shape.kind
   ) {
-    // Where the schema says nothing a map may become a leaf, or a leaf a map: the field is another, and so is all in it.
+    // In an untyped field, a map can replace a leaf or vice versa. This changes the field and everything in
+    // it.
     compareWithin(shape.kind === 'leaf' ? shapeOf(type, before) : shape, before, after, step, found);
     (found.changed ??= new FieldSet()).add(step);
     return;
   }
-  // What is empty on both sides is a leaf: null, {} and absent are different.
+  // A value that is empty on both sides is compared as a leaf, because null, {} and absent differ.
   const isLeaf = shape.kind === 'leaf' || (isEmptyValue(before) && isEmptyValue(after));
   if (!isLeaf) compareWithin(shape, before, after, step, found);
   if (before === undefined) (found.changed ??= new FieldSet()).add(step);
@@ -83,7 +84,7 @@ function compareBelow(shape: Shape, before: unknown, after: unknown, found: Foun
       }
     }
   } else if (shape.kind === 'list') {
-    // To name items costs more than to see that there is nothing to name.
+    // Checking for equality is cheaper than computing the keys of the items.
     if (equalJson(before, after)) return;
     const from = itemsByStep(shape, before);
     const to = itemsByStep(shape, after);
@@ -97,7 +98,7 @@ function compareBelow(shape: Shape, before: unknown, after: unknown, found: Foun
   }
 }
 
-/** Every field that an applied object says something about. */
+/** Returns every field that an applied object specifies. */
 export function fieldSetOf(object: JsonMap, struct: Struct): FieldSet {
   const set = new FieldSet();
   collect(structShape(struct), object, [], set);
@@ -124,7 +125,10 @@ function collect(shape: Shape, value: unknown, path: readonly string[], set: Fie
   }
 }
 
-/** The set with every struct field in it of which it holds parts: an object that lost all its fields goes, too. */
+/**
+ * Adds every struct field that has descendants in the set, so that a struct is removed when it loses all of
+ * its fields.
+ */
 export function withNamedFields(set: FieldSet, struct: Struct): FieldSet {
   return named(set, structShape(struct));
 }

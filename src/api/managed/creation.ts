@@ -8,8 +8,9 @@ import { at, isEmptyValue, itemsByStep, shapeOf, structShape } from './shape.ts'
 import type { Shape } from './shape.ts';
 
 /**
- * FieldsV1 of all that a new object says and an empty one does not; undefined when that is nothing. The same as comparing the two
- * (comparison.ts), but written down at once: servers make more objects than they change in any other way.
+ * Returns the FieldsV1 for the fields in which a new object differs from an empty one, or undefined if there
+ * are none. It is equivalent to a comparison (comparison.ts), but builds the result directly, because creates
+ * are the most frequent write.
  */
 export function fieldsOfNew(
   object: JsonMap,
@@ -21,7 +22,7 @@ export function fieldsOfNew(
   return fieldsBelow(structShape(struct), object, empty, whole, single, false);
 }
 
-/** Left out are the members of `whole` with all that is below them, and those of `single` by themselves. */
+/** Omits the members of `whole` with their descendants, and the members of `single` without theirs. */
 function fieldsBelow(
   shape: Shape,
   value: unknown,
@@ -48,7 +49,7 @@ function fieldsBelow(
   return result ?? (isMember ? leaf : undefined);
 }
 
-/** A new text would be hashed and interned each time that it becomes a key. */
+/** Cached, because a new string is hashed and interned every time it is used as a key. */
 const stepOf = memoized({ lengthMax: 64 }, (name) => `f:${name}`);
 
 const leaf: JsonMap = {};

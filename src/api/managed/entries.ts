@@ -3,32 +3,36 @@ import { equalJson, isMap, listOf, mapOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { FieldSet, fieldSetFromV1 } from './field-set.ts';
 
-/** One of metadata.managedFields: what one manager owns. */
+/** An entry of `metadata.managedFields`: the fields that one manager owns. */
 export interface ManagedFieldsEntry {
   readonly manager?: string;
-  /** An applier's fields are what it applied last, an updater's what it has changed. */
+  /**
+   * An Apply manager owns the fields that it last applied. An Update manager owns the fields that it has
+   * changed.
+   */
   readonly operation: 'Apply' | 'Update';
-  /** In which version the fields have these names. */
+  /** The API version that the field paths refer to. */
   readonly apiVersion: string;
-  /** RFC 3339; of the last write that changed something. */
+  /** The RFC 3339 time of the last write that changed something. */
   readonly time?: string;
   readonly fieldsType: 'FieldsV1';
   readonly fieldsV1?: JsonMap;
   readonly subresource?: string;
 }
 
-/** Updaters beyond that are folded into one: the oldest, by version. */
+/** Above this number of Update entries, the oldest ones of each API version are merged into one. */
 const updatersMax = 10;
 const foldedManager = 'ancient-changes';
 
-/** The entries of a stored object. */
+/** Returns the managedFields of a stored object. */
 export function entriesOf(object: JsonMap): readonly ManagedFieldsEntry[] {
   return listOf(mapOf(object['metadata'])['managedFields']) as readonly ManagedFieldsEntry[];
 }
 
 /**
- * The entries that a write starts from. A client may write them, too: a single empty one forgets all, what cannot be
- * read counts for nothing, and who sends none has not heard of them.
+ * Returns the entries that a write starts from. A client can set them: a single empty entry resets them, and
+ * invalid entries are ignored. A request without entries keeps the current ones, because its client may not
+ * know the field.
  */
 export function startingEntries(live: JsonMap, next: JsonMap): readonly ManagedFieldsEntry[] {
   const current = entriesOf(live);
@@ -38,7 +42,10 @@ export function startingEntries(live: JsonMap, next: JsonMap): readonly ManagedF
   return equalJson(given, current) ? current : (checked(given) ?? current);
 }
 
-/** An empty list of entries forgets all too. Canonical form would lose it, so what a client sent is put in the other words first. */
+/**
+ * An empty managedFields list also resets the entries. Canonicalization would drop it, so it is first
+ * rewritten to `[{}]`.
+ */
 export function withForgettingSpelt(sent: unknown): unknown {
   const metadata = mapOf(mapOf(sent)['metadata']);
   if (!equalJson(metadata['managedFields'], [])) return sent;
@@ -58,7 +65,7 @@ function checked(entries: readonly ManagedFieldsEntry[]): readonly ManagedFields
   return [...result.values()];
 }
 
-/** What tells managers apart: appliers are the same in whatever version they apply. */
+/** Returns the key that identifies a manager. For Apply entries it does not include the API version. */
 export function identityOf(
   entry: Pick<ManagedFieldsEntry, 'manager' | 'operation' | 'apiVersion' | 'subresource'>,
 ): string {
@@ -70,7 +77,7 @@ export function fieldsOf(entry: ManagedFieldsEntry): FieldSet {
   return fieldSetFromV1(entry.fieldsV1 ?? {}) ?? new FieldSet();
 }
 
-/** Folds the oldest updaters of each version when there are too many. */
+/** Merges the oldest Update entries of each API version if there are too many. */
 export function capped(entries: readonly ManagedFieldsEntry[]): readonly ManagedFieldsEntry[] {
   const updaters = entries.filter(({ operation }) => operation === 'Update');
   let surplus = updaters.length - updatersMax;
@@ -99,7 +106,7 @@ export function capped(entries: readonly ManagedFieldsEntry[]): readonly Managed
   return [...result];
 }
 
-/** Appliers first, then by time, name, version and subresource. */
+/** Sorts entries with Apply first, then by time, manager, version and subresource. */
 export function sorted(entries: readonly ManagedFieldsEntry[]): readonly ManagedFieldsEntry[] {
   return entries.toSorted(
     (a, b) =>
@@ -111,12 +118,14 @@ export function sorted(entries: readonly ManagedFieldsEntry[]): readonly Managed
   );
 }
 
-/** Times are stored in one form, all of one length. */
+/** Stored times have a fixed format, so they can be compared as strings. */
 function compareTimes(a: ManagedFieldsEntry, b: ManagedFieldsEntry): number {
   return compareStrings(a.time ?? '', b.time ?? '');
 }
 
-/** `object` with the entries of `live`, if its own differ from them in times, and in nothing else: not in their order. */
+/**
+ * Restores the entries of `live` if those of `object` differ only in their times, and are in the same order.
+ */
 export function withTimesOf(object: JsonMap, live: JsonMap): JsonMap {
   const [now, before] = [entriesOf(object), entriesOf(live)];
   if (now.length !== before.length || equalJson(now, before)) return object;
@@ -126,7 +135,7 @@ export function withTimesOf(object: JsonMap, live: JsonMap): JsonMap {
   return isSame ? withEntries(object, before) : object;
 }
 
-/** `object` with these entries and no others. */
+/** Returns `object` with its managedFields replaced by `entries`. */
 export function withEntries(object: JsonMap, entries: readonly ManagedFieldsEntry[]): JsonMap {
   if (entries.length === 0 && mapOf(object['metadata'])['managedFields'] === undefined) return object;
   const { managedFields: _, ...metadata } = mapOf(object['metadata']);

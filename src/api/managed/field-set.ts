@@ -5,48 +5,50 @@ import { stringifyJson } from '../formats/large-integers.ts';
 import { parseExactJson, readJson } from '../schema/json-reader.ts';
 
 /**
- * managed/: who owns which field (structured-merge-diff's fieldpath, typed and merge packages).
+ * This directory tracks field ownership for server-side apply (structured-merge-diff's fieldpath, typed and
+ * merge packages).
  *
- * A FieldSet is a set of paths. A path is a list of steps, written as in FieldsV1:
- *   f:NAME     a field of an object or a key of a map
- *   k:{JSON}   the item of a list with those keys
- *   v:JSON     the item of a list of scalars
- *   i:N        the item at that index (read from old objects, never made here)
+ * A FieldSet is a set of paths. A path is a list of steps in FieldsV1 notation:
+ * - `f:NAME` is a struct field or a map key.
+ * - `k:{JSON}` is the list item with these keys.
+ * - `v:JSON` is an item of a list of scalars.
+ * - `i:N` is the item at an index. It is read from old objects, but never generated.
  *
- * Boundary: pure; objects are in canonical form and described by a schema. Who applies, when, and what is answered to a
- * conflict is the API server's.
+ * The code is pure. Objects must be canonical and have a schema. The API server decides which manager
+ * applies, when, and how conflicts are reported.
  *
- * Invariants
- *   M1  Sets are not changed once they are handed out; every operation makes another one.
- *   M2  Reading what was written gives the same set, and writing is in one order: fields, keys, values, indexes.
- *   M3  No field is owned that is not in the object, and no two appliers own a field with different values but by force.
+ * Invariants:
+ * - A set is immutable once it has been returned. Every operation returns a new set.
+ * - Serialization round-trips, and its order is fixed: fields, keys, values, indexes.
+ * - Every owned field exists in the object. An Apply manager can change a field that another one owns only by
+ *   force.
  */
 export class FieldSet {
-  // Most sets have either no members or no children.
+  // Allocated lazily, because most sets have either no members or no children.
   #members: Set<string> | undefined;
   #children: Map<string, FieldSet> | undefined;
 
-  /** Steps whose path is in the set. */
+  /** The steps that are complete paths in the set. */
   get members(): ReadonlySet<string> {
     return this.#members ?? noSteps;
   }
 
-  /** Steps below which there are paths; none of these sets is empty. */
+  /** The steps that have paths below them. No child set is empty. */
   get children(): ReadonlyMap<string, FieldSet> {
     return this.#children ?? noChildren;
   }
 
-  /** For whoever is building the set: the path of one step. */
+  /** Adds a path of one step. Only for use while building the set. */
   add(step: string): void {
     (this.#members ??= new Set()).add(step);
   }
 
-  /** For whoever is building the set: what is below a step, and not empty. */
+  /** Sets the non-empty child set below a step. Only for use while building the set. */
   addBelow(step: string, child: FieldSet): void {
     (this.#children ??= new Map()).set(step, child);
   }
 
-  /** For whoever is building the set. */
+  /** Adds a path. Only for use while building the set. */
   insert(path: readonly string[], from = 0): void {
     const step = path[from];
     if (step === undefined) return;
@@ -63,7 +65,7 @@ export class FieldSet {
     return this.members.size === 0 && this.children.size === 0;
   }
 
-  /** How many paths it has. */
+  /** The number of paths in the set. */
   get size(): number {
     let size = this.members.size;
     for (const child of this.children.values()) size += child.size;
@@ -88,7 +90,7 @@ export class FieldSet {
     return result;
   }
 
-  /** In one pass: `union` again and again would copy the growing set each time. */
+  /** Computes the union in one pass. Repeated calls to `union` would copy the growing set each time. */
   static unionOf(sets: readonly FieldSet[]): FieldSet {
     if (sets.length === 1) return sets[0]!;
     const result = new FieldSet();
@@ -115,20 +117,20 @@ export class FieldSet {
     return result;
   }
 
-  /** What `other` has not. A path in `other` takes out itself only, not what is below it. */
+  /** Returns the paths that are not in `other`. A path in `other` does not remove the paths below it. */
   difference(other: FieldSet): FieldSet {
     return this.#without(other, false);
   }
 
-  /** What `other` has not; a path in `other` takes out everything below it. */
+  /** Returns the paths that are not in `other` and not below a path in `other`. */
   recursiveDifference(other: FieldSet): FieldSet {
     return this.#without(other, true);
   }
 
-  /** Mostly there is little to take out: what stays as it is is shared. */
+  /** Shares unchanged subtrees, because usually little is removed. */
   #without(other: FieldSet, isRecursive: boolean): FieldSet {
     let result: FieldSet | undefined;
-    // Each of thousands of small sets may lose one large set.
+    // Iterate over the smaller set, because one large set may be subtracted from thousands of small ones.
     const isSmaller = this.members.size + this.children.size < other.members.size + other.children.size;
     for (const step of isSmaller ? [...this.members, ...this.children.keys()] : other.members) {
       if (!other.members.has(step)) continue;
@@ -163,7 +165,7 @@ export class FieldSet {
     );
   }
 
-  /** Every path, in the order of writing. */
+  /** Yields every path in serialization order. */
   *paths(): Generator<readonly string[]> {
     for (const step of this.#steps()) {
       if (this.members.has(step)) yield [step];
@@ -186,7 +188,7 @@ export class FieldSet {
     }
     if (steps.length < 2) return steps;
     steps.sort();
-    // The letters before the colon are in order but for the indexes, which are hardly ever there.
+    // The prefixes f, k and v already sort correctly. Only the rare index steps need a custom order.
     return steps.some((step) => step.charCodeAt(0) === indexLetter) ? steps.sort(compareSteps) : steps;
   }
 }
@@ -194,10 +196,10 @@ export class FieldSet {
 const noSteps: ReadonlySet<string> = new Set();
 const noChildren: ReadonlyMap<string, FieldSet> = new Map();
 
-/** Deeper sets are an attack. */
+/** Limits recursion on untrusted input. No real set is this deep. */
 const depthMax = 100;
 
-/** A set from FieldsV1; undefined when it is none. */
+/** Parses FieldsV1. Returns undefined if it is invalid. */
 export function fieldSetFromV1(fields: unknown, depth = 0): FieldSet | undefined {
   if (!isMap(fields) || depth > depthMax) return undefined;
   const set = new FieldSet();
@@ -212,10 +214,13 @@ export function fieldSetFromV1(fields: unknown, depth = 0): FieldSet | undefined
   return set;
 }
 
-/** Beyond this it is the fields that are gone through: thousands of managers may be asked about one large set. */
+/**
+ * For larger sets, `holdsAny` iterates over the FieldsV1 instead, because thousands of managers may be
+ * checked against one large set.
+ */
 const lookedUpStepsMax = 32;
 
-/** Whether FieldsV1 holds any path of `set`. What this denies need not be read. */
+/** Reports whether FieldsV1 contains any path of `set`. If not, the caller can skip parsing it. */
 export function holdsAny(fields: JsonMap, set: FieldSet): boolean {
   if (set.members.size + set.children.size > lookedUpStepsMax) {
     return Object.entries(fields as Record<string, JsonMap>).some(([step, below]) => {
@@ -232,7 +237,7 @@ export function holdsAny(fields: JsonMap, set: FieldSet): boolean {
   return false;
 }
 
-/** Whether FieldsV1 holds every path of `set`. */
+/** Reports whether FieldsV1 contains every path of `set`. */
 export function holdsAll(fields: JsonMap, set: FieldSet): boolean {
   for (const step of set.members) {
     if (!Object.hasOwn(fields, step) || !isMember(fields[step] as JsonMap)) return false;
@@ -243,13 +248,13 @@ export function holdsAll(fields: JsonMap, set: FieldSet): boolean {
   return true;
 }
 
-/** Whether the path to `below` itself is in the set, not only something below it. */
+/** Reports whether a FieldsV1 node is itself a member, rather than only the parent of members. */
 function isMember(below: JsonMap): boolean {
   for (const step in below) return step === '.' || Object.hasOwn(below, '.');
   return true;
 }
 
-/** `.spec.containers[name="web"].image`, as conflicts name fields. */
+/** Formats a path as conflict errors print it: `.spec.containers[name="web"].image`. */
 export function pathText(path: readonly string[]): string {
   return path
     .map((step) => {
@@ -270,12 +275,12 @@ export function pathText(path: readonly string[]): string {
     .join('');
 }
 
-/** The step of a list's item with these keys. */
+/** Returns the step for the list item with these keys. */
 export function keyStep(keys: readonly (readonly [name: string, value: unknown])[]): string {
   return `k:${stringifyJson(Object.fromEntries(keys.toSorted((a, b) => compareStrings(a[0], b[0]))))}`;
 }
 
-/** Keys may come in any order and with any spacing. */
+/** Normalizes a key step, whose JSON can have any key order and whitespace. */
 function normalStep(step: string): string {
   if (!step.startsWith('k:')) return step;
   const keys = readJson(step.slice(2));

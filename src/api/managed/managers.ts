@@ -8,16 +8,16 @@ import { mergeObjects, removeFields } from './typed-merge.ts';
 import { onlyVersion } from './versions.ts';
 import type { InVersion, Versioned } from './versions.ts';
 
-/** What a manager owns, by the names that fields have in this version. */
+/** The fields that a manager owns, with the API version that their paths refer to. */
 export interface Owned {
   readonly apiVersion: string;
   readonly fields: FieldSet;
 }
 
-/** By whatever tells managers apart: name, operation, version, subresource. */
+/** Keyed by manager identity: name, operation, version and subresource. */
 export type Managers = ReadonlyMap<string, Owned>;
 
-/** A field that somebody else owns with another value: manager and its fields. */
+/** For each other manager, the fields that it owns and that the apply would change. */
 export type Conflicts = ReadonlyMap<string, FieldSet>;
 
 export interface Applied {
@@ -25,7 +25,7 @@ export interface Applied {
   readonly managers: Managers;
 }
 
-/** Fields that nobody owns: the server writes them. */
+/** Fields that no manager owns, because the server sets them. */
 export const unownedFields: FieldSet = setOf(
   ['f:apiVersion'],
   ['f:kind'],
@@ -38,7 +38,7 @@ export const unownedFields: FieldSet = setOf(
   ['f:metadata', 'f:generation'],
   ['f:metadata', 'f:managedFields'],
   ['f:metadata', 'f:resourceVersion'],
-  // An object is there whether or not anything in it is owned.
+  // The metadata object exists whether or not any of its fields is owned.
   ['f:metadata'],
 );
 
@@ -49,7 +49,7 @@ function setOf(...paths: readonly (readonly string[])[]): FieldSet {
 }
 
 interface Application {
-  /** In which version the configuration is; '' where that makes no difference. */
+  /** The API version of the configuration, or '' if versions do not matter. */
   readonly apiVersion?: string;
   readonly inVersion?: InVersion;
   readonly force?: boolean;
@@ -57,9 +57,9 @@ interface Application {
 }
 
 /**
- * `applied` by `manager` on `live`: its fields are set, those it applied before and no more, and nobody else owns, are
- * removed. The error names the fields that others own with another value; `force` takes them over. What is in
- * `resetFields` belongs to nobody by this.
+ * Applies `applied` to `live` on behalf of `manager`. Fields that the manager applied before but now omits
+ * are removed, unless another manager owns them. The error lists the fields that conflict with other
+ * managers; `force` takes ownership of them. No ownership is acquired for `resetFields`.
  */
 export function apply(
   live: JsonMap,
@@ -70,7 +70,7 @@ export function apply(
   { apiVersion = '', inVersion = onlyVersion, force = false, resetFields = new FieldSet() }: Application = {},
 ): Result<Applied, Conflicts> {
   const last = managers.get(manager);
-  // What the server writes counts here: by its name the object holds together while its parts are taken out.
+  // Server-set fields are included here, so that `name` keeps the metadata from being pruned as empty.
   const mine = { apiVersion, fields: fieldSetOf(applied, struct).recursiveDifference(resetFields) };
   const all = new Map([...managers, [manager, mine]]);
   const versioned = (object: JsonMap): Versioned => ({ object, struct, apiVersion });
@@ -101,7 +101,7 @@ export function apply(
       continue;
     }
     const difference = differenceIn(owned.apiVersion);
-    // Of a version that is no more nobody knows what the fields are called now.
+    // The manager's API version no longer exists, so its field paths cannot be interpreted.
     if (difference === undefined) continue;
     const contested = fields.intersection(difference.changed);
     if (!contested.isEmpty) conflicts.set(name, contested);
@@ -117,7 +117,7 @@ interface Difference {
   readonly removed: FieldSet;
 }
 
-/** Takes out what was applied last time, and puts back what anybody owns now. */
+/** Removes the previously applied fields, then restores those that any manager still owns. */
 function prune(merged: Versioned, managers: Managers, last: Owned, inVersion: InVersion): Versioned {
   const before = inVersion(merged, last.apiVersion);
   if (before === undefined) return merged;
@@ -137,7 +137,7 @@ function prune(merged: Versioned, managers: Managers, last: Owned, inVersion: In
   }
   const part = inVersion(pruned, last.apiVersion);
   if (part === undefined) return merged;
-  // Only what was applied last time may go: nothing that was below it and is nobody's.
+  // Remove only fields that were applied before, not unowned fields below them.
   const gone = goneFrom(before, part).intersection(lastFields);
   const result = { ...before, object: removeFields(before.object, gone, struct) };
   return inVersion(result, merged.apiVersion) ?? merged;

@@ -2,8 +2,9 @@ import type { Resource } from '../meta/resource.ts';
 import { FieldSet } from './field-set.ts';
 
 /**
- * What the strategies of Kubernetes put back on some way of writing, and whoever writes that way therefore never owns: the
- * status in the object itself, everything else in the status (rest.ResetFieldsStrategy).
+ * Returns the fields that the strategy resets on a write, which the writer therefore never owns
+ * (rest.ResetFieldsStrategy). Usually this is the status for the main resource, and the spec for the status
+ * subresource.
  */
 export function resetFieldsOf(
   { group, resource, schema, isCustom, subresources }: Resource,
@@ -23,12 +24,12 @@ const status = setOf('status');
 const spec = setOf('spec');
 const specAndMetadata = setOf('spec', 'metadata');
 
-/** Objects of which more is left alone than the status. */
+/** Main resources that reset more than the status. */
 const inObject: Readonly<Record<string, FieldSet>> = {
   'certificatesigningrequests.certificates.k8s.io': setOf('spec', 'status'),
 };
 
-/** Statuses that leave more alone than the spec. */
+/** Status subresources that reset more than the spec. */
 const inStatus: Readonly<Record<string, FieldSet>> = {
   pods: setOf('spec', 'metadata.deletionTimestamp', 'metadata.ownerReferences'),
   'deployments.apps': setOf('spec', 'metadata.labels'),

@@ -4,15 +4,15 @@ import type { ManagedFieldsEntry } from './entries.ts';
 import { FieldSet } from './field-set.ts';
 
 /**
- * Who owns the number of replicas, seen from the subresource `scale` and from the object: one field under two names
- * (managedfields.ScaleHandler).
+ * Translates ownership of the replica count between an object and its `scale` subresource, where the same
+ * field has different paths (managedfields.ScaleHandler).
  */
 
 const scaleVersion = 'autoscaling/v1';
 const inScale: JsonMap = { 'f:spec': { 'f:replicas': {} } };
 const inScaleStep = ['f:spec', 'f:replicas'];
 
-/** The entries of an object's scale; `path` leads to the number in the object. */
+/** Returns the managedFields of an object's Scale. `path` is the path of the replica count in the object. */
 export function ownersOfScale(
   entries: readonly ManagedFieldsEntry[],
   path: readonly string[],
@@ -23,7 +23,7 @@ export function ownersOfScale(
     .map((entry) => ({ ...entry, apiVersion: scaleVersion, fieldsV1: inScale }));
 }
 
-/** The object's entries after its scale was written, which left `scale`. */
+/** Returns the managedFields of an object after a write to its Scale, whose resulting entries are `scale`. */
 export function ownersAfterScale(
   entries: readonly ManagedFieldsEntry[],
   scale: readonly ManagedFieldsEntry[],
@@ -44,7 +44,7 @@ export function ownersAfterScale(
     const rest = fields.difference(replicas);
     if (!rest.isEmpty) result.push({ ...entry, fieldsV1: rest.toFieldsV1() });
   }
-  // Whoever is new here comes without the time of his write, as on the real server.
+  // As in kube-apiserver, a new owner is recorded without a time.
   for (const { time: _, ...entry } of owners.values()) {
     if (fieldsOf(entry).has(inScaleStep))
       result.push({ ...entry, apiVersion, fieldsV1: replicas.toFieldsV1() });
