@@ -35,7 +35,7 @@ export function nextRun(schedule: string, timeZone: string, afterMillis: number)
   if (body.startsWith('@every '))
     return afterMillis + Math.max(1000, parseDurationMillis(body.slice('@every '.length)) ?? 0);
   const texts = (descriptors[body] ?? body).split(/\s+/);
-  assert(texts.length === fields.length, () => `not a schedule: ${schedule}`);
+  assert(texts.length === fields.length, () => `invalid schedule: ${schedule}`);
   const [minutes, hours, days, months, weekdays] = texts.map(valuesOf) as [
     Values,
     Values,
