@@ -217,13 +217,13 @@ function countMethod(method: GrpcMethod, counts: MethodCounts): GrpcMethod {
 class CountedCall implements ServerCall {
   readonly #call: ServerCall;
   readonly #counts: MethodCounts;
-  readonly #begunMillis: number;
+  readonly #startMillis: number;
   #ended = false;
 
   constructor(call: ServerCall, counts: MethodCounts) {
     this.#call = call;
     this.#counts = counts;
-    this.#begunMillis = counts.timing?.clock.monotonicMillis() ?? 0;
+    this.#startMillis = counts.timing?.clock.monotonicMillis() ?? 0;
   }
 
   get path(): string {
@@ -258,8 +258,8 @@ class CountedCall implements ServerCall {
     return this.#call.onCancelled;
   }
 
-  set onCancelled(told: ((reason: string) => void) | undefined) {
-    this.#call.onCancelled = told;
+  set onCancelled(listener: ((reason: string) => void) | undefined) {
+    this.#call.onCancelled = listener;
   }
 
   reply(message: Message): void {
@@ -293,7 +293,7 @@ class CountedCall implements ServerCall {
     if (this.#ended) return;
     this.#ended = true;
     const { timing } = this.#counts;
-    timing?.seconds.observe((timing.clock.monotonicMillis() - this.#begunMillis) / 1000);
+    timing?.seconds.observe((timing.clock.monotonicMillis() - this.#startMillis) / 1000);
     this.#counts.handled(this.#call.cancelled ? grpcCode.cancelled : code);
   }
 }

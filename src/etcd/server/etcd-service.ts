@@ -32,12 +32,12 @@ import type { ServiceContext } from '../services/service.ts';
 import { watchService } from '../services/watch.ts';
 import { HeaderEncoder } from '../wire/header.ts';
 
-export interface EtcdServiceOptions extends ClientDoorOptions {
+export interface EtcdServiceOptions extends ClientServingOptions {
   readonly member: MemberOptions;
 }
 
 /** Configures how a member serves clients. */
-export interface ClientDoorOptions {
+export interface ClientServingOptions {
   /** The client addresses. Each serves gRPC, the JSON gateway and the HTTP endpoints on one port. */
   readonly listenClient: readonly Address[];
   /** Separate addresses for HTTP. If any are set, `listenClient` serves only gRPC. */
@@ -114,7 +114,7 @@ export class EtcdService {
   static async of(
     platform: Platform,
     member: Member,
-    options: ClientDoorOptions,
+    options: ClientServingOptions,
     metrics = new Metrics(),
   ): Promise<EtcdService> {
     addMemberMetrics(metrics, member);
@@ -130,14 +130,14 @@ export class EtcdService {
       });
       const passwords = new Passwords(options.bcrypt, platform.random, options.bcryptCost);
       const byCertificate = options.clientTls?.clientCertificates === 'required';
-      const callers = new Authenticator(member, tokens, byCertificate);
+      const authenticator = new Authenticator(member, tokens, byCertificate);
       const context: ServiceContext = {
         member,
         header: new HeaderEncoder(member.clusterId, member.id),
-        authenticate: (call) => callers.authenticate(call),
+        authenticate: (call) => authenticator.authenticate(call),
         options,
       };
-      const served: GrpcMethods = callers.admit(
+      const served: GrpcMethods = authenticator.admit(
         new Map([
           ...kvService(context),
           ...watchService(context),
@@ -158,10 +158,10 @@ export class EtcdService {
       const endpoints = new HttpEndpoints(member, methods, metrics, byCertificate, options.gateway);
       const tls = options.clientTls ?? 'none';
       const handle = controlAccess(endpoints.handle, options.access ?? openAccess, tls !== 'none');
-      const apart = options.listenClientHttp ?? [];
+      const httpAddresses = options.listenClientHttp ?? [];
       const server = new GrpcServer(platform, {
         methods,
-        ...(apart.length === 0 && { http: handle }),
+        ...(httpAddresses.length === 0 && { http: handle }),
         ...(options.streamsMax !== undefined && { streamsMax: options.streamsMax }),
         keepalive: options.keepalive,
         messageBytesMax: options.requestBytesMax + messageOverheadBytes,
@@ -174,11 +174,11 @@ export class EtcdService {
       // As in etcd, clients are not served before publication. Until then the local state may be older than
       // what they saw before the restart.
       if (!(await member.published)) return service;
-      for (const address of apart)
+      for (const address of httpAddresses)
         listeners.push(await platform.network.http.serve(address, handle, { tls }));
       for (const address of options.listenClient) {
         const serving: HttpServeOptions = { tls, http2: server.accept };
-        const http1 = apart.length === 0 ? handle : onlyGrpc;
+        const http1 = httpAddresses.length === 0 ? handle : onlyGrpc;
         listeners.push(await platform.network.http.serve(address, http1, serving));
         const { host, port } = address;
         platform.logger.info('ready to serve client requests', { host, port });

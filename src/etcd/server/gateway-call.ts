@@ -14,7 +14,10 @@ import type { Platform } from '../../platform/platform.ts';
 const sendQueueBytesMax = 1024 * 1024;
 /** The longest delay that a timer supports, about 24 days. Longer timeouts are clamped to it. */
 const timerMillisMax = 2 ** 31 - 1;
-export const timeIsUp: GrpcStatus = { code: grpcCode.deadlineExceeded, message: 'context deadline exceeded' };
+export const deadlineExceeded: GrpcStatus = {
+  code: grpcCode.deadlineExceeded,
+  message: 'context deadline exceeded',
+};
 
 /**
  * Presents a JSON gateway request to a method as an ordinary gRPC call. The gateway reads the response
@@ -57,7 +60,7 @@ export class GatewayCall implements ServerCall {
     if (timeoutMillis === undefined) return;
     this.deadlineMillis = clock.monotonicMillis() + timeoutMillis;
     this.#timer = clock.setTimer(Math.min(timeoutMillis, timerMillisMax), () =>
-      this.#cancel(timeIsUp.message, timeIsUp),
+      this.#cancel(deadlineExceeded.message, deadlineExceeded),
     );
   }
 

@@ -7,7 +7,7 @@ import type { Clock } from '../../platform/clock.ts';
 import { noContainment, type Containment } from '../../platform/containment.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { MethodType } from '../../grpc/message-type.ts';
-import { GatewayCall, timeIsUp } from './gateway-call.ts';
+import { GatewayCall, deadlineExceeded } from './gateway-call.ts';
 import { fromJson, toJson } from '../proto/json.ts';
 import { JsonError, JsonReader } from '../proto/json-reader.ts';
 import { services } from '../proto/services.ts';
@@ -18,7 +18,7 @@ const httpStatuses: readonly number[] = [
 ];
 
 const jsonHeaders = { 'content-type': 'application/json' };
-const answerHeaders = { ...jsonHeaders, 'grpc-metadata-content-type': 'application/grpc' };
+const responseHeaders = { ...jsonHeaders, 'grpc-metadata-content-type': 'application/grpc' };
 /**
  * How long a stream's response headers wait for the first message, because an early error sets the HTTP
  * status.
@@ -58,28 +58,29 @@ export class Gateway {
 
   async handle(request: HttpServerRequest): Promise<HttpResponse> {
     const binding = this.#bindings.get(request.path.split('?', 1)[0]!);
-    if (binding === undefined) return failure({ code: grpcCode.notFound, message: 'Not Found' });
+    if (binding === undefined) return errorResponse({ code: grpcCode.notFound, message: 'Not Found' });
     if (request.method !== 'POST') {
-      return failure({ code: grpcCode.unimplemented, message: 'Method Not Allowed' });
+      return errorResponse({ code: grpcCode.unimplemented, message: 'Method Not Allowed' });
     }
     const timeout = request.headers['grpc-timeout'] ?? '';
     const timeoutMillis = parseTimeout(timeout);
     if (timeoutMillis === 'malformed') {
-      return failure({ code: grpcCode.invalidArgument, message: `invalid grpc-timeout: ${timeout}` });
+      return errorResponse({ code: grpcCode.invalidArgument, message: `invalid grpc-timeout: ${timeout}` });
     }
     let messages: Uint8Array[];
     try {
       messages = readMessages(binding.type, request.body);
     } catch (error) {
       if (!(error instanceof JsonError)) throw error;
-      return failure({ code: grpcCode.invalidArgument, message: error.message });
+      return errorResponse({ code: grpcCode.invalidArgument, message: error.message });
     }
-    if (timeoutMillis !== undefined && timeoutMillis < timeoutMillisMin) return failure(timeIsUp);
+    if (timeoutMillis !== undefined && timeoutMillis < timeoutMillisMin)
+      return errorResponse(deadlineExceeded);
     const metadata = new HeaderMetadata(request.headers);
     const call = new GatewayCall(binding.path, metadata, request.remoteHost, this.#platform, timeoutMillis);
     request.left?.().addEventListener('abort', () => call.cancel('client disconnected'), { once: true });
     try {
-      begin(binding, call, messages);
+      invoke(binding, call, messages);
     } catch (error) {
       call.crashed(error);
     }
@@ -89,11 +90,11 @@ export class Gateway {
       const waited = new Promise<undefined>((resolve) => {
         this.#platform.clock.setTimer(firstMessageMillis, () => resolve(undefined));
       });
-      return streamed(type, call, first, await Promise.race([first, waited]));
+      return streamResponse(type, call, first, await Promise.race([first, waited]));
     }
-    const answer = await first;
-    if (!(answer instanceof Uint8Array)) return failure(answer);
-    return { status: 200, headers: answerHeaders, body: encodeUtf8(answerText(type, answer)) };
+    const result = await first;
+    if (!(result instanceof Uint8Array)) return errorResponse(result);
+    return { status: 200, headers: responseHeaders, body: encodeUtf8(responseText(type, result)) };
   }
 }
 
@@ -116,7 +117,7 @@ function readMessages({ request, clientStreams }: MethodType, body: Uint8Array):
   return messages.length === 0 && !clientStreams ? [request.encode({})] : messages;
 }
 
-function begin({ method }: Binding, call: GatewayCall, messages: readonly Uint8Array[]): void {
+function invoke({ method }: Binding, call: GatewayCall, messages: readonly Uint8Array[]): void {
   if ('handle' in method) {
     method.handle(messages[0]!, call);
     return;
@@ -130,16 +131,17 @@ function begin({ method }: Binding, call: GatewayCall, messages: readonly Uint8A
 }
 
 /** Builds a streamed response. An error before the first message also sets the HTTP status. */
-function streamed(
+function streamResponse(
   type: MethodType,
   call: GatewayCall,
   first: Promise<Next>,
-  known: Next | undefined,
+  firstResult: Next | undefined,
 ): HttpResponse {
-  const failed = known !== undefined && !(known instanceof Uint8Array) && known.code !== grpcCode.ok;
+  const failed =
+    firstResult !== undefined && !(firstResult instanceof Uint8Array) && firstResult.code !== grpcCode.ok;
   return {
-    status: failed ? httpStatuses[known.code]! : 200,
-    headers: failed ? jsonHeaders : answerHeaders,
+    status: failed ? httpStatuses[firstResult.code]! : 200,
+    headers: failed ? jsonHeaders : responseHeaders,
     body: { [Symbol.asyncIterator]: () => new Lines(type, call, first) },
   };
 }
@@ -166,7 +168,7 @@ class Lines implements AsyncIterator<Uint8Array, undefined> {
     if (this.#done) return { done: true, value: undefined };
     const next = await (this.#first ?? this.#call.next());
     this.#first = undefined;
-    if (next instanceof Uint8Array) return line(`{"result":${answerText(this.#type, next)}}`);
+    if (next instanceof Uint8Array) return line(`{"result":${responseText(this.#type, next)}}`);
     this.#done = true;
     if (next.code === grpcCode.ok) return { done: true, value: undefined };
     return line(`{"error":${JSON.stringify(next)}}`);
@@ -183,11 +185,11 @@ function line(text: string): IteratorResult<Uint8Array, undefined> {
   return { done: false, value: encodeUtf8(`${text}\n`) };
 }
 
-function answerText({ response }: MethodType, message: Uint8Array): string {
+function responseText({ response }: MethodType, message: Uint8Array): string {
   return JSON.stringify(toJson(response, response.decode(message)));
 }
 
-function failure({ code, message }: GrpcStatus): HttpResponse {
+function errorResponse({ code, message }: GrpcStatus): HttpResponse {
   // Only printable ASCII is safe in a header value.
   const challenge = code === grpcCode.unauthenticated && /^[\x20-\x7e]*$/.test(message);
   return {

@@ -15,12 +15,12 @@ export interface CheckResult {
  * etcd's checks for each probe. `livez` decides whether to restart the member, and `readyz` whether to send
  * it traffic.
  */
-const checksOf = {
+const checksByProbe = {
   livez: ['serializable_read'],
   readyz: ['data_corruption', 'serializable_read', 'linearizable_read', 'non_learner'],
 } as const;
 
-type Kind = keyof typeof checksOf;
+type Kind = keyof typeof checksByProbe;
 
 const alarmNames: Record<Alarm['alarm'], string> = { nospace: 'NOSPACE', corrupt: 'CORRUPT' };
 
@@ -70,7 +70,7 @@ export class HealthChecks {
    * Returns the names of a probe's checks, or just `only`. Returns undefined if the probe has no such check.
    */
   names(kind: Kind, only: string | undefined): readonly string[] | undefined {
-    const names: readonly string[] = checksOf[kind];
+    const names: readonly string[] = checksByProbe[kind];
     if (only === undefined) return names;
     return names.includes(only) ? [only] : undefined;
   }
@@ -79,13 +79,13 @@ export class HealthChecks {
   async run(names: readonly string[]): Promise<readonly CheckResult[]> {
     const results: CheckResult[] = [];
     for (const name of names) {
-      const failure = await must(this.#runs[name])();
+      const failure = await must(this.#checks[name])();
       results.push(failure === undefined ? { name } : { name, failure });
     }
     return results;
   }
 
-  readonly #runs: Readonly<Record<string, () => Promise<string | undefined>>> = {
+  readonly #checks: Readonly<Record<string, () => Promise<string | undefined>>> = {
     data_corruption: async () =>
       this.#member.alarms().some(({ alarm }) => alarm === 'corrupt') ? 'alarm activated: CORRUPT' : undefined,
     // The store is open whenever the member can serve this request.

@@ -9,7 +9,7 @@ import type { Metrics } from '../../base/metrics.ts';
 const textType = 'text/plain; charset=utf-8';
 const noSniff = { 'x-content-type-options': 'nosniff' };
 /** The gateway authenticates only by token, so it rejects a client that seems to rely on its certificate. */
-const certified = text(
+const commonNameRejection = text(
   400,
   'CommonName of client sending a request against gateway will be ignored and not used as expected\n',
   noSniff,
@@ -49,17 +49,17 @@ export class HttpEndpoints {
   }
 
   /** Handles all endpoints. */
-  readonly handle: HttpHandler = async (asked) => {
-    const request = asked.path.startsWith(betaPrefix)
-      ? { ...asked, path: `/v3/${asked.path.slice(betaPrefix.length)}` }
-      : asked;
-    if (this.#gateway !== undefined && /^\/v3(?:\?|$)/.test(request.path)) return moved(request);
+  readonly handle: HttpHandler = async (original) => {
+    const request = original.path.startsWith(betaPrefix)
+      ? { ...original, path: `/v3/${original.path.slice(betaPrefix.length)}` }
+      : original;
+    if (this.#gateway !== undefined && /^\/v3(?:\?|$)/.test(request.path)) return redirect(request);
     if (this.#gateway !== undefined && request.path.startsWith('/v3/')) {
-      const named = (request.identity?.user ?? '') !== '';
-      if (named && this.#byCertificate && this.#member.auth.enabled) return certified;
+      const hasCommonName = (request.identity?.user ?? '') !== '';
+      if (hasCommonName && this.#byCertificate && this.#member.auth.enabled) return commonNameRejection;
       return this.#gateway.handle(request);
     }
-    if (splitPath(request).path === '/version') return getOnly(request) ?? this.#version();
+    if (splitPath(request).path === '/version') return rejectUnlessGet(request) ?? this.#version();
     return this.handleMetrics(request);
   };
 
@@ -73,12 +73,12 @@ export class HttpEndpoints {
         body: encodeUtf8(this.#metrics.text()),
       };
     }
-    if (path === '/health') return getOnly(request) ?? (await this.#health(query));
+    if (path === '/health') return rejectUnlessGet(request) ?? (await this.#health(query));
     const [, kind, ...rest] = path.split('/');
     if ((kind === 'livez' || kind === 'readyz') && rest.length <= 1) {
       const names = this.#checks.names(kind, rest[0]);
       if (names === undefined) return notFound;
-      return getOnly(request) ?? (await this.#check(names, query));
+      return rejectUnlessGet(request) ?? (await this.#check(names, query));
     }
     return notFound;
   };
@@ -138,7 +138,7 @@ const htmlEscapes: Readonly<Record<string, string>> = {
 };
 
 /** Redirects `/v3` to `/v3/`, as Go's ServeMux does. */
-function moved({ method, path }: HttpServerRequest): HttpResponse {
+function redirect({ method, path }: HttpServerRequest): HttpResponse {
   const location = path.replace('/v3', '/v3/');
   if (method !== 'GET' && method !== 'HEAD') return { status: 301, headers: { location }, body: emptyBytes };
   const escaped = location.replace(/[&<>"']/g, (character) => htmlEscapes[character]!);
@@ -149,7 +149,7 @@ function moved({ method, path }: HttpServerRequest): HttpResponse {
   };
 }
 
-function getOnly({ method }: HttpServerRequest): HttpResponse | undefined {
+function rejectUnlessGet({ method }: HttpServerRequest): HttpResponse | undefined {
   if (method === 'GET') return undefined;
   return text(405, 'Method Not Allowed\n', { allow: 'GET', ...noSniff });
 }

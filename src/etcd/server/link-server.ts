@@ -9,7 +9,7 @@ import {
   type ServerMessage,
 } from '../client/link-protocol.ts';
 
-function plain({ type, kv, prevKv }: Event): Event {
+function toPlainEvent({ type, kv, prevKv }: Event): Event {
   return prevKv === undefined ? { type, kv } : { type, kv, prevKv };
 }
 
@@ -48,7 +48,7 @@ export function serveEtcdLink(client: EtcdClient, link: Link, containment = noCo
               created: (revision) => send({ type: 'watch-created', id, revision }),
               // The store's events have getters, which would be lost in serialization.
               events: (events, revision) =>
-                send({ type: 'watch-events', id, events: events.map(plain), revision }),
+                send({ type: 'watch-events', id, events: events.map(toPlainEvent), revision }),
               progress: (revision) => send({ type: 'watch-progress', id, revision }),
               closed: (end) => {
                 watches.delete(id);
