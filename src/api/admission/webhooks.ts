@@ -12,7 +12,7 @@ import { checkRule, failurePolicies, matchPolicies, withScopes } from './rules.t
 /** Defaults and validates the webhooks of a validating or mutating webhook configuration. */
 
 const reviewVersions = ['v1', 'v1beta1'];
-const harmless = ['None', 'NoneOnDryRun'];
+const sideEffectClasses = ['None', 'NoneOnDryRun'];
 const timeoutMaxSeconds = 30;
 
 export function withWebhookDefaults(configuration: JsonMap, defaults: JsonMap): JsonMap {
@@ -48,8 +48,8 @@ export function webhookProblems(
     checkChoice(hook['matchPolicy'], `${path}.matchPolicy`, matchPolicies, errors);
     const effects = hook['sideEffects'];
     if (typeof effects !== 'string')
-      errors.required(`${path}.sideEffects`, `must specify one of ${harmless.join(', ')}`);
-    else checkChoice(effects, `${path}.sideEffects`, harmless, errors);
+      errors.required(`${path}.sideEffects`, `must specify one of ${sideEffectClasses.join(', ')}`);
+    else checkChoice(effects, `${path}.sideEffects`, sideEffectClasses, errors);
     const seconds = Number(hook['timeoutSeconds']);
     if (seconds < 1 || seconds > timeoutMaxSeconds) {
       const detail = `the timeout value must be between 1 and ${timeoutMaxSeconds} seconds`;

@@ -8,13 +8,13 @@ import { mustParseQuantity, quantityMilliValue } from '../formats/quantity.ts';
  * Defaults and validates `spec.behavior`, which limits how fast a HorizontalPodAutoscaler scales up and down.
  */
 
-const tenfold = { type: 'Percent', value: 100, periodSeconds: 15 };
+const percentPolicy = { type: 'Percent', value: 100, periodSeconds: 15 };
 const upRules = {
   stabilizationWindowSeconds: 0,
   selectPolicy: 'Max',
-  policies: [{ type: 'Pods', value: 4, periodSeconds: 15 }, tenfold],
+  policies: [{ type: 'Pods', value: 4, periodSeconds: 15 }, percentPolicy],
 };
-const downRules = { selectPolicy: 'Max', policies: [tenfold] };
+const downRules = { selectPolicy: 'Max', policies: [percentPolicy] };
 
 /** Fills in the default rules for both directions wherever `behavior` leaves a field unset. */
 export function defaultBehavior(behavior: JsonMap): JsonMap {
@@ -30,9 +30,9 @@ const selections = ['Disabled', 'Max', 'Min'];
 const policyTypes = ['Percent', 'Pods'];
 
 export function checkBehavior(behavior: unknown, path: string, errors: FieldErrors): void {
-  for (const way of ['scaleUp', 'scaleDown']) {
-    const rules = mapOf(behavior)[way];
-    if (isMap(rules)) checkRules(rules, `${path}.${way}`, errors);
+  for (const direction of ['scaleUp', 'scaleDown']) {
+    const rules = mapOf(behavior)[direction];
+    if (isMap(rules)) checkRules(rules, `${path}.${direction}`, errors);
   }
 }
 

@@ -57,20 +57,20 @@ function converted(
   return result;
 }
 
-function toOld(source: JsonMap, names: Names): JsonMap {
+function toV1(source: JsonMap, names: Names): JsonMap {
   const result: Record<string, unknown> = {};
-  for (const [place, name] of Object.entries(names)) {
-    const [first = '', second] = place.split('.');
+  for (const [fieldPath, name] of Object.entries(names)) {
+    const [first = '', second] = fieldPath.split('.');
     result[name] = second === undefined ? source[first] : mapOf(source[first])[second];
   }
   return result;
 }
 
-function fromOld(source: JsonMap, names: Names): JsonMap {
+function fromV1(source: JsonMap, names: Names): JsonMap {
   const result: Record<string, Record<string, unknown> | unknown> = {};
-  for (const [place, name] of Object.entries(names)) {
+  for (const [fieldPath, name] of Object.entries(names)) {
     if (source[name] === undefined) continue;
-    const [first = '', second] = place.split('.');
+    const [first = '', second] = fieldPath.split('.');
     if (second === undefined) result[first] = source[name];
     else result[first] = { ...mapOf(result[first]), [second]: source[name] };
   }
@@ -88,18 +88,18 @@ function withTargetType(source: JsonMap): JsonMap {
     : { ...source, target: { type: 'Value', value, ...target } };
 }
 
-export function toOldMetric(metric: JsonMap): JsonMap {
-  return converted(metric, specNames, toOld);
+export function toV1Metric(metric: JsonMap): JsonMap {
+  return converted(metric, specNames, toV1);
 }
 
-export function fromOldMetric(metric: JsonMap): JsonMap {
-  return converted(metric, specNames, (source, names) => withTargetType(fromOld(source, names)));
+export function fromV1Metric(metric: JsonMap): JsonMap {
+  return converted(metric, specNames, (source, names) => withTargetType(fromV1(source, names)));
 }
 
-export function toOldState(state: JsonMap): JsonMap {
-  return converted(state, statusNames, toOld);
+export function toV1MetricStatus(state: JsonMap): JsonMap {
+  return converted(state, statusNames, toV1);
 }
 
-export function fromOldState(state: JsonMap): JsonMap {
-  return converted(state, statusNames, fromOld);
+export function fromV1MetricStatus(state: JsonMap): JsonMap {
+  return converted(state, statusNames, fromV1);
 }

@@ -4,7 +4,7 @@ import type { Conversion } from '../kinds/define-version.ts';
 import { parseEmbeddedJson } from '../formats/nesting.ts';
 import { canonicalize } from '../schema/canonical.ts';
 import { fromInternalForm, internalForm } from '../schema/internal-form.ts';
-import { fromOldMetric, fromOldState, toOldMetric, toOldState } from './v1-metrics.ts';
+import { fromV1Metric, fromV1MetricStatus, toV1Metric, toV1MetricStatus } from './v1-metrics.ts';
 
 /**
  * Converts HorizontalPodAutoscalers to and from autoscaling/v1, which supports only CPU utilization. All
@@ -30,9 +30,12 @@ export const version1: Conversion = {
         },
       },
       {
-        metrics: listText(metrics.filter((metric) => !isCpuShare(metric)).map(toOldMetric), 'MetricSpec'),
+        metrics: listText(
+          metrics.filter((metric) => !isCpuUtilization(metric)).map(toV1Metric),
+          'MetricSpec',
+        ),
         behavior: behavior === undefined ? '' : JSON.stringify(internalForm(behavior, behaviorType)),
-        'current-metrics': listText(states.map(toOldState), 'MetricStatus'),
+        'current-metrics': listText(states.map(toV1MetricStatus), 'MetricStatus'),
         conditions: listText(listOf(conditions).map(mapOf), 'HorizontalPodAutoscalerCondition'),
       },
     );
@@ -43,8 +46,8 @@ export const version1: Conversion = {
     const textOfPart = (name: string): unknown => annotations[prefix + name];
     const { targetCPUUtilizationPercentage: target, ...spec } = mapOf(object['spec']);
     const { currentCPUUtilizationPercentage: current, ...status } = mapOf(object['status']);
-    const metrics = listIn(textOfPart('metrics'), 'MetricSpec').map(fromOldMetric);
-    const states = listIn(textOfPart('current-metrics'), 'MetricStatus').map(fromOldState);
+    const metrics = listIn(textOfPart('metrics'), 'MetricSpec').map(fromV1Metric);
+    const states = listIn(textOfPart('current-metrics'), 'MetricStatus').map(fromV1MetricStatus);
     const resource = (part: JsonMap): JsonMap => ({ type: 'Resource', resource: { name: 'cpu', ...part } });
     if (target !== undefined)
       metrics.push(resource({ target: { type: 'Utilization', averageUtilization: target } }));
@@ -89,7 +92,7 @@ function isCpu(metric: JsonMap): boolean {
   return metric['type'] === 'Resource' && mapOf(metric['resource'])['name'] === 'cpu';
 }
 
-function isCpuShare(metric: JsonMap): boolean {
+function isCpuUtilization(metric: JsonMap): boolean {
   return isCpu(metric) && valueOf(metric, 'target')['averageUtilization'] !== undefined;
 }
 
@@ -98,21 +101,23 @@ function valueOf(metric: JsonMap | undefined, field: string): JsonMap {
 }
 
 function listText(list: readonly JsonMap[], type: string): string {
-  return list.length === 0 ? '' : JSON.stringify(list.map((item) => inForm(item, `autoscaling/v1.${type}`)));
+  return list.length === 0
+    ? ''
+    : JSON.stringify(list.map((item) => canonicalOf(item, `autoscaling/v1.${type}`)));
 }
 
 /** Parses `text` as a list of the given type. Returns an empty list if it is invalid. */
 function listIn(text: unknown, type: string): readonly JsonMap[] {
-  const items = listOf(parsed(text)).map((item) => inForm(item, `autoscaling/v1.${type}`));
+  const items = listOf(parsed(text)).map((item) => canonicalOf(item, `autoscaling/v1.${type}`));
   return items.every((item) => item !== undefined) ? items : [];
 }
 
 function behaviorIn(text: unknown): JsonMap | undefined {
   const value = parsed(text);
-  return isMap(value) ? inForm(fromInternalForm(value, behaviorType), behaviorType) : undefined;
+  return isMap(value) ? canonicalOf(fromInternalForm(value, behaviorType), behaviorType) : undefined;
 }
 
-function inForm(value: unknown, type: string): JsonMap | undefined {
+function canonicalOf(value: unknown, type: string): JsonMap | undefined {
   const result = canonicalize(value, type);
   return result.ok ? result.value.value : undefined;
 }

@@ -21,7 +21,7 @@ export function oldItems(schema: JsonMap, old: unknown): (item: unknown) => unkn
 }
 
 /** Reports whether an update left a value unchanged. The order of a list of type `map` is ignored. */
-export function isAsBefore(schema: JsonMap, value: unknown, old: unknown): boolean {
+export function isUnchangedValue(schema: JsonMap, value: unknown, old: unknown): boolean {
   return equalJson(value, old) || isReordered(schema, value, old);
 }
 

@@ -155,7 +155,7 @@ export class CustomStrategy implements Strategy {
     if (this.#rules === 'none') return errors;
     if (!errors.some(({ type }) => blocking.has(type))) {
       const verdict = runRules(this.#rules, value, old);
-      for (const sentence of verdict.warnings) warn?.(sentence);
+      for (const warning of verdict.warnings) warn?.(warning);
       return [...errors, ...verdict.errors];
     }
     const detail =

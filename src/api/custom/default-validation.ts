@@ -18,11 +18,11 @@ export function validateDefaults(root: JsonMap, field: string): readonly FieldEr
 function checkDefaults(schema: JsonMap, field: string, isInMetadata: boolean, errors: FieldErrors): void {
   const { default: value, items } = schema;
   if (value !== undefined && value !== null) {
-    const place = `${field}.default`;
+    const defaultPath = `${field}.default`;
     if (!isInMetadata && hasUnknownFields(value, schema))
-      errors.invalid(place, 'must not have unknown fields', value);
-    const embedded = validateEmbedded(schema, value, place);
-    errors.addAll(embedded.length > 0 ? embedded : validateValue(schema, value, place));
+      errors.invalid(defaultPath, 'must not have unknown fields', value);
+    const embedded = validateEmbedded(schema, value, defaultPath);
+    errors.addAll(embedded.length > 0 ? embedded : validateValue(schema, value, defaultPath));
   }
   if (isMap(items)) checkDefaults(items, `${field}.items`, isInMetadata, errors);
   const isResource = schema['x-kubernetes-embedded-resource'] === true;

@@ -153,7 +153,7 @@ function checkVersionParts(part: JsonMap, field: string, schema: JsonMap, errors
 
 function checkVersionsTogether(versions: readonly JsonMap[], errors: FieldErrors): void {
   const names = versions.map((version) => version['name']);
-  const refuse = (detail: string): void => {
+  const reject = (detail: string): void => {
     const type = 'apiextensions.k8s.io/v1.CustomResourceDefinitionVersion';
     errors.invalid(
       'spec.versions',
@@ -161,9 +161,9 @@ function checkVersionsTogether(versions: readonly JsonMap[], errors: FieldErrors
       versions.map((version) => nullWhenEmpty(internalForm(version, type))),
     );
   };
-  if (new Set(names).size < names.length) refuse('must contain unique version names');
+  if (new Set(names).size < names.length) reject('must contain unique version names');
   if (versions.filter((version) => version['storage'] === true).length !== 1) {
-    refuse('must have exactly one version marked as storage version');
+    reject('must have exactly one version marked as storage version');
   }
 }
 
@@ -191,18 +191,18 @@ function checkDeprecationWarning(version: JsonMap, field: string, errors: FieldE
     errors.invalid(field, `must be <= ${warningLengthMax} characters long`, text);
   }
   if (text === '') errors.invalid(field, 'must not be an empty string', text);
-  const stranger = /[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/u.exec(text);
-  if (stranger !== null) {
-    const detail = `must only contain printable UTF-8 characters; non-printable character found at index ${utf8Length(text.slice(0, stranger.index))}`;
+  const nonPrintable = /[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/u.exec(text);
+  if (nonPrintable !== null) {
+    const detail = `must only contain printable UTF-8 characters; non-printable character found at index ${utf8Length(text.slice(0, nonPrintable.index))}`;
     errors.invalid(field, detail, text);
   }
 }
 
 function checkNames(names: JsonMap, field: string, errors: FieldErrors): void {
-  const check = (place: string, name: string, shown = name, prefix = ''): void => {
+  const check = (fieldPath: string, name: string, shown = name, prefix = ''): void => {
     // A single name is optional, but a list item may not be empty.
-    const problems = name === '' && !place.endsWith(']') ? [] : dns1035LabelProblems(name);
-    if (problems.length > 0) errors.invalid(`${field}.${place}`, prefix + problems.join(','), shown);
+    const problems = name === '' && !fieldPath.endsWith(']') ? [] : dns1035LabelProblems(name);
+    if (problems.length > 0) errors.invalid(`${field}.${fieldPath}`, prefix + problems.join(','), shown);
   };
   const mixed = 'may have mixed case, but should otherwise match: ';
   for (const part of ['plural', 'singular']) check(part, textOf(names[part]));
@@ -243,18 +243,18 @@ function checkSimplePath(path: string, field: string, errors: FieldErrors): bool
 }
 
 function checkScale(scale: JsonMap, field: string, errors: FieldErrors): void {
-  const check = (name: string, places: readonly string[], where: string): void => {
+  const check = (name: string, prefixes: readonly string[], where: string): void => {
     const path = textOf(scale[name]);
     if (!checkSimplePath(path, `${field}.${name}`, errors)) return;
-    if (places.some((place) => path.startsWith(place))) return;
+    if (prefixes.some((fieldPath) => path.startsWith(fieldPath))) return;
     errors.invalid(`${field}.${name}`, `should be a json path under ${where}`, path);
   };
-  for (const [name, place] of [
+  for (const [name, fieldPath] of [
     ['specReplicasPath', '.spec'],
     ['statusReplicasPath', '.status'],
   ] as const) {
     if (textOf(scale[name]) === '') errors.required(`${field}.${name}`);
-    else check(name, [`${place}.`], place);
+    else check(name, [`${fieldPath}.`], fieldPath);
   }
   if (textOf(scale['labelSelectorPath']) !== '') {
     check('labelSelectorPath', ['.spec.', '.status.'], 'either .spec or .status');
@@ -266,12 +266,12 @@ const selectableFieldsMax = 8;
 function checkSelectableFields(
   fields: readonly JsonMap[],
   schema: JsonMap,
-  place: string,
+  fieldPath: string,
   errors: FieldErrors,
 ): void {
   const seen = new Set<string>();
   for (const [index, { jsonPath }] of fields.entries()) {
-    const field = `${place}[${index}].jsonPath`;
+    const field = `${fieldPath}[${index}].jsonPath`;
     if (textOf(jsonPath) === '') {
       errors.required(field);
       continue;
@@ -291,7 +291,7 @@ function checkSelectableFields(
     if (seen.has(text)) errors.duplicate(field, jsonPath);
     seen.add(text);
   }
-  if (seen.size > selectableFieldsMax) errors.tooMany(place, seen.size, selectableFieldsMax);
+  if (seen.size > selectableFieldsMax) errors.tooMany(fieldPath, seen.size, selectableFieldsMax);
 }
 
 const reviewVersions = ['v1', 'v1beta1'];
@@ -308,18 +308,18 @@ function checkConversion(conversion: unknown, errors: FieldErrors): void {
     if (versions.length > 0) errors.forbidden(`${field}.conversionReviewVersions`, detail);
     return;
   }
-  const place = `${field}.webhookClientConfig`;
-  if (!isMap(clientConfig)) errors.required(place, 'required when strategy is set to Webhook');
-  else checkClientConfig(clientConfig, place, errors);
-  const versionsPlace = `${field}.conversionReviewVersions`;
-  if (versions.length === 0) errors.required(versionsPlace);
+  const fieldPath = `${field}.webhookClientConfig`;
+  if (!isMap(clientConfig)) errors.required(fieldPath, 'required when strategy is set to Webhook');
+  else checkClientConfig(clientConfig, fieldPath, errors);
+  const versionsPath = `${field}.conversionReviewVersions`;
+  if (versions.length === 0) errors.required(versionsPath);
   for (const [index, version] of versions.entries()) {
     if (isRepeatedAt(versions, index))
-      errors.invalid(`${versionsPlace}[${index}]`, 'duplicate version', version);
-    else errors.problems(`${versionsPlace}[${index}]`, version, dns1035LabelProblems(version));
+      errors.invalid(`${versionsPath}[${index}]`, 'duplicate version', version);
+    else errors.problems(`${versionsPath}[${index}]`, version, dns1035LabelProblems(version));
   }
   if (versions.length > 0 && !versions.some((version) => reviewVersions.includes(version))) {
-    errors.invalid(versionsPlace, `must include at least one of ${reviewVersions.join(', ')}`, versions);
+    errors.invalid(versionsPath, `must include at least one of ${reviewVersions.join(', ')}`, versions);
   }
 }
 

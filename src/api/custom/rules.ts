@@ -11,7 +11,7 @@ import type { FieldError, FieldErrorType } from '../validation/field-error.ts';
 import { FieldErrors } from '../validation/field-errors.ts';
 import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
-import { isAsBefore, oldItems } from './correlation.ts';
+import { isUnchangedValue, oldItems } from './correlation.ts';
 import { compileRule } from './rule.ts';
 import type { Rule } from './rule.ts';
 
@@ -78,7 +78,7 @@ export function runRules(tree: RuleTree, value: unknown, old?: unknown): Verdict
     '',
     value,
     old,
-    old === undefined ? () => false : () => isAsBefore(tree.schema, value, old),
+    old === undefined ? () => false : () => isUnchangedValue(tree.schema, value, old),
   );
   return { errors: run.errors.list, warnings: run.warnings.list };
 }
@@ -156,7 +156,7 @@ class RulesRun {
       path,
       value,
       old,
-      old === undefined ? isUnchanged : () => isAsBefore(tree.schema, value, old),
+      old === undefined ? isUnchanged : () => isUnchangedValue(tree.schema, value, old),
     );
   }
 

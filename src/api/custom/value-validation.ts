@@ -7,7 +7,7 @@ import type { JsonMap } from '../formats/json.ts';
 import { isJsonNumber, stringifyJson } from '../formats/large-integers.ts';
 import { hasStringFormat } from '../formats/string-formats.ts';
 import { charge } from '../validation/work-budget.ts';
-import { isAsBefore, oldItems } from './correlation.ts';
+import { isUnchangedValue, oldItems } from './correlation.ts';
 
 /** Marks that there is no old value, or none that can be correlated with the new one. */
 const nothing = Symbol('nothing');
@@ -37,7 +37,7 @@ class Validation {
   check(schema: JsonMap, value: unknown, name: string, old: unknown): readonly FieldError[] {
     charge(workOf(schema, value) + name.length * workPerCharacter);
     this.#looks++;
-    if (old !== nothing && isAsBefore(schema, value, old)) return [];
+    if (old !== nothing && isUnchangedValue(schema, value, old)) return [];
     const errors = new FieldErrors();
     const wrongType = typeProblem(schema, value);
     if (wrongType !== undefined) {
