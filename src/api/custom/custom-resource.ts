@@ -5,7 +5,7 @@ import type { Resource, Subresource, Verb } from '../meta/resource.ts';
 import { columnsOf } from './columns.ts';
 import { CustomStrategy } from './custom-strategy.ts';
 import { parseJsonPath } from './json-path.ts';
-import { formsOf, storedAs } from './storage-conversion.ts';
+import { versionSchemasOf, storedAs } from './storage-conversion.ts';
 import { compareVersions } from './version-order.ts';
 
 /**
@@ -51,7 +51,7 @@ export function resourceOf(definition: JsonMap, versionName: string): Resource {
   const kind = textOf(names['kind']);
   const plural = textOf(names['plural']);
   const [seen, stored] = [`${group}/${versionName}`, `${group}/${storage}`];
-  const forms = formsOf(group, kind, versions);
+  const forms = versionSchemasOf(group, kind, versions);
   const form = must(forms(seen));
   const conversion = mapOf(spec['conversion']);
   const converts = conversion['strategy'] === 'Webhook';

@@ -7,7 +7,7 @@ import { standardFinalizers, validateObjectMeta, validateObjectMetaUpdate } from
 import type { Strategy, Warn } from '../meta/resource.ts';
 import type { ApiObject } from '../types/meta.ts';
 import { budgeted } from '../validation/work-budget.ts';
-import type { Form } from './version-schema.ts';
+import type { VersionSchema } from './version-schema.ts';
 import { growthMax } from './default-growth.ts';
 import { compileRules, runRules } from './rules.ts';
 import type { RuleTree } from './rules.ts';
@@ -16,7 +16,7 @@ import { validateEmbedded, validateListTypes } from './structure.ts';
 import { validateValue } from './value-validation.ts';
 
 interface CustomKind {
-  readonly form: Form;
+  readonly form: VersionSchema;
   readonly namespaced: boolean;
   /** Whether the status subresource is enabled. */
   readonly hasStatus: boolean;
@@ -51,7 +51,7 @@ export class CustomStrategy implements Strategy {
 
   /** @throws ApiError RequestEntityTooLarge */
   applyDefaults(object: ApiObject): ApiObject {
-    const defaulted = this.#kind.form.defaulted(inner(object));
+    const defaulted = this.#kind.form.applyDefaults(inner(object));
     if (defaulted === undefined)
       throw requestEntityTooLargeBecause(`defaults may add ${growthMax} bytes to one object`);
     return outer(defaulted);

@@ -8,7 +8,7 @@ import { stringifyJson } from '../formats/large-integers.ts';
  */
 export const growthMax = 3 * 1024 * 1024;
 /** The cost of looking up a field that can have defaults, which takes time even if nothing is added. */
-const growthPerLook = 0.5;
+const growthPerLookup = 0.5;
 
 /**
  * Estimates how many characters of JSON the defaults of a schema would add to a value, without applying them.
@@ -43,7 +43,7 @@ function growthWithin(schema: JsonMap): Growth | undefined {
   if (properties.length === 0) return undefined;
   return (value) => {
     if (!isMap(value)) return 0;
-    let sum = properties.length * growthPerLook;
+    let sum = properties.length * growthPerLookup;
     for (const { name, growth } of properties) {
       const isGiven = Object.hasOwn(value, name);
       const added = growth(isGiven ? value[name] : undefined);

@@ -7,9 +7,9 @@ import { hasStringFormat } from '../formats/string-formats.ts';
  * used it.
  */
 export function formatWarnings(definition: JsonMap, old: JsonMap | undefined): readonly string[] {
-  const told = new Set(unknownFormats(old ?? {}));
+  const alreadyUsed = new Set(unknownFormats(old ?? {}));
   return unknownFormats(definition)
-    .filter((format) => !told.has(format))
+    .filter((format) => !alreadyUsed.has(format))
     .map((format) => `unrecognized format ${JSON.stringify(format)}`);
 }
 

@@ -43,29 +43,29 @@ function nextStep(text: string): readonly [Step, number] | undefined {
   const field = fieldPattern.exec(text);
   if (field !== null) {
     const name = field[2]!.replaceAll(escapePattern, '$1');
-    if (field[1] !== '') return [(value) => everywhere(value, name), field[0].length];
+    if (field[1] !== '') return [(value) => descendantsNamed(value, name), field[0].length];
     return [name === '*' ? all : (value) => own(value, name), field[0].length];
   }
   const filter = filterPattern.exec(text);
-  if (filter !== null) return [matching(filter[1]!, filter[2], filter[3] ?? ''), filter[0].length];
+  if (filter !== null) return [filterStep(filter[1]!, filter[2], filter[3] ?? ''), filter[0].length];
   const bracket = subscriptsPattern.exec(text);
   if (bracket === null) return undefined;
   // Only the first value of a path is ever used, so the first subscript that matches is enough.
-  const choices = bracket[1]!.split(',').map((choice) => choiceOf(choice.trim()));
-  if (!choices.every((choice) => choice !== undefined)) return undefined;
-  return [(value) => firstOf(choices, value), bracket[0].length];
+  const subscripts = bracket[1]!.split(',').map((subscript) => parseSubscript(subscript.trim()));
+  if (!subscripts.every((subscript) => subscript !== undefined)) return undefined;
+  return [(value) => firstOf(subscripts, value), bracket[0].length];
 }
 
-function firstOf(choices: readonly Step[], value: unknown): readonly unknown[] {
-  for (const choice of choices) {
-    const found = choice(value);
+function firstOf(subscripts: readonly Step[], value: unknown): readonly unknown[] {
+  for (const subscript of subscripts) {
+    const found = subscript(value);
     if (found.length > 0) return found;
   }
   return [];
 }
 
 /** Parses one subscript. A quoted name is itself parsed as a path, so its dots must be escaped. */
-function choiceOf(text: string): Step | undefined {
+function parseSubscript(text: string): Step | undefined {
   const name = quotedNamePattern.exec(text)?.[1];
   if (name !== undefined) return parseJsonPath(`.${name}`);
   if (text === '*') return listOf;
@@ -73,9 +73,9 @@ function choiceOf(text: string): Step | undefined {
   if (from === undefined) return undefined;
   return (value) => {
     const list = listOf(value);
-    const placeOf = (index: string): number => Number(index) + (Number(index) < 0 ? list.length : 0);
-    const start = placeOf(from);
-    const end = to === undefined ? start + 1 : to === '' ? list.length : placeOf(to);
+    const resolveIndex = (index: string): number => Number(index) + (Number(index) < 0 ? list.length : 0);
+    const start = resolveIndex(from);
+    const end = to === undefined ? start + 1 : to === '' ? list.length : resolveIndex(to);
     if (start < 0 || end < 0 || end > list.length) return [];
     return list.slice(start, end).filter((_, index) => index % Number(stride || 1) === 0);
   };
@@ -91,22 +91,22 @@ function all(value: unknown): readonly unknown[] {
 }
 
 /** Returns the fields with this name at any depth. */
-function everywhere(value: unknown, name: string): readonly unknown[] {
-  return [...own(value, name), ...all(value).flatMap((part) => everywhere(part, name))];
+function descendantsNamed(value: unknown, name: string): readonly unknown[] {
+  return [...own(value, name), ...all(value).flatMap((part) => descendantsNamed(part, name))];
 }
 
 /**
  * Returns a step that selects the list items for which the comparison holds. Without an operator, it selects
  * the items that have the field.
  */
-function matching(path: string, operator: string | undefined, literal: string): Step {
+function filterStep(path: string, operator: string | undefined, literal: string): Step {
   const read = parseJsonPath(path) ?? (() => []);
-  const readWanted = literal.startsWith('@') ? parseJsonPath(literal.slice(1)) : () => [literalOf(literal)];
+  const readOperand = literal.startsWith('@') ? parseJsonPath(literal.slice(1)) : () => [literalOf(literal)];
   return (value) =>
     listOf(value).filter((item) => {
       const [found] = read(item);
       if (operator === undefined || found === undefined) return operator === undefined && found !== undefined;
-      return compares(found, operator, readWanted?.(item)[0]);
+      return compares(found, operator, readOperand?.(item)[0]);
     });
 }
 
@@ -117,11 +117,11 @@ function literalOf(text: string): unknown {
   return exactNumber(text);
 }
 
-function compares(found: unknown, operator: string, wanted: unknown): boolean {
-  if (operator === '==') return equalJson(found, wanted);
-  if (operator === '!=') return !equalJson(found, wanted);
-  if (typeof found !== typeof wanted && !(isJsonNumber(found) && isJsonNumber(wanted))) return false;
-  const [a, b] = [found as number, wanted as number];
+function compares(found: unknown, operator: string, operand: unknown): boolean {
+  if (operator === '==') return equalJson(found, operand);
+  if (operator === '!=') return !equalJson(found, operand);
+  if (typeof found !== typeof operand && !(isJsonNumber(found) && isJsonNumber(operand))) return false;
+  const [a, b] = [found as number, operand as number];
   if (operator === '<') return a < b;
   if (operator === '<=') return a <= b;
   return operator === '>' ? a > b : a >= b;

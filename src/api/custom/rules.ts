@@ -64,14 +64,14 @@ export function compileRules(schema: JsonMap, isResource: boolean): RuleTree | u
 }
 
 /** The result of running the rules on an object. */
-export interface Verdict {
+export interface RuleResults {
   readonly errors: readonly FieldError[];
   /** Failures that are tolerated because the update did not change the value (ratcheting). */
   readonly warnings: readonly string[];
 }
 
 /** Runs all rules on `value`. On update, `old` is the previous value. */
-export function runRules(tree: RuleTree, value: unknown, old?: unknown): Verdict {
+export function runRules(tree: RuleTree, value: unknown, old?: unknown): RuleResults {
   const run = new RulesRun();
   run.check(
     tree,
@@ -142,8 +142,8 @@ class RulesRun {
       for (const [key, item] of Object.entries(value)) {
         const property = tree.properties.get(key);
         const before = Object.hasOwn(olds, key) ? olds[key] : undefined;
-        const place = path === '' ? key : `${path}.${key}`;
-        if (property !== undefined) this.#descend(property, place, item, before, isUnchanged);
+        const fieldPath = path === '' ? key : `${path}.${key}`;
+        if (property !== undefined) this.#descend(property, fieldPath, item, before, isUnchanged);
         else if (tree.additional !== undefined)
           this.#descend(tree.additional, `${path}[${key}]`, item, before, isUnchanged);
       }
@@ -203,10 +203,10 @@ class RulesRun {
       if (!result.ok) this.#fail(rule, field, result.error, type);
       else if (result.value !== true) {
         const message = this.#messageOf(rule, variable);
-        const place = [path, rule.fieldPath].filter((part) => part !== '').join('.') || '<nil>';
+        const fieldPath = [path, rule.fieldPath].filter((part) => part !== '').join('.') || '<nil>';
         const error = errorOf(
           rule,
-          place,
+          fieldPath,
           message,
           type === 'object' || type === 'array' ? omitValue : value,
         );

@@ -23,10 +23,10 @@ export function validateSchema(schema: JsonMap, field: string, hasStatus: boolea
   if (schema['nullable'] === true) {
     errors.forbidden(`${field}.nullable`, 'nullable cannot be true at the root');
   }
-  let unfit = validateStructural(schema, field);
-  if (unfit.length === 0) unfit = validateDefaults(schema, field);
-  errors.addAll(unfit);
-  const walk = new SchemaWalk(unfit.length === 0);
+  let structuralErrors = validateStructural(schema, field);
+  if (structuralErrors.length === 0) structuralErrors = validateDefaults(schema, field);
+  errors.addAll(structuralErrors);
+  const walk = new SchemaWalk(structuralErrors.length === 0);
   walk.check(schema, { ...atRoot, field });
   errors.addAll(walk.schemaErrors.list);
   errors.addAll(walk.ruleErrors.list);
@@ -56,7 +56,7 @@ function checkRoot(schema: JsonMap, field: string, errors: FieldErrors): void {
 }
 
 /** The location of a subschema, and the restrictions that follow from it. */
-interface Place {
+interface SchemaLocation {
   readonly field: string;
   readonly isRoot: boolean;
   readonly isInMetadata: boolean;
@@ -71,7 +71,7 @@ interface Place {
   readonly cardinality: number;
 }
 
-const atRoot: Place = { field: '', isRoot: true, isInMetadata: false, cardinality: 1 };
+const atRoot: SchemaLocation = { field: '', isRoot: true, isInMetadata: false, cardinality: 1 };
 
 const types = ['array', 'boolean', 'integer', 'number', 'object', 'string'];
 const unsupported = ['additionalItems', 'patternProperties', 'definitions', 'dependencies', '$ref'];
@@ -88,18 +88,18 @@ class SchemaWalk {
     this.#checksRules = checksRules;
   }
 
-  check(schema: JsonMap, place: Place): void {
+  check(schema: JsonMap, location: SchemaLocation): void {
     const errors = this.schemaErrors;
     const errorsBefore = errors.list.length;
-    const { field } = place;
-    this.#checkStandard(schema, place);
+    const { field } = location;
+    this.#checkStandard(schema, location);
     if (schema['uniqueItems'] === true) {
       errors.forbidden(
         `${field}.uniqueItems`,
         'uniqueItems cannot be set to true since the runtime complexity becomes quadratic',
       );
     }
-    this.#checkParts(schema, place);
+    this.#checkParts(schema, location);
     if (schema['x-kubernetes-preserve-unknown-fields'] === false) {
       errors.invalid(`${field}.x-kubernetes-preserve-unknown-fields`, 'must be true or undefined', false);
     }
@@ -108,11 +108,11 @@ class SchemaWalk {
     for (const [index, rule] of rules.entries()) {
       checkRuleTexts(rule, schema, `${field}.x-kubernetes-validations[${index}]`, errors);
     }
-    const isSound = this.#checksRules && errors.list.length === errorsBefore;
-    if (isSound && rules.length > 0) this.#checkRules(rules, schema, place);
+    const isValid = this.#checksRules && errors.list.length === errorsBefore;
+    if (isValid && rules.length > 0) this.#checkRules(rules, schema, location);
   }
 
-  #checkStandard(schema: JsonMap, { field, noDefaults, isInMetadata }: Place): void {
+  #checkStandard(schema: JsonMap, { field, noDefaults, isInMetadata }: SchemaLocation): void {
     const errors = this.schemaErrors;
     const type = textOf(schema['type']);
     if (type !== '' && !types.includes(type)) errors.notSupported(`${field}.type`, type, types);
@@ -137,10 +137,10 @@ class SchemaWalk {
     }
   }
 
-  #checkParts(schema: JsonMap, place: Place): void {
-    const { field, cardinality } = place;
+  #checkParts(schema: JsonMap, location: SchemaLocation): void {
+    const { field, cardinality } = location;
     const { additionalProperties, items } = schema;
-    const inside: Place = { ...place, isRoot: false };
+    const inside: SchemaLocation = { ...location, isRoot: false };
     const properties = Object.entries(mapOf(schema['properties']));
     if (additionalProperties !== undefined && additionalProperties !== true && properties.length > 0) {
       this.schemaErrors.forbidden(
@@ -152,17 +152,17 @@ class SchemaWalk {
       const noDefaults = 'inside additionalProperties applying to object metadata';
       this.check(additionalProperties, {
         ...inside,
-        ...(place.isInMetadata ? { noDefaults } : {}),
+        ...(location.isInMetadata ? { noDefaults } : {}),
         field: `${field}.additionalProperties`,
         cardinality: times(cardinality, limitOf(schema['maxProperties'])),
       });
     }
-    const hasMetadata = place.isRoot || schema['x-kubernetes-embedded-resource'] === true;
+    const hasMetadata = location.isRoot || schema['x-kubernetes-embedded-resource'] === true;
     for (const [name, property] of properties) {
-      const isInMetadata = place.isInMetadata || (hasMetadata && metadataFields.has(name));
+      const isInMetadata = location.isInMetadata || (hasMetadata && metadataFields.has(name));
       this.check(mapOf(property), {
         ...inside,
-        ...(place.isRoot && isInMetadata ? { noDefaults: `in top-level ${name}` } : {}),
+        ...(location.isRoot && isInMetadata ? { noDefaults: `in top-level ${name}` } : {}),
         isInMetadata,
         field: `${field}.properties[${name}]`,
       });
@@ -177,7 +177,7 @@ class SchemaWalk {
     }
     if (!isMap(items)) return;
     const uncorrelated =
-      place.uncorrelated ?? (schema['x-kubernetes-list-type'] === 'map' ? undefined : field);
+      location.uncorrelated ?? (schema['x-kubernetes-list-type'] === 'map' ? undefined : field);
     this.check(items, {
       ...inside,
       ...(uncorrelated === undefined ? {} : { uncorrelated }),
@@ -186,21 +186,21 @@ class SchemaWalk {
     });
   }
 
-  #checkRules(rules: readonly JsonMap[], schema: JsonMap, place: Place): void {
-    const isResource = place.isRoot || schema['x-kubernetes-embedded-resource'] === true;
+  #checkRules(rules: readonly JsonMap[], schema: JsonMap, location: SchemaLocation): void {
+    const isResource = location.isRoot || schema['x-kubernetes-embedded-resource'] === true;
     const declaration = declarationOf(schema, isResource);
     const errors = this.ruleErrors;
     if (declaration === undefined) {
       const detail =
         'internal error: failed to construct type information for x-kubernetes-validations rules: unable to convert structural schema to CEL declarations';
-      return errors.add('Internal', `${place.field}.x-kubernetes-validations`, undefined, detail);
+      return errors.add('Internal', `${location.field}.x-kubernetes-validations`, undefined, detail);
     }
-    const { cardinality } = place;
+    const { cardinality } = location;
     const count = Number.isFinite(cardinality) ? cardinality : maxCountOf(schema, isResource);
     for (const [index, source] of rules.entries()) {
-      const field = `${place.field}.x-kubernetes-validations[${index}]`;
+      const field = `${location.field}.x-kubernetes-validations[${index}]`;
       const rule = compileRule(source, declaration, schema, true);
-      const shown = inGo(source);
+      const shown = asGoStruct(source);
       this.#checkCost('estimated rule cost', `${field}.rule`, times(rule.program?.maxCost ?? 0, count));
       if (rule.problem !== undefined) errors.invalid(`${field}.rule`, rule.problem, shown);
       if (rule.messageProblem !== undefined) {
@@ -209,8 +209,8 @@ class SchemaWalk {
         const { maxCost } = rule.messageProgram;
         this.#checkCost('estimated messageExpression cost', `${field}.messageExpression`, maxCost);
       }
-      if (rule.isTransition && place.uncorrelated !== undefined) {
-        const detail = `oldSelf cannot be used on the uncorrelatable portion of the schema within ${place.uncorrelated}`;
+      if (rule.isTransition && location.uncorrelated !== undefined) {
+        const detail = `oldSelf cannot be used on the uncorrelatable portion of the schema within ${location.uncorrelated}`;
         errors.invalid(`${field}.rule`, detail, source['rule']);
       } else if (!rule.isTransition && source['optionalOldSelf'] !== undefined) {
         const detail = 'may not be set if oldSelf is not used in rule';
@@ -256,7 +256,7 @@ function costText(what: string, cost: number, max: number): string {
 }
 
 /** Returns a rule with the field names of the Go struct, which is how errors print it. */
-function inGo(rule: JsonMap): JsonMap {
+function asGoStruct(rule: JsonMap): JsonMap {
   return {
     Rule: textOf(rule['rule']),
     Message: textOf(rule['message']),
@@ -310,8 +310,8 @@ function checkSetItems(items: JsonMap, field: string, errors: FieldErrors): void
 }
 
 function checkMapItems(items: unknown, keys: readonly string[], field: string, errors: FieldErrors): void {
-  const place = `${field}.x-kubernetes-list-map-keys`;
-  if (keys.length === 0) errors.required(place, 'must not be empty if x-kubernetes-list-type is map');
+  const location = `${field}.x-kubernetes-list-map-keys`;
+  if (keys.length === 0) errors.required(location, 'must not be empty if x-kubernetes-list-type is map');
   if (!isMap(items))
     return errors.required(`${field}.items`, 'must have a schema if x-kubernetes-list-type is map');
   if (items['type'] !== 'object') {
@@ -323,9 +323,9 @@ function checkMapItems(items: unknown, keys: readonly string[], field: string, e
   const required = new Set(listOf(items['required']));
   for (const [index, key] of keys.entries()) {
     const property = properties[key];
-    if (isRepeatedAt(keys, index)) errors.invalid(place, 'must not contain duplicate entries', keys);
+    if (isRepeatedAt(keys, index)) errors.invalid(location, 'must not contain duplicate entries', keys);
     if (!isMap(property)) {
-      errors.invalid(place, 'entries must all be names of item properties', keys);
+      errors.invalid(location, 'entries must all be names of item properties', keys);
       continue;
     }
     const at = `${field}.items.properties[${key}]`;

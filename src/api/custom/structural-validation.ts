@@ -40,10 +40,10 @@ function checkSchema(schema: JsonMap, level: Level, field: string, errors: Field
     checkSchema(mapOf(property), 'field', `${field}.properties[${name}]`, errors);
   }
   if (additionalProperties !== undefined) {
-    const place = `${field}.additionalProperties`;
-    if (level === 'root') errors.forbidden(place, 'must not be used at the root');
-    if (isMap(additionalProperties)) checkSchema(additionalProperties, 'field', place, errors);
-    if (isEmbedded) errors.forbidden(place, 'must not be used if x-kubernetes-embedded-resource is set');
+    const path = `${field}.additionalProperties`;
+    if (level === 'root') errors.forbidden(path, 'must not be used at the root');
+    if (isMap(additionalProperties)) checkSchema(additionalProperties, 'field', path, errors);
+    if (isEmbedded) errors.forbidden(path, 'must not be used if x-kubernetes-embedded-resource is set');
   }
   const withIntOrString = 'must be false if x-kubernetes-int-or-string is true';
   if (isIntOrString && keepsUnknown) {
@@ -73,7 +73,7 @@ function checkSchema(schema: JsonMap, level: Level, field: string, errors: Field
 }
 
 /** Keywords that are not part of a structural schema. */
-const remarks: ReadonlySet<string> = new Set(['example', 'externalDocs']);
+const documentationKeywords: ReadonlySet<string> = new Set(['example', 'externalDocs']);
 
 /**
  * Checks the schemas of kind, apiVersion and metadata. At the root, a schema may restrict only the name and
@@ -90,9 +90,9 @@ function checkTypeMeta(properties: JsonMap, level: Level, field: string, errors:
   const { metadata } = properties;
   if (level !== 'root' || !isMap(metadata)) return;
   const { type: _type, default: _default, properties: named, ...others } = metadata;
-  const saysMore = Object.keys(others).some((name) => !remarks.has(name));
+  const hasOtherKeywords = Object.keys(others).some((name) => !documentationKeywords.has(name));
   const isForNames = Object.keys(mapOf(named)).every((name) => name === 'name' || name === 'generateName');
-  if (!isForNames || saysMore) {
+  if (!isForNames || hasOtherKeywords) {
     const detail =
       'must not specify anything other than name and generateName, but metadata is implicitly specified';
     errors.forbidden(`${field}.properties[metadata]`, detail);
@@ -160,8 +160,8 @@ function checkNested(schema: JsonMap, field: string, mayBeIntOrString: boolean, 
  * not check this for deeper junctors.
  */
 function checkCompleteness(schema: JsonMap, field: string, errors: FieldErrors): void {
-  for (const [junctor, one, place] of junctorsOf(schema)) {
-    checkMentioned(one, schema, field, `${field}.${junctor}${place}`, errors);
+  for (const [junctor, one, path] of junctorsOf(schema)) {
+    checkMentioned(one, schema, field, `${field}.${junctor}${path}`, errors);
   }
 }
 
@@ -179,21 +179,20 @@ function checkMentioned(
   where: string,
   errors: FieldErrors,
 ): void {
-  const missing = (place: string, at: string): void =>
-    errors.required(place, `because it is defined in ${at}`);
+  const missing = (path: string, at: string): void => errors.required(path, `because it is defined in ${at}`);
   if (isMap(nested['items'])) {
-    const [place, at] = [`${field}.items`, `${where}.items`];
-    if (isMap(schema['items'])) checkMentioned(nested['items'], schema['items'], place, at, errors);
-    else missing(place, at);
+    const [path, at] = [`${field}.items`, `${where}.items`];
+    if (isMap(schema['items'])) checkMentioned(nested['items'], schema['items'], path, at, errors);
+    else missing(path, at);
   }
   const properties = mapOf(schema['properties']);
   for (const [name, property] of Object.entries(mapOf(nested['properties']))) {
-    const [place, at] = [`${field}.properties[${name}]`, `${where}.properties[${name}]`];
+    const [path, at] = [`${field}.properties[${name}]`, `${where}.properties[${name}]`];
     const own = properties[name];
-    if (isMap(own)) checkMentioned(mapOf(property), own, place, at, errors);
-    else missing(place, at);
+    if (isMap(own)) checkMentioned(mapOf(property), own, path, at, errors);
+    else missing(path, at);
   }
-  for (const [junctor, one, place] of junctorsOf(nested)) {
-    checkMentioned(one, schema, field, `${where}.${junctor}${place}`, errors);
+  for (const [junctor, one, path] of junctorsOf(nested)) {
+    checkMentioned(one, schema, field, `${where}.${junctor}${path}`, errors);
   }
 }

@@ -17,8 +17,8 @@ export function validateEmbedded(schema: JsonMap, value: unknown, path: string):
     if (schema['x-kubernetes-embedded-resource'] === true) {
       errors.addAll(validateResource(value, path));
     }
-    for (const [inner, item, place] of partsOf(schema, value, path)) {
-      errors.addAll(validateEmbedded(inner, item, place));
+    for (const [inner, item, fieldPath] of partsOf(schema, value, path)) {
+      errors.addAll(validateEmbedded(inner, item, fieldPath));
     }
   } else if (Array.isArray(value) && isMap(schema['items'])) {
     for (const [index, item] of value.entries()) {
@@ -45,24 +45,24 @@ function* partsOf(
 
 function validateResource(object: JsonMap, path: string): readonly FieldError[] {
   const errors = new FieldErrors();
-  const place = (field: string): string => (path === '' ? field : `${path}.${field}`);
+  const fieldPath = (field: string): string => (path === '' ? field : `${path}.${field}`);
   for (const field of ['apiVersion', 'kind']) {
     const value = object[field];
-    if (value === undefined) errors.required(place(field));
-    else if (typeof value !== 'string') errors.invalid(place(field), 'must be a string', value);
-    else if (value === '') errors.invalid(place(field), 'must not be empty', value);
+    if (value === undefined) errors.required(fieldPath(field));
+    else if (typeof value !== 'string') errors.invalid(fieldPath(field), 'must be a string', value);
+    else if (value === '') errors.invalid(fieldPath(field), 'must not be empty', value);
   }
   const { apiVersion, kind, metadata } = object;
   if (typeof apiVersion === 'string' && apiVersion.split('/').length > 2) {
-    errors.invalid(place('apiVersion'), `unexpected GroupVersion string: ${apiVersion}`, apiVersion);
+    errors.invalid(fieldPath('apiVersion'), `unexpected GroupVersion string: ${apiVersion}`, apiVersion);
   }
   const problems = textOf(kind) === '' ? [] : dns1035LabelProblems(textOf(kind).toLowerCase());
   if (problems.length > 0) {
     const detail = `may have mixed case, but should otherwise match: ${problems.join(',')}`;
-    errors.invalid(place('kind'), detail, kind);
+    errors.invalid(fieldPath('kind'), detail, kind);
   }
   if (isMap(metadata))
-    errors.addAll(validateMetadata(metadata).map((error) => ({ ...error, field: place(error.field) })));
+    errors.addAll(validateMetadata(metadata).map((error) => ({ ...error, field: fieldPath(error.field) })));
   return errors.list;
 }
 
@@ -82,8 +82,8 @@ function validateMetadata(metadata: JsonMap): readonly FieldError[] {
 export function validateListTypes(schema: JsonMap, value: unknown, path: string): readonly FieldError[] {
   const errors = new FieldErrors();
   if (isMap(value)) {
-    for (const [inner, item, place] of partsOf(schema, value, path)) {
-      errors.addAll(validateListTypes(inner, item, place));
+    for (const [inner, item, fieldPath] of partsOf(schema, value, path)) {
+      errors.addAll(validateListTypes(inner, item, fieldPath));
     }
   } else if (Array.isArray(value)) {
     const listType = schema['x-kubernetes-list-type'];
@@ -98,10 +98,10 @@ export function validateListTypes(schema: JsonMap, value: unknown, path: string)
 }
 
 function validateListMap(schema: JsonMap, value: readonly unknown[], path: string): readonly FieldError[] {
-  const stranger = value.findIndex((item) => item !== null && !isMap(item));
-  if (stranger >= 0) {
+  const invalidIndex = value.findIndex((item) => item !== null && !isMap(item));
+  if (invalidIndex >= 0) {
     const detail = 'must be an object for an array of list-type map';
-    return [{ type: 'Invalid', field: `${path}[${stranger}]`, value: value[stranger], detail }];
+    return [{ type: 'Invalid', field: `${path}[${invalidIndex}]`, value: value[invalidIndex], detail }];
   }
   const names = listOf(schema['x-kubernetes-list-map-keys']).map(textOf);
   const keys = value.map((item) =>

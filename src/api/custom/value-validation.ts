@@ -10,7 +10,7 @@ import { charge } from '../validation/work-budget.ts';
 import { isUnchangedValue, oldItems } from './correlation.ts';
 
 /** Marks that there is no old value, or none that can be correlated with the new one. */
-const nothing = Symbol('nothing');
+const noOldValue = Symbol('nothing');
 
 /**
  * Validates `value` against an OpenAPI `schema`, with the error order and messages of kube-apiserver. `field`
@@ -21,14 +21,14 @@ export function validateValue(
   schema: JsonMap,
   value: unknown,
   field = '',
-  old: unknown = nothing,
+  old: unknown = noOldValue,
 ): readonly FieldError[] {
   return new Validation(field).check(schema, value, '', old);
 }
 
 class Validation {
   readonly #field: string;
-  #looks = 0;
+  #visits = 0;
 
   constructor(field: string) {
     this.#field = field;
@@ -36,15 +36,15 @@ class Validation {
 
   check(schema: JsonMap, value: unknown, name: string, old: unknown): readonly FieldError[] {
     charge(workOf(schema, value) + name.length * workPerCharacter);
-    this.#looks++;
-    if (old !== nothing && isUnchangedValue(schema, value, old)) return [];
+    this.#visits++;
+    if (old !== noOldValue && isUnchangedValue(schema, value, old)) return [];
     const errors = new FieldErrors();
     const wrongType = typeProblem(schema, value);
     if (wrongType !== undefined) {
       const found = wrongType.found;
       errors.add(
         'TypeInvalid',
-        this.#place(name),
+        this.#fieldPath(name),
         found,
         `${name} in body must be of type ${wrongType.wanted}: "${found}"`,
       );
@@ -59,42 +59,42 @@ class Validation {
       !schema['enum'].some((one) => one !== null && equalJson(one, value))
     ) {
       const values = schema['enum'].map((one) => (typeof one === 'string' ? one : stringifyJson(one)));
-      errors.notSupported(this.#place(name), value, values);
+      errors.notSupported(this.#fieldPath(name), value, values);
     }
     if (isMap(value)) this.#object(schema, value, name, old, errors);
     return errors.list;
   }
 
-  #place(name: string): string {
+  #fieldPath(name: string): string {
     return [this.#field, name].filter((part) => part !== '').join('.') || '<nil>';
   }
 
-  #say(errors: FieldErrors, name: string, value: unknown, what: string): void {
-    errors.invalid(this.#place(name), `${name} in body ${what}`, value);
+  #addInvalid(errors: FieldErrors, name: string, value: unknown, what: string): void {
+    errors.invalid(this.#fieldPath(name), `${name} in body ${what}`, value);
   }
 
   /** Adds an error about the value as a whole, which has no field path of its own. */
-  #sayOfWhole(errors: FieldErrors, sentence: string): void {
-    errors.invalid(this.#place(''), sentence, '');
+  #addUnscopedError(errors: FieldErrors, message: string): void {
+    errors.invalid(this.#fieldPath(''), message, '');
   }
 
   #combinations(schema: JsonMap, value: unknown, name: string, errors: FieldErrors): void {
     const results = (key: string): readonly Attempt[] =>
       listOf(schema[key]).map((one) => {
-        const before = this.#looks;
-        return { errors: this.check(mapOf(one), value, name, nothing), looks: this.#looks - before };
+        const before = this.#visits;
+        return { errors: this.check(mapOf(one), value, name, noOldValue), looks: this.#visits - before };
       });
     const shown = `"${name}"`;
     const anyOf = schema['anyOf'] === undefined ? [] : results('anyOf');
     if (anyOf.length > 0 && anyOf.every((one) => one.errors.length > 0)) {
-      this.#sayOfWhole(errors, `${shown} must validate at least one schema (anyOf)`);
+      this.#addUnscopedError(errors, `${shown} must validate at least one schema (anyOf)`);
       errors.addAll(furthest(anyOf));
     }
     const oneOf = schema['oneOf'] === undefined ? [] : results('oneOf');
     const valid = oneOf.filter((one) => one.errors.length === 0).length;
     if (oneOf.length > 0 && valid !== 1) {
       const found = valid === 0 ? 'Found none valid' : `Found ${valid} valid alternatives`;
-      this.#sayOfWhole(errors, `${shown} must validate one and only one schema (oneOf). ${found}`);
+      this.#addUnscopedError(errors, `${shown} must validate one and only one schema (oneOf). ${found}`);
       if (valid === 0) errors.addAll(furthest(oneOf));
     }
     const allOf = schema['allOf'] === undefined ? [] : results('allOf');
@@ -102,10 +102,10 @@ class Validation {
     const broken = allOf.filter((one) => one.errors.length > 0).length;
     if (broken > 0) {
       const none = broken === allOf.length ? '. None validated' : '';
-      this.#sayOfWhole(errors, `${shown} must validate all the schemas (allOf)${none}`);
+      this.#addUnscopedError(errors, `${shown} must validate all the schemas (allOf)${none}`);
     }
-    if (isMap(schema['not']) && this.check(schema['not'], value, name, nothing).length === 0) {
-      this.#sayOfWhole(errors, `${shown} must not validate the schema (not)`);
+    if (isMap(schema['not']) && this.check(schema['not'], value, name, noOldValue).length === 0) {
+      this.#addUnscopedError(errors, `${shown} must not validate the schema (not)`);
     }
   }
 
@@ -113,16 +113,16 @@ class Validation {
   #text(schema: JsonMap, value: string, name: string, errors: FieldErrors): void {
     const { maxLength, minLength, pattern } = schema;
     const length = characterCount(value);
-    if (typeof maxLength === 'number' && length > maxLength) errors.tooLong(this.#place(name), maxLength);
+    if (typeof maxLength === 'number' && length > maxLength) errors.tooLong(this.#fieldPath(name), maxLength);
     else if (typeof minLength === 'number' && length < minLength) {
-      this.#say(errors, name, value, `should be at least ${minLength} chars long`);
+      this.#addInvalid(errors, name, value, `should be at least ${minLength} chars long`);
     } else if (typeof pattern === 'string' && pattern !== '' && !compileRegex(pattern).test(value)) {
-      this.#say(errors, name, value, `should match '${pattern}'`);
+      this.#addInvalid(errors, name, value, `should match '${pattern}'`);
     }
     const format = textOf(schema['format']);
     if (format !== '' && hasStringFormat(format, value) === false) {
       const detail = `${name} in body must be of type ${format}: ${JSON.stringify(value)}`;
-      errors.add('TypeInvalid', this.#place(name), value, detail);
+      errors.add('TypeInvalid', this.#fieldPath(name), value, detail);
     }
   }
 
@@ -138,24 +138,29 @@ class Validation {
     for (const [role, number] of Object.entries(numbers)) {
       const wanted = isJsonNumber(number) ? missedRange(Number(number), type, format) : undefined;
       if (wanted !== undefined)
-        this.#sayOfWhole(errors, `${role} value must be of type ${wanted} in ${name}`);
+        this.#addUnscopedError(errors, `${role} value must be of type ${wanted} in ${name}`);
     }
     if (typeof multipleOf === 'number' && multipleOf <= 0) {
       const detail = `factor MultipleOf declared for ${name} must be positive: ${multipleOf}`;
-      errors.invalid(this.#place(name), detail, multipleOf);
+      errors.invalid(this.#fieldPath(name), detail, multipleOf);
     } else if (typeof multipleOf === 'number' && !isMultiple(value, multipleOf)) {
-      this.#say(errors, name, value, `should be a multiple of ${multipleOf}`);
+      this.#addInvalid(errors, name, value, `should be a multiple of ${multipleOf}`);
     }
     if (typeof maximum === 'number') {
       const isExclusive = schema['exclusiveMaximum'] === true;
       if (isExclusive ? value >= maximum : value > maximum) {
-        this.#say(errors, name, value, `should be less than ${isExclusive ? '' : 'or equal to '}${maximum}`);
+        this.#addInvalid(
+          errors,
+          name,
+          value,
+          `should be less than ${isExclusive ? '' : 'or equal to '}${maximum}`,
+        );
       }
     }
     if (typeof minimum === 'number') {
       const isExclusive = schema['exclusiveMinimum'] === true;
       if (isExclusive ? value <= minimum : value < minimum) {
-        this.#say(
+        this.#addInvalid(
           errors,
           name,
           value,
@@ -171,14 +176,14 @@ class Validation {
       const before = oldItems(schema, old);
       for (const [index, item] of value.entries()) {
         const known = before(item);
-        errors.addAll(this.check(items, item, `${name}[${index}]`, known === undefined ? nothing : known));
+        errors.addAll(this.check(items, item, `${name}[${index}]`, known === undefined ? noOldValue : known));
       }
     }
     if (typeof minItems === 'number' && value.length < minItems) {
-      this.#say(errors, name, value.length, `should have at least ${minItems} items`);
+      this.#addInvalid(errors, name, value.length, `should have at least ${minItems} items`);
     }
     if (typeof maxItems === 'number' && value.length > maxItems) {
-      errors.tooMany(this.#place(name), value.length, maxItems);
+      errors.tooMany(this.#fieldPath(name), value.length, maxItems);
     }
   }
 
@@ -186,24 +191,24 @@ class Validation {
     const { minProperties, maxProperties, additionalProperties } = schema;
     const count = Object.keys(value).length;
     if (typeof minProperties === 'number' && count < minProperties) {
-      this.#say(errors, name, count, `should have at least ${minProperties} properties`);
+      this.#addInvalid(errors, name, count, `should have at least ${minProperties} properties`);
     }
     if (typeof maxProperties === 'number' && count > maxProperties) {
-      errors.tooMany(this.#place(name), count, maxProperties);
+      errors.tooMany(this.#fieldPath(name), count, maxProperties);
     }
     const properties = mapOf(schema['properties']);
     for (const [key, item] of Object.entries(value)) {
       const inner = Object.hasOwn(properties, key) ? properties[key] : additionalProperties;
       const path = name === '' ? key : `${name}.${key}`;
       if (inner === false) {
-        errors.invalid(this.#place(name), `${path} in body is a forbidden property`, key);
+        errors.invalid(this.#fieldPath(name), `${path} in body is a forbidden property`, key);
       } else if (isMap(inner)) {
-        const before = isMap(old) && Object.hasOwn(old, key) ? old[key] : nothing;
+        const before = isMap(old) && Object.hasOwn(old, key) ? old[key] : noOldValue;
         errors.addAll(this.check(inner, item, path, before));
       }
     }
     for (const key of listOf(schema['required']).map(textOf)) {
-      if (!Object.hasOwn(value, key)) errors.required(this.#place(name === '' ? key : `${name}.${key}`));
+      if (!Object.hasOwn(value, key)) errors.required(this.#fieldPath(name === '' ? key : `${name}.${key}`));
     }
   }
 }

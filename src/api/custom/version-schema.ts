@@ -8,7 +8,7 @@ import type { Growth } from './default-growth.ts';
 import { withoutNulls } from './nulls.ts';
 
 /** Prunes and defaults objects according to the schema of one version. */
-export class Form {
+export class VersionSchema {
   readonly schema: JsonMap;
   readonly struct: Struct;
   readonly #growth: Growth | undefined;
@@ -19,12 +19,12 @@ export class Form {
     this.#growth = growthOf(schema);
   }
 
-  pruned(object: JsonMap): JsonMap {
+  prune(object: JsonMap): JsonMap {
     return prune(object, this.struct).value;
   }
 
   /** Applies the defaults. Returns undefined if they would make the object too large. */
-  defaulted(object: JsonMap): JsonMap | undefined {
+  applyDefaults(object: JsonMap): JsonMap | undefined {
     if ((this.#growth?.(object) ?? 0) > growthMax) return undefined;
     return withDefaults(withoutNulls(object, this.schema), this.struct);
   }

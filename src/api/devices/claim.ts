@@ -117,20 +117,20 @@ function checkRequest(request: JsonMap, path: string, errors: FieldErrors): void
   const hasAlternatives = listOf(firstAvailable).length > 0;
   const detail = 'exactly one of `exactly` or `firstAvailable` is required';
   if (hasAlternatives && isMap(exactly)) errors.invalid(path, `${detail}, but multiple fields are set`, null);
-  else if (isMap(exactly)) checkWish(exactly, `${path}.exactly`, errors);
+  else if (isMap(exactly)) checkExactRequest(exactly, `${path}.exactly`, errors);
   else if (hasAlternatives) {
     const field = `${path}.firstAvailable`;
-    checkEach(firstAvailable, alternativesMax, field, errors, (wish, at) => {
-      const wishName = textOf(wish['name']);
-      errors.problems(`${at}.name`, wishName, dnsLabelProblems(wishName));
-      checkWish(wish, at, errors);
+    checkEach(firstAvailable, alternativesMax, field, errors, (request, at) => {
+      const subrequestName = textOf(request['name']);
+      errors.problems(`${at}.name`, subrequestName, dnsLabelProblems(subrequestName));
+      checkExactRequest(request, at, errors);
     });
     checkUnique(namesOf(firstAvailable), field, errors);
   } else errors.required(path, detail);
 }
 
-function checkWish(wish: JsonMap, path: string, errors: FieldErrors): void {
-  const { deviceClassName, selectors, allocationMode, count = 0, tolerations } = wish;
+function checkExactRequest(request: JsonMap, path: string, errors: FieldErrors): void {
+  const { deviceClassName, selectors, allocationMode, count = 0, tolerations } = request;
   const className = textOf(deviceClassName);
   if (className === '') errors.required(`${path}.deviceClassName`);
   else errors.problems(`${path}.deviceClassName`, className, dnsSubdomainProblems(className));
