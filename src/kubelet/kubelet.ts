@@ -33,7 +33,7 @@ import { NodeRegistrar } from './node/registrar.ts';
 import { terminateAllPods, shuttingDown } from './node/shutdown.ts';
 import { PodAdmission } from './pod/admission.ts';
 import { NodeObjects } from './pod/objects.ts';
-import type { PodWorkerContext } from './pod/worker.ts';
+import type { PodWorkerContext } from './pod/worker-context.ts';
 import { PodWorkers } from './pod/workers.ts';
 import { EmbeddedRuntime } from './runtime/embedded-runtime.ts';
 import { ProcessIsolation } from './runtime/isolation/process-isolation.ts';

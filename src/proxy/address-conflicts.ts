@@ -1,7 +1,7 @@
 import { isIpv6 } from '../linux/command-values.ts';
 import { skipInto } from '../linux/skipped-values.ts';
 import type { SkippedValue } from '../linux/skipped-values.ts';
-import type { ProxyRule } from './proxy-table.ts';
+import type { ProxyRule } from './proxy-rule.ts';
 
 /**
  * Gives each address and port to one rule. The API lets two Services name the same external IP, and nftables

@@ -1,4 +1,4 @@
-import type { ProxyEndpoint, ProxyRule } from './proxy-table.ts';
+import type { ProxyEndpoint, ProxyRule } from './proxy-rule.ts';
 
 /** The maximum number of clients remembered per rule. Beyond it, the least recently seen is evicted. */
 const clientsMax = 10_000;

@@ -2,7 +2,7 @@ import type { Endpoint, EndpointSlice } from '../api/types/service.ts';
 import { compareStrings } from '../base/order.ts';
 import { isIpv6, parseIpAddress, parsePort } from '../linux/command-values.ts';
 import type { Skip } from '../linux/skipped-values.ts';
-import type { ProxyEndpoint } from './proxy-table.ts';
+import type { ProxyEndpoint } from './proxy-rule.ts';
 
 /** The topology of the node that the proxy runs on. */
 export interface NodeTopology {

@@ -4,7 +4,7 @@ import { isIpv6, outermostPrefixes } from '../linux/command-values.ts';
 import type { IpAddress, IpPrefix, Port } from '../linux/command-values.ts';
 import { familyOf } from '../linux/nft-family.ts';
 import type { NftObjects } from '../linux/nft-objects.ts';
-import type { ProxyEndpoint, ProxyRule } from './proxy-table.ts';
+import type { ProxyEndpoint, ProxyRule } from './proxy-rule.ts';
 
 export const tableName = cmd`kube-proxy`;
 

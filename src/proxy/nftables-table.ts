@@ -5,7 +5,8 @@ import type { NftObjects } from '../linux/nft-objects.ts';
 import { nftObjectsOf } from './nftables-rules.ts';
 import { skeletonScript } from './nftables-skeleton.ts';
 import type { NftablesCidrs } from './nftables-skeleton.ts';
-import type { ProxyRule, ProxyTableChange } from './proxy-table.ts';
+import type { ProxyRule } from './proxy-rule.ts';
+import type { ProxyTableChange } from './proxy-table.ts';
 
 /**
  * Models the proxy's nftables state and generates the scripts that update it. It performs no I/O: the caller

@@ -1,7 +1,7 @@
 import { cmd } from '../linux/command-text.ts';
 import type { CommandValue } from '../linux/command-text.ts';
 import type { IpAddress } from '../linux/command-values.ts';
-import type { ProxyRule } from './proxy-table.ts';
+import type { ProxyRule } from './proxy-rule.ts';
 
 /** Above this many individual deletions, all DNAT flows are deleted instead. */
 const searchesMax = 32;

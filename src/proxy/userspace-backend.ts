@@ -6,7 +6,8 @@ import type { Platform } from '../platform/platform.ts';
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
 import { EndpointChooser } from './endpoint-chooser.ts';
 import type { ProxyBackend } from './proxy-backend.ts';
-import type { ProxyEndpoint, ProxyRule, ProxyTableChange } from './proxy-table.ts';
+import type { ProxyEndpoint, ProxyRule } from './proxy-rule.ts';
+import type { ProxyTableChange } from './proxy-table.ts';
 import { Relay } from './relay.ts';
 
 export interface UserspaceBackendOptions {

@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { NftablesTable } from '../../src/proxy/nftables-table.ts';
-import type { ProxyRule } from '../../src/proxy/proxy-table.ts';
+import type { ProxyRule } from '../../src/proxy/proxy-rule.ts';
 import { ruleOf } from './objects.ts';
 
 const cidrs = { podCidrs: ['10.244.1.0/24'], serviceCidrs: ['10.96.0.0/16'] };

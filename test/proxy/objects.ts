@@ -1,5 +1,5 @@
 import type { Endpoint, EndpointSlice, Service } from '../../src/api/types/service.ts';
-import type { ProxyRule } from '../../src/proxy/proxy-table.ts';
+import type { ProxyRule } from '../../src/proxy/proxy-rule.ts';
 
 const metadata = {
   namespace: 'default',

@@ -1,20 +1,13 @@
 import { allContainers, allContainerStatuses } from '../../api/pods/all-containers.ts';
 import { mustParseQuantity } from '../../api/formats/quantity.ts';
-import type { Condition } from '../../api/types/meta.ts';
 import type { ResourceList } from '../../api/types/node.ts';
 import type { Container, Pod, PodStatus } from '../../api/types/pod.ts';
 import { containerResourcesOf } from './resources.ts';
 import { RuntimeError } from '../runtime/runtime.ts';
 import type { Runtime, RuntimeContainer } from '../runtime/runtime.ts';
+import type { ResizeStatus } from '../pod/status.ts';
 
 type Resources = NonNullable<Container['resources']>;
-
-/** The resources that a pod's containers currently have, and the condition of any unfinished resize. */
-export interface ResizeStatus {
-  /** The applied resources, by container name. */
-  readonly actual: ReadonlyMap<string, Resources>;
-  readonly condition: Pick<Condition, 'type' | 'status' | 'reason' | 'message'> | undefined;
-}
 
 /** Applies in-place resizes (`kubectl patch pod … --subresource resize`) to running containers. */
 export class ContainerResizer {

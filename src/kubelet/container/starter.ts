@@ -14,7 +14,7 @@ import { expandVariables, resolveEnvironment, serviceEnvironment, sourcesOf } fr
 import type { PodEvents } from '../pod/events.ts';
 import type { PodFiles } from '../pod/files.ts';
 import type { PodObjects } from '../pod/objects.ts';
-import type { PodWorkerContext } from '../pod/worker.ts';
+import type { PodWorkerContext } from '../pod/worker-context.ts';
 import { RuntimeError } from '../runtime/runtime.ts';
 import type { ContainerConfig, PodSandbox, RuntimeContainer } from '../runtime/runtime.ts';
 import { checkUnsupportedFeatures } from '../pod/unsupported.ts';

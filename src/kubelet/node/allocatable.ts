@@ -1,7 +1,7 @@
 import { formatQuantity, mustParseQuantity, quantityValue } from '../../api/formats/quantity.ts';
 import type { ResourceList } from '../../api/types/node.ts';
+import type { EvictionPolicy } from '../eviction/eviction.ts';
 import { thresholdAmount } from '../eviction/signals.ts';
-import type { KubeletOptions } from '../kubelet-options.ts';
 
 /**
  * Resources reserved for the host and the agent. This combines upstream's `systemReserved` and
@@ -13,17 +13,19 @@ export interface Reserved {
   readonly 'ephemeral-storage'?: string;
 }
 
+interface AllocatableInputs {
+  readonly capacity: ResourceList;
+  readonly reserved?: Reserved | undefined;
+  readonly eviction?: EvictionPolicy;
+}
+
 const nanosPerUnit = 1_000_000_000n;
 
 /**
  * Returns the node's allocatable resources: capacity minus reservations and hard eviction thresholds, but at
  * least 0.
  */
-export function allocatableOf({
-  capacity,
-  reserved,
-  eviction,
-}: Pick<KubeletOptions, 'capacity' | 'reserved' | 'eviction'>): ResourceList {
+export function allocatableOf({ capacity, reserved, eviction }: AllocatableInputs): ResourceList {
   const allocatable: Record<string, string> = { ...capacity };
   for (const [name, threshold = '0'] of [
     ['cpu', undefined],

@@ -12,7 +12,6 @@ import type {
   PodSpec,
   PodStatus,
 } from '../../api/types/pod.ts';
-import type { ResizeStatus } from '../container/resizer.ts';
 import { isInitialized, latestAttempts, shouldRestart } from './actions.ts';
 import type { PodSandbox, RuntimeContainer } from '../runtime/runtime.ts';
 
@@ -28,6 +27,13 @@ export interface PodFailure {
   readonly message: string;
   /** A condition to add, such as DisruptionTarget. */
   readonly condition?: Pick<Condition, 'type' | 'status' | 'reason' | 'message'>;
+}
+
+/** The resources that a pod's containers currently have, and the condition of any unfinished resize. */
+export interface ResizeStatus {
+  /** The applied resources, by container name. */
+  readonly actual: ReadonlyMap<string, NonNullable<Container['resources']>>;
+  readonly condition: Pick<Condition, 'type' | 'status' | 'reason' | 'message'> | undefined;
 }
 
 export interface PodStatusInput {

@@ -1,64 +1,33 @@
 import { parseTime } from '../../api/formats/time.ts';
-import type { ResourceList } from '../../api/types/node.ts';
 import type { Pod, PodStatus } from '../../api/types/pod.ts';
-import type { Service } from '../../api/types/service.ts';
 import { must } from '../../base/assert.ts';
-import type { ResourceClient } from '../../client/api-client.ts';
-import type { EventRecorder } from '../../client/event-recorder.ts';
-import type { Lister } from '../../client/informer.ts';
 import type { Logger } from '../../platform/logger.ts';
-import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { ContainerResizer } from '../container/resizer.ts';
-import type { ResizeStatus } from '../container/resizer.ts';
+import type { ResizeStatus } from './status.ts';
 import { ContainerStarter } from '../container/starter.ts';
 import { StartTracker, sandboxHold, volumesHold } from '../container/start-tracker.ts';
 import { ContainerStopper } from '../container/stopper.ts';
 import { containFailure, isExpectedFailure, problemOf } from '../failures.ts';
 import { readHostResolver } from '../node/host-resolver.ts';
-import type { KubeletTiming } from '../kubelet-options.ts';
 import { planPod, replacesImage } from './actions.ts';
 import type { PodAction, PodPlan } from './actions.ts';
 import { checkPodSafety } from './admission.ts';
-import type { PodAdmission } from './admission.ts';
 import { removePodCgroups } from './cgroups.ts';
 import type { PodEvents } from './events.ts';
 import { PodFiles } from './files.ts';
-import type { NodeObjects, PodObjects } from './objects.ts';
+import type { PodObjects } from './objects.ts';
 import { uidSegmentOf } from './paths.ts';
 import { PodProbers } from './probers.ts';
 import { podSandboxConfigOf } from './sandbox-config.ts';
-import type { ClusterDns } from './sandbox-config.ts';
 import { buildPodStatus, isTerminal, resourcesIn } from './status.ts';
 import type { PodFailure } from './status.ts';
 import { PodStatusWriter } from './status-writer.ts';
-import type { PodSandbox, Runtime, RuntimeContainer } from '../runtime/runtime.ts';
+import type { PodSandbox, RuntimeContainer } from '../runtime/runtime.ts';
 import { messagesDirectoryOf, TerminationMessages } from '../container/termination-messages.ts';
 import { PodVolumes } from '../volumes/pod-volumes.ts';
 import { VolumeImages } from '../volumes/volume-images.ts';
-
-/** The dependencies that all pod workers of a node share. */
-export interface PodWorkerContext {
-  readonly platform: Platform;
-  readonly pods: ResourceClient<Pod>;
-  readonly objects: NodeObjects;
-  /** The node's capacity. */
-  readonly capacity: ResourceList;
-  readonly admission: PodAdmission;
-  readonly services: Lister<Service>;
-  readonly events: EventRecorder;
-  readonly runtime: Runtime;
-  readonly runtimeName: string;
-  readonly hostIP: string;
-  readonly clusterDns: ClusterDns | undefined;
-  readonly serviceAddress: (clusterIP: string) => string;
-  /**
-   * The roots of the per-pod directories, which are named by UID. Files under `memory` are never written to
-   * disk.
-   */
-  readonly directories: { readonly disk: string; readonly memory: string };
-  readonly timing: KubeletTiming;
-}
+import type { PodWorkerContext } from './worker-context.ts';
 
 /** The pod's state in the runtime. */
 interface Observation {

@@ -4,7 +4,7 @@ import type { Service } from '../../api/types/service.ts';
 import type { Informer } from '../../client/informer.ts';
 import { containFailure } from '../failures.ts';
 import { PodWorker } from './worker.ts';
-import type { PodWorkerContext } from './worker.ts';
+import type { PodWorkerContext } from './worker-context.ts';
 import { listIfExists } from '../runtime/files.ts';
 import type { StaticPods } from './static-pods.ts';
 import type { TaskScope } from '../task-scope.ts';

@@ -23,7 +23,7 @@ import type {
   PodSandboxConfig,
   RuntimeVersion,
 } from '../runtime.ts';
-import type { SeccompFilter } from '../seccomp/seccomp.ts';
+import type { SeccompFilter } from '../seccomp/loader.ts';
 
 export const isolationLevels = ['namespaces', 'user-namespaces', 'process'] as const;
 export type IsolationLevel = (typeof isolationLevels)[number];

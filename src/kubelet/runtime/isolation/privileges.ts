@@ -8,7 +8,7 @@
  */
 
 import { lastStepArguments } from '../seccomp/loader.ts';
-import type { SeccompFilter } from '../seccomp/seccomp.ts';
+import type { SeccompFilter } from '../seccomp/loader.ts';
 import { quoteAll } from '../shell.ts';
 
 export interface Privileges {

@@ -1,4 +1,10 @@
-import type { SeccompFilter } from './seccomp.ts';
+/** A compiled filter. It must be small, because it is passed as a command-line argument. */
+export interface SeccompFilter {
+  /** The BPF program, in hexadecimal. */
+  readonly program: string;
+  /** The system call number of prctl(2) on this architecture. */
+  readonly prctl: number;
+}
 
 interface LastStep {
   /** Installing it requires CAP_SYS_ADMIN or no_new_privs. */

@@ -18,6 +18,7 @@ import type { ContainerSecurity } from '../runtime.ts';
 import { defaultProfile } from './default-profile.ts';
 import { compileFilter } from './filter.ts';
 import { lastStepArguments } from './loader.ts';
+import type { SeccompFilter } from './loader.ts';
 import { parseProfile } from './profile.ts';
 import type { SeccompProfile } from './profile.ts';
 import { architectures } from './system-calls.ts';
@@ -25,14 +26,6 @@ import type { Architecture } from './system-calls.ts';
 
 /** The directory of `Localhost` profiles, as in the upstream kubelet. */
 export const defaultProfileDirectory = '/var/lib/kubelet/seccomp';
-
-/** A compiled filter. It must be small, because it is passed as a command-line argument. */
-export interface SeccompFilter {
-  /** The BPF program, in hexadecimal. */
-  readonly program: string;
-  /** The system call number of prctl(2) on this architecture. */
-  readonly prctl: number;
-}
 
 export class Seccomp {
   readonly #platform: Platform;

@@ -1,0 +1,35 @@
+import type { ResourceList } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
+import type { Service } from '../../api/types/service.ts';
+import type { ResourceClient } from '../../client/api-client.ts';
+import type { EventRecorder } from '../../client/event-recorder.ts';
+import type { Lister } from '../../client/informer.ts';
+import type { Platform } from '../../platform/platform.ts';
+import type { KubeletTiming } from '../kubelet-options.ts';
+import type { Runtime } from '../runtime/runtime.ts';
+import type { PodAdmission } from './admission.ts';
+import type { NodeObjects } from './objects.ts';
+import type { ClusterDns } from './sandbox-config.ts';
+
+/** The dependencies that all pod workers of a node share. */
+export interface PodWorkerContext {
+  readonly platform: Platform;
+  readonly pods: ResourceClient<Pod>;
+  readonly objects: NodeObjects;
+  /** The node's capacity. */
+  readonly capacity: ResourceList;
+  readonly admission: PodAdmission;
+  readonly services: Lister<Service>;
+  readonly events: EventRecorder;
+  readonly runtime: Runtime;
+  readonly runtimeName: string;
+  readonly hostIP: string;
+  readonly clusterDns: ClusterDns | undefined;
+  readonly serviceAddress: (clusterIP: string) => string;
+  /**
+   * The roots of the per-pod directories, which are named by UID. Files under `memory` are never written to
+   * disk.
+   */
+  readonly directories: { readonly disk: string; readonly memory: string };
+  readonly timing: KubeletTiming;
+}
