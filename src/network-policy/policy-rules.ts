@@ -46,8 +46,8 @@ const directionKeywords = { ingress: cmd`ingress`, egress: cmd`egress` };
 
 /** One policy rule as nftables matches. Every combination of a peer match and a port match is allowed. */
 interface Allowance {
-  readonly whom: readonly CommandText[];
-  readonly where: readonly CommandText[];
+  readonly peerMatches: readonly CommandText[];
+  readonly portMatches: readonly CommandText[];
 }
 
 /**
@@ -93,12 +93,12 @@ export function policyObjects(
         const own = ips.filter((ip) => isOfFamily(family, ip));
         if (own.length === 0) continue;
         const rules = allowances(policy, direction, family, selected, index, skip).flatMap(
-          ({ whom, where }, i) => {
-            const accepts = where.map((port) => cmd`${port}accept`);
-            if (whom.length * where.length <= pairsMax)
-              return whom.flatMap((peerMatch) => accepts.map((accept) => cmd`${peerMatch}${accept}`));
+          ({ peerMatches, portMatches }, i) => {
+            const accepts = portMatches.map((port) => cmd`${port}accept`);
+            if (peerMatches.length * portMatches.length <= pairsMax)
+              return peerMatches.flatMap((peerMatch) => accepts.map((accept) => cmd`${peerMatch}${accept}`));
             chains.set(qualifiedName(family, cmd`${chain}/${i}`), accepts);
-            return whom.map((peerMatch) => cmd`${peerMatch}jump ${chain}/${i}`);
+            return peerMatches.map((peerMatch) => cmd`${peerMatch}jump ${chain}/${i}`);
           },
         );
         chains.set(qualifiedName(family, chain), rules);
@@ -130,7 +130,7 @@ function allowances(
   const side = cmd`${family.table} ${direction === 'ingress' ? cmd`saddr` : cmd`daddr`}`;
   return rules.map(({ peers = [], ports = [] }) => {
     const pods = index.peersOf(metadata.namespace ?? '', peers);
-    const whom =
+    const peerMatches =
       peers.length === 0
         ? [cmd``]
         : [
@@ -142,9 +142,9 @@ function allowances(
           ];
     // A named port is resolved on the destination: the selected pods for ingress, and the peers for egress.
     const listeners = direction === 'ingress' ? selected : peers.length === 0 ? index.all : pods;
-    const where =
+    const portMatches =
       ports.length === 0 ? [cmd``] : ports.flatMap((port) => portMatch(port, family, listeners, skip));
-    return { whom, where };
+    return { peerMatches, portMatches };
   });
 }
 

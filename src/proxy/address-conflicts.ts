@@ -11,28 +11,28 @@ import type { ProxyRule } from './proxy-rule.ts';
 export function withoutConflicts(rules: readonly ProxyRule[], skipped: SkippedValue[]): readonly ProxyRule[] {
   const owners = new Map(rules.map(({ key, service }) => [key, service]));
   return rules.map((rule) => {
-    const { externalAccess: entrance, service, protocol, port, clusterIP } = rule;
-    if (entrance === undefined) return rule;
+    const { externalAccess, service, protocol, port, clusterIP } = rule;
+    if (externalAccess === undefined) return rule;
     const claim = (field: string, value: string | number, key: string): boolean => {
       const owner = owners.get(key);
       if (owner === undefined) owners.set(key, service);
       else skipInto(skipped, `Service ${service}`)(field, value, `already used by Service ${owner}`);
       return owner === undefined;
     };
-    const { nodePort, restricted: guarded, ...rest } = entrance;
-    const ips = entrance.ips.filter((ip) => claim('external address', ip, `${ip}:${port}/${protocol}`));
+    const { nodePort, restricted, ...rest } = externalAccess;
+    const ips = externalAccess.ips.filter((ip) => claim('external address', ip, `${ip}:${port}/${protocol}`));
     const keepsNodePort =
       nodePort === undefined ||
       claim('nodePort', nodePort, `${isIpv6(clusterIP) ? '::' : ''}:${nodePort}/${protocol}`);
-    if (keepsNodePort && ips.length === entrance.ips.length) return rule;
+    if (keepsNodePort && ips.length === externalAccess.ips.length) return rule;
     return {
       ...rule,
       externalAccess: {
         ...rest,
         ips,
         ...(keepsNodePort && nodePort !== undefined && { nodePort }),
-        ...(guarded !== undefined && {
-          restricted: { ...guarded, ips: guarded.ips.filter((ip) => ips.includes(ip)) },
+        ...(restricted !== undefined && {
+          restricted: { ...restricted, ips: restricted.ips.filter((ip) => ips.includes(ip)) },
         }),
       },
     };

@@ -10,7 +10,7 @@ import type { ProxyBackend } from './proxy-backend.ts';
 import type { ProxyTableChange } from './proxy-table.ts';
 import { staleUdpFlows } from './udp-flows.ts';
 
-export type NftablesBackendOptions = NftablesCidrs & Omit<NftWriterOptions, 'subject' | 'whole'>;
+export type NftablesBackendOptions = NftablesCidrs & Omit<NftWriterOptions, 'subject' | 'fullScript'>;
 
 /**
  * Implements Services in the kernel, with the nftables table `kube-proxy` for IPv4 and IPv6. Each change is

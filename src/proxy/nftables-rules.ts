@@ -15,14 +15,7 @@ export const tableName = cmd`kube-proxy`;
  * thousands of Services.
  */
 export function nftObjectsOf(rule: ProxyRule, podCidrs: readonly IpPrefix[]): NftObjects {
-  const {
-    clusterIP,
-    port,
-    endpoints,
-    affinitySeconds,
-    hasOnlyRemoteEndpoints: isElsewhere,
-    externalAccess: entrance,
-  } = rule;
+  const { clusterIP, port, endpoints, affinitySeconds, hasOnlyRemoteEndpoints, externalAccess } = rule;
   const { table, address } = familyOf(clusterIP);
   const protocol = protocolKeywords[rule.protocol];
   const id = cmd`${protocol}/${addressInName(clusterIP)}/${port}`;
@@ -70,15 +63,15 @@ export function nftObjectsOf(rule: ProxyRule, podCidrs: readonly IpPrefix[]): Nf
 
   const service = endpoints.length > 0 ? cmd`service-${id}` : undefined;
   if (service !== undefined) chains.set(name(service), choose(endpoints));
-  route(clusterIP, port, service, isElsewhere === true ? cmd`drop` : rejectVerdict);
-  if (entrance === undefined) return { sets, chains, elements, shared: [...shared] };
+  route(clusterIP, port, service, hasOnlyRemoteEndpoints === true ? cmd`drop` : rejectVerdict);
+  if (externalAccess === undefined) return { sets, chains, elements, shared: [...shared] };
 
-  const { localEndpoints, nodePort, ips, restricted: guarded } = entrance;
-  const external = entrance.endpoints.length > 0 ? cmd`external-${id}` : undefined;
+  const { localEndpoints, nodePort, ips, restricted } = externalAccess;
+  const external = externalAccess.endpoints.length > 0 ? cmd`external-${id}` : undefined;
   if (external !== undefined) {
-    const isSame = JSON.stringify(entrance.endpoints) === JSON.stringify(endpoints);
+    const isSame = JSON.stringify(externalAccess.endpoints) === JSON.stringify(endpoints);
     const cluster = isSame ? cmd`service-${id}` : cmd`cluster-${id}`;
-    if (!isSame) chains.set(name(cluster), choose(entrance.endpoints));
+    if (!isSame) chains.set(name(cluster), choose(externalAccess.endpoints));
     const pods = podCidrs.filter((cidr) => familyOf(cidr).table === table);
     chains.set(
       name(external),
@@ -95,13 +88,13 @@ export function nftObjectsOf(rule: ProxyRule, podCidrs: readonly IpPrefix[]): Nf
   }
   if (nodePort !== undefined) route(undefined, nodePort, external, rejectVerdict);
   for (const ip of ips) route(ip, port, external, rejectVerdict);
-  if (guarded !== undefined) {
-    const { sourceRanges } = guarded;
+  if (restricted !== undefined) {
+    const { sourceRanges } = restricted;
     const firewall = cmd`firewall-${id}`;
     chains.set(name(firewall), [
       sourceRanges.length > 0 ? cmd`${table} saddr != ${setOf(sourceRanges)} drop` : cmd`drop`,
     ]);
-    for (const ip of guarded.ips) {
+    for (const ip of restricted.ips) {
       elements.set(cmd`${name(cmd`firewalls`)} { ${ip} . ${protocol} . ${port}`, cmd`goto ${firewall}`);
     }
   }

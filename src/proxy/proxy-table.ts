@@ -117,7 +117,7 @@ function ruleOf(
   const { sessionAffinity, internalTrafficPolicy } = service.spec;
   const { cluster, local } = selectEndpoints(portName, protocol, slices, topology, skip);
   const endpoints = internalTrafficPolicy === 'Local' ? local : cluster;
-  const entrance = externalAccessOf(service, clusterIP, servicePort, { cluster, local }, skip);
+  const externalAccess = externalAccessOf(service, clusterIP, servicePort, { cluster, local }, skip);
   return {
     key: `${clusterIP}:${port}/${protocol}`,
     service: portName === '' ? name : `${name}:${portName}`,
@@ -127,7 +127,7 @@ function ruleOf(
     ...(sessionAffinity === 'ClientIP' && { affinitySeconds: affinitySecondsOf(service, skip) }),
     endpoints,
     ...(endpoints.length === 0 && cluster.length > 0 && { hasOnlyRemoteEndpoints: true }),
-    ...(entrance !== undefined && { externalAccess: entrance }),
+    ...(externalAccess !== undefined && { externalAccess }),
   };
 }
 

@@ -20,8 +20,8 @@ export function staleUdpFlows(
     const removed = targetsOf(before).filter((ip) => !remaining.has(ip));
     const isNewlyServed = targetsOf(before).length === 0 && remaining.size > 0;
     return [
-      ...destinationFiltersOf(before).flatMap((entrance) =>
-        removed.map((ip) => [...entrance, cmd`--reply-src`, ip]),
+      ...destinationFiltersOf(before).flatMap((filter) =>
+        removed.map((ip) => [...filter, cmd`--reply-src`, ip]),
       ),
       ...(isNewlyServed ? destinationFiltersOf(before) : []),
     ];
@@ -48,16 +48,16 @@ function earlyFlows(
 }
 
 function targetsOf(rule: ProxyRule | undefined): readonly IpAddress[] {
-  const { endpoints = [], externalAccess: entrance } = rule ?? {};
-  return [...new Set([...endpoints, ...(entrance?.endpoints ?? [])].map(({ ip }) => ip))];
+  const { endpoints = [], externalAccess } = rule ?? {};
+  return [...new Set([...endpoints, ...(externalAccess?.endpoints ?? [])].map(({ ip }) => ip))];
 }
 
 function destinationFiltersOf({
   clusterIP,
   port,
-  externalAccess: entrance,
+  externalAccess,
 }: ProxyRule): readonly (readonly CommandValue[])[] {
-  const { nodePort, ips = [] } = entrance ?? {};
+  const { nodePort, ips = [] } = externalAccess ?? {};
   return [
     ...[clusterIP, ...ips].map((ip) => [cmd`--orig-dst`, ip, cmd`--orig-port-dst`, cmd`${port}`]),
     ...(nodePort === undefined ? [] : [[cmd`--orig-port-dst`, cmd`${nodePort}`]]),

@@ -114,7 +114,7 @@ describe('cluster DNS', () => {
   });
 
   it('distinguishes NXDOMAIN from a name without records of the type', async () => {
-    await expect(resolver.resolve4(`nobody.${zone}`)).rejects.toMatchObject({ code: 'ENOTFOUND' });
+    await expect(resolver.resolve4(`missing.${zone}`)).rejects.toMatchObject({ code: 'ENOTFOUND' });
     await expect(resolver.resolve4(`_tcp.web.${zone}`)).rejects.toMatchObject({ code: 'ENODATA' });
     await expect(resolver.resolve4('default.svc.cluster.local')).rejects.toMatchObject({ code: 'ENODATA' });
     expect(await resolver.resolve4('10-244-1-9.default.pod.cluster.local')).toEqual(['10.244.1.9']);
@@ -123,7 +123,7 @@ describe('cluster DNS', () => {
 
   it('returns SERVFAIL instead of NXDOMAIN until the caches have synced', async () => {
     isReady = false;
-    await expect(resolver.resolve4(`nobody.${zone}`)).rejects.toMatchObject({ code: 'ESERVFAIL' });
+    await expect(resolver.resolve4(`missing.${zone}`)).rejects.toMatchObject({ code: 'ESERVFAIL' });
     isReady = true;
   });
 });
@@ -172,19 +172,19 @@ describe('a DNS server', () => {
   it('reaches an IPv4 upstream server that follows an IPv6 one', async () => {
     const { address } = await open(zoneWith());
     const upstream = [{ host: '::1', port: address.port }, address];
-    const { resolver } = await open({ answer: () => undefined }, { upstream });
+    const { resolver } = await open({ resolve: () => undefined }, { upstream });
     expect(await resolver.resolve4(serverName)).toEqual(['10.244.1.1']);
   });
 
   it('responds with SERVFAIL to a query that throws, and keeps serving', async () => {
     const zone = zoneWith();
-    const answer = (name, type) => {
+    const resolve = (name, type) => {
       if (name.startsWith('bug.')) throw new TypeError('injected');
       return zone.resolve(name, type);
     };
     const contained = [];
     const { resolver } = await open(
-      { answer },
+      { resolve },
       { containment: { contain: (_, error) => contained.push(error.message) } },
     );
     await expect(resolver.resolve4('bug.cluster.local')).rejects.toMatchObject({ code: 'ESERVFAIL' });

@@ -54,7 +54,7 @@ describe('endpoints of a Service', () => {
       [sliceWith({ addresses: ['10.0.0.2'], nodeName: 'x' })],
       topology,
     );
-    expect(rule).toMatchObject({ endpoints: [], isElsewhere: true });
+    expect(rule).toMatchObject({ endpoints: [], hasOnlyRemoteEndpoints: true });
   });
 });
 

@@ -71,8 +71,13 @@ describe('the nftables of a Service', () => {
   });
 
   it('with external access and externalTrafficPolicy Local', () => {
-    const entrance = { nodePort: 30_080, ips: ['192.0.2.7'], endpoints: [near, far], localEndpoints: [near] };
-    expect(scriptsOf(ruleOf([near, far], { externalAccess: entrance }))).toMatchInlineSnapshot(`
+    const externalAccess = {
+      nodePort: 30_080,
+      ips: ['192.0.2.7'],
+      endpoints: [near, far],
+      localEndpoints: [near],
+    };
+    expect(scriptsOf(ruleOf([near, far], { externalAccess }))).toMatchInlineSnapshot(`
       "add chain ip service-tcp/127.96.0.10/80
       add chain ip external-tcp/127.96.0.10/80
       add rule ip service-tcp/127.96.0.10/80 numgen random mod 2 0 meta l4proto tcp dnat to 10.244.1.2:8080
@@ -91,9 +96,9 @@ describe('the nftables of a Service', () => {
   });
 
   it('with loadBalancerSourceRanges', () => {
-    const guarded = { ips: ['192.0.2.7'], sourceRanges: ['10.77.0.0/24', '192.0.2.0/24'] };
-    const entrance = { ips: ['192.0.2.7'], guarded, endpoints: [far] };
-    expect(scriptsOf(ruleOf([far], { externalAccess: entrance }))).toMatchInlineSnapshot(`
+    const restricted = { ips: ['192.0.2.7'], sourceRanges: ['10.77.0.0/24', '192.0.2.0/24'] };
+    const externalAccess = { ips: ['192.0.2.7'], restricted, endpoints: [far] };
+    expect(scriptsOf(ruleOf([far], { externalAccess }))).toMatchInlineSnapshot(`
       "add chain ip service-tcp/127.96.0.10/80
       add chain ip external-tcp/127.96.0.10/80
       add chain ip firewall-tcp/127.96.0.10/80

@@ -96,8 +96,8 @@ function proxySuite(name: string, createWorld: () => Promise<ProxyWorld>): void 
         for (const host of hosts) await echo(host);
         const both = rule(hosts);
         const localEndpoints = both.endpoints.slice(1);
-        const entrance = { nodePort: 23_482, ips: [], endpoints: both.endpoints, localEndpoints };
-        await backend.apply({ set: [{ ...both, externalAccess: entrance }], removed: [] });
+        const externalAccess = { nodePort: 23_482, ips: [], endpoints: both.endpoints, localEndpoints };
+        await backend.apply({ set: [{ ...both, externalAccess }], removed: [] });
         const outside = { host: '127.97.0.1', port: 23_482 };
         expect(await exchange(platform, 'one', outside)).toBe('127.21.0.3: one');
         expect(await exchange(platform, 'two', outside)).toBe('127.21.0.3: two');

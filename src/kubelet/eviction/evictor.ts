@@ -248,13 +248,13 @@ export class Evictor {
   }
 
   #isTerminated({ metadata, status }: Pod): boolean {
-    const isEnding = this.#options.workers.get(metadata.uid)?.isEnding ?? true;
-    return isEnding || status?.phase === 'Succeeded' || status?.phase === 'Failed';
+    const isTerminating = this.#options.workers.get(metadata.uid)?.isTerminating ?? true;
+    return isTerminating || status?.phase === 'Succeeded' || status?.phase === 'Failed';
   }
 
   #evict(pod: Pod, failure: Omit<PodFailure, 'reason'>, graceMillis: number): void {
     const worker = this.#options.workers.get(pod.metadata.uid);
-    if (worker === undefined || worker.isEnding) return;
+    if (worker === undefined || worker.isTerminating) return;
     this.#platform.logger.warn('pod evicted', {
       pod: `${pod.metadata.namespace}/${pod.metadata.name}`,
       message: failure.message,

@@ -35,7 +35,7 @@ export async function terminateAllPods({ clock, logger }: Platform, workers: Pod
     const failure = { reason: 'Terminated', message, condition: disruptionCondition(message) };
     for (const worker of chosen) worker.fail(failure, limitMillis);
     const endMillis = clock.monotonicMillis() + limitMillis;
-    while (chosen.some(({ isTerminated: isOver }) => !isOver) && clock.monotonicMillis() < endMillis)
+    while (chosen.some(({ isTerminated }) => !isTerminated) && clock.monotonicMillis() < endMillis)
       await clock.sleep(pollMillis);
   }
 }

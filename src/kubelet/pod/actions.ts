@@ -232,11 +232,11 @@ function firstAttempt({ status }: Pod, name: string): number {
  * policy might not restart is left running.
  */
 function isOutdated(
-  { pod, needsRestart: outgrown }: PodView,
+  { pod, needsRestart }: PodView,
   { name, image }: Container,
   current: RuntimeContainer,
 ): boolean {
-  return (current.image !== image || outgrown.has(current.id)) && shouldRestart(pod, name, 0);
+  return (current.image !== image || needsRestart.has(current.id)) && shouldRestart(pod, name, 0);
 }
 
 /**

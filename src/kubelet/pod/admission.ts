@@ -13,7 +13,7 @@ import { checkSysctls } from './sysctls.ts';
 /** The view of a pod worker that admission needs. */
 export interface AdmissionCandidate {
   readonly pod: Pod;
-  readonly isEnding: boolean;
+  readonly isTerminating: boolean;
 }
 
 /** Tracks the resources allocated to admitted pods, and decides whether to admit another. */
@@ -89,7 +89,7 @@ export class PodAdmission {
 
   #otherSpecs(candidate: AdmissionCandidate): readonly PodSpec[] {
     return [...this.#allocations]
-      .filter(([other]) => other !== candidate && !other.isEnding)
+      .filter(([other]) => other !== candidate && !other.isTerminating)
       .map(([, spec]) => spec);
   }
 }

@@ -134,20 +134,20 @@ export class PodWorker {
 
   /** Stops the pod and marks it Failed, without deleting it. */
   fail(failure: PodFailure, graceMillis: number): void {
-    if (this.isEnding) return;
+    if (this.isTerminating) return;
     this.#failure = { ...failure, graceMillis };
     this.#events.record('Warning', failure.reason, failure.message);
     this.#wakeup.notify();
   }
 
   /** Whether the pod is terminating or finished, so that no container may start. */
-  get isEnding(): boolean {
+  get isTerminating(): boolean {
     return isTerminal(this.#status) || this.#vanished || this.#failure !== undefined || this.#isDeleted;
   }
 
   /** Whether all containers have stopped and the final status has been written. */
   get isTerminated(): boolean {
-    return !this.#isRunning && this.isEnding && this.#writer.isDone;
+    return !this.#isRunning && this.isTerminating && this.#writer.isDone;
   }
 
   get pod(): Pod {
@@ -223,12 +223,12 @@ export class PodWorker {
     for (let pass = 0; ; pass++) {
       const now = await this.#observe();
       const { sandbox, containers } = now;
-      if (!this.isEnding) await this.#admit(now);
+      if (!this.isTerminating) await this.#admit(now);
       const remainingMillis = this.#millisToDeadline();
       if (remainingMillis <= 0) this.#failure ??= deadlineExceeded;
       const finished = this.#failure !== undefined || isTerminal(this.#status);
-      const isEnding = this.#vanished || this.#isDeleted;
-      if (!finished && !isEnding) await this.#setUpVolumes();
+      const isRemoving = this.#vanished || this.#isDeleted;
+      if (!finished && !isRemoving) await this.#setUpVolumes();
       const nowMillis = clock.monotonicMillis();
       const plan = planPod({
         pod: this.#pod,
@@ -245,7 +245,7 @@ export class PodWorker {
         nowMillis,
       });
       const isRunning = containers.some(({ state }) => state === 'Running');
-      if ((finished || isEnding) && !isRunning) await this.#volumes.tearDown();
+      if ((finished || isRemoving) && !isRunning) await this.#volumes.tearDown();
       if (plan.gone) {
         await removePodCgroups(this.#context.platform, this.#pod);
         return 'gone';
@@ -337,7 +337,7 @@ export class PodWorker {
   }
 
   #statusOf({ pod, sandbox, containers, podIPs, resizing }: Observation, terminated: boolean): PodStatus {
-    const { inPostStart: beginning } = this.#starter;
+    const { inPostStart } = this.#starter;
     return buildPodStatus({
       pod,
       allocated: this.#context.admission.allocationOf(this),
@@ -345,7 +345,7 @@ export class PodWorker {
       runtimeName: this.#context.runtimeName,
       podIPs,
       sandbox,
-      containers: containers.map((each) => (beginning.has(each.id) ? { ...each, state: 'Created' } : each)),
+      containers: containers.map((each) => (inPostStart.has(each.id) ? { ...each, state: 'Created' } : each)),
       waiting: this.#starts.waiting(this.#pod, containers),
       resizing,
       ready: this.#probers.ready,

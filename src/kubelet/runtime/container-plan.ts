@@ -8,7 +8,7 @@ import type { ContainerConfig } from './runtime.ts';
 
 export interface PlanInputs extends Pick<
   ContainerPlan,
-  'id' | 'pod' | 'ip' | 'networkPath' | 'runFolder' | 'workFolder' | 'imageMounts' | 'config'
+  'id' | 'pod' | 'ip' | 'networkPath' | 'runDirectory' | 'workDirectory' | 'imageMounts' | 'config'
 > {
   /** Undefined for the image `host`. */
   readonly image: UnpackedImage | undefined;
@@ -17,7 +17,7 @@ export interface PlanInputs extends Pick<
 }
 
 export function planContainer({ image, programPath, ...given }: PlanInputs): ContainerPlan {
-  const { config, pod, ip, workFolder } = given;
+  const { config, pod, ip, workDirectory } = given;
   const imageConfig = image?.config ?? {};
   const [program, ...rest] = commandOf(config, imageConfig);
   const { user = imageConfig.User ?? '', group } = config.security ?? {};
@@ -31,7 +31,7 @@ export function planContainer({ image, programPath, ...given }: PlanInputs): Con
     command: [must(program), ...rest],
     environment: {
       ...(image === undefined
-        ? { PATH: programPath, HOME: workFolder }
+        ? { PATH: programPath, HOME: workDirectory }
         : { PATH: defaultPath, ...Object.fromEntries(variables) }),
       ...(config.terminal === true && { TERM: 'xterm' }),
       HOSTNAME: pod.hostname ?? pod.name,
@@ -39,7 +39,7 @@ export function planContainer({ image, programPath, ...given }: PlanInputs): Con
       ...config.environment,
     },
     workingDirectory:
-      config.workingDirectory ?? (image === undefined ? workFolder : imageConfig.WorkingDir || '/'),
+      config.workingDirectory ?? (image === undefined ? workDirectory : imageConfig.WorkingDir || '/'),
     stopSignal: config.stopSignal ?? imageConfig.StopSignal ?? 'SIGTERM',
     user: group === undefined ? String(user) : `${String(user).split(':')[0] || 0}:${group}`,
   };

@@ -100,8 +100,8 @@ export class EmbeddedRuntime implements Runtime {
   }
 
   version(): Promise<RuntimeVersion> {
-    const { withholds } = this.#options.isolation;
-    return Promise.resolve({ runtimeName: 'drydock', runtimeVersion: '0.1.0', withholds });
+    const { unenforced } = this.#options.isolation;
+    return Promise.resolve({ runtimeName: 'drydock', runtimeVersion: '0.1.0', unenforced });
   }
 
   async runPodSandbox(config: PodSandboxConfig): Promise<string> {
@@ -426,8 +426,8 @@ export class EmbeddedRuntime implements Runtime {
       // By id, because the tag may have moved since the container was created.
       image: await this.#imageOf(container.imageRef),
       networkPath: await this.networkPath(sandbox.id),
-      runFolder: this.#runDirectory(container),
-      workFolder: `${this.#sandboxDirectory(sandbox.id)}/work`,
+      runDirectory: this.#runDirectory(container),
+      workDirectory: `${this.#sandboxDirectory(sandbox.id)}/work`,
       programPath: this.#options.programPath,
       ...request,
     });

@@ -4,8 +4,8 @@ import type { VolumeKind } from './volume.ts';
 /** A volume with files that expose the pod's own fields. */
 export const downwardApi: VolumeKind = {
   source: 'downwardAPI',
-  async prepare({ downwardAPI: source = {} }, setting) {
-    const payload = downwardFiles(source, source.defaultMode ?? defaultMode, setting);
+  async prepare({ downwardAPI: source = {} }, context) {
+    const payload = downwardFiles(source, source.defaultMode ?? defaultMode, context);
     return { payload, isSecret: false };
   },
 };

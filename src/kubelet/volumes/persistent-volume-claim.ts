@@ -5,8 +5,8 @@ import type { VolumeContent, VolumeKind, VolumeContext } from './volume.ts';
 /** The persistent volume that a claim is bound to. */
 export const persistentVolumeClaim: VolumeKind = {
   source: 'persistentVolumeClaim',
-  prepare({ persistentVolumeClaim: { claimName, readOnly = false } = { claimName: '' } }, setting) {
-    return resolveClaim(claimName, readOnly, setting);
+  prepare({ persistentVolumeClaim: { claimName, readOnly = false } = { claimName: '' } }, context) {
+    return resolveClaim(claimName, readOnly, context);
   },
 };
 

@@ -181,8 +181,8 @@ export class PodVolumes {
       this.#ready.set(volume.name, { path, readOnly: true, payload });
       return;
     }
-    const { path, readOnly = false, appliesFsGroup: takesGroup = false } = content;
-    if (takesGroup && !readOnly && fsGroup !== undefined)
+    const { path, readOnly = false, appliesFsGroup = false } = content;
+    if (appliesFsGroup && !readOnly && fsGroup !== undefined)
       await applyFsGroup(platform, path, fsGroup, { readOnly, policy });
     this.#ready.set(volume.name, { path, readOnly });
   }

@@ -30,29 +30,29 @@ function reasons(specs: readonly Partial<PodSpec>[], node = nodeWith('a'), cache
     { get: () => cached } as unknown as Lister<Node>,
     { get: async () => node } as unknown as ResourceClient<Node>,
   );
-  const candidates = specs.map((spec) => ({ pod: podOf({ spec }), isEnding: false }));
+  const candidates = specs.map((spec) => ({ pod: podOf({ spec }), isTerminating: false }));
   return Promise.all(
-    candidates.map(async (candidate) => (await admission.admit(candidate))?.reason ?? 'taken'),
+    candidates.map(async (candidate) => (await admission.admit(candidate))?.reason ?? 'admitted'),
   );
 }
 
 it.each<[string, string, Partial<PodSpec>[]]>([
   ['a third pod', 'OutOfpods', [{}, {}, {}]],
-  ['a third pod with a system priority', 'taken', [{}, {}, { priority: 2_000_000_000 }]],
+  ['a third pod with a system priority', 'admitted', [{}, {}, { priority: 2_000_000_000 }]],
   ['one byte too much memory', 'OutOfmemory', [requesting('memory', '1Gi'), requesting('memory', '1')]],
   ['a second GPU', 'OutOfexample.com/gpu', [requesting('example.com/gpu', '2')]],
-  ['a resource that the node does not list', 'taken', [requesting('example.com/licence', '2')]],
+  ['a resource that the node does not list', 'admitted', [requesting('example.com/licence', '2')]],
   ['another zone', 'NodeAffinity', [{ nodeSelector: { zone: 'b' } }]],
   ['another operating system', 'PodOSNotSupported', [{ os: { name: 'linux' } }, { os: { name: 'windows' } }]],
   ['a host port that is in use', 'NodePorts', [listening(), listening({ hostIP: '10.0.0.1' })]],
-  ['the same host port over UDP', 'taken', [listening(), listening({ protocol: 'UDP' })]],
+  ['the same host port over UDP', 'admitted', [listening(), listening({ protocol: 'UDP' })]],
   [
     'the same host port on another address',
-    'taken',
+    'admitted',
     [listening({ hostIP: '10.0.0.2' }), listening({ hostIP: '10.0.0.1' })],
   ],
 ])('%s: %s', async (_what, reason, specs) => {
-  expect(await reasons(specs)).toEqual([...specs.slice(1).map(() => 'taken'), reason]);
+  expect(await reasons(specs)).toEqual([...specs.slice(1).map(() => 'admitted'), reason]);
 });
 
 it('considers NoExecute taints and ignores others', async () => {
@@ -63,14 +63,14 @@ it('considers NoExecute taints and ignores others', async () => {
     ],
   });
   const tolerant = { tolerations: [{ key: 'go', operator: 'Exists' as const }] };
-  expect(await reasons([{}, tolerant], node)).toEqual(['TaintToleration', 'taken']);
+  expect(await reasons([{}, tolerant], node)).toEqual(['TaintToleration', 'admitted']);
 });
 
 it('never rejects from a stale cache, and does not overcommit while it rereads the node', async () => {
   const spec = { nodeSelector: { zone: 'b' } };
   expect(await reasons([spec, spec, spec], nodeWith('b'), nodeWith('a'))).toEqual([
-    'taken',
-    'taken',
+    'admitted',
+    'admitted',
     'OutOfpods',
   ]);
 });

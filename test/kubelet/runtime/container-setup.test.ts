@@ -370,7 +370,7 @@ describe('the setup of a container', { ...requires('namespaces', 'busybox'), tim
       // That release also left a shell between `script` and the container.
       const command = ['script', '-qefc', 'sh outside.sh; exit', '/dev/null'] as const;
       return {
-        launch: { ...launch, command, workingDirectory: plan.runFolder },
+        launch: { ...launch, command, workingDirectory: plan.runDirectory },
         place: { ...legacy, boundingSet: '-all,+kill' },
       };
     });

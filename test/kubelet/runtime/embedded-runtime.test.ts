@@ -18,7 +18,7 @@ import { runtimeCompliance } from './runtime.compliance.ts';
 import type { RuntimeSubject } from './runtime.compliance.ts';
 
 const pod = { namespace: 'default', name: 'web', uid: 'u1' };
-const plain = { survival: true, images: false, mounts: false, limits: false, rights: false };
+const plain = { survival: true, images: false, mounts: false, limits: false, security: false };
 
 runtimeCompliance('embedded, process, os', { ...plain, shell: true }, () => subjectIn(osWorld));
 runtimeCompliance('embedded, process, sim', { ...plain, shell: false }, () => subjectIn(simWorld));
@@ -35,7 +35,7 @@ describe('with namespaces', requires('namespaces'), () => {
     const request = { directory: base, toolPath, level: 'namespaces' as const };
     return (await chooseIsolation(platform, request)).isolation;
   };
-  const all = { survival: true, shell: true, images: false, mounts: true, limits: true, rights: true };
+  const all = { survival: true, shell: true, images: false, mounts: true, limits: true, security: true };
   runtimeCompliance('embedded, namespaces', all, async () =>
     subjectIn(osWorld, await (isolation ??= choose())),
   );

@@ -56,7 +56,7 @@ describe('the isolation probe', { ...requires('namespaces'), timeout: 90_000 }, 
     const { isolation, problems } = await chooseWithBroken(program, condition);
     expect(isolation.level).toBe('namespaces');
     expect(problems).toEqual({ [feature]: expect.stringContaining(`${program} is broken`) });
-    expect(isolation.withholds).toEqual(feature === 'limits' ? ['resources'] : []);
+    expect(isolation.unenforced).toEqual(feature === 'limits' ? ['resources'] : []);
   });
 });
 

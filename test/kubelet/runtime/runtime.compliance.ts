@@ -52,7 +52,7 @@ export interface RuntimeAbilities {
   /** The runtime enforces ContainerConfig.resources. */
   readonly limits: boolean;
   /** The runtime enforces ContainerConfig.security. */
-  readonly rights: boolean;
+  readonly security: boolean;
 }
 
 type Case = (subject: RuntimeSubject, runtime: Runtime) => Promise<void>;
@@ -563,7 +563,7 @@ export function runtimeCompliance(
     });
 
     describe('security', () => {
-      itIfSupported('rights', 'sets the user, groups and privileges', async (subject, runtime) => {
+      itIfSupported('security', 'sets the user, groups and privileges', async (subject, runtime) => {
         const security = {
           user: 1234,
           group: 2345,
@@ -580,7 +580,7 @@ export function runtimeCompliance(
       });
 
       itIfSupported(
-        'rights',
+        'security',
         'protects kernel settings and sensitive /proc files from root',
         async (subject, runtime) => {
           const script = 'grep -c " /proc/sys proc ro" /proc/mounts; grep -c . /proc/timer_list; true';
@@ -588,7 +588,7 @@ export function runtimeCompliance(
         },
       );
 
-      itIfUnsupported('rights', 'is rejected, or declared as unenforced', async (subject, runtime) => {
+      itIfUnsupported('security', 'is rejected, or declared as unenforced', async (subject, runtime) => {
         const security = { user: 1234 };
         const config = containerOf(subject, subject.command({ does: 'run' }), { security });
         await expectRejectedOrUnenforced(subject, runtime, 'security', config);
@@ -680,7 +680,7 @@ async function expectRejectedOrUnenforced(
   part: 'resources' | 'security',
   config: ContainerConfig,
 ): Promise<void> {
-  const { unenforced: unenforced = [] } = await runtime.version();
+  const { unenforced = [] } = await runtime.version();
   const attempt = runtime.createContainer(await runtime.runPodSandbox(subject.pod), config);
   if (unenforced.includes(part)) await attempt;
   else await expectRuntimeError(attempt, 'Unsupported', part);

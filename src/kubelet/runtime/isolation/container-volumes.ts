@@ -35,9 +35,11 @@ export async function prepareVolumes(
   plan: ContainerPlan,
   runDirectory: string,
 ): Promise<readonly Volume[]> {
-  const { workFolder, layers, imageMounts = [], config } = plan;
+  const { workDirectory, layers, imageMounts = [], config } = plan;
   const mounts = [
-    ...(layers === undefined ? [{ hostPath: workFolder, containerPath: workFolder, readOnly: false }] : []),
+    ...(layers === undefined
+      ? [{ hostPath: workDirectory, containerPath: workDirectory, readOnly: false }]
+      : []),
     ...(await writeNetworkFiles(platform, plan, runDirectory)),
     ...(config.mounts ?? []),
   ];

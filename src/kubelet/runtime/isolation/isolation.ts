@@ -32,7 +32,7 @@ export interface Isolation {
   readonly level: IsolationLevel;
   /** One sentence for users that describes what this level provides and lacks. */
   readonly description: string;
-  readonly withholds: NonNullable<RuntimeVersion['unenforced']>;
+  readonly unenforced: NonNullable<RuntimeVersion['unenforced']>;
   /** Whether seccomp filters are supported. */
   readonly supportsSeccomp: boolean;
   /** Whether containers can have their own root file system. */
@@ -74,9 +74,9 @@ export interface ContainerPlan {
   readonly environment: Readonly<Record<string, string>>;
   readonly workingDirectory: string;
   /** A directory private to the container, which exists until its exit is persisted. */
-  readonly runFolder: string;
+  readonly runDirectory: string;
   /** A directory that the pod's containers of image "host" share, at the same path as on the host. */
-  readonly workFolder: string;
+  readonly workDirectory: string;
   readonly stopSignal: string;
   /** `user` or `user:group`, as numbers or names. Empty means root. */
   readonly user: string;

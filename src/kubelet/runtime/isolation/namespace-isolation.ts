@@ -53,7 +53,7 @@ const notStarted = /^\S*(setpriv: failed to execute|env: .*: No such file|cannot
 export class NamespaceIsolation implements Isolation {
   readonly level: 'namespaces' | 'user-namespaces';
   readonly description: string;
-  readonly withholds: readonly 'resources'[];
+  readonly unenforced: readonly 'resources'[];
   readonly supportsSeccomp: boolean;
   readonly supportsImages = true;
   readonly #platform: Platform;
@@ -71,7 +71,7 @@ export class NamespaceIsolation implements Isolation {
     const limited = ['CPU', 'memory'].filter(
       (name) => cgroups !== undefined && !cgroups.missingControllers.includes(name.toLowerCase()),
     );
-    this.withholds = limited.length === 2 ? [] : ['resources'];
+    this.unenforced = limited.length === 2 ? [] : ['resources'];
     const limits =
       limited.length === 0
         ? 'no limits on CPU and memory'
@@ -217,7 +217,7 @@ export class NamespaceIsolation implements Isolation {
     if (this.#pods === undefined && sysctls.length > 0) {
       throw new RuntimeError('Unsupported', `cannot set sysctl ${sysctls.join(', ')}: the agent needs root`);
     }
-    const runDirectory = await this.#platform.files.resolve(plan.runFolder);
+    const runDirectory = await this.#platform.files.resolve(plan.runDirectory);
     const shared = await this.#pods?.ensure(pod, networkPath);
     const cgroup = cgroupOf(plan);
     return {

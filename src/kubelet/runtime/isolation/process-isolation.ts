@@ -10,7 +10,7 @@ export class ProcessIsolation implements Isolation {
   readonly level = 'process';
   readonly description =
     'containers are plain host processes: no private file system, no limits, and only the image "host"';
-  readonly withholds = ['resources', 'security'] as const;
+  readonly unenforced = ['resources', 'security'] as const;
   readonly supportsSeccomp = false;
   readonly supportsImages = false;
   readonly #platform: Platform;
@@ -20,13 +20,11 @@ export class ProcessIsolation implements Isolation {
   }
 
   unsupportedFeatures({ mounts = [], security = {} }: ContainerConfig): Promise<readonly string[]> {
-    const unsupportedMounts = mounts.filter(
-      ({ fallbackVariable: insteadVariable }) => insteadVariable === undefined,
-    );
-    const places = unsupportedMounts.map(({ containerPath }) => containerPath).join(', ');
+    const unsupportedMounts = mounts.filter(({ fallbackVariable }) => fallbackVariable === undefined);
+    const paths = unsupportedMounts.map(({ containerPath }) => containerPath).join(', ');
     const { seccompProfile = '' } = security;
     return Promise.resolve([
-      ...(unsupportedMounts.length === 0 ? [] : [`mounts (at ${places})`]),
+      ...(unsupportedMounts.length === 0 ? [] : [`mounts (at ${paths})`]),
       // RuntimeDefault is common, so it is accepted but not enforced, like the rest of `security`. A custom
       // profile is a deliberate choice, so it is rejected.
       ...(seccompProfile.startsWith('Localhost/') ? [`the seccomp profile ${seccompProfile}`] : []),
@@ -40,12 +38,12 @@ export class ProcessIsolation implements Isolation {
     if (sysctls.length > 0) {
       throw new RuntimeError('Unsupported', `cannot set sysctl ${sysctls.join(', ')}: ${this.description}`);
     }
-    const places = (config.mounts ?? []).map(({ fallbackVariable: insteadVariable = '', hostPath }) => [
-      insteadVariable,
+    const fallbacks = (config.mounts ?? []).map(({ fallbackVariable = '', hostPath }) => [
+      fallbackVariable,
       hostPath,
     ]);
     const environment: Readonly<Record<string, string>> = {
-      ...Object.fromEntries(places),
+      ...Object.fromEntries(fallbacks),
       ...plan.environment,
     };
     const place = { environment, workingDirectory, stopSignal };

@@ -42,16 +42,16 @@ export class Seccomp {
     directory = defaultProfileDirectory,
   ): Promise<Seccomp | undefined> {
     const run = async (...command: readonly [string, ...string[]]) => {
-      let said = '';
+      let text = '';
       const child = await platform.processes.spawn({
         command: ['sh', '-c', 'exec "$@"', 'drydock-seccomp', ...command],
         environment: { PATH: toolPath },
         workingDirectory: '/',
-        output: (_stream, bytes) => void (said += decodeUtf8(bytes)),
+        output: (_stream, bytes) => void (text += decodeUtf8(bytes)),
       });
-      return { ...(await child.exited), said: said.trim() };
+      return { ...(await child.exited), output: text.trim() };
     };
-    const { said: machine } = await run('uname', '-m');
+    const { output: machine } = await run('uname', '-m');
     const architecture = architectures.find((each) => each.machine === machine);
     if (architecture === undefined) {
       reportProblem(`seccomp is not supported on the architecture ${machine}`);
@@ -59,9 +59,9 @@ export class Seccomp {
     }
     const filter = { program: allowAll, prctl: must(architecture.callNumbers.get('prctl')) };
     const perl = ['setpriv', '--no-new-privs', 'perl'] as const;
-    const { exitCode, said } = await run(...perl, ...lastStepArguments({ filter }), 'true');
+    const { exitCode, output } = await run(...perl, ...lastStepArguments({ filter }), 'true');
     if (exitCode === 0) return new Seccomp(platform, architecture, directory);
-    reportProblem(exitCode === 127 ? 'perl, which installs the filters, is not installed' : said);
+    reportProblem(exitCode === 127 ? 'perl, which installs the filters, is not installed' : output);
     return undefined;
   }
 
