@@ -167,7 +167,7 @@ table ${table} ${tableName} {
     type filter hook input priority 10;
     ct state established,related accept
     meta l4proto { icmp, ipv6-icmp } accept
-    # The node's own name service: without it a policy for names would have to name every node.
+    # Always allow the node's DNS server. Otherwise a policy that allows DNS would have to list every node.
     th dport 53 accept
     ${table} saddr vmap @egress-pods
   }

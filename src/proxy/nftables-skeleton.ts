@@ -59,7 +59,7 @@ table ${table} ${tableName} {
   map firewalls { type ${destinationType} : verdict; }
 
   chain refuse {
-    # An ICMP error that comes while the client is still sending is not heard by it before its second try, a second later.
+    # Use a TCP reset, because a client misses an ICMP error that arrives during its send, and retries a second later.
     meta l4proto tcp reject with tcp reset
     reject
   }

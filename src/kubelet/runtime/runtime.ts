@@ -95,8 +95,7 @@ export interface RuntimeVersion {
   readonly runtimeVersion: string;
   /**
    * Parts of ContainerConfig that the runtime accepts but does not enforce, because nearly every pod sets
-   * them and most work without them. The node publishes this list. The runtime rejects all other unsupported
-   * settings.
+   * them and most work without them. The runtime rejects all other unsupported settings.
    */
   readonly unenforced?: readonly ('resources' | 'security')[];
 }

@@ -8,7 +8,7 @@ import type { TerminalSize } from './runtime.ts';
  */
 const script = `for wait in 0 0.05 0.2 1; do
   sleep $wait
-  # It has no line's end.
+  # The file has no final newline, so the exit status of read is ignored.
   read -r child _ <"/proc/$1/task/$1/children"
   [ -n "$child" ] && stty -F "/proc/$child/fd/0" rows "$2" cols "$3" && break
 done 2>/dev/null`;

@@ -60,7 +60,7 @@ if ! [ -e ready ]; then
   mkdir -p tools/stage bottom/etc bottom/tmp empty links nodes host
   printf '%s\\n' "$2" >tools/last-step.pl
   for tool in mount umount mkdir chown realpath setpriv env; do keep "$tool"; done
-  # The tools run among a container's files with the host's privileges. These two files would name libraries to load.
+  # The tools run in the container's root with host privileges, so they must not load libraries that these files list.
   for file in tools/ld.so tools/libc.so.*; do
     [ -e "$file" ] || continue
     LC_ALL=C sed -i 's,/etc/ld[.]so[.]preload,/.drydock/no-file1,; s,/etc/nsswitch[.]conf,/.drydock/no-file2,' "$file"
