@@ -94,7 +94,7 @@ function kubeletSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
         const isDeferred = () => status('web')?.conditions?.some(({ reason }) => reason === 'Deferred');
         await until('deferred', isDeferred);
         apply('small', { does: 'run' }, requesting('500m'));
-        await until('taken', () => container('small')?.state?.running);
+        await until('admitted', () => container('small')?.state?.running);
         api.delete('pods', 'other', 'default', 0);
         await until('room', () => !isDeferred());
       }));
@@ -151,7 +151,7 @@ function kubeletSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
         expect(container('crash')!.restartCount).toBe(before);
         api.up();
         // The count jumps in a single status write, which shows that the restarts happened during the outage.
-        await until('told', () => container('crash')!.restartCount !== before);
+        await until('reported', () => container('crash')!.restartCount !== before);
         expect(container('crash')!.restartCount).toBeGreaterThan(before + 1);
       }));
 
@@ -252,7 +252,7 @@ function kubeletSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
         await until('running', () => container('web')?.state?.running);
         api.delete('pods', 'web', 'default', 20);
         await until('gone', () => status('web') === undefined);
-        expect((await until('told', () => reported('FailedPreStopHook'))).message).toContain(
+        expect((await until('reported', () => reported('FailedPreStopHook'))).message).toContain(
           'exited with 1: no',
         );
         apply('bad', { does: 'run' }, { container: { lifecycle: { postStart: exec(2) } } });
@@ -417,9 +417,9 @@ function kubeletSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
         });
         const target = status('victim')?.conditions?.find(({ type }) => type === 'DisruptionTarget');
         expect(target).toMatchObject({ status: 'True', reason: 'TerminationByKubelet' });
-        await until('told', () => pressure() === 'True');
+        await until('reported', () => pressure() === 'True');
         apply('late', { does: 'run' });
-        await until('refused', () => status('late')?.reason === 'Evicted');
+        await until('rejected', () => status('late')?.reason === 'Evicted');
         expect(status('late')?.message).toBe('Pod was rejected: The node had condition: [MemoryPressure]. ');
         expect(container('keeper')?.state?.running).toBeDefined();
       }));

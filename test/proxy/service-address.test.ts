@@ -13,6 +13,8 @@ it.each([
 });
 
 it('rejects a local CIDR that is too small, and an invalid Service CIDR', () => {
-  expect(() => mapServiceAddress('127.96.0.1', '127.96.0.0/16', '127.97.0.0/24')).toThrow('room');
+  expect(() => mapServiceAddress('127.96.0.1', '127.96.0.0/16', '127.97.0.0/24')).toThrow(
+    'at least as large',
+  );
   expect(() => mapServiceAddress('127.96.0.1', '127.96.0.0/33', '127.97.0.0/24')).toThrow('serviceCidr');
 });

@@ -62,14 +62,14 @@ export class HostedCluster {
     return { process, ready: ready() };
   }
 
-  /** Ready when its kubelet runs. */
+  /** Ready once its kubelet has started. */
   launchAgent(host: TestHost, isNew = !this.#processes.has(host), flags: readonly string[] = []): Launched {
     const process = this.#start(host, [
       'agent',
       ...(isNew ? this.#joinFlags('--server', 'agent') : []),
       ...flags,
     ]);
-    return { process, ready: process.says('kubelet runs', startMillisMax) };
+    return { process, ready: process.says('kubelet started', startMillisMax) };
   }
 
   /** Runs a drydock command to its end. */

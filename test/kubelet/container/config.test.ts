@@ -55,7 +55,7 @@ describe('limits', () => {
   });
 });
 
-describe('rights', () => {
+describe('the security context', () => {
   it('merges the container’s settings over the pod’s', () => {
     const securityContext = { runAsUser: 1000, runAsNonRoot: true, fsGroup: 7, supplementalGroups: [8] };
     const pod = podOf({ spec: { securityContext } });

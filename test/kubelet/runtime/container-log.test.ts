@@ -15,13 +15,13 @@ import { openEmbedded } from './embedded.ts';
 const expectedStdout = Array.from({ length: 400 }, (_, i) => `${i} ${'~'.repeat((i * 37) % 700)}\n`).join('');
 
 const pieces = expectedStdout.match(/[^]{1,997}/g)!;
-const expectedStderr = pieces.map((_piece, i) => `heard ${i}\n`).join('');
+const expectedStderr = pieces.map((_piece, i) => `piece ${i}\n`).join('');
 
 /** Writes `expectedStdout` in pieces that split lines, and one numbered line on stderr for each piece. */
 async function writeOutput(self: ProgramProcess): Promise<number> {
   for (const [i, piece] of pieces.entries()) {
     self.write('stdout', piece);
-    self.write('stderr', `heard ${i}\n`);
+    self.write('stderr', `piece ${i}\n`);
     await self.platform.clock.sleep(3);
   }
   return 7;

@@ -11,19 +11,11 @@ import { imageArchive, pauseProgram } from './image-archive.ts';
 
 const run = promisify(execFile);
 const tools = resolve(import.meta.dirname, '../../../node_modules/.cache/drydock/containerd');
-const needed = ['containerd', 'containerd-shim-runc-v2', 'ctr', 'runc', 'busybox'];
 const readyMillisMax = 20_000;
 const pauseImage = 'drydock.test/pause:1';
 
 /** The busybox applets that tests use. */
 const applets = ['cat', 'cp', 'echo', 'grep', 'id', 'printf', 'sh', 'sleep', 'touch', 'true'];
-
-/** Why no private containerd can be started here, or undefined. */
-export function containerdMissing(): string | undefined {
-  if (process.getuid?.() !== 0) return 'only root can start one';
-  const missing = needed.filter((name) => !existsSync(join(tools, name)));
-  return missing.length === 0 ? undefined : `${missing.join(', ')} not found: run .ci/fetch-containerd`;
-}
 
 /**
  * A private containerd with its own root, state and socket. It shares only the kernel with any other on this

@@ -13,7 +13,7 @@ import { LoopbackNetwork } from '../../../src/kubelet/runtime/loopback-network.t
 import type { ContainerConfig, Runtime } from '../../../src/kubelet/runtime/runtime.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import type { Requirement } from '../../requirements.ts';
-import { requires } from '../../requirements.ts';
+import { isRoot, requires } from '../../requirements.ts';
 import { silent } from '../worlds.ts';
 import { Containerd } from './containerd.ts';
 import { imageLayout, tar, writeLayout } from './image-archive.ts';
@@ -26,7 +26,6 @@ export type RuntimeKind = (typeof runtimeKinds)[number];
 
 export const platform = createOsPlatform({ hostname: 'local', logger: silent });
 export const toolPath = process.env['PATH'] ?? '';
-export const isRoot = process.getuid?.() === 0;
 const busybox = '/bin/busybox';
 
 export const runtimeRequirements: Record<RuntimeKind, Requirement[]> = {

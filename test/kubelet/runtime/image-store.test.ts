@@ -1,4 +1,4 @@
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import {
   closeSync,
   existsSync,
@@ -34,7 +34,8 @@ import { InvalidLayerError } from '../../../src/kubelet/runtime/images/tar-forma
 import { readTarEntries } from '../../../src/kubelet/runtime/images/tar-reader.ts';
 import { text } from './awkward-images.ts';
 import { imageLayout, tar, writeLayout } from './image-archive.ts';
-import { isRoot, platform, removeDirectory, toolPath } from './image-runtimes.ts';
+import { platform, removeDirectory, toolPath } from './image-runtimes.ts';
+import { isRoot, requires } from '../../requirements.ts';
 
 let directory: string;
 beforeEach(() => {
@@ -60,7 +61,6 @@ async function unpack(layers: Buffer[], store?: ImageStore): Promise<readonly st
 }
 
 const layerFiles = () => readdirSync(`${directory}/images/layers`);
-const hasProgram = (name: string) => spawnSync('sh', ['-c', `command -v ${name}`]).status === 0;
 
 describe('a layer', () => {
   it('changes nothing outside its directory', async () => {
@@ -132,11 +132,14 @@ describe('a layer', () => {
     expect(readFileSync(`${top}/a`, 'utf8')).toBe('abc');
   });
 
-  it.for(['gzip', 'zstd', 'xz', 'bzip2'])('may be compressed with %s', async (program, { skip }) => {
-    skip(!hasProgram(program), `${program} is not installed`);
-    const [top] = await unpack([execFileSync(program, ['-c'], { input: tar([text('a', program)]) })]);
-    expect(readFileSync(`${top}/a`, 'utf8')).toBe(program);
-  });
+  it.for(['gzip', 'zstd', 'xz', 'bzip2'])(
+    'may be compressed with %s',
+    requires('compressors'),
+    async (program) => {
+      const [top] = await unpack([execFileSync(program, ['-c'], { input: tar([text('a', program)]) })]);
+      expect(readFileSync(`${top}/a`, 'utf8')).toBe(program);
+    },
+  );
 
   it('names the package when its decompressor is missing', async () => {
     mkdirSync(`${directory}/bin`);

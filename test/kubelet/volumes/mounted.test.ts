@@ -157,14 +157,14 @@ describe('what a container sees', requires('containerd'), () => {
   }, 60_000);
 
   it('a file that its preStop hook writes', async () => {
-    const path = join(directory, 'told');
+    const path = join(directory, 'shared');
     await mkdir(path);
-    const preStop = { exec: { command: ['sh', '-c', 'echo bye > /told/f'] } };
+    const preStop = { exec: { command: ['sh', '-c', 'echo bye > /shared/f'] } };
     const message = await terminationMessageOf(
       'hooked',
-      "trap 'cat /told/f > /dev/termination-log; exit 0' TERM; sleep 60 & wait",
-      { lifecycle: { preStop }, volumeMounts: [{ name: 'told', mountPath: '/told' }] },
-      { volumes: [{ name: 'told', hostPath: { path } }], activeDeadlineSeconds: 2 },
+      "trap 'cat /shared/f > /dev/termination-log; exit 0' TERM; sleep 60 & wait",
+      { lifecycle: { preStop }, volumeMounts: [{ name: 'shared', mountPath: '/shared' }] },
+      { volumes: [{ name: 'shared', hostPath: { path } }], activeDeadlineSeconds: 2 },
     );
     expect(message).toBe('bye\n');
     expect(await readFile(join(path, 'f'), 'utf8')).toBe('bye\n');
