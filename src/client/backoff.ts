@@ -1,3 +1,4 @@
+import { exponentialDelayMillis } from '../base/exponential-delay.ts';
 import type { Random } from '../platform/random.ts';
 
 export interface BackoffOptions {
@@ -25,8 +26,7 @@ export class Backoff {
   /** The delay before the next attempt, in (base / 2 .. max]. */
   nextMillis(): number {
     const { baseMillis, maxMillis } = this.#options;
-    const ceiling = Math.min(maxMillis, baseMillis * 2 ** Math.min(this.#failures, 32));
-    this.#failures++;
+    const ceiling = exponentialDelayMillis(baseMillis, maxMillis, this.#failures++);
     return ceiling * (1 - this.#random.float() / 2);
   }
 

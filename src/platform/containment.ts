@@ -6,6 +6,7 @@
  * applies log entries never use this: after an exception there, the member's state cannot be trusted.
  */
 
+import { exponentialDelayMillis } from '../base/exponential-delay.ts';
 import type { Metrics } from '../base/metrics.ts';
 import type { Clock } from './clock.ts';
 import type { LogFields } from './logger.ts';
@@ -54,14 +55,15 @@ export async function runContained(
   run: (signal: AbortSignal) => Promise<void>,
   signal: AbortSignal,
 ): Promise<void> {
-  for (let delayMillis = restartMillisMin; ; delayMillis = Math.min(2 * delayMillis, restartMillisMax)) {
+  for (let failures = 0; ; failures++) {
     const startedAtMillis = clock.monotonicMillis();
     try {
       return await run(signal);
     } catch (error) {
       containment.contain('background-task', error, { task });
     }
-    if (clock.monotonicMillis() - startedAtMillis > restartMillisMax) delayMillis = restartMillisMin;
+    if (clock.monotonicMillis() - startedAtMillis > restartMillisMax) failures = 0;
+    const delayMillis = exponentialDelayMillis(restartMillisMin, restartMillisMax, failures);
     if (!(await clock.sleep(delayMillis, signal))) return;
   }
 }

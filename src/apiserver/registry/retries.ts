@@ -1,4 +1,5 @@
 import { ApiError } from '../../api/meta/status.ts';
+import { exponentialDelayMillis } from '../../base/exponential-delay.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 
@@ -15,12 +16,11 @@ const delayMillisMax = 60_000;
 export class Retries {
   readonly #platform: Platform;
   readonly #delayMillis: number;
-  #backoffMillis: number;
+  #exceptions = 0;
 
   constructor(platform: Platform, delayMillis: number) {
     this.#platform = platform;
     this.#delayMillis = delayMillis;
-    this.#backoffMillis = delayMillis;
   }
 
   /** Returns the delay. It is constant after API and store errors, and doubles with each unexpected exception. */
@@ -32,12 +32,10 @@ export class Retries {
       return this.#delayMillis;
     }
     containment.contain('reconcile', error, { task: message });
-    const delayMillis = this.#backoffMillis;
-    this.#backoffMillis = Math.min(2 * delayMillis, delayMillisMax);
-    return delayMillis;
+    return exponentialDelayMillis(this.#delayMillis, delayMillisMax, this.#exceptions++);
   }
 
   succeeded(): void {
-    this.#backoffMillis = this.#delayMillis;
+    this.#exceptions = 0;
   }
 }
