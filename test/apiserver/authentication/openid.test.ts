@@ -96,7 +96,7 @@ describe('tokens of an OpenID issuer', () => {
   it.each([
     [{ aud: 'other' }, 'oidc: verify token: oidc: expected audience in ["cluster"] got ["other"]'],
     [{ exp: 1 }, 'oidc: verify token: oidc: token is expired'],
-    [{ sub: 7 }, 'oidc: parse username claims "sub": it is no string'],
+    [{ sub: 7 }, 'oidc: parse username claims "sub": not a string'],
     [{ tier: 'free' }, 'oidc: required claim tier value does not match. Got = free, want = paid'],
     [{ tier: undefined }, 'oidc: required claim tier not present in ID token'],
     [{ iss: 'https://other.example' }, 'invalid bearer token'],

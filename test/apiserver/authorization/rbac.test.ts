@@ -260,7 +260,7 @@ it('takes no rule apart into more pieces than it can hold', async () => {
   const wide = { apiGroups: ['own.example'], resources: many, resourceNames: many, verbs: many };
   expect((await h.call('POST', roles, role('held', [wide]), as('vera'))).status).toBe(201);
   const { json } = await h.call('POST', roles, role('r', [{ ...wide, apiGroups: ['other'] }]), as('vera'));
-  expect((json['message'] as string).slice(-100)).toContain('too many to be compared');
+  expect((json['message'] as string).slice(-100)).toContain('too many RBAC permissions to compare');
 });
 
 it('lets who could not write a role take its owners and finalizers away', async () => {
