@@ -13,7 +13,7 @@ import type { Result } from '../../../base/result.ts';
 import type { ApiObject } from '../../../api/types/meta.ts';
 import type { AdmissionRequest } from '../attributes.ts';
 import { reviewedObject, reviewOf } from './request-review.ts';
-import type { Verdicts } from './verdicts.ts';
+import type { Verdicts } from './access-checks.ts';
 
 /** The variables available to the CEL expressions of webhooks and policies. */
 const names = ['object', 'oldObject', 'request', 'params', 'namespaceObject', 'variables'] as const;

@@ -10,7 +10,7 @@ import type { AdmissionRequest } from '../attributes.ts';
 import { Expressions } from './expressions.ts';
 import { matchedVersion, namespaceOf, registrationPlace } from './matching.ts';
 import { inVersion } from './request-versions.ts';
-import { Verdicts } from './verdicts.ts';
+import { Verdicts } from './access-checks.ts';
 
 /** A policy and a binding that match a request. There is one for each parameter object. */
 export interface BoundPolicy {

@@ -9,7 +9,7 @@ import { Expressions } from './expressions.ts';
 import { isExempt, matchedVersion, registrationPlace } from './matching.ts';
 import { mutatedObject } from './mutated-object.ts';
 import { asRequested, inVersion } from './request-versions.ts';
-import { Verdicts } from './verdicts.ts';
+import { Verdicts } from './access-checks.ts';
 import { callWebhook, warningsIn, webhookDenial, webhookFailure } from './webhook-call.ts';
 
 /** The domain of the audit annotations about webhooks. */
