@@ -16,7 +16,7 @@ import { ownWrites } from '../requests/write-options.ts';
 import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
 import type { AdmissionRequest } from './attributes.ts';
 import { refusal, specOf } from './requests.ts';
-import { Turns } from './turns.ts';
+import { Turns } from './keyed-mutex.ts';
 
 const quotas = { group: '', version: 'v1', resource: 'resourcequotas' } as const;
 const zero = mustParseQuantity('0');
