@@ -9,7 +9,7 @@ import { packageFolder } from './program.ts';
 export const consolePath = '/console/';
 
 /** Content Security Policy: the page runs only scripts from this server and connects only to this server. */
-const policy =
+const contentSecurityPolicy =
   "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
 
 const page = `<!doctype html>
@@ -51,7 +51,7 @@ export function consoleFiles(): ReadonlyMap<string, HttpResponse> {
 function file(type: string, text: string): HttpResponse {
   const headers = {
     'content-type': `${type}; charset=utf-8`,
-    'content-security-policy': policy,
+    'content-security-policy': contentSecurityPolicy,
     'x-content-type-options': 'nosniff',
     'referrer-policy': 'no-referrer',
     'cross-origin-opener-policy': 'same-origin',

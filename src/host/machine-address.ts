@@ -9,7 +9,7 @@ import { UserError } from '../base/user-error.ts';
  * A documentation address (RFC 5737). Connecting a UDP socket to it sends nothing, but selects a source
  * address.
  */
-const farAway = '192.0.2.1';
+const probeAddress = '192.0.2.1';
 
 /**
  * Returns the address at which other hosts reach this one: the source address of its default route.
@@ -19,15 +19,15 @@ const farAway = '192.0.2.1';
 export async function machineAddress(): Promise<string> {
   const socket = createSocket('udp4');
   try {
-    socket.connect(9, farAway);
+    socket.connect(9, probeAddress);
     await once(socket, 'connect');
     return socket.address().address;
   } catch {
     // There is no default route, so use the first external IPv4 address.
-    const own = Object.values(networkInterfaces())
+    const external = Object.values(networkInterfaces())
       .flat()
       .find((one) => one !== undefined && !one.internal && one.family === 'IPv4');
-    if (own !== undefined) return own.address;
+    if (external !== undefined) return external.address;
     throw new UserError(
       'this host has only loopback addresses: specify the address at which other hosts reach it with --advertise-address',
     );
@@ -47,7 +47,7 @@ export function machineName(): string {
  * Returns the default data directory of a role: under `/var/lib/drydock` for root, and under the XDG data
  * directory for other users.
  */
-export function defaultDataDirectory(part: 'server' | 'agent'): string {
-  if (process.getuid?.() === 0) return join('/var/lib/drydock', part);
-  return join(process.env['XDG_DATA_HOME'] ?? join(homedir(), '.local/share'), 'drydock', part);
+export function defaultDataDirectory(role: 'server' | 'agent'): string {
+  if (process.getuid?.() === 0) return join('/var/lib/drydock', role);
+  return join(process.env['XDG_DATA_HOME'] ?? join(homedir(), '.local/share'), 'drydock', role);
 }

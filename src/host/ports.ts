@@ -45,7 +45,7 @@ export async function freePorts(count: number): Promise<readonly number[]> {
 /**
  * A cluster reserves a loopback block by listening on this otherwise unused port at the block's last address.
  */
-const holdPort = 16_439;
+const reservationPort = 16_439;
 
 /**
  * Reserves loopback blocks until the returned function is called or the process exits. Two clusters that
@@ -53,17 +53,22 @@ const holdPort = 16_439;
  *
  * @throws UserError naming the block and `remedy` if another cluster has reserved it
  */
-export async function holdLoopbackBlocks(first: number, count: number, remedy: string): Promise<() => void> {
+export async function reserveLoopbackBlocks(
+  first: number,
+  count: number,
+  remedy: string,
+): Promise<() => void> {
   const held: Server[] = [];
   const release = (): void => held.forEach((server) => server.close());
   for (let block = first; block < first + count; block++) {
     const server = createServer((socket) => socket.destroy());
-    const failure = await listen(server, { host: `127.${block}.255.254`, port: holdPort });
+    const failure = await listen(server, { host: `127.${block}.255.254`, port: reservationPort });
     if (failure !== undefined) {
       release();
-      const why = failure === 'EADDRINUSE' ? 'is in use by another cluster' : `cannot be used (${failure})`;
+      const reason =
+        failure === 'EADDRINUSE' ? 'is in use by another cluster' : `cannot be used (${failure})`;
       throw new UserError(
-        `the loopback block 127.${block}.0.0/16 ${why}: stop the other cluster, or ${remedy}`,
+        `the loopback block 127.${block}.0.0/16 ${reason}: stop the other cluster, or ${remedy}`,
       );
     }
     // These listeners must not keep the process alive after a later startup error.

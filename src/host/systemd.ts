@@ -4,7 +4,7 @@ import { UserError } from '../base/user-error.ts';
 import { writeFileAtomically } from './files/atomic-file.ts';
 import { scriptPath } from './program.ts';
 
-export const unitFolder = '/etc/systemd/system';
+export const unitDirectory = '/etc/systemd/system';
 
 export function unitName(command: 'server' | 'agent'): string {
   return `drydock-${command}.service`;
@@ -21,13 +21,13 @@ export function writeUnit(
   directory: string,
   flags: readonly string[] = [],
 ): void {
-  if (!existsSync(unitFolder)) {
+  if (!existsSync(unitDirectory)) {
     throw new UserError(
-      `${unitFolder} does not exist on this host: omit --systemd and run \`drydock ${command}\` from the host's service manager`,
+      `${unitDirectory} does not exist on this host: omit --systemd and run \`drydock ${command}\` from the host's service manager`,
     );
   }
-  const path = `${unitFolder}/${unitName(command)}`;
-  writeFileAtomically(path, unitOf(command, directory, flags));
+  const path = `${unitDirectory}/${unitName(command)}`;
+  writeFileAtomically(path, renderUnit(command, directory, flags));
   process.stdout.write(
     `Wrote ${path}. To start the service now and at boot:\n  systemctl daemon-reload && systemctl enable --now ${unitName(command)}\nTo follow its log:\n  journalctl -u ${unitName(command)} -f\n`,
   );
@@ -37,7 +37,7 @@ export function writeUnit(
  * Renders a unit file. Pods run in the agent's cgroup, so its KillMode is `process`: stopping the agent
  * leaves them running.
  */
-export function unitOf(command: 'server' | 'agent', directory: string, flags: readonly string[]): string {
+export function renderUnit(command: 'server' | 'agent', directory: string, flags: readonly string[]): string {
   const quoted = [process.execPath, scriptPath('drydock'), command, '--data-dir', directory, ...flags].map(
     (word, i) => quoteUnitWord(word, i === 0),
   );

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
-import { refusalOf } from '../../src/host/supervisor/children.ts';
+import { fatalErrorOf } from '../../src/host/supervisor/children.ts';
 
 it('finds the fatal error of a child among later log lines, but not that of an earlier run', () => {
   const directory = mkdtempSync(join(tmpdir(), 'drydock-children-'));
@@ -11,6 +11,6 @@ it('finds the fatal error of a child among later log lines, but not that of an e
   const logFile = join(directory, 'log');
   const error = 'drydock: server-2 stopped\n';
   writeFileSync(logFile, `${error}info moving to another API server\n`);
-  expect(refusalOf({ logFile, logStart: 0 })).toBe('server-2 stopped');
-  expect(refusalOf({ logFile, logStart: error.length })).toBeUndefined();
+  expect(fatalErrorOf({ logFile, logStart: 0 })).toBe('server-2 stopped');
+  expect(fatalErrorOf({ logFile, logStart: error.length })).toBeUndefined();
 });

@@ -6,7 +6,7 @@ import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { connect } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import { consolePath } from '../../host/console-files.ts';
-import { readKubeconfig, usualKubeconfig } from '../../host/files/kubeconfig-file.ts';
+import { readKubeconfig, defaultKubeconfigPath } from '../../host/files/kubeconfig-file.ts';
 import { integerOption } from '../../host/options.ts';
 import { consoleAccount, createConsoleToken } from '../../host/admin/console-token.ts';
 
@@ -30,7 +30,7 @@ Examples:
   kubectl delete serviceaccount ${name} -n ${namespace}     ends all of these tokens`,
     )
     .action(async (options: { dataDir: string; kubeconfig?: string; hours: string }) => {
-      const kubeconfig = options.kubeconfig ?? usualKubeconfig(options.dataDir);
+      const kubeconfig = options.kubeconfig ?? defaultKubeconfigPath(options.dataDir);
       const seconds = integerOption('--hours', options.hours, 1, 8760) * 3600;
       const logger = new ConsoleLogger({ level: 'warn' });
       const { client } = connect({ flag: 'kubeconfig', kubeconfig, userAgent: 'drydock-console', logger });

@@ -13,7 +13,7 @@ import { connect } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import { decisionLogName, findDecision, type LoggedDecision } from '../../host/files/decision-log.ts';
 import { formatExplanation } from '../output/explanation.ts';
-import { usualKubeconfig } from '../../host/files/kubeconfig-file.ts';
+import { defaultKubeconfigPath } from '../../host/files/kubeconfig-file.ts';
 import { readConfigurationOrPolicy } from '../flags/scheduler-configuration-file.ts';
 
 interface ExplainOptions {
@@ -99,7 +99,7 @@ async function computeDecision(name: string, options: ExplainOptions): Promise<D
   const { namespace, config, policy } = options;
   const { platform, client } = connect({
     flag: 'kubeconfig',
-    kubeconfig: options.kubeconfig ?? usualKubeconfig(options.dataDir),
+    kubeconfig: options.kubeconfig ?? defaultKubeconfigPath(options.dataDir),
     userAgent: 'drydock-explain',
     logger: new ConsoleLogger({ level: 'warn' }),
   });

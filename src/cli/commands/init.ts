@@ -3,7 +3,7 @@ import { join, relative, resolve } from 'node:path';
 import type { Command } from 'commander';
 
 import {
-  keepPlan,
+  savePlan,
   loadOrPlan,
   prepareCertificates,
   type PlanOptions,
@@ -34,7 +34,7 @@ else. Everything listens on 127.0.0.1: servers and agents on other hosts are not
     .action(async (options: PlanOptions & { readonly dataDir: string }) => {
       const dataDirectory = resolve(options.dataDir);
       const plan = loadOrPlan(dataDirectory, options);
-      keepPlan(dataDirectory, plan);
+      savePlan(dataDirectory, plan);
       const admin = await prepareCertificates(dataDirectory, plan);
       const kubeconfigPath = join(dataDirectory, 'kubeconfig');
       writeFileAtomically(kubeconfigPath, kubeconfig(plan.servers, admin));

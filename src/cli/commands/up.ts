@@ -9,10 +9,10 @@ import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Children, type Child } from '../../host/supervisor/children.ts';
 import {
-  keepPlan,
+  savePlan,
   loadOrPlan,
   prepareCertificates,
-  readKeptPlan,
+  readSavedPlan,
   type PlanOptions,
 } from '../../host/supervisor/cluster-files.ts';
 import { loopbackBlocksPerCluster, type ClusterPlan } from '../../host/supervisor/cluster-plan.ts';
@@ -25,7 +25,7 @@ import { apiUrl, kubeconfig } from '../../host/files/kubeconfig.ts';
 import { openNodeRuntime } from '../../host/runtime/node-runtime.ts';
 import { integerOption } from '../../host/options.ts';
 import { addPlanOptions } from '../flags/plan-options.ts';
-import { checkPortsFree, holdLoopbackBlocks } from '../../host/ports.ts';
+import { checkPortsFree, reserveLoopbackBlocks } from '../../host/ports.ts';
 import { packageFolder } from '../../host/program.ts';
 import { Steps } from '../output/steps.ts';
 import { stopPods } from '../../host/runtime/node-cleanup.ts';
@@ -87,7 +87,7 @@ async function up(options: UpOptions, signal: AbortSignal): Promise<void> {
   const steps = new Steps();
   const plan = loadOrPlan(dataDirectory, options);
   // The ports and addresses of a cluster that is kept are part of it.
-  const elsewhere = readKeptPlan(dataDirectory) === undefined ? '' : ' and another --data-dir';
+  const elsewhere = readSavedPlan(dataDirectory) === undefined ? '' : ' and another --data-dir';
   await checkPortsFree(
     [
       ...plan.servers.flatMap(({ apiListen, members }, i) => [apiListen, members[i]!.peerAddress]),
@@ -95,12 +95,12 @@ async function up(options: UpOptions, signal: AbortSignal): Promise<void> {
     ],
     `choose other ports with --base-port${elsewhere}`,
   );
-  const releaseBlocks = await holdLoopbackBlocks(
+  const releaseBlocks = await reserveLoopbackBlocks(
     plan.loopbackBlock,
     loopbackBlocksPerCluster,
     `choose others with --loopback-block${elsewhere}`,
   );
-  keepPlan(dataDirectory, plan);
+  savePlan(dataDirectory, plan);
   const children = new Children(join(dataDirectory, 'logs'));
   try {
     const admin = await steps.run('certificates', () => prepareCertificates(dataDirectory, plan));

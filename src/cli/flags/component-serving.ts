@@ -12,7 +12,7 @@ import { UserError } from '../../base/user-error.ts';
 import type { ServingFlag } from './component-flag-table.ts';
 import { fileOf, listValue, type FlagValues } from './flag-set.ts';
 import { usageError, integerOption } from '../../host/options.ts';
-import { certificateHosts, checkTlsParts, keepSelfSigned } from '../../host/pki/tls-files.ts';
+import { certificateHosts, checkTlsParts, ensureSelfSigned } from '../../host/pki/tls-files.ts';
 
 const selfSignedDays = 365;
 
@@ -98,7 +98,7 @@ async function loadSelfSigned(
     return createSelfSigned(request);
   }
   const path = join(String(directory), component);
-  return keepSelfSigned({ cert: `${path}.crt`, key: `${path}.key` }, request);
+  return ensureSelfSigned({ cert: `${path}.crt`, key: `${path}.key` }, request);
 }
 
 /**

@@ -15,7 +15,7 @@ import type { ApiClient } from '../../client/api-client.ts';
 import { nodes } from '../../client/resources.ts';
 import { writeFileAtomically } from '../../host/files/atomic-file.ts';
 import { UserError } from '../../base/user-error.ts';
-import { readTextIfThere } from '../../host/files/config-file.ts';
+import { readTextIfExists } from '../../host/files/config-file.ts';
 
 const agentIdFile = 'agent-id';
 const podCidrTimeoutMillis = 30_000;
@@ -37,7 +37,7 @@ export interface NodeClaim {
 /** Returns the ID of the agent in `directory`, and creates it on first use. */
 export function ensureAgentId(directory: string): string {
   const path = join(directory, agentIdFile);
-  const stored = readTextIfThere(path)?.trim();
+  const stored = readTextIfExists(path)?.trim();
   if (stored !== undefined && stored !== '') return stored;
   const id = randomUUID();
   writeFileAtomically(path, `${id}\n`);

@@ -28,8 +28,8 @@ import type { Platform } from '../../platform/platform.ts';
 import { formatAddress } from '../../cluster/address.ts';
 import { loadCertificate } from '../pki/certificates.ts';
 import { UserError } from '../../base/user-error.ts';
-import { readKeptPlan } from '../supervisor/cluster-files.ts';
-import { readConfig, readTextIfThere } from '../files/config-file.ts';
+import { readSavedPlan } from '../supervisor/cluster-files.ts';
+import { readConfig, readTextIfExists } from '../files/config-file.ts';
 import { serverConfigSchema } from '../files/config-schemas.ts';
 import { tryHttpGet } from '../../client/http-get.ts';
 import { connectAsAdministrator, requestJson } from './administrator.ts';
@@ -109,7 +109,7 @@ export async function findServers(options: ClusterLocation): Promise<Servers> {
 }
 
 async function findLocalServers(directory: string): Promise<Servers> {
-  const plan = readKeptPlan(directory);
+  const plan = readSavedPlan(directory);
   if (plan === undefined) {
     throw new UserError(
       `no cluster found in ${relative(process.cwd(), directory)}: start one with \`drydock up\`, or specify --data-dir`,
@@ -144,7 +144,7 @@ export async function queryServers(
   return Promise.all(
     storeMembers(responses).map(async (member, i) => {
       const { folder } = locations[i]!;
-      const pid = folder === undefined ? 0 : Number(readTextIfThere(join(folder, 'pid')));
+      const pid = folder === undefined ? 0 : Number(readTextIfExists(join(folder, 'pid')));
       // A killed server leaves a stale PID file.
       return { ...member, pid: pid > 0 && (await isProcessAlive(pid, '')) ? pid : undefined };
     }),

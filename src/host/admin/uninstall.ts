@@ -6,13 +6,13 @@ import { endNode } from '../runtime/node-cleanup.ts';
 import { defaultDataDirectory } from '../machine-address.ts';
 import { readAgentConfig } from '../agent/open-agent.ts';
 import { refuseRunning } from '../server/server-files.ts';
-import { unitFolder, unitName } from '../systemd.ts';
+import { unitDirectory, unitName } from '../systemd.ts';
 
 /** Returns the systemd unit and the default data directory of each role, in the order of removal. */
 function roles() {
   return (['agent', 'server'] as const).map((command) => ({
     command,
-    unit: `${unitFolder}/${unitName(command)}`,
+    unit: `${unitDirectory}/${unitName(command)}`,
     directory: defaultDataDirectory(command),
   }));
 }

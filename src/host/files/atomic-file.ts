@@ -11,7 +11,7 @@ import { UserError } from '../../base/user-error.ts';
  * @throws UserError or DiskError naming the path
  */
 export function writeFileAtomically(path: string, text: string): void {
-  makeFolder(dirname(path));
+  makeDirectory(dirname(path));
   const temporary = `${path}.tmp`;
   try {
     writeFileSync(temporary, text, { mode: 0o600 });
@@ -33,14 +33,14 @@ function sync(path: string): void {
 }
 
 /** Creates a directory and its parents with mode 0700. @throws UserError naming the directory that failed */
-export function makeFolder(path: string): void {
+export function makeDirectory(path: string): void {
   const found = statSync(path, { throwIfNoEntry: false });
   if (found?.isDirectory() === true) return;
   if (found !== undefined) {
     throw new UserError(`${path} is not a directory: choose another --data-dir`);
   }
   // Create the parents one by one: Node's recursive mkdir never returns on some file systems, such as /proc.
-  makeFolder(dirname(path));
+  makeDirectory(dirname(path));
   try {
     mkdirSync(path, { mode: 0o700 });
   } catch (error) {

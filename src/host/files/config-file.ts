@@ -12,7 +12,7 @@ import { UserError } from '../../base/user-error.ts';
 const ajv = new Ajv({ meta: false, validateSchema: false });
 
 /** Reads a text file. Returns undefined if it does not exist. @throws DiskError */
-export function readTextIfThere(path: string): string | undefined {
+export function readTextIfExists(path: string): string | undefined {
   try {
     return readFileSync(path, 'utf8');
   } catch (error) {
@@ -27,7 +27,7 @@ export function readTextIfThere(path: string): string | undefined {
  * @throws UserError naming the file, the problem and `remedy`
  */
 export function readConfig<T>(path: string, schema: JSONSchemaType<T>, remedy: string): T | undefined {
-  const text = readTextIfThere(path);
+  const text = readTextIfExists(path);
   if (text === undefined) return undefined;
   let value: unknown;
   try {

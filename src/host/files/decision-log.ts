@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import type { DecisionRecord } from '../../scheduler/decision-record.ts';
 import { UserError } from '../../base/user-error.ts';
 import { readInput } from './input-file.ts';
-import { backupsOf, RotatingFile } from './rotating-file.ts';
+import { listBackups, RotatingFile } from './rotating-file.ts';
 
 /** File name of the decision log in a server's data directory. */
 export const decisionLogName = 'decisions.jsonl';
@@ -65,9 +65,9 @@ export function writeDecisions(path: string): (record: DecisionRecord) => void {
 export function findDecision(paths: readonly string[], pod: string): LoggedDecision | undefined {
   const found = paths.map((path) => {
     // Backup names sort chronologically.
-    const backups = backupsOf(path).map(({ name }) => join(dirname(path), name));
+    const backups = listBackups(path).map(({ name }) => join(dirname(path), name));
     for (const file of [path, ...backups.toSorted().toReversed()]) {
-      const decision = lastIn(readInput(file) ?? '', pod);
+      const decision = findLastDecision(readInput(file) ?? '', pod);
       if (decision !== undefined) return decision;
     }
     return undefined;
@@ -78,11 +78,11 @@ export function findDecision(paths: readonly string[], pod: string): LoggedDecis
     .at(-1);
 }
 
-function lastIn(text: string, pod: string): LoggedDecision | undefined {
+function findLastDecision(text: string, pod: string): LoggedDecision | undefined {
   const at = text.lastIndexOf(`,"pod":${JSON.stringify(pod)},`);
   if (at < 0) return undefined;
   const end = text.indexOf('\n', at);
   // The last line may be only partially written.
-  if (end < 0) return lastIn(text.slice(0, text.lastIndexOf('\n') + 1), pod);
+  if (end < 0) return findLastDecision(text.slice(0, text.lastIndexOf('\n') + 1), pod);
   return JSON.parse(text.slice(text.lastIndexOf('\n', at) + 1, end)) as LoggedDecision;
 }

@@ -1,4 +1,4 @@
-import { readTextIfThere } from './config-file.ts';
+import { readTextIfExists } from './config-file.ts';
 import { UserError } from '../../base/user-error.ts';
 import { isEnvironmentError } from '../environment-error.ts';
 
@@ -9,7 +9,7 @@ import { isEnvironmentError } from '../environment-error.ts';
  */
 export function readInput(path: string): string | undefined {
   try {
-    return readTextIfThere(path);
+    return readTextIfExists(path);
   } catch (error) {
     if (!isEnvironmentError(error)) throw error;
     throw new UserError(`${error.message}; specify a readable file`, { exitCode: 2, cause: error });

@@ -30,16 +30,16 @@ export function readKubeconfig(flag: string, path: string): KubeconfigContext {
     if (!(error instanceof Error) || error.name !== 'YAMLParseError') throw error;
     throw usageError(`invalid --${flag}: ${path} is not valid YAML: ${error.message.split('\n')[0]}`);
   }
-  const context = mapOf(named(config['contexts'], textOf(config['current-context']))['context']);
-  const cluster = mapOf(named(config['clusters'], textOf(context['cluster']))['cluster']);
-  const user = mapOf(named(config['users'], textOf(context['user']))['user']);
+  const context = mapOf(findEntry(config['contexts'], textOf(config['current-context']))['context']);
+  const cluster = mapOf(findEntry(config['clusters'], textOf(context['cluster']))['cluster']);
+  const user = mapOf(findEntry(config['users'], textOf(context['user']))['user']);
   if (user['exec'] !== undefined || user['auth-provider'] !== undefined) {
     throw usageError(
       `invalid --${flag}: the user in ${path} has a credential plugin, which is not supported; use a token or a client certificate`,
     );
   }
   /** Returns the inline `KEY-data` value, or else reads the file `KEY`, relative to the kubeconfig. */
-  const partOf = (from: JsonMap, key: string): string => {
+  const readInlineOrFile = (from: JsonMap, key: string): string => {
     const data = textOf(from[`${key}-data`]);
     if (data !== '') return Buffer.from(data, 'base64').toString();
     const file = textOf(from[key]);
@@ -48,16 +48,16 @@ export function readKubeconfig(flag: string, path: string): KubeconfigContext {
   const tokenFile = textOf(user['tokenFile']);
   return {
     server: textOf(cluster['server']),
-    ca: partOf(cluster, 'certificate-authority'),
+    ca: readInlineOrFile(cluster, 'certificate-authority'),
     isUnchecked: cluster['insecure-skip-tls-verify'] === true,
-    client: { cert: partOf(user, 'client-certificate'), key: partOf(user, 'client-key') },
+    client: { cert: readInlineOrFile(user, 'client-certificate'), key: readInlineOrFile(user, 'client-key') },
     token:
       tokenFile === '' ? textOf(user['token']) : readTextFile(flag, resolve(dirname(path), tokenFile)).trim(),
   };
 }
 
 /** Returns the entry with the given name, or the first entry if `name` is empty. */
-function named(entries: unknown, name: string): JsonMap {
+function findEntry(entries: unknown, name: string): JsonMap {
   const all = listOf(entries).map(mapOf);
   return (name === '' ? all[0] : all.find((entry) => entry['name'] === name)) ?? {};
 }
@@ -65,11 +65,11 @@ function named(entries: unknown, name: string): JsonMap {
 /**
  * Returns the kubeconfig of the local cluster, or else the one that kubectl would use, or '' if none exists.
  */
-export function usualKubeconfig(dataDirectory: string): string {
-  const places = [
+export function defaultKubeconfigPath(dataDirectory: string): string {
+  const candidates = [
     join(dataDirectory, 'kubeconfig'),
     process.env['KUBECONFIG'] ?? '',
     join(homedir(), '.kube/config'),
   ];
-  return places.find((path) => path !== '' && existsSync(path)) ?? '';
+  return candidates.find((path) => path !== '' && existsSync(path)) ?? '';
 }

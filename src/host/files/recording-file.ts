@@ -44,27 +44,27 @@ export function openRecording(
 export async function* readRecording(path: string): AsyncGenerator<RecordedLine> {
   const lines = createInterface({ input: createReadStream(path), crlfDelay: Infinity });
   let number = 0;
-  let broken: number | undefined;
+  let invalidLine: number | undefined;
   try {
     for await (const text of lines) {
       number++;
-      if (broken !== undefined) break;
-      const line = parsed(text);
-      if (line === undefined || (number === 1 && line.type !== 'begun')) broken = number;
+      if (invalidLine !== undefined) break;
+      const line = parseLine(text);
+      if (line === undefined || (number === 1 && line.type !== 'begun')) invalidLine = number;
       else yield line;
     }
   } catch (error) {
     throw new UserError(`failed to read ${path}: ${(error as Error).message}`, { exitCode: 2, cause: error });
   }
-  if (number === 0 || broken === 1 || (broken !== undefined && broken < number)) {
-    const where = number === 0 ? 'is empty' : `has an invalid record on line ${broken}`;
+  if (number === 0 || invalidLine === 1 || (invalidLine !== undefined && invalidLine < number)) {
+    const where = number === 0 ? 'is empty' : `has an invalid record on line ${invalidLine}`;
     throw new UserError(`${path} ${where}: specify a file written by \`drydock scheduler --recording\``, {
       exitCode: 2,
     });
   }
 }
 
-function parsed(text: string): RecordedLine | undefined {
+function parseLine(text: string): RecordedLine | undefined {
   try {
     const line = JSON.parse(text) as RecordedLine | null;
     return typeof line?.type === 'string' ? line : undefined;

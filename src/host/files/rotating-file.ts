@@ -90,10 +90,10 @@ export class RotatingFile {
   #removeOld(): void {
     const { backupsMax, daysMax } = this.#rotation;
     const oldest = timeText(Math.max(0, Date.now() - daysMax * dayMillis));
-    const backups = backupsOf(this.#path);
+    const backups = listBackups(this.#path);
     const times = [...new Set(backups.map(({ time }) => time))].toSorted().toReversed();
-    const kept = new Set(times.filter((time, index) => index < backupsMax && time >= oldest));
-    for (const { name, time } of backups) if (!kept.has(time)) this.#remove(name);
+    const retained = new Set(times.filter((time, index) => index < backupsMax && time >= oldest));
+    for (const { name, time } of backups) if (!retained.has(time)) this.#remove(name);
   }
 
   /**
@@ -103,7 +103,7 @@ export class RotatingFile {
     if (!this.#rotation.compresses) return;
     const work = async (): Promise<void> => {
       await written;
-      for (const { name } of backupsOf(this.#path))
+      for (const { name } of listBackups(this.#path))
         if (!name.endsWith(compressed)) await this.#compress(name);
     };
     this.#compressed = this.#compressed.then(work).catch(this.#fail);
@@ -132,12 +132,12 @@ export class RotatingFile {
 }
 
 /** Lists the backups of the log at `path`, in no particular order. */
-export function backupsOf(path: string): readonly Backup[] {
-  const own = parse(path);
+export function listBackups(path: string): readonly Backup[] {
+  const logPath = parse(path);
   return readdirSync(dirname(path)).flatMap((name) => {
     const plain = name.endsWith(compressed) ? name.slice(0, -compressed.length) : name;
-    if (!plain.startsWith(`${own.name}-`) || !plain.endsWith(own.ext)) return [];
-    const time = plain.slice(own.name.length + 1, plain.length - own.ext.length);
+    if (!plain.startsWith(`${logPath.name}-`) || !plain.endsWith(logPath.ext)) return [];
+    const time = plain.slice(logPath.name.length + 1, plain.length - logPath.ext.length);
     return /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}$/.test(time) ? [{ name, time }] : [];
   });
 }

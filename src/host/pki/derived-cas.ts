@@ -14,7 +14,7 @@ import type { Authority } from '../../platform/os/pki.ts';
 import { authorityKeyFile, tlsFiles } from '../../platform/os/tls.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { UserError } from '../../base/user-error.ts';
-import { readTextIfThere } from '../files/config-file.ts';
+import { readTextIfExists } from '../files/config-file.ts';
 
 /** The cluster CA, as PEM. */
 export interface ClusterCa {
@@ -39,7 +39,7 @@ const coordinateBytes = 32;
 /** Reads the cluster CA of a server. Returns undefined if it has no key. @throws UserError if the key is damaged */
 export function readClusterCa(pkiDirectory: string): ClusterCa | undefined {
   const path = join(pkiDirectory, authorityKeyFile);
-  const [cert, key] = [readTextIfThere(join(pkiDirectory, tlsFiles.ca)), readTextIfThere(path)];
+  const [cert, key] = [readTextIfExists(join(pkiDirectory, tlsFiles.ca)), readTextIfExists(path)];
   if (cert === undefined || key === undefined) return undefined;
   try {
     createPrivateKey(key);
@@ -83,7 +83,7 @@ export async function ensureCaCertificate(
   ca: DerivedCa,
 ): Promise<string> {
   const path = join(pkiDirectory, ca.file);
-  const stored = readTextIfThere(path);
+  const stored = readTextIfExists(path);
   if (stored !== undefined && isCertificateOf(stored, deriveKey(cluster, ca))) return stored;
   const { certificatePem } = await deriveCa(cluster, ca);
   writeFileAtomically(path, certificatePem);

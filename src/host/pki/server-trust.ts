@@ -11,7 +11,7 @@ import { OsHttp } from '../../platform/os/os-http.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { loadCertificate, watchCertificate } from './certificates.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
-import { readTextIfThere } from '../files/config-file.ts';
+import { readTextIfExists } from '../files/config-file.ts';
 import { derivedCas, ensureCaCertificate, type ClusterCa } from './derived-cas.ts';
 import { ensureFrontProxyCertificate, frontProxyDirectoryOf, requestHeaderOf } from './front-proxy.ts';
 import { KubeletCaRollout } from '../../cluster/certificates/kubelet-ca-rollout.ts';
@@ -43,8 +43,8 @@ export async function openServerTrust(platform: Platform, options: ServerTrustOp
     await ensureFrontProxyCertificate(pkiDirectory, clusterCa);
   }
   const own = await loadCertificate(name, pkiDirectory);
-  const kubeletCa = readTextIfThere(join(pkiDirectory, derivedCas.kubeletServing.file));
-  const frontProxyCa = readTextIfThere(join(pkiDirectory, derivedCas.frontProxy.file));
+  const kubeletCa = readTextIfExists(join(pkiDirectory, derivedCas.kubeletServing.file));
+  const frontProxyCa = readTextIfExists(join(pkiDirectory, derivedCas.frontProxy.file));
   const rollout =
     kubeletCa === undefined
       ? undefined

@@ -29,18 +29,18 @@ const cipherSuites: Readonly<Record<string, string>> = {
   TLS_RSA_WITH_AES_128_CBC_SHA: 'AES128-SHA',
   TLS_RSA_WITH_AES_256_CBC_SHA: 'AES256-SHA',
 };
-const suitesOfTls13 = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'];
+const tls13Suites = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'];
 
 /** Converts Go cipher suite names to an OpenSSL cipher list. @throws UserError for an unknown suite */
 export function ciphersOf(flag: string, suites: readonly string[]): string {
   const names = suites
-    .filter((suite) => !suitesOfTls13.includes(suite))
+    .filter((suite) => !tls13Suites.includes(suite))
     .map((suite) => {
       const name = cipherSuites[suite];
       if (name === undefined) throw usageError(`--${flag}: unexpected TLS cipher suite "${suite}"`);
       return name;
     });
-  return [...suitesOfTls13, ...names].join(':');
+  return [...tls13Suites, ...names].join(':');
 }
 
 /** Reads the text file given as the value of `flag`. @throws UserError */
@@ -73,22 +73,22 @@ export function checkTlsParts(parts: readonly (readonly [string, SecureContextOp
  * Loads a self-signed certificate, generating it on first use. It is reused because clients may have pinned
  * it.
  */
-export async function keepSelfSigned(
+export async function ensureSelfSigned(
   paths: { readonly cert: string; readonly key: string },
   request: SelfSignedRequest,
 ): Promise<{ readonly cert: string; readonly key: string }> {
   if (!existsSync(paths.cert) || !existsSync(paths.key)) {
     // Import lazily: loading the certificate library takes longer than starting a server.
     const { createSelfSigned } = await import('../../platform/os/pki.ts');
-    const made = await createSelfSigned(request);
-    writeFileAtomically(paths.key, made.key);
-    writeFileAtomically(paths.cert, made.cert);
+    const created = await createSelfSigned(request);
+    writeFileAtomically(paths.key, created.key);
+    writeFileAtomically(paths.cert, created.cert);
   }
   return { cert: readFileSync(paths.cert, 'utf8'), key: readFileSync(paths.key, 'utf8') };
 }
 
 /** Returns the hosts for a self-signed certificate: the listen addresses, loopback and the host name. */
-export function certificateHosts(listened: readonly string[]): readonly string[] {
-  const hosts = listened.filter((host) => host !== '0.0.0.0' && host !== '::');
+export function certificateHosts(listenHosts: readonly string[]): readonly string[] {
+  const hosts = listenHosts.filter((host) => host !== '0.0.0.0' && host !== '::');
   return [...new Set([...hosts, 'localhost', '127.0.0.1', '::1', hostname()])];
 }

@@ -1,13 +1,13 @@
 import type { Logger } from '../../platform/logger.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
-import { readTextIfThere } from '../files/config-file.ts';
+import { readTextIfExists } from '../files/config-file.ts';
 
 /** Where `drydock cni` writes by default. */
 const configurationPath = '/etc/cni/net.d/10-drydock.conflist';
 
 /** Replaces the pod CIDR in containerd's CNI configuration, which containerd reloads by itself. */
 export function updateCniPodCidr(logger: Logger, previous: string, next: string): void {
-  const text = readTextIfThere(configurationPath) ?? '';
+  const text = readTextIfExists(configurationPath) ?? '';
   const [from, to] = [JSON.stringify(previous), JSON.stringify(next)];
   if (text.includes(from)) writeFileAtomically(configurationPath, text.replace(from, to));
   else if (!text.includes(to)) {

@@ -9,7 +9,7 @@ import type { ApiClient } from '../../client/api-client.ts';
 import { discoverResources } from '../../client/discovery.ts';
 import { DiskError, NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { readTextIfThere } from '../files/config-file.ts';
+import { readTextIfExists } from '../files/config-file.ts';
 
 /** In a server's data directory: what is in it is applied when it changes. */
 export const manifestsFolder = 'manifests';
@@ -66,7 +66,7 @@ class ManifestError extends Error {
 }
 
 async function apply(client: ApiClient, path: string): Promise<number> {
-  const text = readTextIfThere(path);
+  const text = readTextIfExists(path);
   if (text === undefined) throw new ManifestError(`cannot read ${path}: it does not exist`);
   const objects = parseManifests(text, path);
   if (!objects.ok) throw new ManifestError(objects.error);

@@ -6,7 +6,7 @@ import { must } from '../../base/assert.ts';
 import type { Authority } from '../../platform/os/pki.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { authorityKeyFile, tlsFiles } from '../../platform/os/tls.ts';
-import { makeFolder, writeFileAtomically } from '../files/atomic-file.ts';
+import { makeDirectory, writeFileAtomically } from '../files/atomic-file.ts';
 import { serverComponents, serverUser, tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
 import { UserError } from '../../base/user-error.ts';
 import { DirectoryInUseError, withDirectoryLocked } from '../component.ts';
@@ -86,7 +86,7 @@ export async function issueServerCertificates(
   const clusterCa = must(readClusterCa(pkiDirectory), 'the CA was loaded from this directory');
   await ensureCaCertificate(pkiDirectory, clusterCa, derivedCas.kubeletServing);
   await issueFrontProxyCertificate(pkiDirectory, clusterCa);
-  makeFolder(join(directory, manifestsFolder));
+  makeDirectory(join(directory, manifestsFolder));
   writeFileAtomically(join(directory, kubeconfigFile), kubeconfig([{ name, apiListen }], admin));
   // Last: its age tells when all are due, also after a crash in between.
   await issue(pkiDirectory, serverUser(name), ['system:masters'], [...new Set(hosts)]);

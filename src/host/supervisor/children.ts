@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, existsSync, fstatSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { makeFolder } from '../files/atomic-file.ts';
+import { makeDirectory } from '../files/atomic-file.ts';
 import { scriptPath } from '../program.ts';
 
 /** Time that a process has to exit after SIGTERM before it is killed. */
@@ -15,7 +15,7 @@ export interface Child {
   /** Offset in `logFile` at which this process's output starts. Restarts append to the same file. */
   readonly logStart: number;
   /** How the process exited, such as "exit code 1" or "SIGKILL". Undefined while it runs. */
-  ended: string | undefined;
+  exitStatus: string | undefined;
   readonly exited: Promise<string>;
 }
 
@@ -27,11 +27,11 @@ export class Children {
 
   constructor(logDirectory: string) {
     this.#logDirectory = logDirectory;
-    makeFolder(logDirectory);
+    makeDirectory(logDirectory);
     // Kill the children however this process exits, including after a bug or a second Ctrl-C.
     process.once('exit', () => {
       for (const child of this.all)
-        if (child.ended === undefined) this.#processes.get(child)!.kill('SIGKILL');
+        if (child.exitStatus === undefined) this.#processes.get(child)!.kill('SIGKILL');
     });
   }
 
@@ -52,9 +52,9 @@ export class Children {
       process_.once('exit', (code, signal) => resolve(signal ?? `exit code ${code}`));
       process_.once('error', (error) => resolve(error.message));
     });
-    const child: Child = { name, pid: process_.pid ?? 0, logFile, logStart, ended: undefined, exited };
+    const child: Child = { name, pid: process_.pid ?? 0, logFile, logStart, exitStatus: undefined, exited };
     void exited.then((how) => {
-      child.ended = how;
+      child.exitStatus = how;
     });
     this.all.push(child);
     this.#processes.set(child, process_);
@@ -66,7 +66,7 @@ export class Children {
    */
   async stopAll(): Promise<void> {
     const stop = async (child: Child): Promise<void> => {
-      if (child.ended !== undefined) return;
+      if (child.exitStatus !== undefined) return;
       const process_ = this.#processes.get(child)!;
       process_.kill('SIGTERM');
       const timer = setTimeout(() => process_.kill('SIGKILL'), stopMillisMax);
@@ -83,7 +83,7 @@ export class Children {
  * Returns the fatal error that a child printed, or undefined if it crashed or was killed. Background tasks
  * may still log after the error, so it need not be the last line.
  */
-export function refusalOf(child: Child): string | undefined {
+export function fatalErrorOf(child: Child): string | undefined {
   const prefix = 'drydock: ';
   return logOf(child)
     .findLast((line) => line.startsWith(prefix))

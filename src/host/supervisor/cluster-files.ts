@@ -57,17 +57,17 @@ export function loadOrPlan(dataDirectory: string, options: PlanOptions): Cluster
     );
   }
   const loopbackBlock = integerOption('--loopback-block', options.loopbackBlock, 1, 223);
-  const known = readKeptPlan(dataDirectory);
-  if (known === undefined) refuseOrphans(dataDirectory);
+  const saved = readSavedPlan(dataDirectory);
+  if (saved === undefined) rejectOrphanedServers(dataDirectory);
   const same =
-    known === undefined ||
-    (known.servers === servers && known.basePort === basePort && known.loopbackBlock === loopbackBlock);
+    saved === undefined ||
+    (saved.servers === servers && saved.basePort === basePort && saved.loopbackBlock === loopbackBlock);
   if (!same) {
     throw new UserError(
-      `${dataDirectory} contains a cluster with different settings: start it with --servers ${known.servers} --base-port ${known.basePort} --loopback-block ${known.loopbackBlock}, or choose another --data-dir`,
+      `${dataDirectory} contains a cluster with different settings: start it with --servers ${saved.servers} --base-port ${saved.basePort} --loopback-block ${saved.loopbackBlock}, or choose another --data-dir`,
     );
   }
-  const token = known?.token ?? randomBytes(16).toString('hex');
+  const token = saved?.token ?? randomBytes(16).toString('hex');
   return planCluster({ dataDirectory, token, basePort, loopbackBlock, servers, agents });
 }
 
@@ -76,8 +76,8 @@ export function loadOrPlan(dataDirectory: string, options: PlanOptions): Cluster
  *
  * @throws UserError, DiskError
  */
-export function keepPlan(dataDirectory: string, plan: ClusterPlan): void {
-  if (readKeptPlan(dataDirectory) === undefined) {
+export function savePlan(dataDirectory: string, plan: ClusterPlan): void {
+  if (readSavedPlan(dataDirectory) === undefined) {
     const { token, servers, basePort, loopbackBlock } = plan;
     const kept: KeptPlan = { token, servers: servers.length, basePort, loopbackBlock };
     writeConfig(join(dataDirectory, 'cluster.json'), kept);
@@ -87,7 +87,7 @@ export function keepPlan(dataDirectory: string, plan: ClusterPlan): void {
 }
 
 /** Reads the saved plan in `dataDirectory`. Returns undefined if there is no cluster. @throws UserError */
-export function readKeptPlan(dataDirectory: string): KeptPlan | undefined {
+export function readSavedPlan(dataDirectory: string): KeptPlan | undefined {
   return readConfig(
     join(dataDirectory, 'cluster.json'),
     keptPlanSchema,
@@ -96,7 +96,7 @@ export function readKeptPlan(dataDirectory: string): KeptPlan | undefined {
 }
 
 /** Rejects a directory that has server data but no plan. A new cluster token would not match that data. */
-function refuseOrphans(dataDirectory: string): void {
+function rejectOrphanedServers(dataDirectory: string): void {
   if (statSync(dataDirectory, { throwIfNoEntry: false })?.isDirectory() !== true) return;
   let names: readonly string[];
   try {
@@ -120,31 +120,31 @@ function refuseOrphans(dataDirectory: string): void {
  * @throws UserError if the existing files are incomplete or inconsistent
  */
 export async function prepareCertificates(dataDirectory: string, plan: ClusterPlan): Promise<TlsMaterial> {
-  const authority = await prepareAuthority(join(dataDirectory, 'pki'));
+  const ca = await prepareCa(join(dataDirectory, 'pki'));
   const ensure = async (
-    folder: string,
+    directory: string,
     commonName: string,
     organization?: string,
     hosts: readonly string[] = [],
   ): Promise<TlsMaterial> => {
-    if (!existsSync(join(folder, tlsFiles.cert))) {
-      const material = await issueCertificate(authority, {
+    if (!existsSync(join(directory, tlsFiles.cert))) {
+      const material = await issueCertificate(ca, {
         commonName,
         organizations: organization === undefined ? [] : [organization],
         hosts,
       });
-      await saveTlsMaterial(folder, material);
+      await saveTlsMaterial(directory, material);
     }
-    const material = await loadCertificate(commonName, folder);
-    if (material.ca !== authority.certificatePem) {
+    const material = await loadCertificate(commonName, directory);
+    if (material.ca !== ca.certificatePem) {
       throw new UserError(
-        `the certificate in ${folder} was not issued by the CA in ${dataDirectory}/pki: remove that directory, and \`drydock up\` will issue a new one`,
+        `the certificate in ${directory} was not issued by the CA in ${dataDirectory}/pki: remove that directory, and \`drydock up\` will issue a new one`,
       );
     }
     return material;
   };
   const clusterCa = {
-    cert: authority.certificatePem,
+    cert: ca.certificatePem,
     key: readFileSync(join(dataDirectory, 'pki', authorityKeyFile), 'utf8'),
   };
   const tokenKey = keepTokenKey(join(dataDirectory, 'pki', tokenKeyFile));
@@ -181,7 +181,7 @@ function localHostsOf(name: string): readonly string[] {
   return ['127.0.0.1', 'localhost', name];
 }
 
-async function prepareAuthority(directory: string): Promise<Authority> {
+async function prepareCa(directory: string): Promise<Authority> {
   const remedy = `restore ${directory} from a backup, or remove every pki directory under ${join(directory, '..')} to generate new certificates`;
   const [hasCertificate, hasKey] = [tlsFiles.ca, authorityKeyFile].map((name) =>
     existsSync(join(directory, name)),

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 
-import { refusalOf, tailOf, type Children } from './children.ts';
+import { fatalErrorOf, tailOf, type Children } from './children.ts';
 import { UserError } from '../../base/user-error.ts';
 
 const pollMillis = 50;
@@ -35,12 +35,12 @@ export class Deadline {
       }
       if (this.#signal.aborted)
         throw new UserError(`interrupted while waiting for ${what}`, { exitCode: 130 });
-      const dead = this.#children.all.find((child) => child.ended !== undefined);
+      const dead = this.#children.all.find((child) => child.exitStatus !== undefined);
       if (dead !== undefined) {
-        const refusal = refusalOf(dead);
-        if (refusal !== undefined) throw new UserError(`${dead.name} failed: ${refusal}`);
+        const fatalError = fatalErrorOf(dead);
+        if (fatalError !== undefined) throw new UserError(`${dead.name} failed: ${fatalError}`);
         throw new UserError(
-          `${dead.name} exited (${dead.ended}) while waiting for ${what}; last lines of ${dead.logFile}:\n${tailOf(dead)}`,
+          `${dead.name} exited (${dead.exitStatus}) while waiting for ${what}; last lines of ${dead.logFile}:\n${tailOf(dead)}`,
         );
       }
       if (performance.now() > this.#endsAt) {

@@ -29,26 +29,28 @@ import { httpGet, tryHttpGet } from '../../client/http-get.ts';
  * @throws UserError with exit code 2, naming the file, the object and the problem
  */
 export function readManifest(file: string): readonly NewObject<ApiObject>[] {
-  const shown = relative(process.cwd(), file);
-  const refuse = (sentence: string): never => {
-    throw new UserError(sentence, { exitCode: 2 });
+  const displayPath = relative(process.cwd(), file);
+  const reject = (message: string): never => {
+    throw new UserError(message, { exitCode: 2 });
   };
   const text =
     readInput(file) ??
-    refuse(`--manifest ${shown} does not exist: specify a YAML file with Kubernetes objects`);
+    reject(`--manifest ${displayPath} does not exist: specify a YAML file with Kubernetes objects`);
   const kinds = Object.values(applicable);
-  const parsed = parseManifests(text, shown, (object) => validateManifest(object, kinds, '`drydock up`'));
-  if (!parsed.ok) return refuse(parsed.error);
+  const parsed = parseManifests(text, displayPath, (object) =>
+    validateManifest(object, kinds, '`drydock up`'),
+  );
+  if (!parsed.ok) return reject(parsed.error);
   if (parsed.value.length === 0) {
-    return refuse(`${shown} contains no objects: put one Kubernetes object in each YAML document`);
+    return reject(`${displayPath} contains no objects: put one Kubernetes object in each YAML document`);
   }
   return parsed.value;
 }
 
 /** Reports whether the API server at `address` passes /readyz. */
 export async function isReady(platform: Platform, address: Address): Promise<boolean> {
-  const answer = await tryHttpGet(platform, address, '/readyz', { tls: 'mutual', timeoutMillis: 1000 });
-  return answer?.status === 200;
+  const response = await tryHttpGet(platform, address, '/readyz', { tls: 'mutual', timeoutMillis: 1000 });
+  return response?.status === 200;
 }
 
 /** Reports whether a node is Ready and has none of the node.kubernetes.io taints. */
@@ -100,7 +102,7 @@ export async function waitForPods(
     pods = (await client.resource(resources.pods).list()).items.filter(
       (pod) => pod.metadata.deletionTimestamp === undefined,
     );
-    let wanted = 0;
+    let desired = 0;
     for (const { kind, metadata } of objects) {
       if (kind !== 'ReplicationController') continue;
       // Read the replica count from the live object, which may have been scaled since the manifest was
@@ -108,11 +110,11 @@ export async function waitForPods(
       const controller: ReplicationController = await client
         .resource(resources.replicationControllers)
         .get(metadata.name!, metadata.namespace ?? 'default');
-      wanted += controller.spec.replicas ?? 1;
+      desired += controller.spec.replicas ?? 1;
     }
     const ready = pods.filter(isPodReady);
-    detail(`${ready.length} of ${wanted} ready`);
-    return ready.length >= wanted;
+    detail(`${ready.length} of ${desired} ready`);
+    return ready.length >= desired;
   });
   return pods;
 }
@@ -138,9 +140,9 @@ export async function waitForServices(
         `${metadata.name} to respond at ${formatAddress(address)} (${agent.nodeName})`,
         detail,
         async () => {
-          const answer = await httpGet(platform, address, '/', { tls: 'none', timeoutMillis: 2000 });
-          detail(`${agent.nodeName}: ${answer.text.trim().slice(0, 60)}`);
-          return answer.status === 200;
+          const response = await httpGet(platform, address, '/', { tls: 'none', timeoutMillis: 2000 });
+          detail(`${agent.nodeName}: ${response.text.trim().slice(0, 60)}`);
+          return response.status === 200;
         },
       );
     }

@@ -11,25 +11,25 @@ export async function watchCluster(
   platform: Platform,
   client: ApiClient,
   signal: AbortSignal,
-  tell: (line: string) => void,
+  print: (line: string) => void,
 ): Promise<void> {
   const nodes = createInformer(client, platform, resources.nodes);
   const pods = createInformer(client, platform, resources.pods);
   nodes.addHandler({
     updated: (before, after) =>
-      tellChange(`node ${after.metadata.name}`, nodeState(before), nodeState(after)),
+      printChange(`node ${after.metadata.name}`, nodeState(before), nodeState(after)),
   });
   pods.addHandler({
     added: (pod) => {
-      if (pods.synced) tell(`pod ${keyOf(pod)}: created`);
+      if (pods.synced) print(`pod ${keyOf(pod)}: created`);
     },
-    updated: (before, after) => tellChange(`pod ${keyOf(after)}`, podState(before), podState(after)),
-    deleted: (pod) => tell(`pod ${keyOf(pod)}: deleted`),
+    updated: (before, after) => printChange(`pod ${keyOf(after)}`, podState(before), podState(after)),
+    deleted: (pod) => print(`pod ${keyOf(pod)}: deleted`),
   });
   await Promise.all([nodes.run(signal), pods.run(signal)]);
 
-  function tellChange(what: string, before: string, after: string): void {
-    if (before !== after) tell(`${what}: ${after}`);
+  function printChange(what: string, before: string, after: string): void {
+    if (before !== after) print(`${what}: ${after}`);
   }
 }
 

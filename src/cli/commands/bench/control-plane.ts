@@ -75,7 +75,7 @@ function access(kubeconfig: string) {
 async function connected(server: Child, kubeconfig: string): Promise<ApiConnection> {
   const endMillis = performance.now() + readyMillisMax;
   let connection: ApiConnection | undefined;
-  while (performance.now() < endMillis && server.ended === undefined) {
+  while (performance.now() < endMillis && server.exitStatus === undefined) {
     await sleep(50);
     if (!existsSync(kubeconfig) || readFileSync(kubeconfig).length === 0) continue;
     connection ??= connect({ ...access(kubeconfig), userAgent: 'drydock-bench' });

@@ -9,7 +9,7 @@ import {
   certificateHosts,
   checkTlsParts,
   ciphersOf,
-  keepSelfSigned,
+  ensureSelfSigned,
   readTextFile,
 } from '../../../host/pki/tls-files.ts';
 import { usageError } from '../../../host/options.ts';
@@ -28,7 +28,7 @@ export async function readServingTls(
   const directory = String(flags['cert-dir']);
   const { cert, key } = given
     ? { cert: readRequired(flags, 'tls-cert-file'), key: readRequired(flags, 'tls-private-key-file') }
-    : await keepSelfSigned(
+    : await ensureSelfSigned(
         { cert: join(directory, 'apiserver.crt'), key: join(directory, 'apiserver.key') },
         { commonName: 'kube-apiserver', hosts: serviceNames(addresses), days: selfSignedDays },
       );

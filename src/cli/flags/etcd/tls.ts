@@ -10,7 +10,7 @@ import {
   certificateHosts,
   checkTlsParts,
   ciphersOf,
-  keepSelfSigned,
+  ensureSelfSigned,
   readTextFile,
 } from '../../../host/pki/tls-files.ts';
 
@@ -149,7 +149,7 @@ function loadSelfSigned(
   const validity = String(flags['self-signed-cert-validity']);
   const years = integerOption('--self-signed-cert-validity', validity, 1, 100);
   const paths = { cert: join(directory, 'cert.pem'), key: join(directory, 'key.pem') };
-  return keepSelfSigned(paths, { organizations: ['etcd'], hosts, days: years * daysPerYear });
+  return ensureSelfSigned(paths, { organizations: ['etcd'], hosts, days: years * daysPerYear });
 }
 
 /** Parses an allow-list. Returns undefined if it is empty, which allows every name. */
