@@ -1,10 +1,10 @@
-/** Who asks, once that is known (authentication's user.Info). */
+/** An authenticated user, like Kubernetes' user.Info. */
 export interface User {
   readonly name: string;
-  /** Tells users of the same name apart over time; '' where nothing does. */
+  /** Distinguishes users who had the same name at different times. May be empty. */
   readonly uid: string;
   readonly groups: readonly string[];
-  /** What else the authenticator knows, for authorizers and audit. */
+  /** Additional attributes from the authenticator, for authorizers and audit. */
   readonly extra: Readonly<Record<string, readonly string[]>>;
 }
 
@@ -14,5 +14,5 @@ export function userOf(name: string, groups: readonly string[]): User {
 
 export const anonymous: User = userOf('system:anonymous', ['system:unauthenticated']);
 
-/** The server itself, and whoever asks where nobody has to say who he is. */
+/** The identity of the server itself, and of all clients when TLS is disabled. */
 export const superuser: User = userOf('system:apiserver', ['system:masters']);

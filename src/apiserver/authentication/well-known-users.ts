@@ -8,14 +8,14 @@ export interface ServiceAccountName {
   readonly name: string;
 }
 
-/** The node that a user is; undefined = he is none. */
+/** Returns the node name in a node's user name, or undefined for any other user. */
 export function nodeOf(username: string): string | undefined {
   if (!username.startsWith(nodePrefix)) return undefined;
   const name = username.slice(nodePrefix.length);
   return dnsSubdomainProblems(name).length === 0 ? name : undefined;
 }
 
-/** The service account that a user is; undefined = he is none. */
+/** Parses a service account's user name. Returns undefined for any other user. */
 export function serviceAccountOf(username: string): ServiceAccountName | undefined {
   if (!username.startsWith(serviceAccountPrefix)) return undefined;
   const [namespace = '', name = '', ...more] = username.slice(serviceAccountPrefix.length).split(':');
@@ -27,7 +27,7 @@ export function serviceAccountUser({ namespace, name }: ServiceAccountName): str
   return `${serviceAccountPrefix}${namespace}:${name}`;
 }
 
-/** What every service account of a namespace belongs to. */
+/** Returns the groups of every service account in a namespace. */
 export function serviceAccountGroups(namespace: string): readonly string[] {
   return ['system:serviceaccounts', `system:serviceaccounts:${namespace}`];
 }

@@ -19,17 +19,17 @@ export interface AuthorizationOptions {
 }
 
 /**
- * authorization/: who may do what. One file for each authorizer; the first that has an opinion decides, and where none has
- * one the answer is no.
+ * The authorizer chain. The first authorizer with an opinion decides, and a request is denied if none has
+ * one.
  *
- * Boundary: judges attributes, never objects; what a request may do to an object is admission's affair.
+ * Authorizers see only request attributes. Checks of the object itself belong in admission/.
  */
 export class Authorization implements Authorizer {
-  /** The rules of RBAC. They count for who writes roles, whether or not the authorizer is asked. */
+  /** The RBAC rules. Escalation checks use them even if the RBAC authorizer is disabled. */
   readonly rules = new RuleResolver();
   #authorizers: readonly Authorizer[] = [];
 
-  /** Before, nobody may do anything. */
+  /** Creates the authorizers. Until this is called, every request is denied. */
   start(modes: readonly AuthorizationMode[], registries: RegistryLookup, webhook?: Authorizer): void {
     this.rules.start(registries);
     this.#authorizers = authorizersOf(modes, this.rules, registries, webhook);
@@ -55,18 +55,18 @@ export class Authorization implements Authorizer {
     };
   }
 
-  /** undefined when the request may go on. */
+  /** Returns the Forbidden error for a request, or undefined if it is allowed. */
   async refusalOf(attributes: Attributes): Promise<ApiError | undefined> {
     const { decision, reason } = await this.authorize(attributes);
     return decision === 'allow' ? undefined : forbiddenError(attributes, reason);
   }
 }
 
-/** What a request line asks for. */
+/** Returns the authorization attributes of a request. */
 export function attributesOf(user: User, info: RequestInfo): Attributes {
   if (!info.isResource) return { type: 'path', user, verb: info.method.toLowerCase(), path: info.path };
   const { verb = '', group, version, resource, subresource = '', name = '', query } = info;
-  // A namespace is in itself: a binding there lets its tenants read it.
+  // A Namespace counts as being in itself, so a RoleBinding there can grant access to it.
   const { namespace = resource === 'namespaces' ? name : '' } = info;
   const attributes = {
     type: 'resource',
@@ -81,7 +81,7 @@ export function attributesOf(user: User, info: RequestInfo): Attributes {
   } as const;
   if (verb !== 'list' && verb !== 'watch' && verb !== 'deletecollection') return attributes;
   const fieldSelector = fieldRequirementsOf(query.get('fieldSelector') ?? '');
-  // A list of one name is a question about that name.
+  // A list that selects one name is authorized as a request for that name.
   const named = fieldSelector.find(({ field, negated }) => field === 'metadata.name' && !negated);
   return {
     ...attributes,
@@ -90,7 +90,7 @@ export function attributesOf(user: User, info: RequestInfo): Attributes {
   };
 }
 
-/** The sentence of the real server (responsewriters.ForbiddenMessage). */
+/** Builds kube-apiserver's error (responsewriters.ForbiddenMessage). */
 export function forbiddenError(attributes: Attributes, reason: string): ApiError {
   const because = reason === '' ? '' : `: ${reason}`;
   const who = `User "${attributes.user.name}" cannot`;

@@ -2,46 +2,49 @@ import type { PolicyRule } from '../../api/types/rbac.ts';
 import type { FieldRequirement } from '../../api/meta/selector.ts';
 import type { User } from '../authentication/user.ts';
 
-/** One way to judge. */
+/** One authorization mode. */
 export interface Authorizer {
   authorize(attributes: Attributes): Verdict | Promise<Verdict>;
-  /** Everything that it allows to somebody in a namespace, where it can tell. */
+  /** Lists what the user may do in a namespace, if the authorizer can enumerate that. */
   rulesFor?(user: User, namespace: string): RulesOfUser;
 }
 
 export interface RulesOfUser {
   readonly rules: readonly PolicyRule[];
-  /** Whether more may be allowed than the rules say. */
+  /** Whether more may be allowed than the rules list. */
   readonly incomplete: boolean;
-  /** Why; '' = nothing went wrong. */
+  /** The evaluation error, or '' if there was none. */
   readonly error: string;
 }
 
-/** What is asked for (authorizer.Attributes). */
+/** The action to authorize, like Kubernetes' authorizer.Attributes. */
 export type Attributes = ResourceAttributes | PathAttributes;
 
 export interface ResourceAttributes {
   readonly type: 'resource';
   readonly user: User;
-  /** `get list watch create update patch delete deletecollection`, and virtual ones: `impersonate`, `bind`, `escalate`, `use`. */
+  /**
+   * An API verb such as `get` or `deletecollection`, or a virtual one: `impersonate`, `bind`, `escalate` or
+   * `use`.
+   */
   readonly verb: string;
   readonly group: string;
   readonly version: string;
   readonly resource: string;
-  /** '' = the resource itself. */
+  /** Empty for the resource itself. */
   readonly subresource: string;
-  /** '' = cluster scope, or all namespaces. */
+  /** Empty for cluster scope or all namespaces. */
   readonly namespace: string;
-  /** '' = none in particular. */
+  /** Empty if the request is not for a specific object. */
   readonly name: string;
-  /** What a list, a watch or a deletecollection is narrowed to, as far as it can be understood. */
+  /** The valid field requirements of a list, watch or deletecollection. */
   readonly fieldSelector?: readonly FieldRequirement[];
 }
 
 export interface PathAttributes {
   readonly type: 'path';
   readonly user: User;
-  /** The method in lower case. */
+  /** The HTTP method in lower case. */
   readonly verb: string;
   readonly path: string;
 }
@@ -51,7 +54,7 @@ export interface Verdict {
   readonly reason: string;
 }
 
-/** Several errors as one (apimachinery's aggregate); '' = none. */
+/** Joins errors as apimachinery's aggregate does. Returns '' if there are none. */
 export function aggregate(errors: readonly string[]): string {
   const [first = '', ...more] = new Set(errors);
   return more.length === 0 ? first : `[${[first, ...more].join(', ')}]`;

@@ -5,7 +5,7 @@ import { NodeAuthorizer } from './node/node-authorizer.ts';
 import { RbacAuthorizer } from './rbac/rbac-authorizer.ts';
 import type { RuleResolver } from './rbac/rule-resolver.ts';
 
-/** As `--authorization-mode` names them. */
+/** The values of `--authorization-mode`. */
 const modes = ['AlwaysAllow', 'AlwaysDeny', 'Node', 'RBAC', 'Webhook'] as const;
 
 export type AuthorizationMode = (typeof modes)[number];
@@ -17,7 +17,7 @@ export function isAuthorizationMode(name: string): name is AuthorizationMode {
 const everything = { verbs: ['*'], apiGroups: ['*'], resources: ['*'] } as const;
 const everyPath = { verbs: ['*'], nonResourceURLs: ['*'] } as const;
 
-/** Who can do anything, whatever the rules say: so nobody can lock himself out. */
+/** Allows everything for `system:masters`, so that administrators cannot be locked out. */
 const privilegedGroup: Authorizer = {
   authorize: ({ user }) => ({
     decision: user.groups.includes('system:masters') ? 'allow' : 'no-opinion',
@@ -34,7 +34,7 @@ const alwaysDeny: Authorizer = {
   authorize: () => ({ decision: 'no-opinion', reason: 'Everything is forbidden.' }),
 };
 
-/** The authorizers of these modes, in this order. `webhook`: who is asked in the mode of that name. */
+/** Creates the authorizers for these modes, in order. `webhook` implements the `Webhook` mode. */
 export function authorizersOf(
   asked: readonly AuthorizationMode[],
   rules: RuleResolver,

@@ -7,15 +7,15 @@ import type { Webhook } from '../webhook.ts';
 import { TimedCache } from '../timed-cache.ts';
 import type { Attributes, Authorizer, Verdict } from './authorizer.ts';
 
-/** As `--authorization-webhook-config-file` and its flags say it. */
+/** Corresponds to the `--authorization-webhook-*` flags. */
 export interface AuthorizationWebhook extends Webhook {
-  /** Of the question. */
+  /** The API version of the SubjectAccessReview. */
   readonly version: 'v1' | 'v1beta1';
   readonly authorizedTtlMillis: number;
   readonly unauthorizedTtlMillis: number;
 }
 
-/** Asks somebody else, by a SubjectAccessReview. Where he does not answer there is no opinion. */
+/** Authorizes requests by sending a SubjectAccessReview to a webhook. It has no opinion if the call fails. */
 export class WebhookAuthorizer implements Authorizer {
   readonly #platform: Platform;
   readonly #webhook: AuthorizationWebhook;
@@ -55,7 +55,7 @@ function specOf(attributes: Attributes, form: AuthorizationWebhook['version']): 
   const { name, uid, groups, extra } = user;
   const subject = {
     user: name,
-    // It was called `group` before it was settled.
+    // The field is named `group` in v1beta1.
     [form === 'v1' ? 'groups' : 'group']: groups,
     ...(uid !== '' && { uid }),
     extra,

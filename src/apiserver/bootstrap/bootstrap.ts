@@ -19,8 +19,8 @@ export interface BootstrapOptions {
 const retryMillis = 500;
 
 /**
- * Makes what every cluster has from its first start on, as soon as the store can be written. Any number of servers may do so at
- * once. `own`: what else there is of this cluster. Resolves true when all is there, false when `signal` aborts first.
+ * Creates the objects that every cluster has, plus those in `own`, as soon as the store is writable. Several
+ * servers may run this at once. Resolves true when all objects exist, or false if `signal` aborts first.
  */
 export async function bootstrap(
   platform: Platform,
@@ -31,10 +31,10 @@ export async function bootstrap(
 ): Promise<boolean> {
   const { clock, logger } = platform;
   const ensureAll = async (objects: readonly FirstObject[]): Promise<void> => {
-    // Together: they share the store's syncs.
+    // Concurrent writes share the store's disk syncs.
     await Promise.all(objects.map((object) => ensureObject(registries, object)));
   };
-  // In this order: what comes later stands in namespaces.
+  // The order matters, because later objects are created in the system namespaces.
   const steps: Readonly<Record<string, () => Promise<void>>> = {
     'node ports': () => repairNodePorts(etcd),
     'system namespaces': () => ensureAll(namespaces),
@@ -49,7 +49,7 @@ export async function bootstrap(
         await ensure();
         break;
       } catch (error) {
-        // What the store does passes, and so may what admission says; anything else is a bug.
+        // Store errors and admission errors may be transient. Anything else is a bug.
         if (!(error instanceof EtcdError || error instanceof ApiError)) throw error;
         logger.warn(`${what} cannot be made yet`, { error: error.message });
       }

@@ -4,8 +4,9 @@ import type { RequestHeaderOptions } from '../authentication/request-header.ts';
 import type { FirstObject } from './first-objects.ts';
 
 /**
- * ConfigMap kube-system/extension-apiserver-authentication: whom servers of extensions are to believe, since this one does.
- * Servers that share a store may believe different ones: each adds its own. `clientCa`: PEM.
+ * Returns the ConfigMap kube-system/extension-apiserver-authentication, which publishes this server's client
+ * CAs and proxy headers to extension servers. Servers that share a store may trust different CAs, so each
+ * adds its own. `clientCa` is PEM.
  */
 export function clientTrust(
   clientCa: string | undefined,
@@ -33,7 +34,7 @@ export function clientTrust(
   };
 }
 
-/** `data` with what `there` has besides; undefined when nothing is missing there. */
+/** Merges `data` into the existing data. Returns undefined if nothing is missing. */
 function missingIn(there: JsonMap, data: Readonly<Record<string, string>>): JsonMap | undefined {
   const merged = Object.fromEntries(
     Object.entries(data).map(([key, own]) => [key, union(key, textOf(there[key]), own)]),
@@ -57,7 +58,7 @@ function certificatesIn(pem: string): readonly string[] {
   return pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
 }
 
-/** What somebody else wrote there need not be a list. */
+/** Parses a JSON list, tolerating any other content that a client may have written. */
 function namesIn(text: string): readonly unknown[] {
   try {
     const names: unknown = JSON.parse(text);

@@ -6,14 +6,17 @@ import type { ApiObject, NewObject, ObjectMeta } from '../../api/types/meta.ts';
 import type { Registries } from '../registry/registries.ts';
 import { ownWrites } from '../requests/write-options.ts';
 
-/** An object that the server makes where there is none. */
+/** An object that the server creates at bootstrap if it does not exist. */
 export interface FirstObject {
-  /** Where it is served; of a kind that is not served there is none. */
+  /** The object's resource. If that is not served, the object is skipped. */
   readonly place: Pick<Resource, 'group' | 'version' | 'resource'>;
   readonly metadata: Partial<ObjectMeta> & { readonly name: string };
-  /** All but kind, apiVersion and metadata. */
+  /** All fields except kind, apiVersion and metadata. */
   readonly fields: Readonly<Record<string, unknown>>;
-  /** What the one that is there lacks: fields to replace. undefined = nothing. Absent = it is left as it is. */
+  /**
+   * Returns the fields to replace in an existing object, or undefined if there are none. If unset, an
+   * existing object is never changed.
+   */
   missingIn?(existing: JsonMap): JsonMap | undefined;
 }
 
@@ -46,7 +49,7 @@ export const priorityClasses: readonly FirstObject[] = [
   fields,
 }));
 
-/** The ranges of cluster IPs. */
+/** Returns the default ServiceCIDR. */
 export function serviceRange(cidrs: readonly string[]): FirstObject {
   return {
     place: { group: 'networking.k8s.io', version: 'v1', resource: 'servicecidrs' },
@@ -55,7 +58,10 @@ export function serviceRange(cidrs: readonly string[]): FirstObject {
   };
 }
 
-/** The API as pods know it: `address` is its cluster IP, `port` where servers listen. */
+/**
+ * Returns the `kubernetes` service. `address` is its cluster IP, and `port` is the port on which servers
+ * listen.
+ */
 export function apiService(address: string, port: number, nodePort?: number): FirstObject {
   return {
     place: { group: '', version: 'v1', resource: 'services' },
@@ -84,7 +90,7 @@ export function apiService(address: string, port: number, nodePort?: number): Fi
   };
 }
 
-/** Rejects with EtcdError when the store does not answer. */
+/** Creates or completes a bootstrap object. Rejects with EtcdError if the store is unavailable. */
 export async function ensureObject(
   registries: Registries,
   { place, metadata, fields, missingIn }: FirstObject,
@@ -94,7 +100,7 @@ export async function ensureObject(
   const registry = registries.of(resource);
   const { namespace, name } = metadata;
   try {
-    // Not by create alone: an existing one must not cost a write on every start.
+    // Read first, so that an existing object does not cost a write at every start.
     const existing = await registry.get(namespace, name);
     if (missingIn?.(existing as unknown as JsonMap) === undefined) return;
     const complete = (current: ApiObject | undefined): ApiObject =>
@@ -113,7 +119,7 @@ export async function ensureObject(
   try {
     await registry.create(object, namespace, ownWrites);
   } catch (error) {
-    // Another server was faster.
+    // Another server created it first.
     if (!isApiError(error, 'AlreadyExists')) throw error;
   }
 }

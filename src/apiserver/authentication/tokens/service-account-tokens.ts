@@ -19,37 +19,40 @@ import { issuerOf } from './json-web-token.ts';
 import { InvalidToken } from './token-authenticator.ts';
 import type { TokenAuthenticator, TokenHolder } from './token-authenticator.ts';
 
-/** As the flags `--service-account-…` and `--api-audiences` say it. */
+/** Corresponds to the `--service-account-*` and `--api-audiences` flags. */
 export interface ServiceAccountOptions {
   readonly keys: KeyRing;
-  /** The first issues tokens, all are believed. */
+  /** The first issuer signs new tokens. Tokens from all of them are accepted. */
   readonly issuers: readonly string[];
-  /** This server, as tokens name it. Default: the issuers. */
+  /** The audiences that identify this server. Defaults to the issuers. */
   readonly audiences?: readonly string[];
-  /** 0 = as long as somebody asks for. */
+  /** The maximum token lifetime, or 0 for no limit. */
   readonly maxExpirationSeconds?: number;
-  /** Where others find the public keys. Default: this server's own document. */
+  /** The URL of the public keys. Defaults to this server's own JWKS document. */
   readonly keysUri?: string;
-  /** Lets tokens that kubelets mount hold for a year, for clients that never read them again. Default true. */
+  /** Extends projected tokens to one year, for clients that never reload them. Defaults to true. */
   readonly extendsExpiration?: boolean;
 }
 
-/** What a token is bound to: it ends with the object. */
+/** An object that a token is bound to. The token is invalid once the object is deleted. */
 export interface Bound {
   readonly kind: 'pod' | 'secret' | 'node';
   readonly object: ApiObject;
 }
 
-/** Clocks differ, and caches are late. */
+/** Allows for clock skew and stale caches. */
 const leewaySeconds = 60;
-/** What kubelets ask for when they mean "a little over an hour, or longer for old clients". */
+/** The lifetime that marks a projected token as eligible for extension. */
 const mountedTokenSeconds = 3_607;
 const yearSeconds = 365 * 24 * 3_600;
 
 const core = (resource: string) => ({ group: '', version: 'v1', resource }) as const;
 const resourceOf = { pod: core('pods'), secret: core('secrets'), node: core('nodes') } as const;
 
-/** The tokens by which pods and controllers are service accounts: signed by the server, and worth as long as what they are bound to. */
+/**
+ * Issues and validates service account tokens. They are signed by the server and valid only while their bound
+ * objects exist.
+ */
 export class ServiceAccountTokens implements TokenAuthenticator {
   readonly audiences: readonly string[];
   readonly issuer: string;
@@ -67,7 +70,10 @@ export class ServiceAccountTokens implements TokenAuthenticator {
     this.audiences = options.audiences ?? options.issuers;
   }
 
-  /** `expirationSeconds` as asked for; the token may hold longer, and warn in the audit log from then on. */
+  /**
+   * Issues a token. If its lifetime is extended beyond `expirationSeconds`, the `warnafter` claim records the
+   * requested expiry.
+   */
   async issue(
     account: ApiObject,
     request: { readonly audiences: readonly string[]; readonly expirationSeconds: number },
@@ -100,7 +106,7 @@ export class ServiceAccountTokens implements TokenAuthenticator {
     });
   }
 
-  /** The longest that may be asked for, or less. */
+  /** Limits a requested lifetime to the configured maximum. */
   lifetimeOf(expirationSeconds: number): number {
     const { maxExpirationSeconds = 0 } = this.#options;
     return maxExpirationSeconds > 0 ? Math.min(maxExpirationSeconds, expirationSeconds) : expirationSeconds;
@@ -156,7 +162,7 @@ export class ServiceAccountTokens implements TokenAuthenticator {
     };
   }
 
-  /** They hold for ever, but only as long as their secret holds them. */
+  /** Validates a legacy token, which never expires but is valid only while its secret contains it. */
   async #legacyUser(claims: JsonMap, token: string): Promise<User> {
     const of = (claim: SecretTokenClaim): string => textOf(claims[secretTokenClaim(claim)]);
     const namespace = of('namespace');
@@ -198,7 +204,7 @@ export class ServiceAccountTokens implements TokenAuthenticator {
     );
   }
 
-  /** What is being deleted counts a moment longer. */
+  /** An object that is being deleted stays valid for `leewaySeconds`. */
   #isGone({ metadata: { deletionTimestamp } }: ApiObject): boolean {
     if (deletionTimestamp === undefined) return false;
     return Date.parse(deletionTimestamp) / 1000 < this.#nowSeconds() - leewaySeconds;

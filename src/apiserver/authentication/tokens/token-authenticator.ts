@@ -1,21 +1,22 @@
 import type { User } from '../user.ts';
 
-/** Whose a token is, and for whom it was made. */
+/** The user of a valid token, and the audiences that the token is valid for. */
 export interface TokenHolder {
   readonly user: User;
-  /** Of those that were asked for. */
+  /** A subset of the requested audiences. */
   readonly audiences: readonly string[];
 }
 
-/** One sort of bearer tokens. */
+/** Authenticates one type of bearer token. */
 export interface TokenAuthenticator {
   /**
-   * undefined = not one of its sort. `audiences`: for whom it must be; undefined = for this server. Rejects with InvalidToken.
+   * Resolves with undefined if the token is of another type. `audiences` defaults to this server's. Rejects
+   * with InvalidToken.
    */
   authenticate(token: string, audiences: readonly string[] | undefined): Promise<TokenHolder | undefined>;
 }
 
-/** A token that does not count; the message says why, to logs and to TokenReviews. */
+/** The error for an invalid token. Its message appears in logs and TokenReviews. */
 export class InvalidToken extends Error {
   override readonly name = 'InvalidToken';
 }

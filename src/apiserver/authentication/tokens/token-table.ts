@@ -1,9 +1,9 @@
 import type { User } from '../user.ts';
 
 /**
- * Whose tokens are, as `--token-auth-file` says it: lines of `token,user,uid,"group1,group2"`; groups may be left out.
+ * Parses a `--token-auth-file`, whose lines are `token,user,uid,"group1,group2"`. The groups are optional.
  *
- * @throws Error that names the line that is none
+ * @throws Error that names the first invalid line
  */
 export function parseTokenTable(text: string): ReadonlyMap<string, User> {
   const users = new Map<string, User>();
@@ -19,7 +19,7 @@ export function parseTokenTable(text: string): ReadonlyMap<string, User> {
   return users;
 }
 
-/** Of a line of comma-separated values; a quote within quotes is doubled. */
+/** Splits a CSV line into fields. A quote inside a quoted field is doubled. */
 function fieldsOf(line: string): readonly string[] {
   const fields = line.match(/(?:^|,)(?:"(?:[^"]|"")*"|[^,]*)/g) ?? [];
   return fields.map((field) => {

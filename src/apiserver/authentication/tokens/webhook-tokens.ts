@@ -10,15 +10,15 @@ import { tokenKey } from './bearer-tokens.ts';
 import { InvalidToken } from './token-authenticator.ts';
 import type { TokenAuthenticator, TokenHolder } from './token-authenticator.ts';
 
-/** As the flags `--authentication-token-webhook-…` say it. */
+/** Corresponds to the `--authentication-token-webhook-*` flags. */
 export interface TokenWebhook extends Webhook {
-  /** Of the question. */
+  /** The API version of the TokenReview. */
   readonly version: 'v1' | 'v1beta1';
-  /** How long answers count, good and bad ones. */
+  /** How long both positive and negative responses are cached. */
   readonly ttlMillis: number;
 }
 
-/** Asks somebody else whose a token is, by a TokenReview. `own`: the audiences that this server is. */
+/** Authenticates tokens by sending a TokenReview to a webhook. `own` lists this server's audiences. */
 export class WebhookTokens implements TokenAuthenticator {
   readonly #platform: Platform;
   readonly #webhook: TokenWebhook;

@@ -12,12 +12,16 @@ import { NodeGraph } from './node-graph.ts';
 const allowed: Verdict = { decision: 'allow', reason: '' };
 const refused = (reason = ''): Verdict => ({ decision: 'no-opinion', reason });
 
-/** Judges one resource for a node. Writes that it lets through are looked at again by the admission plugin NodeRestriction. */
+/**
+ * Authorizes a node's requests for one resource. The NodeRestriction admission plugin further checks the
+ * writes that it allows.
+ */
 type Judge = (node: string, asked: ResourceAttributes) => Verdict;
 
 /**
- * What a kubelet may do: all that the role system:node has, but of objects that belong to somebody only what the pods on its
- * node need. Kubelets are users `system:node:NAME` in the group `system:nodes`.
+ * The Node authorizer. It grants a kubelet the `system:node` role, but limits access to secrets, volumes and
+ * similar objects to those that its pods need. A kubelet is the user `system:node:NAME` in the group
+ * `system:nodes`.
  */
 export class NodeAuthorizer implements Authorizer {
   readonly #graph = new NodeGraph();
@@ -57,7 +61,10 @@ function isNode({ name, groups }: User): boolean {
   return name.startsWith('system:node:') && groups.includes('system:nodes');
 }
 
-/** By `GROUP/RESOURCE`. `related`: the object concerns the node. */
+/**
+ * Returns the rules, keyed by `GROUP/RESOURCE`. `related` allows access to objects that are related to the
+ * node.
+ */
 function judgesOf(related: Judge): Readonly<Record<string, Judge>> {
   const getOne: Judge = (node, asked) => {
     if (asked.verb !== 'get') return refused('can only get individual resources of this type');
@@ -95,7 +102,7 @@ function judgesOf(related: Judge): Readonly<Record<string, Judge>> {
       if (namespace !== 'kube-node-lease') {
         return refused('can only access leases in the "kube-node-lease" system namespace');
       }
-      // Nobody knows the name of what is being created yet.
+      // The name is not known when a create is authorized.
       if (verb === 'create' || name === node) return allowed;
       return refused('can only access node lease with the same name as the requesting node');
     },

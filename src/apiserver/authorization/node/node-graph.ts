@@ -7,15 +7,15 @@ import type { RegistryLookup } from '../../registry/registry-lookup.ts';
 import { referencesOf, volumeSecrets } from './pod-references.ts';
 
 /**
- * Which objects concern which nodes: the pods on a node, what they refer to, the volumes behind their claims, and the secrets of
- * those. Objects go by `RESOURCE NAMESPACE/NAME`.
+ * Tracks which objects are related to which nodes: the pods on a node, the objects that they reference, the
+ * volumes bound to their claims, and those volumes' secrets. Objects are keyed by `RESOURCE NAMESPACE/NAME`.
  */
 export class NodeGraph {
-  /** From pods and what they refer to, to nodes. */
+  /** Edges from pods and the objects that they reference to nodes. */
   readonly #pods = new Edges();
-  /** From volumes and their secrets to claims. */
+  /** Edges from volumes and their secrets to claims. */
   readonly #volumes = new Edges();
-  /** From what names its node itself. */
+  /** Edges from objects that name their node directly. */
   readonly #attachments = new Edges();
   readonly #slices = new Edges();
 
@@ -51,7 +51,7 @@ export class NodeGraph {
   }
 }
 
-/** How often one thing leads to another. */
+/** A set of reference-counted directed edges. */
 class Edges {
   readonly #counts = new Map<string, Map<string, number>>();
 
@@ -82,7 +82,10 @@ class Edges {
   }
 }
 
-/** What a pod refers to does not change once it has a node, but for claims that are made for it and containers that debug it. */
+/**
+ * Reports whether a pod update leaves its edges unchanged. A bound pod's references change only through
+ * generated resource claims and ephemeral containers.
+ */
 function isBoundAlike(current: ApiObject | undefined, previous: ApiObject | undefined): boolean {
   const [after, before] = [current, previous].map((pod) => {
     const { spec, status } = mapOf(pod);

@@ -8,13 +8,13 @@ interface Reference {
   readonly name: string;
 }
 
-/** What a pod refers to in its namespace, so that its node must read it. */
+/** Returns the objects in a pod's namespace that its node may read because of it. */
 export function referencesOf(pod: Pod): readonly Reference[] {
-  // Who makes mirror pods is the node: nothing may follow from them.
+  // The node creates mirror pods itself, so they must not grant it any access.
   return isMirror(pod) ? [] : namedObjects(pod);
 }
 
-/** The objects of its namespace that a pod names. */
+/** Returns the objects that a pod references in its namespace. */
 export function namedObjects(pod: Pod): readonly Reference[] {
   const { spec, status } = pod as unknown as Readonly<Record<string, JsonMap>>;
   const found = new Map<string, Reference>();
@@ -47,8 +47,8 @@ export function namedObjects(pod: Pod): readonly Reference[] {
 }
 
 /**
- * The secrets that a node needs to mount a volume of a pod, or a PersistentVolume by its spec. Without a namespace they are
- * where the pod is.
+ * Returns the secrets needed to mount a pod's volume or a PersistentVolume's spec. A secret without a
+ * namespace is in the pod's.
  */
 export function volumeSecrets(
   source: JsonMap,
@@ -71,7 +71,7 @@ export function volumeSecrets(
     }));
 }
 
-/** Everything that fills variables of containers. */
+/** Returns the `envFrom` and `valueFrom` sources of all containers. */
 function environmentSources(spec: JsonMap): readonly JsonMap[] {
   const containers = ['initContainers', 'containers', 'ephemeralContainers'].flatMap((list) =>
     maps(spec[list]),

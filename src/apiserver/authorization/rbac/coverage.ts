@@ -1,10 +1,10 @@
 import type { PolicyRule } from '../../../api/types/rbac.ts';
 import { ruleCovers } from './policy-rule.ts';
 
-/** A rule stands for the product of its lists: a few kilobytes make more pieces than there is memory for. */
+/** A rule expands to the product of its lists, so a few kilobytes of input could otherwise exhaust memory. */
 const simpleRulesMax = 50_000;
 
-/** What `wanted` allows and `owned` does not, in rules of one resource, or one path, each. */
+/** Returns what `wanted` allows and `owned` does not, as rules for one resource or one path each. */
 export function missingRules(
   owned: readonly PolicyRule[],
   wanted: readonly PolicyRule[],
@@ -12,7 +12,7 @@ export function missingRules(
   return uncovered(owned, uncovered(owned, wanted).flatMap(simpleRules));
 }
 
-/** Whether `missingRules` must not be asked. */
+/** Reports whether the expansion in `missingRules` would be too large. */
 export function isTooWide(owned: readonly PolicyRule[], wanted: readonly PolicyRule[]): boolean {
   let count = 0;
   for (const rule of uncovered(owned, wanted)) {
@@ -23,17 +23,17 @@ export function isTooWide(owned: readonly PolicyRule[], wanted: readonly PolicyR
   return count > simpleRulesMax;
 }
 
-/** Those that no single rule covers. */
+/** Returns the wanted rules that no single owned rule covers. */
 function uncovered(owned: readonly PolicyRule[], wanted: readonly PolicyRule[]): readonly PolicyRule[] {
   return wanted.filter((one) => !owned.some((rule) => ruleCovers(rule, one)));
 }
 
-/** Rules that differ by their verbs only, as one. */
+/** Merges rules that differ only in their verbs. */
 export function compactRules(simple: readonly PolicyRule[]): readonly PolicyRule[] {
   const byThing = new Map<string, PolicyRule & { readonly verbs: string[] }>();
   for (const rule of simple) {
     const { verbs, ...thing } = rule;
-    // Paths stay apart, as the real server shows them.
+    // Non-resource rules are not merged, as in kube-apiserver's message.
     const key = JSON.stringify(rule.nonResourceURLs === undefined ? thing : rule);
     const same = byThing.get(key);
     if (same === undefined) byThing.set(key, { ...rule, verbs: [...verbs] });
@@ -42,7 +42,7 @@ export function compactRules(simple: readonly PolicyRule[]): readonly PolicyRule
   return [...byThing.values()];
 }
 
-/** One verb on one resource, of one name at most, or on one path. */
+/** Expands a rule into rules with one verb and either one resource (with at most one name) or one path. */
 function simpleRules(rule: PolicyRule): PolicyRule[] {
   const { verbs, apiGroups = [], resources = [], resourceNames = [], nonResourceURLs = [] } = rule;
   const names = resourceNames.length === 0 ? [undefined] : resourceNames.map((name) => [name]);

@@ -16,7 +16,7 @@ export function ruleAllows(rule: PolicyRule, attributes: Attributes): boolean {
   );
 }
 
-/** Whether `owned` allows all that `wanted` does. */
+/** Reports whether `owned` allows everything that `wanted` does. */
 export function ruleCovers(owned: PolicyRule, wanted: PolicyRule): boolean {
   const { resourceNames = [], resources = [], nonResourceURLs = [] } = owned;
   return (
@@ -35,7 +35,7 @@ export function ruleCovers(owned: PolicyRule, wanted: PolicyRule): boolean {
   );
 }
 
-/** The rule as refusals show it: `{APIGroups:[""], Resources:["nodes"], Verbs:["get"]}`. */
+/** Formats a rule for error messages: `{APIGroups:[""], Resources:["nodes"], Verbs:["get"]}`. */
 export function ruleText(rule: PolicyRule): string {
   const parts = [
     ['APIGroups', rule.apiGroups],
@@ -50,7 +50,7 @@ export function ruleText(rule: PolicyRule): string {
   return `{${shown.join(', ')}}`;
 }
 
-/** A list of strings as Go's %q shows it. */
+/** Formats a list of strings like Go's %q. */
 export function quotedList(values: readonly string[]): string {
   return `[${values.map((value) => JSON.stringify(value)).join(' ')}]`;
 }
@@ -59,7 +59,7 @@ function has(set: readonly string[], value: string): boolean {
   return set.includes(value) || set.includes('*');
 }
 
-/** A rule for every name is wider than one for some. */
+/** An empty `wanted` means all names, which a list of names cannot cover. */
 function areNamed(owned: readonly string[], wanted: readonly string[]): boolean {
   return wanted.length > 0 && wanted.every((name) => owned.includes(name));
 }

@@ -4,7 +4,7 @@ import type { Attributes, Authorizer, RulesOfUser, Verdict } from '../authorizer
 import { ruleAllows } from './policy-rule.ts';
 import type { RuleResolver } from './rule-resolver.ts';
 
-/** Allows what a role allows that is bound to the user or to one of his groups. */
+/** Allows a request if a role that is bound to the user, or to one of the user's groups, allows it. */
 export class RbacAuthorizer implements Authorizer {
   readonly #resolver: RuleResolver;
 

@@ -27,33 +27,33 @@ export interface Binding extends ApiObject {
   readonly subjects?: readonly Subject[];
 }
 
-/** A rule that somebody has, and by which binding. */
+/** A rule that a user has, with the binding that grants it. */
 export interface Grant {
   readonly rule: PolicyRule;
-  /** `ClusterRoleBinding "x" of ClusterRole "y" to Group "z"`. */
+  /** For example, `ClusterRoleBinding "x" of ClusterRole "y" to Group "z"`. */
   readonly source: string;
 }
 
 export interface Grants {
   readonly granted: readonly Grant[];
-  /** Sentences about bindings that lead nowhere. */
+  /** Error messages for bindings whose role does not exist. */
   readonly errors: readonly string[];
 }
 
-/** Users whose rules in a namespace are remembered until a role or a binding changes. */
+/** The maximum number of cached pairs of user and namespace. */
 const knownUsersMax = 10_000;
 
 /**
- * Who has which rules. Bindings are indexed by subject, and what a user has in a namespace is worked out once after each change of a
- * role or a binding: a request costs a look-up and its comparison with a few rules.
+ * Resolves the RBAC rules of users. Bindings are indexed by subject, and a user's rules in a namespace are
+ * cached until a role or binding changes. A request then costs one lookup and a comparison with a few rules.
  */
 export class RuleResolver {
   readonly #roles = new Map<string, readonly PolicyRule[]>();
-  /** By namespace ('' = everywhere), subject and name of the binding. */
+  /** Keyed by namespace ('' for cluster-wide), then subject, then binding name. */
   readonly #bindings = new Map<string, Map<string, Map<string, Binding>>>();
   readonly #known = new Map<string, Grants>();
 
-  /** Follows the roles and bindings from now on. */
+  /** Starts watching roles and bindings. */
   start(registries: RegistryLookup): void {
     const registryOf = (resource: string) =>
       registries.of(must(registries.find(rbacGroup, 'v1', resource), () => `${resource} is not served`));
@@ -71,7 +71,7 @@ export class RuleResolver {
     }
   }
 
-  /** All that `user` has in `namespace`; '' = what he has everywhere. */
+  /** Returns the user's rules in `namespace`, or only the cluster-wide rules if it is ''. */
   grantsOf(user: User, namespace: string): Grants {
     const key = JSON.stringify([namespace, user.name, user.groups]);
     const known = this.#known.get(key);
@@ -83,7 +83,9 @@ export class RuleResolver {
     return grants;
   }
 
-  /** The rules that a binding in `namespace` gives; undefined when there is no such role. */
+  /**
+   * Returns the rules of the role that a binding in `namespace` refers to, or undefined if it does not exist.
+   */
   rulesOf({ kind, name }: RoleRef, namespace: string): readonly PolicyRule[] | undefined {
     return this.#roles.get(roleKey(kind === 'Role' ? namespace : '', name));
   }
@@ -108,7 +110,7 @@ export class RuleResolver {
     return { granted, errors };
   }
 
-  /** By name. */
+  /** Returns the user's bindings in one scope, sorted by name. */
   #bindingsOf(user: User, place: string): readonly Binding[] {
     const bySubject = this.#bindings.get(place);
     if (bySubject === undefined) return [];
@@ -147,7 +149,7 @@ export class RuleResolver {
     else this.#bindings.set(namespace, bySubject);
   }
 
-  /** Of roles or bindings, those that are in a namespace, or those that are not. */
+  /** Removes either the namespaced or the cluster-scoped entries of `map`. */
   #forget(map: Map<string, unknown>, isNamespaced: boolean): void {
     this.#known.clear();
     for (const key of map.keys()) {
@@ -165,7 +167,10 @@ function subjectsOf({ name, groups }: User): readonly string[] {
   return [`User ${name}`, ...groups.map((group) => `Group ${group}`)];
 }
 
-/** A service account is a user with a long name. One without namespace is of the binding's, and nobody where that has none. */
+/**
+ * A service account is indexed by its user name. Its namespace defaults to the binding's. If neither has one,
+ * it matches no user.
+ */
 function subjectKey({ kind, name, namespace }: Subject, bindingNamespace: string): string {
   if (kind !== 'ServiceAccount') return `${kind} ${name}`;
   const place = namespace || bindingNamespace;

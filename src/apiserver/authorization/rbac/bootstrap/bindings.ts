@@ -1,7 +1,10 @@
-/** Who has the cluster roles of people and components: the binding is called like its role. `KIND:[NAMESPACE/]NAME`. */
+/**
+ * The subjects of the default ClusterRoleBindings, as `KIND:[NAMESPACE/]NAME`. Each binding has the name of
+ * its role.
+ */
 export const clusterRoleSubjects: Readonly<Record<string, readonly string[]>> = {
   'cluster-admin': ['Group:system:masters'],
-  // Kubernetes leaves NetworkPolicies to others; here each node's proxy has them in its care.
+  // Kubernetes leaves NetworkPolicy to network plugins. In drydock, each node's proxy enforces it.
   'drydock:network-policy': ['User:system:kube-proxy'],
   'system:basic-user': ['Group:system:authenticated'],
   'system:discovery': ['Group:system:authenticated'],
@@ -9,7 +12,7 @@ export const clusterRoleSubjects: Readonly<Record<string, readonly string[]>> = 
   'system:kube-dns': ['ServiceAccount:kube-system/kube-dns'],
   'system:kube-scheduler': ['User:system:kube-scheduler'],
   'system:monitoring': ['Group:system:monitoring'],
-  // Nodes have the Node authorizer. The binding is there for clusters that add the group system:nodes to it.
+  // Nodes use the Node authorizer. This binding exists for clusters that add the `system:nodes` group to it.
   'system:node': [],
   'system:node-proxier': ['User:system:kube-proxy'],
   'system:public-info-viewer': ['Group:system:authenticated', 'Group:system:unauthenticated'],
@@ -38,7 +41,7 @@ const leaderLocking = (name: string, ...others: readonly string[]): NamespaceBin
   subjects: [`User:system:${name}`, `ServiceAccount:kube-system/${name}`, ...others],
 });
 
-/** Who has the roles in the system's own namespaces. */
+/** The default RoleBindings in the system namespaces. */
 export const namespaceBindings: readonly NamespaceBinding[] = [
   {
     namespace: 'kube-system',

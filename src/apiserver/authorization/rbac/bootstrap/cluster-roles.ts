@@ -1,4 +1,4 @@
-/** The cluster roles of people and components that every cluster has; the form is that of role-text.ts. */
+/** The default ClusterRoles for users and components, in the format of role-text.ts. */
 export const clusterRoles = `
 cluster-admin
   * * *

@@ -1,6 +1,6 @@
 /**
- * What each controller may do. The role is `system:controller:NAME`, and the service account NAME in kube-system has it. The form
- * is that of role-text.ts.
+ * The permissions of each controller, in the format of role-text.ts. The role `system:controller:NAME` is
+ * bound to the service account NAME in kube-system.
  */
 export const controllerRoles = `
 attachdetach-controller

@@ -1,4 +1,4 @@
-/** Roles in the system's own namespaces, by namespace; the form is that of role-text.ts. */
+/** The default Roles by namespace, in the format of role-text.ts. */
 export const namespaceRoles: Readonly<Record<string, string>> = {
   'kube-system': `
 extension-apiserver-authentication-reader

@@ -6,7 +6,7 @@ import { controllerRoles } from './controller-roles.ts';
 import { namespaceRoles } from './namespace-roles.ts';
 import { parseRoles } from './role-text.ts';
 
-/** An object of the policy; the server gives it the rest of its metadata. */
+/** A default role or binding. The server fills in the rest of its metadata. */
 export type PolicyObject = Omit<ApiObject, 'metadata'> & {
   readonly metadata: {
     readonly name: string;
@@ -20,14 +20,14 @@ const rbacGroup = 'rbac.authorization.k8s.io';
 const apiVersion = `${rbacGroup}/v1`;
 const controllerPrefix = 'system:controller:';
 
-/** The roles that people are given in their namespaces gather the rules of others, by this label: `…/aggregate-to-view`. */
+/** Returns the label that aggregates a role's rules into `admin`, `edit` or `view`. */
 const aggregateTo = (role: string): Readonly<Record<string, string>> => ({
   [`${rbacGroup}/aggregate-to-${role}`]: 'true',
 });
-/** Each has all that the next one has. */
+/** Each of these roles includes the next one. */
 const aggregated = ['admin', 'edit', 'view'] as const;
 
-/** Every role and binding that a cluster has from its first start, by resource. */
+/** Returns all default roles and bindings, by resource. */
 export function bootstrapPolicy(): Readonly<Record<string, readonly PolicyObject[]>> {
   const controllers = [...parseRoles(controllerRoles)].map(
     ([name, rules]) => [`${controllerPrefix}${name}`, rules] as const,

@@ -13,15 +13,15 @@ import { rbacGroup } from '../rule-resolver.ts';
 import { bootstrapPolicy } from './policy.ts';
 import type { PolicyObject } from './policy.ts';
 
-/** Writes that are under way at once: they share the store's syncs. */
+/** The number of concurrent writes. They share the store's disk syncs. */
 const writesMax = 32;
 
 const protection = 'rbac.authorization.kubernetes.io/autoupdate';
 
 /**
- * Makes every role and binding of the policy, and gives those that are there what they lack of it; what people added stays.
- * Any number of servers may do so at once: each begins somewhere else, and finds done what the others did. Rejects with EtcdError when
- * the store does not answer.
+ * Creates the default roles and bindings, and adds missing rules and subjects to existing ones. Additions by
+ * users are kept. Several servers may run this at once: each starts at a random position and skips what the
+ * others have done. Rejects with EtcdError if the store is unavailable.
  */
 export async function ensureRbacPolicy(registries: Registries, random: Random): Promise<void> {
   const all = Object.entries(bootstrapPolicy()).flatMap(([resource, objects]) => {
@@ -49,12 +49,15 @@ async function ensure(registry: Registry, expected: PolicyObject): Promise<void>
   try {
     await registry.create(expected, namespace, ownWrites);
   } catch (error) {
-    // Another server was faster.
+    // Another server created it first.
     if (!isApiError(error, 'AlreadyExists')) throw error;
   }
 }
 
-/** `existing` with all that is expected; the same object when it lacks nothing or wants to be left alone. */
+/**
+ * Merges `expected` into `existing`. Returns `existing` itself if nothing is missing or auto-update is
+ * disabled for it.
+ */
 export function reconciled(existing: ApiObject, expected: PolicyObject): ApiObject {
   const { labels, annotations } = existing.metadata;
   if (annotations?.[protection] === 'false') return existing;

@@ -1,13 +1,13 @@
 import type { PolicyRule } from '../../../../api/types/rbac.ts';
 
 /**
- * Roles as text: a name, and below it, indented, its rules, each of them
+ * Parses roles from a compact format: a role's name, followed by one indented line per rule.
  *
- *   VERBS GROUPS RESOURCES [NAMES]     with `core` for the group without a name
- *   VERBS paths PATHS
- *   events                             what everybody needs who reports events
+ * - `VERBS GROUPS RESOURCES [NAMES]`, where `core` is the core API group
+ * - `VERBS paths PATHS`, for non-resource URLs
+ * - `events`, for the permissions needed to record events
  *
- * `read` and `write` stand for the verbs that do so.
+ * `read` and `write` abbreviate the corresponding verbs.
  */
 export function parseRoles(text: string): ReadonlyMap<string, readonly PolicyRule[]> {
   const roles = new Map<string, readonly PolicyRule[]>();
