@@ -46,7 +46,7 @@ export function authorizersOf(
     AlwaysDeny: () => alwaysDeny,
     Node: () => new NodeAuthorizer(registries),
     RBAC: () => new RbacAuthorizer(rules),
-    Webhook: () => must(webhook, 'the mode Webhook has somebody to ask'),
+    Webhook: () => must(webhook, 'the Webhook authorization mode requires a webhook'),
   };
   return [privilegedGroup, ...asked.map((mode) => create[mode]())];
 }

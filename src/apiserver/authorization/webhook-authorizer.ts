@@ -39,7 +39,7 @@ export class WebhookAuthorizer implements Authorizer {
       status = await askWebhook(this.#platform, this.#webhook, review);
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
-      this.#platform.logger.warn('the authorization webhook does not answer', { error: error.message });
+      this.#platform.logger.warn('failed to call authorization webhook', { error: error.message });
       return { decision: 'no-opinion', reason: '' };
     }
     const { allowed, denied, reason } = status;

@@ -11,7 +11,7 @@ export function parseTokenTable(text: string): ReadonlyMap<string, User> {
     if (line.trim() === '' || line.startsWith('#')) continue;
     const [token = '', name = '', uid = '', groups = '', ...more] = fieldsOf(line);
     if (token === '' || name === '' || more.length > 0 || fieldsOf(line).length < 3) {
-      throw new Error(`line ${index + 1}: it takes token, user and uid, and may have groups in quotes`);
+      throw new Error(`line ${index + 1}: expected token,user,uid and optionally a quoted list of groups`);
     }
     const names = groups.split(',').map((group) => group.trim());
     users.set(token, { name, uid, groups: names.filter((group) => group !== ''), extra: {} });

@@ -58,7 +58,7 @@ export class WebhookTokens implements TokenAuthenticator {
       return status;
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
-      this.#platform.logger.warn('the webhook for tokens does not answer', { error: error.message });
+      this.#platform.logger.warn('failed to call token authentication webhook', { error: error.message });
       throw new InvalidToken(error.message);
     }
   }
