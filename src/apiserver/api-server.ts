@@ -18,7 +18,7 @@ import { WebhookAuthorizer } from './authorization/webhook-authorizer.ts';
 import { bootstrap } from './bootstrap/bootstrap.ts';
 import type { BootstrapOptions } from './bootstrap/bootstrap.ts';
 import { clientTrust } from './bootstrap/client-trust.ts';
-import { serviceRange } from './bootstrap/first-objects.ts';
+import { serviceRange } from './bootstrap/bootstrap-objects.ts';
 import { DefinitionController } from './definitions/definition-controller.ts';
 import { FlowControl } from './flow-control/flow-control.ts';
 import { reconcileSchemaStatus } from './flow-control/schema-status.ts';

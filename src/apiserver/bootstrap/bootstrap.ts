@@ -6,8 +6,8 @@ import { ensureRbacPolicy } from '../authorization/rbac/bootstrap/reconciliation
 import { flowControlObjects } from '../flow-control/default-objects.ts';
 import type { Registries } from '../registry/registries.ts';
 import { repairNodePorts } from '../services/port-repair.ts';
-import type { FirstObject } from './first-objects.ts';
-import { ensureObject, namespaces, priorityClasses } from './first-objects.ts';
+import type { FirstObject } from './bootstrap-objects.ts';
+import { ensureObject, namespaces, priorityClasses } from './bootstrap-objects.ts';
 
 export interface BootstrapOptions {
   /** Objects to create at bootstrap, in addition to those that every cluster has. */

@@ -1,7 +1,7 @@
 import { mapOf, textOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import type { RequestHeaderOptions } from '../authentication/request-header.ts';
-import type { FirstObject } from './first-objects.ts';
+import type { FirstObject } from './bootstrap-objects.ts';
 
 /**
  * Returns the ConfigMap kube-system/extension-apiserver-authentication, which publishes this server's client

@@ -1,5 +1,5 @@
 import type { JsonMap } from '../../api/formats/json.ts';
-import type { FirstObject } from '../bootstrap/first-objects.ts';
+import type { FirstObject } from '../bootstrap/bootstrap-objects.ts';
 
 const metadataOf = (name: string) => ({ name, annotations: { 'apf.kubernetes.io/autoupdate-spec': 'true' } });
 const place = (resource: string) =>

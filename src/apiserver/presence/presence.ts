@@ -3,7 +3,7 @@ import { ApiError } from '../../api/meta/status.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { apiService, ensureObject } from '../bootstrap/first-objects.ts';
+import { apiService, ensureObject } from '../bootstrap/bootstrap-objects.ts';
 import type { Registries } from '../registry/registries.ts';
 import type { EndpointAddresses } from './endpoint-addresses.ts';
 import { EndpointReconciler } from './endpoint-reconciler.ts';

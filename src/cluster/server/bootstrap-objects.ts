@@ -1,7 +1,7 @@
 import { stringify } from 'yaml';
 
 import { localPathProvisioner } from '../../api/storage/binding.ts';
-import type { FirstObject } from '../../apiserver/bootstrap/first-objects.ts';
+import type { FirstObject } from '../../apiserver/bootstrap/bootstrap-objects.ts';
 import type { ServerConfig } from '../../host/supervisor/cluster-plan.ts';
 import { joinPath } from '../join/join-service.ts';
 import { serverJoinersGroup } from '../../host/server/join-tokens.ts';

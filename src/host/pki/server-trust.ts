@@ -2,7 +2,7 @@ import { join } from 'node:path';
 
 import type { ApiServerOptions } from '../../apiserver/api-server.ts';
 import { clientTrust } from '../../apiserver/bootstrap/client-trust.ts';
-import type { FirstObject } from '../../apiserver/bootstrap/first-objects.ts';
+import type { FirstObject } from '../../apiserver/bootstrap/bootstrap-objects.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { SignCertificate } from '../../platform/credentials.ts';
 import type { Http } from '../../platform/http.ts';
