@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
-import { installPackage } from '../hosts/installed-package.ts';
+import { installPackage } from '../package/install.ts';
 import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
 import { joinSteps, readSteps } from './pages.ts';

@@ -20,7 +20,7 @@ import { eventually } from '../e2e/live-cluster.ts';
 import { Containerd } from '../kubelet/runtime/containerd.ts';
 import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
-import { installPackage } from './installed-package.ts';
+import { installPackage } from '../package/install.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const what = 'the installed package with real workloads';
