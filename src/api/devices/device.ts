@@ -24,7 +24,12 @@ const version =
   /^(0|[1-9]\d*)\.(0|[1-9]\d*)\.(0|[1-9]\d*)(-(0|[1-9]\d*|\d*[a-zA-Z-][0-9a-zA-Z-]*)(\.(0|[1-9]\d*|\d*[a-zA-Z-][0-9a-zA-Z-]*))*)?(\+[0-9a-zA-Z-]+(\.[0-9a-zA-Z-]+)*)?$/;
 
 /** With `perDeviceNodeSelection`, each device specifies the nodes that can access it. */
-export function checkDevice(device: JsonMap, isPlaced: boolean, path: string, errors: FieldErrors): void {
+export function checkDevice(
+  device: JsonMap,
+  perDeviceNodeSelection: boolean,
+  path: string,
+  errors: FieldErrors,
+): void {
   const name = textOf(device['name']);
   errors.problems(`${path}.name`, name, dnsLabelProblems(name));
   const attributes = Object.entries(mapOf(device['attributes']));
@@ -56,7 +61,7 @@ export function checkDevice(device: JsonMap, isPlaced: boolean, path: string, er
     field,
     errors,
   );
-  checkPlace(device, isPlaced, path, errors);
+  checkNodeSelection(device, perDeviceNodeSelection, path, errors);
   checkBindings(device, path, errors);
 }
 
@@ -101,10 +106,15 @@ function checkTaint({ key, value, effect }: JsonMap, path: string, errors: Field
   errors.oneOf(`${path}.effect`, effect, taintEffects);
 }
 
-function checkPlace(device: JsonMap, isPlaced: boolean, path: string, errors: FieldErrors): void {
+function checkNodeSelection(
+  device: JsonMap,
+  perDeviceNodeSelection: boolean,
+  path: string,
+  errors: FieldErrors,
+): void {
   const { nodeName, nodeSelector, allNodes } = device;
   const given = ['nodeName', 'nodeSelector', 'allNodes'].filter((name) => device[name] !== undefined);
-  if (!isPlaced) {
+  if (!perDeviceNodeSelection) {
     const detail =
       '`nodeName`, `nodeSelector` and `allNodes` can only be set if `perDeviceNodeSelection` is set to true in the ResourceSlice spec';
     if (given.length > 0) errors.invalid(path, detail, null);
@@ -127,7 +137,7 @@ export function checkNodes(node: string, selector: unknown, path: string, errors
 
 function checkBindings(device: JsonMap, path: string, errors: FieldErrors): void {
   const lists = ['bindingConditions', 'bindingFailureConditions'] as const;
-  const [wanted = [], feared = []] = lists.map((name) => {
+  const [bindingConditions = [], failureConditions = []] = lists.map((name) => {
     const conditions = listOf(device[name]).map(textOf);
     const field = `${path}.${name}`;
     if (conditions.length > bindingsMax) errors.tooMany(field, conditions.length, bindingsMax);
@@ -138,15 +148,15 @@ function checkBindings(device: JsonMap, path: string, errors: FieldErrors): void
     checkUnique(conditions, field, errors);
     return conditions;
   });
-  for (const [index, one] of feared.entries()) {
-    if (!wanted.includes(one)) continue;
+  for (const [index, one] of failureConditions.entries()) {
+    if (!bindingConditions.includes(one)) continue;
     const detail = 'bindingFailureConditions must not overlap with bindingConditions';
     errors.invalid(`${path}.bindingFailureConditions[${index}]`, detail, one);
   }
-  if (wanted.length === 0 && feared.length > 0) {
+  if (bindingConditions.length === 0 && failureConditions.length > 0) {
     const detail = 'bindingConditions are required to use bindingFailureConditions';
     errors.invalid(`${path}.bindingConditions`, detail, null);
-  } else if (feared.length === 0 && wanted.length > 0) {
+  } else if (failureConditions.length === 0 && bindingConditions.length > 0) {
     const detail = 'bindingFailureConditions are required to use bindingConditions';
     errors.invalid(`${path}.bindingFailureConditions`, detail, null);
   }

@@ -37,7 +37,12 @@ export function checkJobSpec(spec: JsonMap, path: string, errors: FieldErrors): 
   checkPolicies(spec, path, errors);
   const template = mapOf(spec['template']);
   checkTemplate(template, `${path}.template`, errors);
-  checkEnds(spec, mapOf(template['spec'])['restartPolicy'], `${path}.template.spec.restartPolicy`, errors);
+  checkRestartPolicy(
+    spec,
+    mapOf(template['spec'])['restartPolicy'],
+    `${path}.template.spec.restartPolicy`,
+    errors,
+  );
 }
 
 function checkIndexed(spec: JsonMap, path: string, errors: FieldErrors): void {
@@ -83,7 +88,7 @@ function checkPolicies(spec: JsonMap, path: string, errors: FieldErrors): void {
 }
 
 /** The pods of a Job must terminate, so their restart policy cannot be Always. */
-function checkEnds(spec: JsonMap, policy: unknown, path: string, errors: FieldErrors): void {
+function checkRestartPolicy(spec: JsonMap, policy: unknown, path: string, errors: FieldErrors): void {
   if (policy === undefined || policy === 'Always')
     errors.required(path, 'valid values: "OnFailure", "Never"');
   else if (policy !== 'OnFailure' && policy !== 'Never')

@@ -42,7 +42,7 @@ export function checkJobStatus(object: JsonMap, old: JsonMap, errors: FieldError
   for (const field of ['active', 'succeeded', 'failed', 'ready', 'terminating'])
     errors.notNegative(`status.${field}`, status[field]);
   checkUncounted(status['uncountedTerminatedPods'], errors);
-  checkEnd(change);
+  checkTerminalConditions(change);
   checkFinished(change);
   checkIndexes(change);
   checkCounts(change);
@@ -65,7 +65,7 @@ function checkUncounted(pods: unknown, errors: FieldErrors): void {
 }
 
 /** Checks that the terminal conditions are consistent with each other and with `completionTime`. */
-function checkEnd({ status, is, changed, errors }: Change): void {
+function checkTerminalConditions({ status, is, changed, errors }: Change): void {
   const { completionTime, startTime } = status;
   if (is('Complete') && is('Failed') && changed('Complete', 'Failed'))
     errors.invalid(conditions, 'cannot set Complete=True and Failed=true conditions');

@@ -78,6 +78,6 @@ const areas: Readonly<Record<string, string>> = {
 
 export function isTimeZone(name: string): boolean {
   const slash = name.indexOf('/');
-  const [area, place] = slash < 0 ? ['', name] : [name.slice(0, slash), name.slice(slash + 1)];
-  return Object.hasOwn(areas, area) && areas[area]!.split(' ').includes(place);
+  const [area, location] = slash < 0 ? ['', name] : [name.slice(0, slash), name.slice(slash + 1)];
+  return Object.hasOwn(areas, area) && areas[area]!.split(' ').includes(location);
 }

@@ -45,7 +45,7 @@ function checkTemplateUpdate(template: JsonMap, old: JsonMap, errors: FieldError
     return;
   }
   const spec = mapOf(template['spec']);
-  if (!equalJson(lastingPart(spec), lastingPart(mapOf(before['spec']))))
+  if (!equalJson(immutablePart(spec), immutablePart(mapOf(before['spec']))))
     errors.invalid('spec.template.spec', 'field is immutable', internalForm(spec, 'v1.PodSpec'));
 }
 
@@ -60,7 +60,7 @@ function mayChangeTemplate(job: JsonMap): boolean {
 }
 
 /** Returns the part of a pod template spec that is immutable even while the Job is suspended. */
-function lastingPart(spec: JsonMap): JsonMap {
+function immutablePart(spec: JsonMap): JsonMap {
   const { nodeSelector: _n, tolerations: _t, schedulingGates: _g, affinity, ...rest } = spec;
   const { nodeAffinity: _a, ...affinities } = mapOf(affinity);
   const withoutResources = (containers: unknown): unknown =>

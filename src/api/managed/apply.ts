@@ -5,7 +5,7 @@ import type { JsonMap } from '../formats/json.ts';
 import { parseEmbeddedJson } from '../formats/nesting.ts';
 import type { Struct } from '../schema/schema.ts';
 import { compareObjects, fieldSetOf } from './comparison.ts';
-import { entriesOf, fieldsOf, identityOf, sorted, withEntries } from './entries.ts';
+import { entriesOf, fieldsOf, identityOf, sortEntries, withEntries } from './entries.ts';
 import type { ManagedFieldsEntry } from './entries.ts';
 import type { FieldSet } from './field-set.ts';
 import { apply } from './managers.ts';
@@ -78,8 +78,8 @@ function applyOnce(
     [...entries].map(([name, entry]) => [name, { apiVersion: entry.apiVersion, fields: fieldsOf(entry) }]),
   );
   const bare = withEntries(before, []);
-  const how = { apiVersion, force, resetFields, ...(inVersion !== undefined && { inVersion }) };
-  const result = apply(bare, applied, struct, managers, identity, how);
+  const options = { apiVersion, force, resetFields, ...(inVersion !== undefined && { inVersion }) };
+  const result = apply(bare, applied, struct, managers, identity, options);
   if (!result.ok) {
     const conflicts = [...result.error].map(([name, fields]) => ({ entry: entries.get(name)!, fields }));
     return err(conflicts.toSorted((a, b) => (identityOf(a.entry) < identityOf(b.entry) ? -1 : 1)));
@@ -90,13 +90,17 @@ function applyOnce(
   for (const [name, { fields }] of result.value.managers) {
     const entry = entries.get(name);
     if (name === identity) {
-      const moment = isChanged ? time : entry?.time;
-      after.push({ ...own, ...(moment !== undefined && { time: moment }), fieldsV1: fields.toFieldsV1() });
+      const entryTime = isChanged ? time : entry?.time;
+      after.push({
+        ...own,
+        ...(entryTime !== undefined && { time: entryTime }),
+        fieldsV1: fields.toFieldsV1(),
+      });
     } else if (entry !== undefined) {
       after.push(fields === managers.get(name)?.fields ? entry : { ...entry, fieldsV1: fields.toFieldsV1() });
     }
   }
-  return ok(withEntries(object, sorted(after)));
+  return ok(withEntries(object, sortEntries(after)));
 }
 
 /** Returns the fields of kubectl's last client-side apply that have not changed since. */

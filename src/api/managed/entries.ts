@@ -39,20 +39,20 @@ export function startingEntries(live: JsonMap, next: JsonMap): readonly ManagedF
   const given = entriesOf(next);
   if (given.length === 0 || given === current) return current;
   if (given.length === 1 && isMap(given[0]) && Object.keys(given[0]).length === 0) return [];
-  return equalJson(given, current) ? current : (checked(given) ?? current);
+  return equalJson(given, current) ? current : (normalizeEntries(given) ?? current);
 }
 
 /**
  * An empty managedFields list also resets the entries. Canonicalization would drop it, so it is first
  * rewritten to `[{}]`.
  */
-export function withForgettingSpelt(sent: unknown): unknown {
+export function normalizeManagedFieldsReset(sent: unknown): unknown {
   const metadata = mapOf(mapOf(sent)['metadata']);
   if (!equalJson(metadata['managedFields'], [])) return sent;
   return { ...mapOf(sent), metadata: { ...metadata, managedFields: [{}] } };
 }
 
-function checked(entries: readonly ManagedFieldsEntry[]): readonly ManagedFieldsEntry[] | undefined {
+function normalizeEntries(entries: readonly ManagedFieldsEntry[]): readonly ManagedFieldsEntry[] | undefined {
   const result = new Map<string, ManagedFieldsEntry>();
   for (const entry of entries) {
     const isKnown = entry.operation === 'Apply' || entry.operation === 'Update';
@@ -78,7 +78,7 @@ export function fieldsOf(entry: ManagedFieldsEntry): FieldSet {
 }
 
 /** Merges the oldest Update entries of each API version if there are too many. */
-export function capped(entries: readonly ManagedFieldsEntry[]): readonly ManagedFieldsEntry[] {
+export function capUpdateManagers(entries: readonly ManagedFieldsEntry[]): readonly ManagedFieldsEntry[] {
   const updaters = entries.filter(({ operation }) => operation === 'Update');
   let surplus = updaters.length - updatersMax;
   if (surplus <= 0) return entries;
@@ -107,7 +107,7 @@ export function capped(entries: readonly ManagedFieldsEntry[]): readonly Managed
 }
 
 /** Sorts entries with Apply first, then by time, manager, version and subresource. */
-export function sorted(entries: readonly ManagedFieldsEntry[]): readonly ManagedFieldsEntry[] {
+export function sortEntries(entries: readonly ManagedFieldsEntry[]): readonly ManagedFieldsEntry[] {
   return entries.toSorted(
     (a, b) =>
       compareStrings(a.operation, b.operation) ||

@@ -48,7 +48,7 @@ function setOf(...paths: readonly (readonly string[])[]): FieldSet {
   return set;
 }
 
-interface Application {
+interface ApplyOptions {
   /** The API version of the configuration, or '' if versions do not matter. */
   readonly apiVersion?: string;
   readonly inVersion?: InVersion;
@@ -67,12 +67,17 @@ export function apply(
   struct: Struct,
   managers: Managers,
   manager: string,
-  { apiVersion = '', inVersion = onlyVersion, force = false, resetFields = new FieldSet() }: Application = {},
+  {
+    apiVersion = '',
+    inVersion = onlyVersion,
+    force = false,
+    resetFields = new FieldSet(),
+  }: ApplyOptions = {},
 ): Result<Applied, Conflicts> {
   const last = managers.get(manager);
   // Server-set fields are included here, so that `name` keeps the metadata from being pruned as empty.
-  const mine = { apiVersion, fields: fieldSetOf(applied, struct).recursiveDifference(resetFields) };
-  const all = new Map([...managers, [manager, mine]]);
+  const applierFields = { apiVersion, fields: fieldSetOf(applied, struct).recursiveDifference(resetFields) };
+  const all = new Map([...managers, [manager, applierFields]]);
   const versioned = (object: JsonMap): Versioned => ({ object, struct, apiVersion });
   const merged = versioned(mergeObjects(live, applied, struct));
   const { object } = last === undefined ? merged : prune(merged, all, last, inVersion);
@@ -132,18 +137,20 @@ function prune(merged: Versioned, managers: Managers, last: Owned, inVersion: In
   for (const [version, owned] of ownedIn) {
     const [whole, part] = [inVersion(before, version), inVersion(pruned, version)];
     if (whole === undefined || part === undefined) continue;
-    const gone = goneFrom(whole, part).difference(withNamedFields(FieldSet.unionOf(owned), whole.struct));
-    pruned = { ...whole, object: removeFields(whole.object, gone, whole.struct) };
+    const removed = removedFields(whole, part).difference(
+      withNamedFields(FieldSet.unionOf(owned), whole.struct),
+    );
+    pruned = { ...whole, object: removeFields(whole.object, removed, whole.struct) };
   }
   const part = inVersion(pruned, last.apiVersion);
   if (part === undefined) return merged;
   // Remove only fields that were applied before, not unowned fields below them.
-  const gone = goneFrom(before, part).intersection(lastFields);
-  const result = { ...before, object: removeFields(before.object, gone, struct) };
+  const removed = removedFields(before, part).intersection(lastFields);
+  const result = { ...before, object: removeFields(before.object, removed, struct) };
   return inVersion(result, merged.apiVersion) ?? merged;
 }
 
-function goneFrom(whole: Versioned, part: Versioned): FieldSet {
+function removedFields(whole: Versioned, part: Versioned): FieldSet {
   const named = ({ object, struct }: Versioned): FieldSet =>
     withNamedFields(fieldSetOf(object, struct), struct);
   return named(whole).difference(named(part));

@@ -10,9 +10,9 @@ export function resetFieldsOf(
   { group, resource, schema, isCustom, subresources }: Resource,
   subresource: string,
 ): FieldSet {
-  const isApart =
+  const hasSeparateStatus =
     isCustom === true ? subresources.some(({ name }) => name === 'status') : schema.byName.has('status');
-  if (!isApart) return none;
+  if (!hasSeparateStatus) return none;
   const name = group === '' ? resource : `${resource}.${group}`;
   if (subresource === '') return inObject[name] ?? status;
   if (subresource === 'finalize') return status;

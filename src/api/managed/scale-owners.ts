@@ -1,5 +1,5 @@
 import type { JsonMap } from '../formats/json.ts';
-import { fieldsOf, identityOf, sorted } from './entries.ts';
+import { fieldsOf, identityOf, sortEntries } from './entries.ts';
 import type { ManagedFieldsEntry } from './entries.ts';
 import { FieldSet } from './field-set.ts';
 
@@ -49,7 +49,7 @@ export function ownersAfterScale(
     if (fieldsOf(entry).has(inScaleStep))
       result.push({ ...entry, apiVersion, fieldsV1: replicas.toFieldsV1() });
   }
-  return sorted(result);
+  return sortEntries(result);
 }
 
 function stepsOf(path: readonly string[]): readonly string[] {

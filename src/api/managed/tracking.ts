@@ -5,7 +5,15 @@ import { canonicalize } from '../schema/canonical.ts';
 import type { Struct } from '../schema/schema.ts';
 import { compareObjects } from './comparison.ts';
 import { fieldsOfNew } from './creation.ts';
-import { capped, entriesOf, fieldsOf, identityOf, sorted, startingEntries, withEntries } from './entries.ts';
+import {
+  capUpdateManagers,
+  entriesOf,
+  fieldsOf,
+  identityOf,
+  sortEntries,
+  startingEntries,
+  withEntries,
+} from './entries.ts';
 import type { ManagedFieldsEntry } from './entries.ts';
 import { holdsAll, holdsAny } from './field-set.ts';
 import type { FieldSet } from './field-set.ts';
@@ -78,7 +86,7 @@ export function trackUpdate(
     }
   }
   if (!mine.isEmpty) entries.push({ ...own, fieldsV1: fields ?? mine.toFieldsV1() });
-  return withEntries(next, sorted(capped(entries)));
+  return withEntries(next, sortEntries(capUpdateManagers(entries)));
 }
 
 interface Change {

@@ -2,7 +2,7 @@ import { decodeUtf8 } from '../../base/bytes.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { isMap } from '../formats/json.ts';
-import { withForgettingSpelt } from '../managed/entries.ts';
+import { normalizeManagedFieldsReset } from '../managed/entries.ts';
 import type { ApiError } from '../meta/status.ts';
 import { canonicalizeAs } from './custom-object.ts';
 import { readJson } from './json-reader.ts';
@@ -101,7 +101,7 @@ function decodeValue(
     return err(wrongKind(apiVersion, kind, wanted));
   }
   const canonical = canonicalizeAs(
-    withForgettingSpelt({ ...source, kind, apiVersion: isOptions ? apiVersion : wanted.apiVersion }),
+    normalizeManagedFieldsReset({ ...source, kind, apiVersion: isOptions ? apiVersion : wanted.apiVersion }),
     type,
   );
   if (!canonical.ok) return err(cannotBeHandled(withNumberAsSent(canonical.error, bytes), wanted));

@@ -11,7 +11,7 @@ import { isMap, textOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import { applyOperations } from '../../api/patch/json-patch.ts';
 import { isJsonNumber, stringifyJson } from '../../api/formats/large-integers.ts';
-import { withForgettingSpelt } from '../../api/managed/entries.ts';
+import { normalizeManagedFieldsReset } from '../../api/managed/entries.ts';
 import { applyMergePatch } from '../../api/patch/merge-patch.ts';
 import { apiVersionOf } from '../../api/meta/resource.ts';
 import type { Resource } from '../../api/meta/resource.ts';
@@ -68,7 +68,7 @@ export function patchOf(
     assert(current !== undefined, 'a patch starts from something');
     const before = current as unknown as JsonMap;
     const result = patch.apply(before);
-    const canonical = canonicalizeAs(withForgettingSpelt(result), type, before);
+    const canonical = canonicalizeAs(normalizeManagedFieldsReset(result), type, before);
     const problem = patch.problemOf(result) ?? (canonical.ok ? undefined : canonical.error);
     if (problem !== undefined || !canonical.ok) throw invalidPatch(patch.show(result), problem ?? '');
     const { value, unknownFields } = canonical.value;
