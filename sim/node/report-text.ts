@@ -34,13 +34,13 @@ export function renderReal(scenario: Scenario, report: RealReport): string {
   const checked = scenario.expect.always.filter((name) => !notJudged.includes(name));
   const counted = Object.entries(faults).map(([name, times]) => `${name} ${times}`);
   const rows: readonly (readonly [string, string])[] = [
-    ['played', `${(simulatedMillis / 1000).toFixed(1)} s of ${(realMillis / 1000).toFixed(1)} s total`],
+    ['ran', `${(simulatedMillis / 1000).toFixed(1)} s of ${(realMillis / 1000).toFixed(1)} s total`],
     ['observed', `${events} requests, responses and changes`],
     ['faults', counted.join(', ') || 'none'],
     ['held', checked.filter((name) => !violations.some((one) => one.checker === name)).join(', ')],
     [
       'unchecked',
-      notJudged.length === 0 ? 'nothing' : `${notJudged.join(', ')} (these need the members' internal state)`,
+      notJudged.length === 0 ? 'none' : `${notJudged.join(', ')} (these need the members' internal state)`,
     ],
     ...notes.map((note): [string, string] => ['note', note]),
     ...(folder === undefined ? [] : [['data', folder] as const]),
@@ -66,7 +66,7 @@ export function renderSweep(source: ScenarioSource, report: SweepReport): string
       `${(simulatedMillis / cpuMillis).toFixed(1)} per CPU second; ${(seeds / (realMillis / 1000)).toFixed(2)} seeds per second`,
     table(['step', 'runs', 'times'], report.steps),
     table(['fault', 'runs', 'times'], report.faults),
-    table(['seen', 'runs', 'times'], report.probes),
+    table(['probe', 'runs', 'times'], report.probes),
     reachedLine('crash points', report.points),
     reachedLine('rare branches', report.branches),
   ];

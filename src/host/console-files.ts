@@ -22,7 +22,7 @@ const page = `<!doctype html>
 <title>drydock</title>
 <script src="page.js" defer></script>
 </head>
-<body><noscript>The console is a script: let it run.</noscript></body>
+<body><noscript>The console requires JavaScript.</noscript></body>
 </html>
 `;
 

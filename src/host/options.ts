@@ -5,12 +5,12 @@ export function integerOption(flag: string, text: string, min: number, max: numb
   // Require digits, because Number() also accepts '', 0x3 and 1e0.
   const value = /^-?\d+$/.test(text) ? Number(text) : Number.NaN;
   if (!Number.isInteger(value) || value < min || value > max) {
-    const shown = text === '' ? '""' : text;
-    throw new UserError(`${flag} ${shown} is not a whole number from ${min} to ${max}`, { exitCode: 2 });
+    throw usageError(`invalid ${flag} ${JSON.stringify(text)}: expected an integer from ${min} to ${max}`);
   }
   return value;
 }
 
+/** Returns the error for an invalid command line, which exits with code 2. */
 export function usageError(message: string): UserError {
   return new UserError(message, { exitCode: 2 });
 }

@@ -64,13 +64,14 @@ export function addApiServerCommand(program: Command): void {
     .addHelpText(
       'after',
       `
-Started by the name of kube-apiserver it is the same: tools that look for such a program (envtest's KUBEBUILDER_ASSETS) can have a link.
+Running drydock through a link named kube-apiserver is equivalent to this command. Use such a link for tools
+that look for that binary, such as envtest (KUBEBUILDER_ASSETS).
 
 Examples:
-  A server with a store of its own, for clients on this machine:
+  With an embedded store, for clients on this host:
     drydock apiserver --cert-dir /tmp/lab --data-dir /tmp/lab/store
     kubectl --kubeconfig /tmp/lab/admin.kubeconfig get namespaces
-  Before an etcd:
+  With an external etcd:
     drydock apiserver --etcd-servers http://127.0.0.1:2379 --client-ca-file ca.crt --tls-cert-file server.crt --tls-private-key-file server.key`,
     )
     .action(async () => {

@@ -42,7 +42,7 @@ export function addCertsCommand(program: Command): void {
       options.json === true
         ? `${JSON.stringify(found, null, 2)}\n`
         : `${textTable(
-            ['CERTIFICATE', 'OF', 'ENDS', 'DAYS'],
+            ['CERTIFICATE', 'SUBJECT', 'EXPIRES', 'DAYS'],
             found.map(({ file, of, ends, days }) => [file, of, ends, days]),
           )}\n`,
     );

@@ -31,7 +31,7 @@ function render(findings: readonly Finding[]): string {
   const labels = {
     good: stdoutColors.green('ok  '),
     lacking: stdoutColors.yellow('warn'),
-    failed: stdoutColors.red('no  '),
+    failed: stdoutColors.red('fail'),
   };
   return findings
     .map(

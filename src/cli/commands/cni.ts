@@ -22,7 +22,7 @@ export function addCniCommand(program: Command): void {
       'after',
       `
 Examples:
-  Nothing but containerd and runc is needed then:
+  Set up pod networking on a node that has only containerd and runc:
     drydock cni --pod-cidr 10.244.1.0/24`,
     )
     .action((options: CniOptions) => {

@@ -22,12 +22,12 @@ export function addConsoleCommand(program: Command): void {
     .addHelpText(
       'after',
       `
-The token is that of the service account ${namespace}/${name}, which is made when it is not there. Any other token will do as well: one
-sees what it may see.
+The token belongs to the service account ${namespace}/${name}, which is created if it does not exist.
+The console also accepts any other token, and shows what that token is authorized to read.
 
 Examples:
   drydock console
-  kubectl delete serviceaccount ${name} -n ${namespace}     ends all of these tokens`,
+  kubectl delete serviceaccount ${name} -n ${namespace}     revoke all console tokens`,
     )
     .action(async (options: { dataDir: string; kubeconfig?: string; hours: string }) => {
       const kubeconfig = options.kubeconfig ?? defaultKubeconfigPath(options.dataDir);

@@ -48,9 +48,9 @@ export function addControllerManagerCommand(program: Command): void {
       'after',
       `
 Examples:
-  Before an API server that has none (drydock apiserver --cert-dir /tmp/lab …):
+  For a standalone API server (drydock apiserver --cert-dir /tmp/lab ...):
     drydock controller-manager --kubeconfig /tmp/lab/admin.kubeconfig
-  Only Jobs, beside a manager that was told --controllers='*,-job':
+  Only the Job controller, alongside a manager started with --controllers='*,-job':
     drydock controller-manager --kubeconfig admin.conf --controllers job --leader-elect-resource-name jobs --secure-port 0`,
     );
   actAsComponent(command, flagSet, runControllerManager);

@@ -47,7 +47,7 @@ export function addEtcdSnapshotCommand(etcd: Command): void {
       `
 Examples:
   drydock etcd snapshot restore backup.db --data-dir restored && drydock etcd --data-dir restored
-  For each of three members, with its own name and the same file:
+  For a three-member cluster, restore the same file on each member with its own --name:
     drydock etcd snapshot restore backup.db --name a --initial-cluster a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,c=http://10.0.0.3:2380`,
     )
     .action(async (file: string, options: RestoreOptions) => {

@@ -39,20 +39,20 @@ export function addEtcdCommand(program: Command): void {
     .addHelpText(
       'after',
       `
-Every flag can be an environment variable: --initial-cluster as ETCD_INITIAL_CLUSTER.
+Every flag can also be set by an environment variable, such as ETCD_INITIAL_CLUSTER for --initial-cluster.
 
 Examples:
-  One member, for clients on this machine:
+  A single member, for clients on this host:
     drydock etcd --data-dir /tmp/lab
     etcdctl put hello world && etcdctl get hello
   The first of three members:
     drydock etcd --name a --data-dir a --listen-client-urls http://127.0.0.1:2379 --advertise-client-urls http://127.0.0.1:2379 \\
       --listen-peer-urls http://127.0.0.1:2380 --initial-advertise-peer-urls http://127.0.0.1:2380 \\
       --initial-cluster a=http://127.0.0.1:2380,b=http://127.0.0.1:3380,c=http://127.0.0.1:4380
-  Save, and begin a new member from what was saved:
+  Save a snapshot and restore it into a new data directory:
     etcdctl snapshot save backup.db
     drydock etcd snapshot restore backup.db --data-dir restored
-  Look into a data directory while nothing runs on it:
+  Verify the data directory of a stopped member:
     drydock etcd check /tmp/lab`,
     )
     .action(async () => {

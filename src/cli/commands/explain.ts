@@ -56,8 +56,8 @@ export function addExplainCommand(program: Command): void {
       'after',
       `
 Examples:
-  drydock explain pod hello-8bt6t                       what its scheduler thought
-  drydock explain pod hello-8bt6t --now --policy fgd    what another one would think
+  drydock explain pod hello-8bt6t                       show the logged decision
+  drydock explain pod hello-8bt6t --now --policy fgd    evaluate with another policy
   drydock explain pod web-0 --kubeconfig ~/.kube/config --json`,
     )
     .action(async (kind: string, name: string | undefined, options: ExplainOptions) => {

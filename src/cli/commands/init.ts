@@ -22,14 +22,14 @@ export function addInitCommand(program: Command): void {
     .addHelpText(
       'after',
       `
-Then start each process by hand, in a terminal of its own:
+Afterwards, start each process manually in its own terminal:
   drydock init --data-dir lab --servers 3 --agents 2
   drydock server --data-dir lab/server-1      and server-2, server-3
   drydock agent --data-dir lab/agent-1        and agent-2
   drydock status --data-dir lab
 
-\`drydock up\` with the same flags takes the cluster over. Running it again adds what is missing and changes nothing
-else. Everything listens on 127.0.0.1: servers and agents on other hosts are not supported yet.`,
+\`drydock up\` with the same flags can also start this cluster. Running init again only adds missing files.
+All processes listen on 127.0.0.1. For a multi-host cluster, see \`drydock server --help\`.`,
     )
     .action(async (options: PlanOptions & { readonly dataDir: string }) => {
       const dataDirectory = resolve(options.dataDir);

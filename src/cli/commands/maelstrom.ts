@@ -20,15 +20,15 @@ export function addMaelstromCommand(program: Command): void {
     .addHelpText(
       'after',
       `
-Speaks Maelstrom's protocol on standard input and output: the workloads lin-kv, txn-list-append and txn-rw-register.
-Members talk to each other through Maelstrom's network, so that its partitions and latencies apply.
+Implements Maelstrom's protocol on standard input and output, for the lin-kv, txn-list-append and
+txn-rw-register workloads. Peer traffic goes through Maelstrom's network, so its partitions and latencies apply.
 
 Examples:
   maelstrom test -w lin-kv --bin drydock-maelstrom --node-count 3 --concurrency 4n --time-limit 60 --nemesis partition
   maelstrom test -w txn-list-append --bin drydock-maelstrom --node-count 3 --time-limit 30
-where drydock-maelstrom is an executable file with the two lines
+where drydock-maelstrom is an executable script that contains:
   #!/bin/sh
-  exec npx drydock maelstrom`,
+  exec drydock maelstrom`,
     )
     .action(async (options: { readonly dataDir?: string }) => {
       const directory = options.dataDir ?? (await mkdtemp(join(tmpdir(), 'drydock-maelstrom-')));

@@ -59,31 +59,35 @@ export function addPolicyCommand(program: Command): void {
 
 function templateOf(name: string): string {
   return `/**
- * ${name}: a scheduling policy. Where a pod can run at all is what kube-scheduler says; which of those nodes is best, \`score\` says alone.
+ * ${name}: a scheduling policy. The filters of kube-scheduler decide which nodes are feasible for a pod,
+ * and \`score\` alone ranks them.
  *
- * It is asked for one node at a time and must be a pure function of what it is given: no clock, no chance, no files. Then the same policy
- * decides the same in a replay, in the simulator and on a live cluster.
+ * \`score\` is called for one node at a time. It must be a pure function of its arguments, without clocks,
+ * randomness or files, so that it makes the same decisions in a replay, in simulation and on a real cluster.
  */
 export const policy = {
   name: '${name}',
 
-  /** How well \`node\` suits: a whole number from 0 to 100. */
+  /** Returns how well \`node\` suits \`pod\`, as an integer from 0 to 100. */
   score(pod: { requests: Amounts }, node: { allocatable: Amounts; requested: Amounts }): number {
     const { allocatable, requested } = node;
-    const wanted = requested.milliCpu + pod.requests.milliCpu;
-    // The fuller the better: whole nodes stay free for large pods.
-    return Math.round((100 * Math.min(wanted, allocatable.milliCpu)) / Math.max(1, allocatable.milliCpu));
+    const used = requested.milliCpu + pod.requests.milliCpu;
+    // Prefer fuller nodes, so that whole nodes stay free for large pods.
+    return Math.round((100 * Math.min(used, allocatable.milliCpu)) / Math.max(1, allocatable.milliCpu));
   },
 };
 
 interface Amounts {
   readonly milliCpu: number;
   readonly memoryBytes: number;
-  /** By the resource's name, such as \`nvidia.com/gpu\`. */
+  /** Other resources by name, such as \`nvidia.com/gpu\`. */
   readonly others: Readonly<Record<string, number>>;
 }
 
-/** \`drydock policy check\` asks for these: which of the nodes a pod goes to. CPU in cores: of the pod, and of each node what it has and gives. */
+/**
+ * Test cases for \`drydock policy check\`, in CPU cores. \`pod\` is the pod's request, each node is
+ * [allocatable, requested], and \`best\` is the node that the policy must choose.
+ */
 export const examples = [
   { pod: 1, nodes: { empty: [16, 0], half: [16, 8] }, best: 'half' },
   { pod: 10, nodes: { empty: [16, 0], half: [16, 8] }, best: 'empty' },

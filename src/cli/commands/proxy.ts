@@ -30,9 +30,9 @@ export function addProxyCommand(program: Command): void {
       'after',
       `
 Examples:
-  Beside a kubelet, in kube-proxy's place (root):
+  Replace kube-proxy on a node (requires root):
     drydock proxy --kubeconfig /etc/kubernetes/kube-proxy.conf --cluster-cidr 10.244.0.0/16
-  Take its rules away:
+  Remove the proxy's rules:
     drydock proxy --cleanup`,
     );
   actAsComponent(command, flagSet, runProxy);

@@ -34,7 +34,7 @@ export function addSchedulerCommand(program: Command): void {
 Examples:
   A second scheduler in a cluster, for pods with \`schedulerName: packing\`:
     drydock scheduler --kubeconfig .drydock/kubeconfig --config packing.yaml
-  Instead of another one, by a policy of drydock's, writing down why:
+  Replace the default scheduler with a built-in policy, and log each decision:
     drydock scheduler --kubeconfig .drydock/kubeconfig --policy best-fit --decision-log decisions.jsonl`,
     );
   actAsComponent(command, flagSet, runScheduler);

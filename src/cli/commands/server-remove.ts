@@ -19,8 +19,8 @@ export function addServerRemoveCommand(server: Command): void {
     .addHelpText(
       'after',
       `
-A server that is down counts until it is removed: of three one may be down, of two none. So remove one that is lost before
-another takes its place:
+A server that is down still counts towards the quorum until it is removed. Three servers tolerate one failure,
+and two tolerate none. Remove a lost server before adding its replacement:
   drydock server remove h3
   drydock token create --server`,
     )

@@ -34,11 +34,11 @@ export function addSnapshotCommand(program: Command): void {
     .addHelpText(
       'after',
       `
-On one server, while none runs:
+Stop all servers. Then, on one of them:
   drydock snapshot restore monday.snapshot && drydock server
-On the others, whose data are of the cluster as it was:
-  drydock uninstall --yes && drydock server --join … --token …
-Agents find the cluster again by themselves. The data that were there stay beside the new ones, in etcd-replaced-….`,
+On each of the others, whose data belongs to the old cluster:
+  drydock uninstall --yes && drydock server --join URL --token TOKEN
+Agents reconnect automatically. The previous store is retained in the data directory as etcd-replaced-TIME.`,
     )
     .action(async (file: string, options: { readonly dataDir?: string }) => {
       const directory = resolve(options.dataDir ?? defaultDataDirectory('server'));

@@ -32,8 +32,8 @@ export function addTokenCommand(program: Command): void {
       'after',
       `
 Examples:
-  drydock token create                     for a host that is to run pods
-  drydock token create --server --hours 1  for one more server, which gets the cluster's keys: keep it secret`,
+  drydock token create                     for an agent, which runs pods
+  drydock token create --server --hours 1  for a server; keep it secret, because it gives access to the cluster's keys`,
     )
     .action(async (options: AdministratorOptions & { server?: boolean; hours: string; quiet?: boolean }) => {
       const hours = integerOption('--hours', options.hours, 0, 87_600);
@@ -63,8 +63,8 @@ Examples:
       options.json === true
         ? `${JSON.stringify(tokens, null, 2)}\n`
         : `${textTable(
-            ['ID', 'JOINS', 'ENDS'],
-            tokens.map(({ id, joiner, ends }) => [id, `${joiner}s`, ends]),
+            ['ID', 'ROLE', 'EXPIRES'],
+            tokens.map(({ id, joiner, ends }) => [id, joiner, ends]),
           )}\n`,
     );
   });

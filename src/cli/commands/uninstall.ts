@@ -16,10 +16,10 @@ export function addUninstallCommand(program: Command): void {
     .addHelpText(
       'after',
       `
-First take the host out of its cluster, from another server:
+First remove the host from its cluster, by running these on another server:
   kubectl delete node NAME
   drydock server remove NAME
-The program itself stays; so does a --data-dir that was named: remove that yourself.`,
+The drydock program and any non-default --data-dir are not removed.`,
     )
     .action(async (options: { readonly yes?: boolean; readonly containerRuntimeEndpoint?: string }) => {
       const found = installedPaths();

@@ -154,7 +154,7 @@ export function durationMillis(flag: string, text: string): number {
   return millis;
 }
 
-/** What is in the file that a flag names; undefined when the flag is not given. @throws UserError */
+/** Reads the file that a flag specifies. Returns undefined if the flag is not set. @throws UserError */
 export function fileOf<Name extends string>(flags: FlagValues<Name>, flag: Name): string | undefined {
   return flags[flag] === undefined ? undefined : readTextFile(flag, String(flags[flag]));
 }

@@ -57,7 +57,7 @@ function scoreTable(scored: readonly ScoredNode[], feasibleCount: number): strin
 
 function rejectionTable(rejected: readonly RejectedNodes[]): string {
   return textTable(
-    ['NODES', 'REASON', 'PLUGIN', 'WHICH'],
+    ['NODES', 'REASON', 'PLUGIN', 'NAMES'],
     rejected.map(({ plugin, reasons, nodeCount, nodes }) => {
       const named = nodes.slice(0, namesMax).join(', ');
       const more = nodeCount > namesMax ? `, … (${nodeCount - namesMax} more)` : '';

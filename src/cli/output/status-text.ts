@@ -39,7 +39,7 @@ export function statusText({ servers, work }: ClusterStatus): string {
   if (rollouts.length > 0)
     parts.push(
       truncatedTable(
-        ['ROLLOUT', 'UPDATED', 'READY', 'WANTED', 'STATE'],
+        ['ROLLOUT', 'UPDATED', 'READY', 'DESIRED', 'STATE'],
         rollouts.map(({ kind, namespace, name, updated, ready, wanted, state }) => [
           `${kind} ${namespace}/${name}`,
           updated,

@@ -8,6 +8,7 @@ import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { UserError } from '../../base/user-error.ts';
 import { openImages } from '../runtime/node-runtime.ts';
 
+/** Copies an OCI layout to `output`: as a tar archive if the path ends in .tar, otherwise as a directory. */
 export function exportLayout(layout: string, output: string): void {
   const isArchive = output.endsWith('.tar');
   if (!isArchive && existsSync(output)) throw new UserError(`${output} already exists: remove it first`);
@@ -37,6 +38,7 @@ export async function openAgentImageStores(
   );
 }
 
+/** Calls `work` with the OCI layout at `path`. A tar archive is first extracted to a temporary directory. */
 export async function withLayout(path: string, work: (layout: string) => Promise<void>): Promise<void> {
   if (!existsSync(path)) throw new UserError(`${path} does not exist`);
   if (statSync(path).isDirectory()) return await work(path);
@@ -54,6 +56,7 @@ export async function withLayout(path: string, work: (layout: string) => Promise
   }
 }
 
+/** Awaits `work`, converting a RuntimeError to a UserError. */
 export async function withUserErrors<T>(work: Promise<T>): Promise<T> {
   try {
     return await work;

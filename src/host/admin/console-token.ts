@@ -37,6 +37,7 @@ const rules = [
   verbs: ['get', 'list', 'watch'],
 }));
 
+/** Issues a read-only token for the console, first creating the service account and its RBAC objects if needed. */
 export async function createConsoleToken(client: ApiClient, expirationSeconds: number): Promise<string> {
   const { name, namespace } = consoleAccount;
   const role = {

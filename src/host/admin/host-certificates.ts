@@ -16,6 +16,7 @@ interface FoundCertificate {
   readonly days: number;
 }
 
+/** Returns the subject and expiry of every .crt file under `directory`, as printed by `certs check --json`. */
 export function findCertificates(folder: string): readonly FoundCertificate[] {
   if (!existsSync(folder)) return [];
   return readdirSync(folder, { recursive: true, encoding: 'utf8' })

@@ -103,7 +103,7 @@ function checkKernel(): readonly Finding[] {
     finding(
       'overlay files',
       filesystems.includes('overlay') ? 'good' : 'lacking',
-      filesystems.includes('overlay') ? 'there' : 'not available',
+      filesystems.includes('overlay') ? 'available' : 'not available',
       'images cannot share layers: run `modprobe overlay`',
     ),
     finding(

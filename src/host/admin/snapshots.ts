@@ -69,6 +69,10 @@ function bump(revision: number): number {
   return Math.max(revision + 1e9, Date.now());
 }
 
+/**
+ * Replaces a stopped server's store with the snapshot `content`, as the only member of a new cluster. Returns
+ * the number of records restored and the directory to which the previous store was moved.
+ */
 export async function restoreServer(
   directory: string,
   config: ServerConfig,

@@ -39,7 +39,10 @@ export function readConfig<T>(path: string, schema: JSONSchemaType<T>, remedy: s
   const validate = ajv.compile(schema);
   if (validate(value)) return value;
   const [problem] = validate.errors ?? [];
-  const where = problem?.instancePath === '' ? 'it' : problem?.instancePath.slice(1).replaceAll('/', '.');
+  const where =
+    problem?.instancePath === ''
+      ? 'the top-level value'
+      : problem?.instancePath.slice(1).replaceAll('/', '.');
   throw new UserError(`${path} is corrupt (${where} ${problem?.message}): ${remedy}`);
 }
 
