@@ -18,7 +18,7 @@ import { connect } from '../../host/api-connection.ts';
 import { serveComponentPages } from '../flags/component-serving.ts';
 import { flagGroups, type FlagName } from '../flags/controller-manager-flag-table.ts';
 import {
-  fileOf,
+  readFlagFile,
   durationMillis,
   FlagSet,
   listValue,
@@ -130,9 +130,9 @@ export function selectControllers(selectors: readonly string[]): readonly Contro
 /** `apiServerCa` is the CA with which this process verifies the API server. It is the default root CA. */
 async function readClusterFacts(flags: Flags, apiServerCa: string): Promise<ClusterFacts> {
   const tokenFlag = 'service-account-private-key-file';
-  const tokenKey = fileOf(flags, tokenFlag);
+  const tokenKey = readFlagFile(flags, tokenFlag);
   return {
-    rootCa: fileOf(flags, 'root-ca-file') ?? apiServerCa,
+    rootCa: readFlagFile(flags, 'root-ca-file') ?? apiServerCa,
     tokenKeys: tokenKey === undefined ? undefined : await keyRingOf(String(flags[tokenFlag]), tokenKey),
     signCertificate: await readSigner(flags),
     clusterCidrs: flags['allocate-node-cidrs'] === true ? readClusterCidrs(flags) : undefined,
@@ -140,7 +140,10 @@ async function readClusterFacts(flags: Flags, apiServerCa: string): Promise<Clus
 }
 
 async function readSigner(flags: Flags): Promise<SignCertificate | undefined> {
-  const [cert, key] = [fileOf(flags, 'cluster-signing-cert-file'), fileOf(flags, 'cluster-signing-key-file')];
+  const [cert, key] = [
+    readFlagFile(flags, 'cluster-signing-cert-file'),
+    readFlagFile(flags, 'cluster-signing-key-file'),
+  ];
   if (cert === undefined && key === undefined) return undefined;
   if (cert === undefined || key === undefined)
     throw usageError('--cluster-signing-cert-file and --cluster-signing-key-file must be specified together');

@@ -41,7 +41,7 @@ Examples:
 async function runProxy(explicit: ExplicitFlags<FlagName>, signal: AbortSignal): Promise<void> {
   const config = explicit.get('config');
   const file = config === undefined ? undefined : readProxyConfiguration(String(config));
-  const warnings = (file?.moot ?? []).map((field) => `${String(config)}: ${field} has no effect`);
+  const warnings = (file?.ignored ?? []).map((field) => `${String(config)}: ${field} has no effect`);
   const flags = flagSet.values(new Map([...(file?.flags ?? []), ...explicit]), (each) => warnings.push(each));
   const logger = componentLogger(flags);
   for (const warning of warnings) logger.warn(warning);

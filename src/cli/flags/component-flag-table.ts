@@ -6,29 +6,33 @@ const unbufferedLogs = 'logs are always written unbuffered to standard error';
 /** Logging and metrics flags that all Kubernetes components share. */
 export const monitoringFlags = [
   count('v', '0', 'log verbosity; 4 and above enable debug logs'),
-  text('vmodule', undefined, 'per-file log verbosity', { moot: notConfigurable }),
+  text('vmodule', undefined, 'per-file log verbosity', { ignored: notConfigurable }),
   text('logging-format', 'text', 'log format', { choices: ['text', 'json'] }),
   duration('log-flush-frequency', undefined, 'maximum interval between log flushes', {
-    moot: 'logs are written unbuffered',
+    ignored: 'logs are written unbuffered',
   }),
-  text('log-json-info-buffer-size', undefined, 'buffer size for JSON info logs', { moot: unbufferedLogs }),
-  toggle('log-json-split-stream', false, 'write JSON info logs to standard output', { moot: unbufferedLogs }),
-  text('log-text-info-buffer-size', undefined, 'buffer size for text info logs', { moot: unbufferedLogs }),
-  toggle('log-text-split-stream', false, 'write text info logs to standard output', { moot: unbufferedLogs }),
+  text('log-json-info-buffer-size', undefined, 'buffer size for JSON info logs', { ignored: unbufferedLogs }),
+  toggle('log-json-split-stream', false, 'write JSON info logs to standard output', {
+    ignored: unbufferedLogs,
+  }),
+  text('log-text-info-buffer-size', undefined, 'buffer size for text info logs', { ignored: unbufferedLogs }),
+  toggle('log-text-split-stream', false, 'write text info logs to standard output', {
+    ignored: unbufferedLogs,
+  }),
   toggle('profiling', true, 'serve Go profiles at /debug/pprof', {
-    moot: 'Go profiles are not available; start Node with --cpu-prof or --inspect',
-    unless: 'false',
+    ignored: 'Go profiles are not available; start Node with --cpu-prof or --inspect',
+    acceptedValue: 'false',
   }),
   toggle('contention-profiling', false, 'enable lock contention profiling', {
-    moot: 'Go profiles are not available',
+    ignored: 'Go profiles are not available',
   }),
-  list('allow-metric-labels', undefined, 'allowed values of metric labels', { moot: notConfigurable }),
+  list('allow-metric-labels', undefined, 'allowed values of metric labels', { ignored: notConfigurable }),
   text('allow-metric-labels-manifest', undefined, 'file with the allowed values of metric labels', {
-    moot: notConfigurable,
+    ignored: notConfigurable,
   }),
-  list('disabled-metrics', undefined, 'metrics to disable', { moot: notConfigurable }),
+  list('disabled-metrics', undefined, 'metrics to disable', { ignored: notConfigurable }),
   text('show-hidden-metrics-for-version', undefined, 'previous version whose hidden metrics are shown', {
-    moot: notConfigurable,
+    ignored: notConfigurable,
   }),
 ] as const;
 
@@ -36,9 +40,9 @@ const noRateLimit = 'the client limits concurrent requests instead of the reques
 
 /** API client flags. The scheduler and the controller manager share this group and the following ones. */
 export const apiClientFlags = [
-  count('kube-api-burst', undefined, 'maximum burst of API requests', { moot: noRateLimit }),
-  text('kube-api-qps', undefined, 'maximum API requests per second', { moot: noRateLimit }),
-  text('kube-api-content-type', undefined, 'content type of API requests', { moot: notConfigurable }),
+  count('kube-api-burst', undefined, 'maximum burst of API requests', { ignored: noRateLimit }),
+  text('kube-api-qps', undefined, 'maximum API requests per second', { ignored: noRateLimit }),
+  text('kube-api-content-type', undefined, 'content type of API requests', { ignored: notConfigurable }),
 ] as const;
 
 export const leaderElectionFlags = (component: string) =>
@@ -76,27 +80,29 @@ export const servingFlags = (component: string, port: number) =>
     text('tls-cert-file', undefined, 'serving certificate file; if unset, a self-signed certificate is used'),
     text('tls-private-key-file', undefined, 'private key file for --tls-cert-file'),
     list('tls-cipher-suites', undefined, 'allowed TLS 1.2 cipher suites, by their Go names', {
-      moot: notConfigurable,
+      ignored: notConfigurable,
     }),
-    text('tls-min-version', undefined, 'minimum TLS version', { moot: notConfigurable }),
-    list('tls-curve-preferences', undefined, 'preferred curves for key exchange', { moot: notConfigurable }),
+    text('tls-min-version', undefined, 'minimum TLS version', { ignored: notConfigurable }),
+    list('tls-curve-preferences', undefined, 'preferred curves for key exchange', {
+      ignored: notConfigurable,
+    }),
     text('tls-sni-cert-key', undefined, 'additional serving certificates, selected by SNI', {
-      refused: 'SNI is not supported; list all host names in one certificate',
+      unsupported: 'SNI is not supported; list all host names in one certificate',
     }),
     toggle('disable-http2-serving', false, 'disable HTTP/2 and serve only HTTP/1.1', {
-      moot: 'only HTTP/1.1 is served',
+      ignored: 'only HTTP/1.1 is served',
     }),
     count(
       'http2-max-streams-per-connection',
       undefined,
       'maximum number of concurrent streams per HTTP/2 connection',
-      { moot: notConfigurable },
+      { ignored: notConfigurable },
     ),
-    toggle('permit-address-sharing', false, 'SO_REUSEADDR', { moot: 'SO_REUSEADDR is always set' }),
+    toggle('permit-address-sharing', false, 'SO_REUSEADDR', { ignored: 'SO_REUSEADDR is always set' }),
     toggle('permit-port-sharing', false, 'SO_REUSEPORT', {
-      refused:
+      unsupported:
         'port sharing is not supported, because each process would receive requests meant for the other',
-      unless: 'false',
+      acceptedValue: 'false',
     }),
   ] as const;
 
@@ -111,17 +117,17 @@ export const delegatedAuthFlags = [
     undefined,
     'kubeconfig file of the API server that authenticates tokens',
     {
-      moot: 'the API server in --kubeconfig is used',
+      ignored: 'the API server in --kubeconfig is used',
     },
   ),
   toggle('authentication-skip-lookup', false, 'do not look up the client CA in the cluster', {
-    moot: 'the client CA is never looked up in the cluster',
+    ignored: 'the client CA is never looked up in the cluster',
   }),
   duration('authentication-token-webhook-cache-ttl', undefined, 'how long token reviews are cached', {
-    moot: 'reviews are not cached',
+    ignored: 'reviews are not cached',
   }),
   toggle('authentication-tolerate-lookup-failure', true, 'continue if the lookup of the client CA fails', {
-    moot: 'the client CA is never looked up in the cluster',
+    ignored: 'the client CA is never looked up in the cluster',
   }),
   list(
     'authorization-always-allow-paths',
@@ -129,14 +135,14 @@ export const delegatedAuthFlags = [
     'HTTP paths that are served without authentication or authorization',
   ),
   text('authorization-kubeconfig', undefined, 'kubeconfig file of the API server that authorizes requests', {
-    moot: 'the API server in --kubeconfig is used',
+    ignored: 'the API server in --kubeconfig is used',
   }),
   duration(
     'authorization-webhook-cache-authorized-ttl',
     undefined,
     'how long "allowed" responses are cached',
     {
-      moot: 'reviews are not cached',
+      ignored: 'reviews are not cached',
     },
   ),
   duration(
@@ -144,7 +150,7 @@ export const delegatedAuthFlags = [
     undefined,
     'how long "denied" responses are cached',
     {
-      moot: 'reviews are not cached',
+      ignored: 'reviews are not cached',
     },
   ),
   ...(
@@ -158,7 +164,7 @@ export const delegatedAuthFlags = [
     ] as const
   ).map((name) =>
     list(name, undefined, 'front proxy authentication setting', {
-      moot: 'front proxy authentication is not supported',
+      ignored: 'front proxy authentication is not supported',
     }),
   ),
 ] as const;

@@ -10,7 +10,7 @@ import type { Identity, Listener } from '../../platform/network.ts';
 import type { ApiConnection } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { ServingFlag } from './component-flag-table.ts';
-import { fileOf, listValue, type FlagValues } from './flag-set.ts';
+import { readFlagFile, listValue, type FlagValues } from './flag-set.ts';
 import { usageError, integerOption } from '../../host/options.ts';
 import { certificateHosts, checkTlsParts, ensureSelfSigned } from '../../host/pki/tls-files.ts';
 
@@ -73,7 +73,7 @@ export async function serveComponentPages(
 }
 
 async function readTls(component: string, flags: FlagValues<ServingFlag>, host: string) {
-  const read = (flag: ServingFlag): string => fileOf(flags, flag) ?? '';
+  const read = (flag: ServingFlag): string => readFlagFile(flags, flag) ?? '';
   const ca = read('client-ca-file');
   const given = { cert: read('tls-cert-file'), key: read('tls-private-key-file') };
   if ((given.cert === '') !== (given.key === ''))

@@ -22,13 +22,13 @@ const configuration = [
   toggle('use-service-account-credentials', false, 'use a separate service account for each controller'),
   ...apiClientFlags,
   text('cluster-name', undefined, 'instance prefix of the cluster in a cloud', {
-    moot: 'cloud providers are not supported',
+    ignored: 'cloud providers are not supported',
   }),
   text('flex-volume-plugin-dir', undefined, 'directory of FlexVolume plugins', {
-    moot: 'only CSI volumes are attached',
+    ignored: 'only CSI volumes are attached',
   }),
   list('feature-gates', undefined, 'feature gates, as NAME=true|false pairs', {
-    moot: 'every feature gate has its kube-controller-manager 1.36 default',
+    ignored: 'every feature gate has its kube-controller-manager 1.36 default',
   }),
 ] as const;
 
@@ -55,7 +55,7 @@ const nodes = [
   toggle('allocate-node-cidrs', false, 'allocate a pod CIDR to each node from --cluster-cidr'),
   list('cluster-cidr', undefined, 'CIDR of all pods in the cluster; give one per IP family for dual stack'),
   list('service-cluster-ip-range', undefined, 'CIDR of Services, excluded from node allocation', {
-    moot: 'choose a Service range that does not overlap --cluster-cidr',
+    ignored: 'choose a Service range that does not overlap --cluster-cidr',
   }),
   duration('node-monitor-period', '5s', 'interval between checks of node heartbeats'),
   duration(

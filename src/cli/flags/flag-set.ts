@@ -27,7 +27,7 @@ export class FlagSet<Name extends string> {
     this.#byName = new Map(
       this.#flags.flatMap((flag) => [
         [flag.name, flag] as const,
-        ...(flag.also === undefined ? [] : [[flag.also, flag] as const]),
+        ...(flag.alias === undefined ? [] : [[flag.alias, flag] as const]),
       ]),
     );
     this.#variableOf = variableOf;
@@ -45,7 +45,7 @@ export class FlagSet<Name extends string> {
   addTo(command: Command): void {
     for (const { title, flags } of this.#groups) {
       for (const flag of flags) {
-        for (const name of flag.also === undefined ? [flag.name] : [flag.name, flag.also]) {
+        for (const name of flag.alias === undefined ? [flag.name] : [flag.name, flag.alias]) {
           command.addOption(this.#option(flag, name).helpGroup(title));
         }
       }
@@ -66,15 +66,15 @@ export class FlagSet<Name extends string> {
     }
     if (name === flag.name && flag.default !== undefined) option.default(flag.default);
     // Aliases and ignored or unsupported flags are parsed, but hidden from the help.
-    if (name !== flag.name || flag.moot !== undefined || flag.refused !== undefined) option.hideHelp();
+    if (name !== flag.name || flag.ignored !== undefined || flag.unsupported !== undefined) option.hideHelp();
     return option;
   }
 
   /** Returns the flags set on the command line or in the environment, keyed by their canonical names. */
   explicitFlags(command: Command): ExplicitFlags<Name> {
     const explicit: ExplicitFlags<Name> = new Map();
-    for (const { name, also } of this.#flags) {
-      for (const each of also === undefined ? [name] : [also, name]) {
+    for (const { name, alias } of this.#flags) {
+      for (const each of alias === undefined ? [name] : [alias, name]) {
         const source = command.getOptionValueSource(camelCase(each));
         if (source === undefined || source === 'default') continue;
         explicit.set(name, command.getOptionValue(camelCase(each)) as string | boolean);
@@ -95,19 +95,20 @@ export class FlagSet<Name extends string> {
       const value = explicit.get(flag.name) ?? flag.default;
       values[flag.name] =
         flag.kind === 'switch' ? switchValue(flag.name, value) : (value as string | undefined);
-      if (!explicit.has(flag.name) || String(values[flag.name]) === flag.unless) continue;
-      if (flag.refused !== undefined) throw usageError(`--${flag.name} ${String(value)}: ${flag.refused}`);
-      if (flag.moot !== undefined) warn(`--${flag.name} has no effect: ${flag.moot}`);
+      if (!explicit.has(flag.name) || String(values[flag.name]) === flag.acceptedValue) continue;
+      if (flag.unsupported !== undefined)
+        throw usageError(`--${flag.name} ${String(value)}: ${flag.unsupported}`);
+      if (flag.ignored !== undefined) warn(`--${flag.name} has no effect: ${flag.ignored}`);
     }
     return values as FlagValues<Name>;
   }
 }
 
-function helpOf({ help, moot, refused }: Flag): string {
-  const reason = refused ?? moot;
+function helpOf({ help, ignored, unsupported }: Flag): string {
+  const reason = unsupported ?? ignored;
   return reason === undefined
     ? help
-    : `${help} (${refused === undefined ? 'no effect' : 'unsupported'}: ${reason})`;
+    : `${help} (${unsupported === undefined ? 'no effect' : 'unsupported'}: ${reason})`;
 }
 
 function camelCase(name: string): string {
@@ -155,6 +156,6 @@ export function durationMillis(flag: string, text: string): number {
 }
 
 /** Reads the file that a flag specifies. Returns undefined if the flag is not set. @throws UserError */
-export function fileOf<Name extends string>(flags: FlagValues<Name>, flag: Name): string | undefined {
+export function readFlagFile<Name extends string>(flags: FlagValues<Name>, flag: Name): string | undefined {
   return flags[flag] === undefined ? undefined : readTextFile(flag, String(flags[flag]));
 }

@@ -17,18 +17,18 @@ export interface Flag<Name extends string = string> {
   readonly default?: string | boolean;
   readonly choices?: readonly string[];
   /** A former name that is still accepted. */
-  readonly also?: string;
+  readonly alias?: string;
   /** Why the flag has no effect. */
-  readonly moot?: string;
+  readonly ignored?: string;
   /** Why the flag is rejected. */
-  readonly refused?: string;
+  readonly unsupported?: string;
   /**
    * A value that is accepted silently despite `ignored` or `unsupported`. For a switch, 'true' or 'false'.
    */
-  readonly unless?: string;
+  readonly acceptedValue?: string;
 }
 
-type FlagExtras = Pick<Flag, 'choices' | 'also' | 'moot' | 'refused' | 'unless'>;
+type FlagExtras = Pick<Flag, 'choices' | 'alias' | 'ignored' | 'unsupported' | 'acceptedValue'>;
 
 export function text<Name extends string>(
   name: Name,

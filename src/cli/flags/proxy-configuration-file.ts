@@ -28,7 +28,7 @@ const flagOfField: Readonly<Record<string, FlagName>> = {
  */
 export function readProxyConfiguration(path: string): {
   readonly flags: ExplicitFlags<FlagName>;
-  readonly moot: readonly string[];
+  readonly ignored: readonly string[];
 } {
   let value: unknown;
   try {
@@ -41,14 +41,14 @@ export function readProxyConfiguration(path: string): {
     throw usageError(`invalid --config: ${path} is not a ${kind} of ${apiVersion}`);
   const { kind: _kind, apiVersion: _version, ...fields } = value;
   const flags: ExplicitFlags<FlagName> = new Map();
-  const moot: string[] = [];
+  const ignored: string[] = [];
   for (const [field, fieldValue] of flattenFields(fields)) {
     const flag = flagOfField[field];
-    if (flag === undefined) moot.push(field);
+    if (flag === undefined) ignored.push(field);
     else if (typeof fieldValue === 'string') flags.set(flag, fieldValue);
     else throw usageError(`${path}: ${field} must be a string`);
   }
-  return { flags, moot };
+  return { flags, ignored };
 }
 
 /** Flattens the fields to dotted paths. Zero values are omitted, because kubeadm writes out every field. */

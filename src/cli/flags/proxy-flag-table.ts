@@ -15,21 +15,21 @@ const configuration = [
   text('master', undefined, 'address of the API server; overrides the kubeconfig'),
   text('hostname-override', undefined, 'name of this node (default: the host name)'),
   text('write-config-to', undefined, 'write the configuration to this file and exit', {
-    refused: 'not supported; omitted fields have the same defaults as in kube-proxy',
+    unsupported: 'not supported; omitted fields have the same defaults as in kube-proxy',
   }),
   toggle('init-only', false, 'initialize the host and exit', {
-    refused: 'not supported, because the host needs no initialization',
+    unsupported: 'not supported, because the host needs no initialization',
   }),
-  count('kube-api-burst', undefined, 'maximum burst of API requests', { moot: noRateLimit }),
-  text('kube-api-qps', undefined, 'maximum API requests per second', { moot: noRateLimit }),
+  count('kube-api-burst', undefined, 'maximum burst of API requests', { ignored: noRateLimit }),
+  text('kube-api-qps', undefined, 'maximum API requests per second', { ignored: noRateLimit }),
   text('kube-api-content-type', undefined, 'content type of API requests', {
-    moot: 'this setting is not configurable in drydock',
+    ignored: 'this setting is not configurable in drydock',
   }),
   duration('config-sync-period', undefined, 'interval between full resyncs from the API server', {
-    moot: 'changes are received through watches',
+    ignored: 'changes are received through watches',
   }),
   list('feature-gates', undefined, 'feature gates, as NAME=true|false pairs', {
-    moot: 'every feature gate has its kube-proxy 1.36 default',
+    ignored: 'every feature gate has its kube-proxy 1.36 default',
   }),
 ] as const;
 
@@ -51,29 +51,31 @@ const routing = [
   ),
   toggle('cleanup', false, "remove the proxy's nftables rules and exit"),
   toggle('masquerade-all', false, 'masquerade all traffic to Services', {
-    refused: 'not supported; only traffic that requires it is masqueraded',
-    unless: 'false',
+    unsupported: 'not supported; only traffic that requires it is masqueraded',
+    acceptedValue: 'false',
   }),
   list('nodeport-addresses', undefined, 'CIDRs of the node addresses that accept node port traffic', {
-    refused: 'not supported; node ports are open on all addresses except loopback',
+    unsupported: 'not supported; node ports are open on all addresses except loopback',
   }),
   text('detect-local-mode', undefined, 'how local pod traffic is detected', {
     choices: ['ClusterCIDR'],
   }),
   count('iptables-masquerade-bit', undefined, 'bit of the packet mark used for masquerading', {
-    moot: nftablesOnly,
+    ignored: nftablesOnly,
   }),
   duration('iptables-min-sync-period', undefined, 'minimum interval between rule updates', {
-    moot: nftablesOnly,
+    ignored: nftablesOnly,
   }),
-  duration('iptables-sync-period', undefined, 'interval between full rule resyncs', { moot: nftablesOnly }),
-  text('ipvs-scheduler', undefined, 'IPVS scheduling algorithm', { moot: nftablesOnly }),
+  duration('iptables-sync-period', undefined, 'interval between full rule resyncs', {
+    ignored: nftablesOnly,
+  }),
+  text('ipvs-scheduler', undefined, 'IPVS scheduling algorithm', { ignored: nftablesOnly }),
   count('conntrack-max-per-core', undefined, 'maximum number of tracked connections per CPU core', {
-    moot: conntrackUnchanged,
+    ignored: conntrackUnchanged,
   }),
-  count('conntrack-min', undefined, 'minimum size of the conntrack table', { moot: conntrackUnchanged }),
+  count('conntrack-min', undefined, 'minimum size of the conntrack table', { ignored: conntrackUnchanged }),
   count('oom-score-adj', undefined, 'oom_score_adj of the process', {
-    moot: 'the value is inherited from the parent process',
+    ignored: 'the value is inherited from the parent process',
   }),
 ] as const;
 
@@ -89,7 +91,7 @@ const serving = [
     'HOST:PORT on which to serve /metrics and /proxyMode; empty disables them',
   ),
   toggle('bind-address-hard-fail', false, 'exit if an address cannot be bound', {
-    moot: 'a failure to bind is always fatal',
+    ignored: 'a failure to bind is always fatal',
   }),
 ] as const;
 

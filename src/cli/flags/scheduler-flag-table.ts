@@ -17,7 +17,7 @@ const configuration = [
   text('master', undefined, 'address of the API server; overrides the kubeconfig'),
   text('policy', undefined, 'scheduling policy, one of those in `drydock policy list` (drydock only)'),
   text('write-config-to', undefined, 'write the configuration to this file and exit', {
-    refused: 'not supported; omitted fields have the same defaults as in kube-scheduler',
+    unsupported: 'not supported; omitted fields have the same defaults as in kube-scheduler',
   }),
   ...apiClientFlags,
   duration(
@@ -25,18 +25,18 @@ const configuration = [
     '5m',
     'maximum time before an unschedulable pod is retried',
     {
-      moot: 'unschedulable pods are always retried after five minutes',
-      unless: '5m',
+      ignored: 'unschedulable pods are always retried after five minutes',
+      acceptedValue: '5m',
     },
   ),
   list('feature-gates', undefined, 'feature gates, as NAME=true|false pairs', {
-    moot: 'every feature gate has its kube-scheduler 1.36 default',
+    ignored: 'every feature gate has its kube-scheduler 1.36 default',
   }),
   list('emulated-version', undefined, 'older Kubernetes version to emulate', {
-    moot: 'version emulation is not supported',
+    ignored: 'version emulation is not supported',
   }),
   toggle('emulation-forward-compatible', false, 'enable APIs that are newer than the emulated version', {
-    moot: 'version emulation is not supported',
+    ignored: 'version emulation is not supported',
   }),
 ] as const;
 

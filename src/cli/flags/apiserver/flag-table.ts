@@ -26,19 +26,19 @@ const generic = [
   ),
   text('external-hostname', undefined, 'host name used in URLs generated for external clients'),
   list('feature-gates', undefined, 'feature gates, as NAME=true|false pairs', {
-    moot: 'every feature gate has its Kubernetes 1.36 default',
+    ignored: 'every feature gate has its Kubernetes 1.36 default',
   }),
   text(
     'goaway-chance',
     undefined,
     'probability that a request makes the server close its HTTP/2 connection',
     {
-      moot: notImplemented,
-      unless: '0',
+      ignored: notImplemented,
+      acceptedValue: '0',
     },
   ),
   duration('livez-grace-period', undefined, 'time allowed for startup before /livez fails', {
-    moot: '/livez succeeds as soon as the server is serving',
+    ignored: '/livez succeeds as soon as the server is serving',
   }),
   count(
     'max-mutating-requests-inflight',
@@ -62,14 +62,14 @@ const generic = [
     'time to keep serving after a termination signal, while /readyz reports failure',
   ),
   toggle('shutdown-send-retry-after', false, 'reject new requests with 429 and Retry-After during shutdown', {
-    moot: notConfigurable,
+    ignored: notConfigurable,
   }),
   duration(
     'shutdown-watch-termination-grace-period',
     undefined,
     'time to wait for watches to drain during shutdown',
     {
-      moot: notConfigurable,
+      ignored: notConfigurable,
     },
   ),
   list(
@@ -77,19 +77,19 @@ const generic = [
     undefined,
     'directives of the Strict-Transport-Security (HSTS) header; if unset, the header is not sent',
   ),
-  list('emulated-version', undefined, 'older Kubernetes version to emulate', { moot: oneVersion }),
+  list('emulated-version', undefined, 'older Kubernetes version to emulate', { ignored: oneVersion }),
   list('min-compatibility-version', undefined, 'oldest Kubernetes version to remain compatible with', {
-    moot: oneVersion,
+    ignored: oneVersion,
   }),
   toggle('emulation-forward-compatible', false, 'enable APIs that are newer than the emulated version', {
-    moot: oneVersion,
+    ignored: oneVersion,
   }),
   toggle(
     'runtime-config-emulation-forward-compatible',
     false,
     'let --runtime-config enable APIs that are newer than the emulated version',
     {
-      moot: oneVersion,
+      ignored: oneVersion,
     },
   ),
 ] as const;
@@ -110,7 +110,7 @@ const etcd = [
     'data directory of the embedded store, used without --etcd-servers; if unset, a temporary directory is used (drydock only)',
   ),
   list('etcd-servers-overrides', undefined, 'per-resource etcd endpoints', {
-    refused: 'all resources are kept in one store',
+    unsupported: 'all resources are kept in one store',
   }),
   text('storage-backend', 'etcd3', 'storage backend', { choices: ['etcd3'] }),
   text(
@@ -127,37 +127,37 @@ const etcd = [
     'interval between compactions of the store; 0 disables compaction by this server',
   ),
   duration('etcd-count-metric-poll-period', undefined, 'interval between polls of the object counts', {
-    moot: notConfigurable,
+    ignored: notConfigurable,
   }),
   duration('etcd-db-metric-poll-interval', undefined, 'interval between polls of the database size', {
-    moot: notConfigurable,
+    ignored: notConfigurable,
   }),
   duration('etcd-healthcheck-timeout', undefined, 'timeout of the etcd check in /healthz', {
-    moot: notConfigurable,
+    ignored: notConfigurable,
   }),
   duration('etcd-readycheck-timeout', undefined, 'timeout of the etcd check in /readyz', {
-    moot: notConfigurable,
+    ignored: notConfigurable,
   }),
   duration('event-ttl', '1h', 'how long events are retained'),
   count('lease-reuse-duration-seconds', undefined, 'number of seconds for which an etcd lease is reused', {
-    moot: notConfigurable,
+    ignored: notConfigurable,
   }),
   count('delete-collection-workers', undefined, 'number of workers for a DeleteCollection request', {
-    moot: notConfigurable,
+    ignored: notConfigurable,
   }),
   toggle('enable-garbage-collector', true, 'enable the garbage collector', {
-    moot: 'garbage collection is always enabled',
-    unless: 'true',
+    ignored: 'garbage collection is always enabled',
+    acceptedValue: 'true',
   }),
   text('encryption-provider-config', undefined, 'configuration file for encryption at rest', {
-    refused: "encryption at rest is not supported; encrypt the store's disk instead",
+    unsupported: "encryption at rest is not supported; encrypt the store's disk instead",
   }),
   toggle(
     'encryption-provider-config-automatic-reload',
     false,
     'reload the encryption configuration when it changes',
     {
-      moot: 'encryption at rest is not supported',
+      ignored: 'encryption at rest is not supported',
     },
   ),
   duration(
@@ -165,15 +165,15 @@ const etcd = [
     undefined,
     'time to wait for storage initialization at startup',
     {
-      moot: 'the server waits for its store indefinitely and reports this at /readyz',
+      ignored: 'the server waits for its store indefinitely and reports this at /readyz',
     },
   ),
   toggle('watch-cache', true, 'serve lists and watches from the watch cache', {
-    moot: 'the watch cache is always enabled',
-    unless: 'true',
+    ignored: 'the watch cache is always enabled',
+    acceptedValue: 'true',
   }),
-  list('watch-cache-sizes', undefined, 'watch cache size per resource', { moot: notConfigurable }),
-  count('default-watch-cache-size', undefined, 'default watch cache size', { moot: notConfigurable }),
+  list('watch-cache-sizes', undefined, 'watch cache size per resource', { ignored: notConfigurable }),
+  count('default-watch-cache-size', undefined, 'default watch cache size', { ignored: notConfigurable }),
 ] as const;
 
 const serving = [
@@ -194,9 +194,9 @@ const serving = [
   text('tls-min-version', 'VersionTLS12', 'minimum TLS version; versions below 1.2 are treated as 1.2', {
     choices: ['VersionTLS10', 'VersionTLS11', 'VersionTLS12', 'VersionTLS13'],
   }),
-  list('tls-curve-preferences', undefined, 'preferred curves for key exchange', { moot: notConfigurable }),
+  list('tls-curve-preferences', undefined, 'preferred curves for key exchange', { ignored: notConfigurable }),
   text('tls-sni-cert-key', undefined, 'additional serving certificates, selected by SNI', {
-    moot: notImplemented,
+    ignored: notImplemented,
   }),
   toggle('disable-http2-serving', false, 'disable HTTP/2 and serve only HTTP/1.1'),
   count(
@@ -204,10 +204,13 @@ const serving = [
     undefined,
     'maximum number of concurrent streams per HTTP/2 connection (default: 250)',
   ),
-  toggle('permit-address-sharing', false, 'SO_REUSEADDR', { moot: 'SO_REUSEADDR is always set' }),
-  toggle('permit-port-sharing', false, 'SO_REUSEPORT', { refused: notImplemented, unless: 'false' }),
+  toggle('permit-address-sharing', false, 'SO_REUSEADDR', { ignored: 'SO_REUSEADDR is always set' }),
+  toggle('permit-port-sharing', false, 'SO_REUSEPORT', {
+    unsupported: notImplemented,
+    acceptedValue: 'false',
+  }),
   text('debug-socket-path', undefined, 'Unix socket on which to serve profiles', {
-    moot: 'Go profiles are not available',
+    ignored: 'Go profiles are not available',
   }),
 ] as const;
 
@@ -319,8 +322,8 @@ const authentication = [
   ),
   list('service-account-key-file', undefined, 'PEM files with the keys that verify service account tokens'),
   toggle('service-account-lookup', true, 'reject tokens of deleted service accounts', {
-    moot: 'a token is always invalidated when the object it is bound to is deleted',
-    unless: 'true',
+    ignored: 'a token is always invalidated when the object it is bound to is deleted',
+    acceptedValue: 'true',
   }),
   duration('service-account-max-token-expiration', undefined, 'maximum lifetime of a service account token'),
   text(
@@ -329,7 +332,7 @@ const authentication = [
     'private key file that signs service account tokens (default: sa.key in --cert-dir, generated if missing)',
   ),
   text('service-account-signing-endpoint', undefined, 'socket of an external token signer', {
-    refused: notImplemented,
+    unsupported: notImplemented,
   }),
   text('token-auth-file', undefined, 'CSV file of static bearer tokens and their users'),
 ] as const;
@@ -340,8 +343,8 @@ const authorization = [
     undefined,
     'ordered list of authorizers: Node, RBAC, Webhook, AlwaysAllow, AlwaysDeny; if unset, all authenticated requests are allowed',
   ),
-  text('authorization-config', undefined, 'AuthorizationConfiguration file', { refused: notImplemented }),
-  text('authorization-policy-file', undefined, 'ABAC policy file', { refused: notImplemented }),
+  text('authorization-config', undefined, 'AuthorizationConfiguration file', { unsupported: notImplemented }),
+  text('authorization-policy-file', undefined, 'ABAC policy file', { unsupported: notImplemented }),
   duration(
     'authorization-webhook-cache-authorized-ttl',
     '5m',
@@ -399,10 +402,10 @@ const audit = [
   text('audit-log-path', undefined, 'file to write audit events to; - means standard output'),
   text('audit-log-format', 'json', 'format of the audit log', {
     choices: ['json', 'legacy'],
-    moot: notImplemented,
-    unless: 'json',
+    ignored: notImplemented,
+    acceptedValue: 'json',
   }),
-  text('audit-log-mode', undefined, 'whether requests block on the audit log', { moot: noAuditBatching }),
+  text('audit-log-mode', undefined, 'whether requests block on the audit log', { ignored: noAuditBatching }),
   text('audit-log-version', 'audit.k8s.io/v1', 'API version of events written to the audit log', {
     choices: ['audit.k8s.io/v1'],
   }),
@@ -426,22 +429,26 @@ const audit = [
     'time to wait before the first retry of a failed webhook request',
   ),
   count('audit-log-batch-buffer-size', undefined, 'number of events buffered before batching', {
-    moot: noAuditBatching,
+    ignored: noAuditBatching,
   }),
   count('audit-log-batch-max-size', undefined, 'maximum number of events in a batch', {
-    moot: noAuditBatching,
+    ignored: noAuditBatching,
   }),
   duration('audit-log-batch-max-wait', undefined, 'time to wait before writing an incomplete batch', {
-    moot: noAuditBatching,
+    ignored: noAuditBatching,
   }),
-  count('audit-log-batch-throttle-burst', undefined, 'maximum burst of batches', { moot: noAuditBatching }),
-  toggle('audit-log-batch-throttle-enable', false, 'enable throttling of batches', { moot: noAuditBatching }),
+  count('audit-log-batch-throttle-burst', undefined, 'maximum burst of batches', {
+    ignored: noAuditBatching,
+  }),
+  toggle('audit-log-batch-throttle-enable', false, 'enable throttling of batches', {
+    ignored: noAuditBatching,
+  }),
   text('audit-log-batch-throttle-qps', undefined, 'maximum average number of batches per second', {
-    moot: noAuditBatching,
+    ignored: noAuditBatching,
   }),
   toggle('audit-log-truncate-enabled', false, 'truncate oversized events in the audit log'),
   count('audit-log-truncate-max-batch-size', '10485760', 'maximum size of a batch in bytes', {
-    moot: noAuditBatching,
+    ignored: noAuditBatching,
   }),
   count(
     'audit-log-truncate-max-event-size',
@@ -495,24 +502,24 @@ const features = [
   ),
   toggle('allow-privileged', false, 'allow privileged containers'),
   toggle('enable-priority-and-fairness', true, 'enable API Priority and Fairness', {
-    moot: 'API Priority and Fairness is always enabled',
-    unless: 'true',
+    ignored: 'API Priority and Fairness is always enabled',
+    acceptedValue: 'true',
   }),
   toggle(
     'enable-aggregator-routing',
     false,
     'route requests for aggregated APIs to endpoint IPs instead of the cluster IP',
     {
-      moot: 'requests are always routed to endpoint IPs',
-      unless: 'true',
+      ignored: 'requests are always routed to endpoint IPs',
+      acceptedValue: 'true',
     },
   ),
   toggle('aggregator-reject-forwarding-redirect', true, 'reject redirects from aggregated API servers', {
-    moot: 'redirects are always rejected',
-    unless: 'true',
+    ignored: 'redirects are always rejected',
+    acceptedValue: 'true',
   }),
   text('egress-selector-config-file', undefined, 'egress selector configuration file', {
-    refused: notImplemented,
+    unsupported: notImplemented,
   }),
   text(
     'endpoint-reconciler-type',
@@ -528,20 +535,20 @@ const features = [
     'number of API servers in the cluster, for --endpoint-reconciler-type master-count',
   ),
   count('identity-lease-duration-seconds', undefined, "duration of this server's identity lease in seconds", {
-    moot: notConfigurable,
+    ignored: notConfigurable,
   }),
   count(
     'identity-lease-renew-interval-seconds',
     undefined,
     'interval in seconds between renewals of the identity lease',
-    { moot: notConfigurable },
+    { ignored: notConfigurable },
   ),
   duration(
     'coordinated-leadership-lease-duration',
     undefined,
     'lease duration for coordinated leader election',
     {
-      moot: noElections,
+      ignored: noElections,
     },
   ),
   duration(
@@ -549,26 +556,26 @@ const features = [
     undefined,
     'renew deadline for coordinated leader election',
     {
-      moot: noElections,
+      ignored: noElections,
     },
   ),
   duration('coordinated-leadership-retry-period', undefined, 'retry period for coordinated leader election', {
-    moot: noElections,
+    ignored: noElections,
   }),
   text('peer-advertise-ip', undefined, 'IP address at which peer API servers reach this server', {
-    moot: noPeers,
+    ignored: noPeers,
   }),
   text('peer-advertise-port', undefined, 'port at which peer API servers reach this server', {
-    moot: noPeers,
+    ignored: noPeers,
   }),
-  text('peer-ca-file', undefined, 'CA file used to verify peer API servers', { moot: noPeers }),
+  text('peer-ca-file', undefined, 'CA file used to verify peer API servers', { ignored: noPeers }),
   text('proxy-client-cert-file', undefined, 'client certificate file presented to aggregated API servers'),
   text('proxy-client-key-file', undefined, 'private key file for --proxy-client-cert-file'),
   count(
     'max-connection-bytes-per-sec',
     undefined,
     'bandwidth limit in bytes per second for a long-running connection',
-    { moot: notImplemented },
+    { ignored: notImplemented },
   ),
 ] as const;
 
@@ -581,7 +588,7 @@ const nodes = [
   text('kubelet-client-certificate', undefined, 'client certificate file presented to kubelets'),
   text('kubelet-client-key', undefined, 'private key file for --kubelet-client-certificate'),
   count('kubelet-port', undefined, 'kubelet port', {
-    moot: 'each node reports its kubelet port in its status',
+    ignored: 'each node reports its kubelet port in its status',
   }),
   list(
     'kubelet-preferred-address-types',
@@ -606,7 +613,7 @@ const services = [
 ] as const;
 
 const tracing = [
-  text('tracing-config-file', undefined, 'tracing configuration file', { moot: noTracing }),
+  text('tracing-config-file', undefined, 'tracing configuration file', { ignored: noTracing }),
 ] as const;
 
 /**

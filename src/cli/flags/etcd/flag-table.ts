@@ -9,7 +9,7 @@ const member = [
   text('name', 'default', 'human-readable name of this member'),
   text('data-dir', undefined, 'path to the data directory (default: NAME.etcd)'),
   text('wal-dir', undefined, 'path to a dedicated WAL directory', {
-    refused:
+    unsupported:
       'the WAL must be inside the data directory, which is locked as a whole; mount a disk at DATA-DIR/wal or make it a symbolic link',
   }),
   count('snapshot-count', '10000', 'number of committed entries between truncations of the Raft log'),
@@ -18,7 +18,7 @@ const member = [
     '5000',
     'number of entries retained after a truncation, so that slow followers can catch up',
     {
-      also: 'experimental-snapshot-catchup-entries',
+      alias: 'experimental-snapshot-catchup-entries',
     },
   ),
   count('heartbeat-interval', '100', 'interval between heartbeats in milliseconds'),
@@ -28,7 +28,7 @@ const member = [
     'time in milliseconds without a leader before an election starts; at least five heartbeat intervals',
   ),
   toggle('initial-election-tick-advance', true, 'fast-forward election ticks at startup', {
-    moot: 'a single member becomes leader immediately, and others wait at most one election timeout',
+    ignored: 'a single member becomes leader immediately, and others wait at most one election timeout',
   }),
   text('listen-peer-urls', 'http://localhost:2380', 'comma-separated URLs to listen on for peer traffic'),
   text(
@@ -42,24 +42,24 @@ const member = [
     'comma-separated URLs to listen on for client HTTP traffic; if set, --listen-client-urls serves only gRPC',
   ),
   count('max-snapshots', undefined, 'maximum number of snapshot files to retain', {
-    moot: 'there are no snapshot files, because the backend serves as the snapshot',
+    ignored: 'there are no snapshot files, because the backend serves as the snapshot',
   }),
   count('max-wals', undefined, 'maximum number of WAL files to retain', {
-    moot: 'WAL files are removed as soon as they are no longer needed',
+    ignored: 'WAL files are removed as soon as they are no longer needed',
   }),
   count(
     'quota-backend-bytes',
     '0',
     'maximum size of the live data in bytes; 0 means 2 GiB and -1 means no limit',
   ),
-  text('backend-bbolt-freelist-type', undefined, 'type of the bbolt freelist', { moot: lmdbBackend }),
+  text('backend-bbolt-freelist-type', undefined, 'type of the bbolt freelist', { ignored: lmdbBackend }),
   duration(
     'backend-batch-interval',
     undefined,
     'maximum time before applied changes are committed to the backend (default: 100ms)',
   ),
   count('backend-batch-limit', undefined, 'maximum number of operations in a backend batch', {
-    moot: 'a batch is bounded by its size in bytes and by --backend-batch-interval',
+    ignored: 'a batch is bounded by its size in bytes and by --backend-batch-interval',
   }),
   count('max-txn-ops', '128', 'maximum number of operations in a transaction'),
   count('max-request-bytes', '1572864', 'maximum size of a client request in bytes'),
@@ -73,22 +73,22 @@ const member = [
   duration('grpc-keepalive-interval', '2h', "interval between the server's keepalive pings; 0 disables them"),
   duration('grpc-keepalive-timeout', '20s', 'time to wait for a ping response before closing the connection'),
   toggle('socket-reuse-port', false, 'set SO_REUSEPORT on listeners', {
-    refused:
+    unsupported:
       "port sharing is not supported, because members would receive each other's clients; give each member its own port",
-    unless: 'false',
+    acceptedValue: 'false',
   }),
   toggle('socket-reuse-address', false, 'set SO_REUSEADDR on listeners', {
-    moot: 'SO_REUSEADDR is always set',
-    unless: 'true',
+    ignored: 'SO_REUSEADDR is always set',
+    acceptedValue: 'true',
   }),
   duration('raft-read-timeout', undefined, 'read timeout of peer connections', {
-    moot: 'peer connections are pinged every 1.5 s and closed after three unanswered pings',
+    ignored: 'peer connections are pinged every 1.5 s and closed after three unanswered pings',
   }),
   duration('raft-write-timeout', undefined, 'write timeout of peer connections', {
-    moot: 'peer connections are pinged every 1.5 s and closed after three unanswered pings',
+    ignored: 'peer connections are pinged every 1.5 s and closed after three unanswered pings',
   }),
   text('local-address', undefined, 'source address of outgoing peer connections', {
-    refused:
+    unsupported:
       'the operating system selects the source address; add a route to the peers with that source instead',
   }),
 ] as const;
@@ -122,46 +122,48 @@ const clustering = [
     'http://localhost:2379',
     'comma-separated client URLs of this member, advertised to clients',
   ),
-  text('discovery', undefined, 'URL of a discovery service', { refused: noDiscovery }),
-  text('discovery-token', undefined, 'cluster token at the discovery service', { refused: noDiscovery }),
-  text('discovery-endpoints', undefined, 'endpoints of the discovery service', { refused: noDiscovery }),
+  text('discovery', undefined, 'URL of a discovery service', { unsupported: noDiscovery }),
+  text('discovery-token', undefined, 'cluster token at the discovery service', { unsupported: noDiscovery }),
+  text('discovery-endpoints', undefined, 'endpoints of the discovery service', { unsupported: noDiscovery }),
   duration('discovery-dial-timeout', undefined, 'dial timeout for the discovery service', {
-    refused: noDiscovery,
+    unsupported: noDiscovery,
   }),
   duration('discovery-request-timeout', undefined, 'request timeout for the discovery service', {
-    refused: noDiscovery,
+    unsupported: noDiscovery,
   }),
   duration('discovery-keepalive-time', undefined, 'keepalive interval for the discovery service', {
-    refused: noDiscovery,
+    unsupported: noDiscovery,
   }),
   duration('discovery-keepalive-timeout', undefined, 'keepalive timeout for the discovery service', {
-    refused: noDiscovery,
+    unsupported: noDiscovery,
   }),
   toggle('discovery-insecure-transport', true, 'connect to the discovery service without TLS', {
-    refused: noDiscovery,
+    unsupported: noDiscovery,
   }),
   toggle(
     'discovery-insecure-skip-tls-verify',
     false,
     "skip verification of the discovery service's certificate",
-    { refused: noDiscovery },
+    { unsupported: noDiscovery },
   ),
   text('discovery-cert', undefined, 'client certificate file for the discovery service', {
-    refused: noDiscovery,
+    unsupported: noDiscovery,
   }),
-  text('discovery-key', undefined, 'client key file for the discovery service', { refused: noDiscovery }),
-  text('discovery-cacert', undefined, 'CA file for the discovery service', { refused: noDiscovery }),
-  text('discovery-user', undefined, 'user name for the discovery service', { refused: noDiscovery }),
-  text('discovery-password', undefined, 'password for the discovery service', { refused: noDiscovery }),
-  text('discovery-fallback', undefined, 'behavior when discovery fails', { moot: noDiscovery }),
-  text('discovery-proxy', undefined, 'HTTP proxy for the discovery service', { refused: noDiscovery }),
-  text('discovery-srv', undefined, 'DNS domain whose SRV records list the members', { refused: noDiscovery }),
-  text('discovery-srv-name', undefined, 'suffix of the SRV record names', { refused: noDiscovery }),
+  text('discovery-key', undefined, 'client key file for the discovery service', { unsupported: noDiscovery }),
+  text('discovery-cacert', undefined, 'CA file for the discovery service', { unsupported: noDiscovery }),
+  text('discovery-user', undefined, 'user name for the discovery service', { unsupported: noDiscovery }),
+  text('discovery-password', undefined, 'password for the discovery service', { unsupported: noDiscovery }),
+  text('discovery-fallback', undefined, 'behavior when discovery fails', { ignored: noDiscovery }),
+  text('discovery-proxy', undefined, 'HTTP proxy for the discovery service', { unsupported: noDiscovery }),
+  text('discovery-srv', undefined, 'DNS domain whose SRV records list the members', {
+    unsupported: noDiscovery,
+  }),
+  text('discovery-srv-name', undefined, 'suffix of the SRV record names', { unsupported: noDiscovery }),
   toggle('strict-reconfig-check', true, 'reject membership changes that would cause a loss of quorum'),
   toggle('pre-vote', true, 'enable the Raft pre-vote phase', {
-    refused:
+    unsupported:
       'pre-vote is always enabled, so that a member returning from a partition cannot disrupt the leader',
-    unless: 'true',
+    acceptedValue: 'true',
   }),
   text(
     'auto-compaction-retention',
@@ -177,10 +179,10 @@ const clustering = [
     },
   ),
   text('v2-deprecation', undefined, 'deprecation stage of the v2 store', {
-    moot: 'the v2 store is not implemented',
+    ignored: 'the v2 store is not implemented',
   }),
   count('max-learners', '1', 'maximum number of learners in the cluster', {
-    also: 'experimental-max-learners',
+    alias: 'experimental-max-learners',
   }),
 ] as const;
 
@@ -189,10 +191,10 @@ const security = [
   text('key-file', undefined, 'private key file for --cert-file'),
   toggle('client-cert-auth', false, 'require clients to present a certificate signed by --trusted-ca-file'),
   text('client-cert-file', undefined, 'client certificate file that the gateway presents to the member', {
-    moot: 'the gateway runs inside the member and does not connect to it',
+    ignored: 'the gateway runs inside the member and does not connect to it',
   }),
   text('client-key-file', undefined, 'private key file for --client-cert-file', {
-    moot: 'the gateway runs inside the member and does not connect to it',
+    ignored: 'the gateway runs inside the member and does not connect to it',
   }),
   text('client-crl-file', undefined, 'certificate revocation list for client certificates'),
   text(
@@ -218,12 +220,12 @@ const security = [
     undefined,
     'certificate file for outgoing peer connections (default: --peer-cert-file)',
     {
-      refused:
+      unsupported:
         'a member uses one certificate for incoming and outgoing peer connections; make --peer-cert-file valid for both',
     },
   ),
   text('peer-client-key-file', undefined, 'private key file for --peer-client-cert-file', {
-    refused:
+    unsupported:
       'a member uses one certificate for incoming and outgoing peer connections; use --peer-key-file for both',
   }),
   text('peer-trusted-ca-file', undefined, 'CA file used to verify peer certificates'),
@@ -268,10 +270,10 @@ const security = [
     true,
     "skip checking a peer's address against its certificate",
     {
-      also: 'experimental-peer-skip-client-san-verification',
-      refused:
+      alias: 'experimental-peer-skip-client-san-verification',
+      unsupported:
         'peer addresses are never checked against certificates; restrict peers with --peer-cert-allowed-cn',
-      unless: 'true',
+      acceptedValue: 'true',
     },
   ),
 ] as const;
@@ -288,8 +290,8 @@ const auth = [
 
 const monitoring = [
   toggle('enable-pprof', false, 'serve Go profiles at /debug/pprof', {
-    moot: 'Go profiles are not available; start Node with --cpu-prof or --inspect',
-    unless: 'false',
+    ignored: 'Go profiles are not available; start Node with --cpu-prof or --inspect',
+    acceptedValue: 'false',
   }),
   text(
     'metrics',
@@ -317,31 +319,34 @@ const logging = [
     choices: ['debug', 'info', 'warn', 'error', 'panic', 'fatal'],
   }),
   text('log-format', 'json', 'log format', { choices: ['json', 'console'] }),
-  toggle('enable-log-rotation', false, 'enable log rotation', { refused: noRotation, unless: 'false' }),
-  text('log-rotation-config-json', undefined, 'log rotation settings as JSON', { refused: noRotation }),
+  toggle('enable-log-rotation', false, 'enable log rotation', {
+    unsupported: noRotation,
+    acceptedValue: 'false',
+  }),
+  text('log-rotation-config-json', undefined, 'log rotation settings as JSON', { unsupported: noRotation }),
 ] as const;
 
 const tracing = [
   toggle('enable-distributed-tracing', false, 'enable distributed tracing', {
-    also: 'experimental-enable-distributed-tracing',
-    refused: noTracing,
-    unless: 'false',
+    alias: 'experimental-enable-distributed-tracing',
+    unsupported: noTracing,
+    acceptedValue: 'false',
   }),
   text('distributed-tracing-address', undefined, 'address of the trace collector', {
-    also: 'experimental-distributed-tracing-address',
-    moot: noTracing,
+    alias: 'experimental-distributed-tracing-address',
+    ignored: noTracing,
   }),
   text('distributed-tracing-service-name', undefined, 'service name in traces', {
-    also: 'experimental-distributed-tracing-service-name',
-    moot: noTracing,
+    alias: 'experimental-distributed-tracing-service-name',
+    ignored: noTracing,
   }),
   text('distributed-tracing-instance-id', undefined, 'instance ID in traces', {
-    also: 'experimental-distributed-tracing-instance-id',
-    moot: noTracing,
+    alias: 'experimental-distributed-tracing-instance-id',
+    ignored: noTracing,
   }),
   count('distributed-tracing-sampling-rate', undefined, 'number of spans sampled per million', {
-    also: 'experimental-distributed-tracing-sampling-rate',
-    moot: noTracing,
+    alias: 'experimental-distributed-tracing-sampling-rate',
+    ignored: noTracing,
   }),
 ] as const;
 
@@ -352,27 +357,27 @@ const features = [
     true,
     'check for data corruption by comparing hashes with peers before serving',
     {
-      also: 'experimental-initial-corrupt-check',
+      alias: 'experimental-initial-corrupt-check',
     },
   ),
   duration('corrupt-check-time', '5m', 'interval between corruption checks; 0 disables them', {
-    also: 'experimental-corrupt-check-time',
+    alias: 'experimental-corrupt-check-time',
   }),
   toggle('compact-hash-check-enabled', true, 'periodically compare compaction hashes', {
-    also: 'experimental-compact-hash-check-enabled',
-    moot: 'the check that --corrupt-check-time schedules already covers this',
+    alias: 'experimental-compact-hash-check-enabled',
+    ignored: 'the check that --corrupt-check-time schedules already covers this',
   }),
   duration('compact-hash-check-time', undefined, 'interval between comparisons of compaction hashes', {
-    also: 'experimental-compact-hash-check-time',
-    moot: 'the check that --corrupt-check-time schedules already covers this',
+    alias: 'experimental-compact-hash-check-time',
+    ignored: 'the check that --corrupt-check-time schedules already covers this',
   }),
   toggle(
     'experimental-enable-lease-checkpoint',
     true,
     'preserve the remaining TTL of leases across leader changes',
     {
-      moot: 'lease checkpoints are always enabled',
-      unless: 'true',
+      ignored: 'lease checkpoints are always enabled',
+      acceptedValue: 'true',
     },
   ),
   toggle(
@@ -380,41 +385,41 @@ const features = [
     true,
     'preserve the remaining TTL of leases across restarts',
     {
-      moot: 'lease checkpoints are always persisted',
-      unless: 'true',
+      ignored: 'lease checkpoints are always persisted',
+      acceptedValue: 'true',
     },
   ),
   count('compaction-batch-limit', undefined, 'maximum number of revisions deleted in one compaction batch', {
-    also: 'experimental-compaction-batch-limit',
-    moot: 'compaction yields to other work automatically',
+    alias: 'experimental-compaction-batch-limit',
+    ignored: 'compaction yields to other work automatically',
   }),
   duration('compaction-sleep-interval', undefined, 'pause between compaction batches', {
-    also: 'experimental-compaction-sleep-interval',
-    moot: 'compaction yields to other work automatically',
+    alias: 'experimental-compaction-sleep-interval',
+    ignored: 'compaction yields to other work automatically',
   }),
   duration(
     'watch-progress-notify-interval',
     '10m',
     'interval between progress notifications on idle watches',
     {
-      also: 'experimental-watch-progress-notify-interval',
+      alias: 'experimental-watch-progress-notify-interval',
     },
   ),
   duration('downgrade-check-time', undefined, 'interval between checks of the downgrade status', {
-    also: 'experimental-downgrade-check-time',
-    moot: 'members learn of a downgrade from the Raft log',
+    alias: 'experimental-downgrade-check-time',
+    ignored: 'members learn of a downgrade from the Raft log',
   }),
   toggle('memory-mlock', false, "lock the backend's pages in memory", {
-    also: 'experimental-memory-mlock',
-    refused: 'Node cannot lock memory; disable swap on the host instead',
-    unless: 'false',
+    alias: 'experimental-memory-mlock',
+    unsupported: 'Node cannot lock memory; disable swap on the host instead',
+    acceptedValue: 'false',
   }),
   duration(
     'warning-apply-duration',
     '100ms',
     'time to apply an entry above which the metrics count it as slow',
     {
-      also: 'experimental-warning-apply-duration',
+      alias: 'experimental-warning-apply-duration',
     },
   ),
   duration(
@@ -422,8 +427,8 @@ const features = [
     undefined,
     'duration of a unary request above which a warning is logged',
     {
-      also: 'experimental-warning-unary-request-duration',
-      moot: 'use --metrics extensive for request latencies',
+      alias: 'experimental-warning-unary-request-duration',
+      ignored: 'use --metrics extensive for request latencies',
     },
   ),
   toggle(
@@ -431,7 +436,7 @@ const features = [
     true,
     'let write transactions use a shared read buffer',
     {
-      moot: 'transactions read written data directly, without a buffer',
+      ignored: 'transactions read written data directly, without a buffer',
     },
   ),
   count(
@@ -439,13 +444,13 @@ const features = [
     undefined,
     'reclaimable megabytes that trigger defragmentation at startup',
     {
-      also: 'experimental-bootstrap-defrag-threshold-megabytes',
-      moot: 'freed pages are reused, so there is nothing to defragment',
+      alias: 'experimental-bootstrap-defrag-threshold-megabytes',
+      ignored: 'freed pages are reused, so there is nothing to defragment',
     },
   ),
   toggle('experimental-stop-grpc-service-on-defrag', false, 'stop serving clients during defragmentation', {
-    moot: 'defragmentation never blocks clients',
-    unless: 'false',
+    ignored: 'defragmentation never blocks clients',
+    acceptedValue: 'false',
   }),
 ] as const;
 
