@@ -57,8 +57,8 @@ export class Admission implements AdmissionChain {
     let current = request;
     for (const plugin of this.#plugins) {
       if (plugin.mutate === undefined || !plugin.handles(current)) continue;
-      const answer = plugin.mutate(current);
-      const object = answer instanceof Promise ? await answer : answer;
+      const result = plugin.mutate(current);
+      const object = result instanceof Promise ? await result : result;
       if (object !== current.object) current = { ...current, object };
     }
     return current.object;
@@ -68,8 +68,8 @@ export class Admission implements AdmissionChain {
   async validate(request: AdmissionRequest): Promise<void> {
     for (const plugin of this.#plugins) {
       if (plugin.validate === undefined || !plugin.handles(request)) continue;
-      const answer = plugin.validate(request);
-      if (answer instanceof Promise) await answer;
+      const result = plugin.validate(request);
+      if (result instanceof Promise) await result;
     }
   }
 }

@@ -6,7 +6,7 @@ import type { RegistryLookup } from '../registry/registry-lookup.ts';
 import type { Registry } from '../registry/registry.ts';
 
 /** Identifies a resource, in the version that plugins read. */
-export type KindPlace = Pick<Resource, 'group' | 'version' | 'resource'>;
+export type GroupVersionResource = Pick<Resource, 'group' | 'version' | 'resource'>;
 
 export const namespaces = { group: '', version: 'v1', resource: 'namespaces' } as const;
 
@@ -25,13 +25,13 @@ export class CachedObjects {
    * Returns false only if there are certainly no objects. It lets every write skip the kinds that most
    * clusters do not use.
    */
-  mayHave(kind: KindPlace): boolean {
+  mayHave(kind: GroupVersionResource): boolean {
     const cache = this.#registryOf(kind)?.cache;
     return cache !== undefined && (!cache.ready || cache.size > 0);
   }
 
   /** Lists one namespace, or all, in key order. Rejects with TooManyRequests until the cache is filled. */
-  async list<T extends ApiObject>(kind: KindPlace, namespace?: string): Promise<readonly T[]> {
+  async list<T extends ApiObject>(kind: GroupVersionResource, namespace?: string): Promise<readonly T[]> {
     const registry = this.#registryOf(kind);
     if (registry === undefined) return [];
     if (!registry.cache.ready) await registry.waitUntilReady();
@@ -40,12 +40,16 @@ export class CachedObjects {
   }
 
   /** Reads from the cache synchronously. Also returns undefined until the cache is filled. */
-  peek<T extends ApiObject>(kind: KindPlace, namespace: string | undefined, name: string): T | undefined {
+  peek<T extends ApiObject>(
+    kind: GroupVersionResource,
+    namespace: string | undefined,
+    name: string,
+  ): T | undefined {
     return this.#registryOf(kind)?.peek(namespace, name) as T | undefined;
   }
 
   get<T extends ApiObject>(
-    kind: KindPlace,
+    kind: GroupVersionResource,
     namespace: string | undefined,
     name: string,
   ): Promise<T | undefined> {
@@ -54,16 +58,16 @@ export class CachedObjects {
 
   /** Reads from the cache, and from the store if the cache does not have the object. */
   async find<T extends ApiObject>(
-    kind: KindPlace,
+    kind: GroupVersionResource,
     namespace: string | undefined,
     name: string,
   ): Promise<T | undefined> {
-    return this.peek<T>(kind, namespace, name) ?? (await this.present(kind, namespace, name));
+    return this.peek<T>(kind, namespace, name) ?? (await this.getFromStore(kind, namespace, name));
   }
 
   /** Reads the latest state from the store. */
-  present<T extends ApiObject>(
-    kind: KindPlace,
+  getFromStore<T extends ApiObject>(
+    kind: GroupVersionResource,
     namespace: string | undefined,
     name: string,
   ): Promise<T | undefined> {
@@ -71,7 +75,7 @@ export class CachedObjects {
   }
 
   async #read<T extends ApiObject>(
-    kind: KindPlace,
+    kind: GroupVersionResource,
     namespace: string | undefined,
     name: string,
     resourceVersion: number | undefined,
@@ -86,7 +90,7 @@ export class CachedObjects {
     }
   }
 
-  #registryOf({ group, version, resource }: KindPlace): Registry | undefined {
+  #registryOf({ group, version, resource }: GroupVersionResource): Registry | undefined {
     const found = this.#registries.find(group, version, resource);
     return found && this.#registries.of(found);
   }

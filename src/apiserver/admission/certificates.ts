@@ -8,7 +8,7 @@ import { isAbout, refusal, specOf } from './requests.ts';
 const group = 'certificates.k8s.io';
 const requests = 'certificatesigningrequests';
 const clientSigner = 'kubernetes.io/kube-apiserver-client';
-const almighty = 'system:masters';
+const mastersGroup = 'system:masters';
 
 /** Requires the `approve` permission on the signer to approve a CertificateSigningRequest. */
 export function certificateApproval(context: AdmissionContext): AdmissionPlugin {
@@ -16,7 +16,7 @@ export function certificateApproval(context: AdmissionContext): AdmissionPlugin 
     handles: (request) => isUpdateOf(request, 'approval'),
     async validate(request) {
       const signer = signerOf(request.old);
-      if (await maySpeakFor(context, request, 'approve', signer)) return;
+      if (await isAuthorizedForSigner(context, request, 'approve', signer)) return;
       throw refusal(
         request,
         `user not permitted to approve requests with signerName ${JSON.stringify(signer)}`,
@@ -36,7 +36,7 @@ export function certificateSigning(context: AdmissionContext): AdmissionPlugin {
       };
       if (equalJson(writtenIn(request.object), writtenIn(request.old))) return;
       const signer = signerOf(request.old);
-      if (await maySpeakFor(context, request, 'sign', signer)) return;
+      if (await isAuthorizedForSigner(context, request, 'sign', signer)) return;
       throw refusal(request, `user not permitted to sign requests with signerName ${JSON.stringify(signer)}`);
     },
   };
@@ -52,8 +52,8 @@ export function certificateSubjectRestriction(): AdmissionPlugin {
       const requested = readRequest(requestBytes(textOf(spec['request'])) ?? emptyBytes);
       // Reject it, because another signer might be able to parse it.
       if (requested === undefined) throw refusal(request, 'failed to parse CSR: invalid subject');
-      if (!requested.organizations.includes(almighty)) return;
-      throw refusal(request, `use of ${clientSigner} signer with ${almighty} group is not allowed`);
+      if (!requested.organizations.includes(mastersGroup)) return;
+      throw refusal(request, `use of ${clientSigner} signer with ${mastersGroup} group is not allowed`);
     },
   };
 }
@@ -72,7 +72,7 @@ function signerOf(object: unknown): string {
 }
 
 /** Reports whether the user has `verb` on the signer, by its name or by its domain's wildcard. */
-async function maySpeakFor(
+async function isAuthorizedForSigner(
   { authorization }: AdmissionContext,
   { user }: AdmissionRequest,
   verb: string,

@@ -25,10 +25,10 @@ export function deviceAdminAccess({ objects }: AdmissionContext): AdmissionPlugi
     async validate({ operation, resource, object, old, namespace = '', name }) {
       const list = lists.get(`${operation} ${resource.resource}`);
       if (list === undefined) return;
-      const index = firstAsking(object, list);
-      if (index < 0 || firstAsking(old, list) >= 0) return;
-      const space = await objects.find(namespaces, undefined, namespace);
-      if (space?.metadata.labels?.[label] === 'true') return;
+      const index = firstAdminAccessIndex(object, list);
+      if (index < 0 || firstAdminAccessIndex(old, list) >= 0) return;
+      const found = await objects.find(namespaces, undefined, namespace);
+      if (found?.metadata.labels?.[label] === 'true') return;
       // kube-apiserver reports the same field path for a template as for a claim.
       const field = `${list.replace('spec.spec', 'spec')}[${index}].adminAccess`;
       const detail = `admin access to devices requires the \`${label}: true\` label on the containing namespace`;
@@ -37,7 +37,7 @@ export function deviceAdminAccess({ objects }: AdmissionContext): AdmissionPlugi
   };
 }
 
-function firstAsking(object: unknown, list: string): number {
+function firstAdminAccessIndex(object: unknown, list: string): number {
   const items = listOf(list.split('.').reduce((holder, field) => mapOf(holder)[field], object));
   return items.findIndex((item) => mapOf(mapOf(item)['exactly'] ?? item)['adminAccess'] === true);
 }

@@ -53,7 +53,7 @@ function withDefaults(pod: ApiObject, items: readonly JsonMap[]): ApiObject {
     limits: Object.assign({}, ...ofContainers.map((item) => item['default'])) as JsonMap,
     requests: Object.assign({}, ...ofContainers.map((item) => item['defaultRequest'])) as JsonMap,
   };
-  const told: string[] = [];
+  const applied: string[] = [];
   const fill = (holder: unknown, what: string): JsonMap => {
     const container = mapOf(holder);
     const resources: Record<string, unknown> = { ...mapOf(container['resources']) };
@@ -63,17 +63,17 @@ function withDefaults(pod: ApiObject, items: readonly JsonMap[]): ApiObject {
       if (missing.length === 0) continue;
       resources[part] = { ...defaults[part], ...given };
       const names = missing.toSorted().join(', ');
-      told.push(`${names} ${part.slice(0, -1)} for ${what} ${textOf(container['name'])}`);
+      applied.push(`${names} ${part.slice(0, -1)} for ${what} ${textOf(container['name'])}`);
     }
     return { ...container, resources };
   };
   const spec = mapOf((pod as unknown as JsonMap)['spec']);
   const containers = listOf(spec['containers']).map((one) => fill(one, 'container'));
   const initContainers = listOf(spec['initContainers']).map((one) => fill(one, 'init container'));
-  if (told.length === 0) return pod;
+  if (applied.length === 0) return pod;
   const annotations = {
     ...pod.metadata.annotations,
-    [annotation]: `LimitRanger plugin set: ${told.join('; ')}`,
+    [annotation]: `LimitRanger plugin set: ${applied.join('; ')}`,
   };
   return {
     ...pod,

@@ -9,7 +9,7 @@ import type { CachedObjects } from './cached-objects.ts';
 const nodes = { group: '', version: 'v1', resource: 'nodes' } as const;
 
 /** The volume and projection types that reference API objects, with the wording for errors. */
-const needs: ReadonlyMap<string, string> = new Map([
+const referencingSources: ReadonlyMap<string, string> = new Map([
   ['csi', 'csidrivers (via CSI volumes)'],
   ['glusterfs', 'endpoints (via glusterFS volumes)'],
   ['persistentVolumeClaim', 'persistentvolumeclaims'],
@@ -43,11 +43,11 @@ export async function mirrorProblem(
   const uid = (await objects.find(nodes, undefined, node))?.metadata.uid;
   if (uid === undefined) throw notFound({ group: '', resource: 'node' }, node);
   if (uid !== owner.uid) return `node ${node} UID mismatch: expected ${owner.uid} got ${uid}`;
-  const needed = firstNeedOf(pod);
+  const needed = firstReferencedResource(pod);
   return needed && `${name} can not create pods that reference ${needed}`;
 }
 
-function firstNeedOf(pod: Pod): string | undefined {
+function firstReferencedResource(pod: Pod): string | undefined {
   const { serviceAccountName, resourceClaims, volumes } = mapOf(pod.spec);
   if (textOf(serviceAccountName) !== '') return 'serviceaccounts';
   const named = new Set(namedObjects(pod).map(({ resource }) => resource));
@@ -57,5 +57,7 @@ function firstNeedOf(pod: Pod): string | undefined {
   const sources = listOf(volumes)
     .map(mapOf)
     .flatMap((volume): JsonMap[] => [volume, ...listOf(mapOf(volume['projected'])['sources']).map(mapOf)]);
-  return sources.flatMap((source) => Object.keys(source).flatMap((sort) => needs.get(sort) ?? []))[0];
+  return sources.flatMap((source) =>
+    Object.keys(source).flatMap((type) => referencingSources.get(type) ?? []),
+  )[0];
 }

@@ -13,12 +13,12 @@ export function namespaceLifecycle({ objects }: AdmissionContext): AdmissionPlug
     mutate(request) {
       const known = objects.peek<Namespace>(namespaces, undefined, request.namespace ?? '');
       // The cache may be stale: the namespace may be new, or deleted and created again.
-      return known === undefined || isTerminating(known) ? askStore(request) : request.object;
+      return known === undefined || isTerminating(known) ? checkInStore(request) : request.object;
     },
   };
 
-  async function askStore({ resource, object, namespace = '' }: ObjectRequest): Promise<ApiObject> {
-    const found = await objects.present<Namespace>(namespaces, undefined, namespace);
+  async function checkInStore({ resource, object, namespace = '' }: ObjectRequest): Promise<ApiObject> {
+    const found = await objects.getFromStore<Namespace>(namespaces, undefined, namespace);
     if (found === undefined) throw notFound(namespaces, namespace);
     if (isTerminating(found)) throw namespaceTerminating(resource, object.metadata.name, namespace);
     return object;

@@ -4,11 +4,11 @@ import type { JsonMap } from '../../api/formats/json.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { AdmissionContext } from './plugin.ts';
 import type { AdmissionRequest } from './attributes.ts';
-import type { CachedObjects, KindPlace } from './cached-objects.ts';
+import type { CachedObjects, GroupVersionResource } from './cached-objects.ts';
 import { specOf } from './requests.ts';
 
-const core = (resource: string): KindPlace => ({ group: '', version: 'v1', resource });
-const drivers: KindPlace = { group: 'storage.k8s.io', version: 'v1', resource: 'csidrivers' };
+const core = (resource: string): GroupVersionResource => ({ group: '', version: 'v1', resource });
+const drivers: GroupVersionResource = { group: 'storage.k8s.io', version: 'v1', resource: 'csidrivers' };
 
 /**
  * Returns why a node may not have the requested token. The token must be bound to a pod on that node, or it
@@ -67,7 +67,7 @@ async function tokensOf(
     return listOf(mapOf(projected)['sources']).flatMap(
       (source) => mapOf(source)['serviceAccountToken'] ?? [],
     );
-  const specBy = async (kind: KindPlace, name: unknown, namespace?: string): Promise<JsonMap> =>
+  const specBy = async (kind: GroupVersionResource, name: unknown, namespace?: string): Promise<JsonMap> =>
     textOf(name) === '' ? {} : specOf(await objects.find(kind, namespace, textOf(name)));
   const { namespace, name } = pod.metadata;
   const claim =

@@ -27,10 +27,10 @@ export function persistentVolumeClaimResize({ objects }: AdmissionContext): Admi
     async validate(request) {
       const { object, old } = request;
       const [claim, before] = [object as Claim, old as Claim];
-      const [size, had] = [claim, before].map((one) =>
+      const [size, oldSize] = [claim, before].map((one) =>
         mustParseQuantity(one.spec?.resources?.requests?.['storage'] ?? '0'),
       );
-      if (compareQuantities(size!, had!) <= 0) return;
+      if (compareQuantities(size!, oldSize!) <= 0) return;
       if (before.status?.phase !== 'Bound') {
         throw refusal(request, 'Only bound persistent volume claims can be expanded');
       }
@@ -40,9 +40,9 @@ export function persistentVolumeClaimResize({ objects }: AdmissionContext): Admi
           ? undefined
           : await objects.get<StorageClass>(storageClasses, undefined, className);
       if (found?.allowVolumeExpansion === true) return;
-      const why =
+      const message =
         'only dynamically provisioned pvc can be resized and the storageclass that provisions the pvc must support resize';
-      throw refusal(request, why);
+      throw refusal(request, message);
     },
   };
 }

@@ -45,7 +45,7 @@ export function resourceQuota({ objects, registries }: AdmissionContext): Admiss
       companions?.whenOver(await turns.take(namespace));
       const registry = registries.core('resourcequotas');
       for (const { metadata } of known) {
-        const quota = await objects.present(quotas, namespace, metadata.name);
+        const quota = await objects.getFromStore(quotas, namespace, metadata.name);
         // The quota was just deleted.
         if (quota === undefined) continue;
         const wasCounted = isInScopes(specOf(quota), mapOf(request.old), request.resource);

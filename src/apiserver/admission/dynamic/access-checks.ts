@@ -6,7 +6,7 @@ import { serviceAccountGroups, serviceAccountUser } from '../../authentication/w
 import type { Attributes, Authorizer } from '../../authorization/authorizer.ts';
 
 /** Resolves the authorizer checks of CEL expressions. Each check has a high CEL cost, so there are few. */
-export class Verdicts {
+export class AccessChecks {
   readonly #user: User;
   readonly #answers: Answers<AccessQuestion, AccessAnswer>;
 

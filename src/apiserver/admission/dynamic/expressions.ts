@@ -13,7 +13,7 @@ import type { Result } from '../../../base/result.ts';
 import type { ApiObject } from '../../../api/types/meta.ts';
 import type { AdmissionRequest } from '../attributes.ts';
 import { reviewedObject, reviewOf } from './request-review.ts';
-import type { Verdicts } from './access-checks.ts';
+import type { AccessChecks } from './access-checks.ts';
 
 /** The variables available to the CEL expressions of webhooks and policies. */
 const names = ['object', 'oldObject', 'request', 'params', 'namespaceObject', 'variables'] as const;
@@ -48,8 +48,8 @@ const outOfBudget =
   'validation failed due to running out of cost budget, no further validation rules will be run';
 
 /** The inputs of expressions, apart from the request. */
-interface Surroundings {
-  readonly verdicts: Verdicts;
+interface Inputs {
+  readonly verdicts: AccessChecks;
   readonly params?: ApiObject | undefined;
   readonly namespace?: ApiObject | undefined;
   /** Named expressions that others may use as `variables.NAME`. */
@@ -59,15 +59,15 @@ interface Surroundings {
 /** Evaluates the expressions of one policy or webhook for one request. */
 export class Expressions {
   readonly #holder: object;
-  readonly #others: Surroundings;
+  readonly #inputs: Inputs;
   readonly #values: Readonly<Record<string, Value>>;
   #budget = budgetMax;
 
-  constructor(holder: object, request: AdmissionRequest, others: Surroundings) {
+  constructor(holder: object, request: AdmissionRequest, inputs: Inputs) {
     this.#holder = holder;
-    this.#others = others;
+    this.#inputs = inputs;
     const definitions = new Map(
-      listOf(others.variables)
+      listOf(inputs.variables)
         .map(mapOf)
         .map((variable) => [textOf(variable['name']), textOf(variable['expression'])]),
     );
@@ -75,10 +75,10 @@ export class Expressions {
       object: valueOfJson(reviewedObject(request)),
       oldObject: valueOfJson(request.old ?? null),
       request: valueOfJson(reviewOf(request)),
-      params: valueOfJson(others.params ?? null),
-      namespaceObject: valueOfJson(others.namespace ?? null),
+      params: valueOfJson(inputs.params ?? null),
+      namespaceObject: valueOfJson(inputs.namespace ?? null),
       variables: new Variables(definitions, (source) => this.run(source)),
-      authorizer: new AccessAuthorizer(others.verdicts.ask, {
+      authorizer: new AccessAuthorizer(inputs.verdicts.ask, {
         group: request.resource.group,
         resource: request.resource.resource,
         subresource: request.subresource,
@@ -91,13 +91,13 @@ export class Expressions {
   }
 
   /** Returns an evaluator for the same expressions and a modified request. */
-  over(request: AdmissionRequest): Expressions {
-    return new Expressions(this.#holder, request, this.#others);
+  forRequest(request: AdmissionRequest): Expressions {
+    return new Expressions(this.#holder, request, this.#inputs);
   }
 
   /** Calls `evaluate` repeatedly until all of its authorizer checks are resolved, and returns its result. */
   settled<T>(evaluate: () => T): Promise<T> {
-    return this.#others.verdicts.settled(() => {
+    return this.#inputs.verdicts.settled(() => {
       // Evaluation restarts after each authorizer check.
       this.#budget = budgetMax;
       return evaluate();
@@ -120,7 +120,7 @@ export class Expressions {
    * Reports whether all match conditions are true. A false condition decides even if others failed to
    * evaluate. Otherwise the error lists all failures.
    */
-  meets(conditions: unknown): Result<boolean, string> {
+  matchesConditions(conditions: unknown): Result<boolean, string> {
     this.#budget = conditionsBudgetMax;
     const isMet = this.#allHold(conditions);
     this.#budget = budgetMax;

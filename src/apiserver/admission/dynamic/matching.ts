@@ -6,12 +6,12 @@ import type { Resource } from '../../../api/meta/resource.ts';
 import type { AdmissionContext } from '../plugin.ts';
 import type { AdmissionRequest } from '../attributes.ts';
 import { namespaces } from '../cached-objects.ts';
-import type { CachedObjects, KindPlace } from '../cached-objects.ts';
+import type { CachedObjects, GroupVersionResource } from '../cached-objects.ts';
 
 const group = 'admissionregistration.k8s.io';
 
 /** Identifies a resource of admissionregistration.k8s.io. */
-export function registrationPlace(resource: string): KindPlace {
+export function registrationResource(resource: string): GroupVersionResource {
   return { group, version: 'v1', resource };
 }
 

@@ -10,7 +10,7 @@ import { defaulted } from '../requests.ts';
 import { isNamed } from './request-review.ts';
 
 /** The metadata fields that the server sets and that a mutation cannot change. */
-const serversOwn = [
+const serverOwnedFields = [
   'creationTimestamp',
   'generation',
   'resourceVersion',
@@ -52,7 +52,7 @@ function keptMetadata(request: ObjectRequest, mutated: JsonMap): JsonMap {
   if (!isNamed(request)) metadata['name'] ??= before['name'];
   // Validation rejects an update that changes the UID.
   const uid = operation === 'CREATE' || mutated['uid'] === undefined ? ['uid'] : [];
-  for (const field of ['namespace', ...uid, ...serversOwn]) {
+  for (const field of ['namespace', ...uid, ...serverOwnedFields]) {
     if (before[field] === undefined) delete metadata[field];
     else metadata[field] = before[field];
   }

@@ -37,7 +37,7 @@ export function mutatingAdmissionPolicy(context: AdmissionContext): AdmissionPlu
       for await (const bound of boundPolicies(context, request, 'mutating')) {
         const { id, spec } = bound;
         if (round.isRepeated && !round.due.has(id)) continue;
-        const changed = await applied(context, { ...request, object }, bound);
+        const changed = await applyPolicy(context, { ...request, object }, bound);
         if (changed === undefined) continue;
         if (!equalJson(changed, object)) {
           object = changed;
@@ -54,24 +54,25 @@ export function mutatingAdmissionPolicy(context: AdmissionContext): AdmissionPlu
 /**
  * Applies a policy's mutations. Returns undefined if its match conditions are false. Rejects with ApiError.
  */
-async function applied(
+async function applyPolicy(
   context: AdmissionContext,
   request: ObjectRequest,
   bound: BoundPolicy,
 ): Promise<ApiObject | undefined> {
   const { expressions, spec, policy, binding } = bound;
   let { object } = request;
-  const failed = (why: string): ApiObject => {
+  const failed = (cause: string): ApiObject => {
     if (failsOpen(bound)) return object;
     const names = `policy '${policy.metadata.name}' with binding '${binding.metadata.name}'`;
-    throw refusal(request, `${names} denied request: ${why}`);
+    throw refusal(request, `${names} denied request: ${cause}`);
   };
   if (!expressions.ok) return failed(expressions.error);
   for (const [index, mutation] of listOf(spec['mutations']).entries()) {
     // Each mutation sees the result of the previous ones.
     const current = await inVersion(context, { ...request, object }, bound.request.resource);
-    const own = expressions.value.over(current);
-    const isMet = index > 0 ? ok(true) : await own.settled(() => own.meets(spec['matchConditions']));
+    const own = expressions.value.forRequest(current);
+    const isMet =
+      index > 0 ? ok(true) : await own.settled(() => own.matchesConditions(spec['matchConditions']));
     if (!isMet.ok) return failed(isMet.error);
     if (!isMet.value) return undefined;
     const result = await own.settled(() => mutated(current, own, mapOf(mutation)));

@@ -8,9 +8,9 @@ import type { Result } from '../../../base/result.ts';
 import type { AdmissionContext } from '../plugin.ts';
 import type { AdmissionRequest } from '../attributes.ts';
 import { Expressions } from './expressions.ts';
-import { matchedVersion, namespaceOf, registrationPlace } from './matching.ts';
+import { matchedVersion, namespaceOf, registrationResource } from './matching.ts';
 import { inVersion } from './request-versions.ts';
-import { Verdicts } from './access-checks.ts';
+import { AccessChecks } from './access-checks.ts';
 
 /** A policy and a binding that match a request. There is one for each parameter object. */
 export interface BoundPolicy {
@@ -27,8 +27,8 @@ export interface BoundPolicy {
 }
 
 export const policyKinds = {
-  mutating: registrationPlace('mutatingadmissionpolicies'),
-  validating: registrationPlace('validatingadmissionpolicies'),
+  mutating: registrationResource('mutatingadmissionpolicies'),
+  validating: registrationResource('validatingadmissionpolicies'),
 };
 
 /** Yields the policies and bindings that match a request, ordered by name. */
@@ -39,9 +39,9 @@ export async function* boundPolicies(
 ): AsyncGenerator<BoundPolicy> {
   const { objects } = context;
   const policies = await objects.list(policyKinds[kind]);
-  const bindings = await objects.list(registrationPlace(`${kind}admissionpolicybindings`));
+  const bindings = await objects.list(registrationResource(`${kind}admissionpolicybindings`));
   const namespace = await namespaceOf(objects, request);
-  const verdicts = new Verdicts(context.authorization, request.user);
+  const verdicts = new AccessChecks(context.authorization, request.user);
   for (const policy of policies) {
     const spec = specOf(policy);
     const own = bindings.filter((binding) => specOf(binding)['policyName'] === policy.metadata.name);

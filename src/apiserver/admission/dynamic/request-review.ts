@@ -17,10 +17,10 @@ export function reviewOf(request: AdmissionRequest): JsonMap {
   };
   return {
     kind: kindOf(request, resource),
-    resource: placeOf(resource),
+    resource: groupVersionResourceOf(resource),
     ...(subresource !== '' && { subResource: subresource }),
     requestKind: kindOf(request, requested),
-    requestResource: placeOf(requested),
+    requestResource: groupVersionResourceOf(requested),
     ...(subresource !== '' && { requestSubResource: subresource }),
     // In Kubernetes, a generated name does not exist yet at this point.
     ...(isNamed(request) && { name }),
@@ -47,8 +47,8 @@ export function reviewOf(request: AdmissionRequest): JsonMap {
 
 /** Returns only the options that the client sent, without defaults. */
 function writeOptionsIn(query: URLSearchParams | undefined): JsonMap {
-  const said = ['fieldManager', 'fieldValidation'].map((name) => [name, query?.get(name) ?? ''] as const);
-  return Object.fromEntries(said.filter(([, value]) => value !== ''));
+  const sent = ['fieldManager', 'fieldValidation'].map((name) => [name, query?.get(name) ?? ''] as const);
+  return Object.fromEntries(sent.filter(([, value]) => value !== ''));
 }
 
 function optionsOf(deletion: DeleteOptions): JsonMap {
@@ -64,7 +64,7 @@ function optionsOf(deletion: DeleteOptions): JsonMap {
   };
 }
 
-function placeOf({ group, version, resource }: Resource): JsonMap {
+function groupVersionResourceOf({ group, version, resource }: Resource): JsonMap {
   return { group, version, resource };
 }
 
@@ -86,18 +86,18 @@ function kindOf({ operation, object, subresource }: AdmissionRequest, resource: 
 export function reviewedObject(request: AdmissionRequest): JsonMap | null {
   const { object } = request;
   if (object === undefined) return null;
-  if (!isBeingMade(request)) return object as unknown as JsonMap;
+  if (!isMutatingCreate(request)) return object as unknown as JsonMap;
   const { name, uid: _uid, creationTimestamp: _time, ...metadata } = object.metadata;
   return { ...object, metadata: isNamed(request) ? { name, ...metadata } : metadata };
 }
 
 /** Returns false during the mutation of a new object whose name the server generated. */
 export function isNamed(request: AdmissionRequest): boolean {
-  if (!isBeingMade(request)) return true;
+  if (!isMutatingCreate(request)) return true;
   const { name, generateName } = request.object.metadata;
   return name === request.name || generateName !== request.name;
 }
 
-function isBeingMade(request: AdmissionRequest): request is ObjectRequest {
+function isMutatingCreate(request: AdmissionRequest): request is ObjectRequest {
   return 'round' in request && request.operation === 'CREATE' && request.subresource === '';
 }

@@ -31,12 +31,12 @@ export function validatingAdmissionPolicy(context: AdmissionContext): AdmissionP
     handles: (request) => context.objects.mayHave(policyKinds.validating) && !isExemptFromPolicies(request),
     async validate(request) {
       let first: ApiError | undefined;
-      const noted: JsonMap[] = [];
+      const audited: JsonMap[] = [];
       const annotations = new Map<string, Set<string>>();
       for await (const bound of boundPolicies(context, request, 'validating')) {
         const actions = actionsOf(bound);
         const names = `ValidatingAdmissionPolicy '${bound.policy.metadata.name}' with binding '${bound.binding.metadata.name}'`;
-        const { violations, notes } = await judged(bound);
+        const { violations, notes } = await evaluatePolicy(bound);
         for (const [key, value] of notes) {
           const name = `${bound.policy.metadata.name}/${key}`;
           annotations.set(name, (annotations.get(name) ?? new Set<string>()).add(value));
@@ -45,29 +45,29 @@ export function validatingAdmissionPolicy(context: AdmissionContext): AdmissionP
           if (actions.includes('Audit')) {
             const [policy, binding] = [bound.policy.metadata.name, bound.binding.metadata.name];
             const { message, index: expressionIndex } = violation;
-            noted.push({ message, policy, binding, expressionIndex, validationActions: actions });
+            audited.push({ message, policy, binding, expressionIndex, validationActions: actions });
           }
           if (actions.includes('Warn')) request.warn(`Validation failed for ${names}: ${violation.message}`);
           if (actions.includes('Deny')) first ??= denial(request, names, violation);
         }
       }
-      if (noted.length > 0) request.annotate(failureAnnotation, JSON.stringify(noted));
+      if (audited.length > 0) request.annotate(failureAnnotation, JSON.stringify(audited));
       for (const [key, values] of annotations) request.annotate(key, [...values].join(', '));
       if (first !== undefined) throw first;
     },
   };
 }
 
-interface Judgement {
+interface Evaluation {
   readonly violations: readonly Violation[];
   /** Audit annotations, as keys and values. */
   readonly notes: readonly (readonly [string, string])[];
 }
 
-async function judged(bound: BoundPolicy): Promise<Judgement> {
+async function evaluatePolicy(bound: BoundPolicy): Promise<Evaluation> {
   const { expressions } = bound;
   if (!expressions.ok) return { violations: failure(bound, expressions.error), notes: [] };
-  return expressions.value.settled(() => judgementOf(bound, expressions.value));
+  return expressions.value.settled(() => evaluateValidations(bound, expressions.value));
 }
 
 /** An evaluation error is a violation, unless the policy fails open. */
@@ -75,9 +75,9 @@ function failure(bound: BoundPolicy, message: string, index = 0): readonly Viola
   return failsOpen(bound) ? [] : [{ index, message, reason: 'Invalid' }];
 }
 
-function judgementOf(bound: BoundPolicy, expressions: Expressions): Judgement {
+function evaluateValidations(bound: BoundPolicy, expressions: Expressions): Evaluation {
   const { spec } = bound;
-  const isMet = expressions.meets(spec['matchConditions']);
+  const isMet = expressions.matchesConditions(spec['matchConditions']);
   if (!isMet.ok) return { violations: failure(bound, isMet.error), notes: [] };
   if (!isMet.value) return { violations: [], notes: [] };
   const violations = listOf(spec['validations']).flatMap((item, index) => {

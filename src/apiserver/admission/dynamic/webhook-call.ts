@@ -57,11 +57,11 @@ export async function callWebhook(
     },
   };
   const port = address.port === 443 && config['service'] === undefined ? '' : `:${address.port}`;
-  const failure = (why: string): Result<JsonMap, string> =>
-    err(`failed to call webhook: Post "https://${serverName}${port}${path}": ${why}`);
+  const failure = (cause: string): Result<JsonMap, string> =>
+    err(`failed to call webhook: Post "https://${serverName}${port}${path}": ${cause}`);
   // The timeout covers the body too, because a webhook may stall after the headers.
-  const late = new AbortController();
-  const timer = clock.setTimer(seconds * 1000, () => late.abort());
+  const deadline = new AbortController();
+  const timer = clock.setTimer(seconds * 1000, () => deadline.abort());
   try {
     const response = await network.http.request(
       address,
@@ -78,7 +78,7 @@ export async function callWebhook(
       {
         tls: { ca: decodeUtf8(decodeBase64(textOf(config['caBundle'])) ?? new Uint8Array(0)), serverName },
         timeoutMillis: seconds * 1000,
-        signal: late.signal,
+        signal: deadline.signal,
       },
     );
     const text = await answerText(response.body);
@@ -87,18 +87,18 @@ export async function callWebhook(
         `failed to call webhook: an error on the server (${JSON.stringify(text.trim())}) has prevented the request from succeeding`,
       );
     }
-    return answerIn(text, uid, version);
+    return parseReview(text, uid, version);
   } catch (error) {
     if (!(error instanceof NetworkError)) throw error;
     return failure(
-      error.code === 'ETIMEDOUT' || late.signal.aborted ? 'context deadline exceeded' : error.message,
+      error.code === 'ETIMEDOUT' || deadline.signal.aborted ? 'context deadline exceeded' : error.message,
     );
   } finally {
     timer.cancel();
   }
 }
 
-function answerIn(text: string, uid: string, version: string): Result<JsonMap, string> {
+function parseReview(text: string, uid: string, version: string): Result<JsonMap, string> {
   let review: JsonMap;
   try {
     review = mapOf(JSON.parse(text));
@@ -107,7 +107,7 @@ function answerIn(text: string, uid: string, version: string): Result<JsonMap, s
   }
   // A v1beta1 response need not have a uid, a kind or a patch type.
   if (version === 'v1beta1' && isMap(review['response']))
-    return readable({ ...review['response'], patchType: 'JSONPatch' });
+    return validateResponse({ ...review['response'], patchType: 'JSONPatch' });
   const { kind, apiVersion } = review;
   if (kind !== 'AdmissionReview' || apiVersion !== 'admission.k8s.io/v1') {
     const got = `${textOf(apiVersion)}, Kind=${textOf(kind)}`;
@@ -120,13 +120,13 @@ function answerIn(text: string, uid: string, version: string): Result<JsonMap, s
     const got = JSON.stringify(textOf(response['uid']));
     return err(`received invalid webhook response: expected response.uid=${JSON.stringify(uid)}, got ${got}`);
   }
-  return readable(response);
+  return validateResponse(response);
 }
 
 /**
  * Validates the response's status, which is passed on to the client, and decodes its patch into `operations`.
  */
-function readable(response: JsonMap): Result<JsonMap, string> {
+function validateResponse(response: JsonMap): Result<JsonMap, string> {
   const status = canonicalize(response['status'] ?? {}, 'meta/v1.Status');
   if (!status.ok) return err(`failed to call webhook: ${status.error}`);
   const code = Number(status.value.value['code'] ?? 0);
@@ -178,21 +178,21 @@ export async function targetOf(
 export function webhookDenial(name: string, response: JsonMap): ApiError {
   const given = mapOf(response['status']) as Partial<Status>;
   const denied = `admission webhook "${name}" denied the request`;
-  const why = given.message ?? given.reason;
+  const cause = given.message ?? given.reason;
   return new ApiError({
     kind: 'Status',
     apiVersion: 'v1',
     ...given,
     metadata: {},
     status: 'Failure',
-    message: why === undefined || why === '' ? `${denied} without explanation` : `${denied}: ${why}`,
+    message: cause === undefined || cause === '' ? `${denied} without explanation` : `${denied}: ${cause}`,
     code: Math.max(given.code ?? 0, 400),
   });
 }
 
 /** Returns the error for a failed call to a webhook that fails closed. */
-export function webhookFailure(name: string, why: string): ApiError {
-  return internal(`failed calling webhook "${name}": ${why}`);
+export function webhookFailure(name: string, cause: string): ApiError {
+  return internal(`failed calling webhook "${name}": ${cause}`);
 }
 
 export function warningsIn(response: JsonMap): readonly string[] {

@@ -6,18 +6,18 @@ import type { ApiObject } from '../../../api/types/meta.ts';
 import type { AdmissionContext, AdmissionPlugin } from '../plugin.ts';
 import type { AdmissionRequest, ObjectRequest } from '../attributes.ts';
 import { Expressions } from './expressions.ts';
-import { isExempt, matchedVersion, registrationPlace } from './matching.ts';
+import { isExempt, matchedVersion, registrationResource } from './matching.ts';
 import { mutatedObject } from './mutated-object.ts';
 import { asRequested, inVersion } from './request-versions.ts';
-import { Verdicts } from './access-checks.ts';
+import { AccessChecks } from './access-checks.ts';
 import { callWebhook, warningsIn, webhookDenial, webhookFailure } from './webhook-call.ts';
 
 /** The domain of the audit annotations about webhooks. */
 const prefix = 'webhook.admission.k8s.io';
 
 const configurations = {
-  mutating: registrationPlace('mutatingwebhookconfigurations'),
-  validating: registrationPlace('validatingwebhookconfigurations'),
+  mutating: registrationResource('mutatingwebhookconfigurations'),
+  validating: registrationResource('validatingwebhookconfigurations'),
 };
 
 /** Calls mutating webhooks one after another. */
@@ -25,7 +25,7 @@ export function mutatingAdmissionWebhook(context: AdmissionContext): AdmissionPl
   return {
     handles: (request) => context.objects.mayHave(configurations.mutating) && !isExempt(request),
     // A deletion has no object to mutate, but the webhooks may deny it.
-    validate: (request) => (request.operation === 'DELETE' ? askAboutDeletion(context, request) : undefined),
+    validate: (request) => (request.operation === 'DELETE' ? admitDeletion(context, request) : undefined),
     async mutate(request) {
       let { object } = request;
       const { round } = request;
@@ -36,17 +36,26 @@ export function mutatingAdmissionWebhook(context: AdmissionContext): AdmissionPl
         await webhooksOf(context, 'mutating')
       ).entries()) {
         if (round.isRepeated && !round.due.has(id)) continue;
-        const place = `round_${round.isRepeated ? 1 : 0}_index_${index}`;
-        const answer = await ask(context, { ...request, object }, webhook, `mutating.${prefix}/${place}`);
-        const response = answer?.response;
+        const auditKey = `round_${round.isRepeated ? 1 : 0}_index_${index}`;
+        const result = await invokeWebhook(
+          context,
+          { ...request, object },
+          webhook,
+          `mutating.${prefix}/${auditKey}`,
+        );
+        const response = result?.response;
         const changed =
-          answer === undefined
+          result === undefined
             ? object
-            : await asRequested(context, patched(answer.request, webhook, answer.response), answer.request);
+            : await asRequested(
+                context,
+                applyPatch(result.request, webhook, result.response),
+                result.request,
+              );
         const mutated = !equalJson(changed, object);
-        if (answer !== undefined) {
-          const told = { configuration, webhook: webhook['name'], mutated };
-          request.annotate(`mutation.${prefix}/${place}`, JSON.stringify(told));
+        if (result !== undefined) {
+          const annotation = { configuration, webhook: webhook['name'], mutated };
+          request.annotate(`mutation.${prefix}/${auditKey}`, JSON.stringify(annotation));
         }
         if (mutated) {
           object = changed;
@@ -62,9 +71,9 @@ export function mutatingAdmissionWebhook(context: AdmissionContext): AdmissionPl
   };
 }
 
-async function askAboutDeletion(context: AdmissionContext, request: AdmissionRequest): Promise<void> {
+async function admitDeletion(context: AdmissionContext, request: AdmissionRequest): Promise<void> {
   for (const [index, { webhook }] of (await webhooksOf(context, 'mutating')).entries())
-    await ask(context, request, webhook, `mutating.${prefix}/round_0_index_${index}`);
+    await invokeWebhook(context, request, webhook, `mutating.${prefix}/round_0_index_${index}`);
 }
 
 /** Calls validating webhooks concurrently. */
@@ -73,12 +82,12 @@ export function validatingAdmissionWebhook(context: AdmissionContext): Admission
     handles: (request) => context.objects.mayHave(configurations.validating) && !isExempt(request),
     async validate(request) {
       const webhooks = await webhooksOf(context, 'validating');
-      const answers = await Promise.allSettled(
+      const results = await Promise.allSettled(
         webhooks.map(({ webhook }, index) =>
-          ask(context, request, webhook, `validating.${prefix}/round_0_index_${index}`),
+          invokeWebhook(context, request, webhook, `validating.${prefix}/round_0_index_${index}`),
         ),
       );
-      for (const answer of answers) if (answer.status === 'rejected') throw answer.reason;
+      for (const result of results) if (result.status === 'rejected') throw result.reason;
     },
   };
 }
@@ -108,21 +117,21 @@ async function webhooksOf(
  * undefined if it did not match or failed open. Rejects with ApiError. `auditKey` names the webhook in the
  * failed-open annotation.
  */
-async function ask<R extends AdmissionRequest>(
+async function invokeWebhook<R extends AdmissionRequest>(
   context: AdmissionContext,
   asked: R,
   webhook: JsonMap,
-  place: string,
+  auditKey: string,
 ): Promise<{ readonly request: R; readonly response: JsonMap } | undefined> {
   const name = textOf(webhook['name']);
   // A webhook without rules matches nothing.
   const version = await matchedVersion(context, asked, { rules: [], ...webhook });
   if (version === undefined) return undefined;
   const failsOpen = webhook['failurePolicy'] === 'Ignore';
-  const verdicts = new Verdicts(context.authorization, asked.user);
+  const verdicts = new AccessChecks(context.authorization, asked.user);
   // Match conditions see the request in its original version.
   const expressions = new Expressions(webhook, asked, { verdicts });
-  const isMet = await expressions.settled(() => expressions.meets(webhook['matchConditions']));
+  const isMet = await expressions.settled(() => expressions.matchesConditions(webhook['matchConditions']));
   if (!isMet.ok) {
     if (failsOpen) return undefined;
     throw forbidden(asked.resource, asked.name, isMet.error);
@@ -136,7 +145,7 @@ async function ask<R extends AdmissionRequest>(
   if (!response.ok) {
     context.platform.logger.warn('failed to call admission webhook', { name, error: response.error });
     if (!failsOpen) throw webhookFailure(name, response.error);
-    asked.annotate(`failed-open.${place}`, name);
+    asked.annotate(`failed-open.${auditKey}`, name);
     return undefined;
   }
   for (const [key, value] of Object.entries(mapOf(response.value['auditAnnotations']))) {
@@ -148,7 +157,7 @@ async function ask<R extends AdmissionRequest>(
 }
 
 /** Applies a response's patch to the object. Throws ApiError InternalError if it does not apply. */
-function patched(request: ObjectRequest, webhook: JsonMap, response: JsonMap): ApiObject {
+function applyPatch(request: ObjectRequest, webhook: JsonMap, response: JsonMap): ApiObject {
   const { patchType } = response;
   const operations = listOf(response['operations']);
   if (operations.length === 0) return request.object;
