@@ -3,6 +3,7 @@ import { Option, type Command } from 'commander';
 import type { Flag } from './flag.ts';
 import { usageError } from '../../host/options.ts';
 import { readTextFile } from '../../host/pki/tls-files.ts';
+import { parseDurationMillis } from '../../base/duration.ts';
 
 export interface FlagGroup<Name extends string> {
   /** Heading of the group in the help. */
@@ -132,27 +133,10 @@ export function listValue(value: string | boolean | undefined): readonly string[
 
 /** Parses a Go duration such as 10m, 1h30m or 500ms into milliseconds. */
 export function durationMillis(flag: string, text: string): number {
-  const units: Readonly<Record<string, number>> = {
-    ns: 1e-6,
-    us: 1e-3,
-    µs: 1e-3,
-    ms: 1,
-    s: 1000,
-    m: 60_000,
-    h: 3_600_000,
-  };
-  let millis = 0;
-  let rest = text;
-  while (rest !== '') {
-    const part = /^(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h)/.exec(rest);
-    if (part === null) {
-      if (/^0+$/.test(text)) return 0;
-      throw usageError(`invalid --${flag} "${text}": expected a duration such as 500ms, 20s, 10m or 1h30m`);
-    }
-    millis += Number(part[1]) * units[part[2]!]!;
-    rest = rest.slice(part[0].length);
-  }
-  return millis;
+  // Go rejects '' and '00', but these flags have always accepted them as zero.
+  const millis = /^0*$/.test(text) ? 0 : parseDurationMillis(text);
+  if (millis !== undefined && millis >= 0) return millis;
+  throw usageError(`invalid --${flag} "${text}": expected a duration such as 500ms, 20s, 10m or 1h30m`);
 }
 
 /** Reads the file that a flag specifies. Returns undefined if the flag is not set. @throws UserError */
