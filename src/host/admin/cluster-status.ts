@@ -75,16 +75,16 @@ export interface ClusterLocation {
  * A server to query. `directory` is its data directory, which holds the PID file, if the server is on this
  * host.
  */
-interface Place {
+interface ServerLocation {
   readonly name: string;
   readonly apiListen: Address;
-  readonly folder: string | undefined;
+  readonly directory: string | undefined;
 }
 
 /** The servers of a cluster, and a Platform with credentials for them. */
 interface Servers {
   readonly platform: Platform;
-  readonly locations: readonly Place[];
+  readonly locations: readonly ServerLocation[];
 }
 
 /**
@@ -95,44 +95,44 @@ export async function findServers(options: ClusterLocation): Promise<Servers> {
   const { dataDir, kubeconfig } = options;
   const isNamed = dataDir !== undefined || existsSync(join('.drydock', 'cluster.json'));
   if (kubeconfig === undefined && isNamed) return findLocalServers(resolve(dataDir ?? '.drydock'));
-  const directory = defaultDataDirectory('server');
-  const localServer = readServerConfig(directory);
+  const serverDirectory = defaultDataDirectory('server');
+  const localServer = readServerConfig(serverDirectory);
   if (kubeconfig === undefined && localServer === undefined) return findLocalServers(resolve('.drydock'));
   const admin = connectAsAdministrator(kubeconfig === undefined ? {} : { kubeconfig });
   const members = (await requestJson(admin, 'GET', membersPath)) as readonly ListedMember[];
   const locations = members.map(({ name, peerUrl }) => {
     const { host } = addressOf(peerUrl) ?? admin.server;
-    const folder = name === localServer?.name ? directory : undefined;
-    return { name, apiListen: { host, port: admin.server.port }, folder };
+    const directory = name === localServer?.name ? serverDirectory : undefined;
+    return { name, apiListen: { host, port: admin.server.port }, directory };
   });
   return { platform: admin.platform, locations };
 }
 
-async function findLocalServers(directory: string): Promise<Servers> {
-  const plan = readSavedPlan(directory);
+async function findLocalServers(dataDirectory: string): Promise<Servers> {
+  const plan = readSavedPlan(dataDirectory);
   if (plan === undefined) {
     throw new UserError(
-      `no cluster found in ${relative(process.cwd(), directory)}: start one with \`drydock up\`, or specify --data-dir`,
+      `no cluster found in ${relative(process.cwd(), dataDirectory)}: start one with \`drydock up\`, or specify --data-dir`,
     );
   }
   const platform = createOsPlatform({
     hostname: 'drydock-status',
-    tls: await loadCertificate('kubernetes-admin', join(directory, 'pki', 'admin')),
+    tls: await loadCertificate('kubernetes-admin', join(dataDirectory, 'pki', 'admin')),
   });
   const locations = Array.from({ length: plan.servers }, (_, i) => {
-    const folder = join(directory, `server-${i + 1}`);
+    const directory = join(dataDirectory, `server-${i + 1}`);
     const remedy = 'run `drydock up` or `drydock init` again to regenerate it';
-    const file = join(folder, 'server.json');
+    const file = join(directory, 'server.json');
     const config = readConfig(file, serverConfigSchema, remedy);
     if (config === undefined) throw new UserError(`${file} does not exist: ${remedy}`);
-    return { name: config.name, apiListen: config.apiListen, folder };
+    return { name: config.name, apiListen: config.apiListen, directory };
   });
   return { platform, locations };
 }
 
 export async function queryServers(
   platform: Platform,
-  locations: readonly Place[],
+  locations: readonly ServerLocation[],
 ): Promise<readonly ServerStatus[]> {
   const responses = await Promise.all(
     locations.map(async ({ name, apiListen }) => ({
@@ -143,8 +143,8 @@ export async function queryServers(
   );
   return Promise.all(
     storeMembers(responses).map(async (member, i) => {
-      const { folder } = locations[i]!;
-      const pid = folder === undefined ? 0 : Number(readTextIfExists(join(folder, 'pid')));
+      const { directory } = locations[i]!;
+      const pid = directory === undefined ? 0 : Number(readTextIfExists(join(directory, 'pid')));
       // A killed server leaves a stale PID file.
       return { ...member, pid: pid > 0 && (await isProcessAlive(pid, '')) ? pid : undefined };
     }),
@@ -156,7 +156,7 @@ export async function queryServers(
  */
 export async function queryWorkloads(
   platform: Platform,
-  locations: readonly Place[],
+  locations: readonly ServerLocation[],
 ): Promise<WorkloadSummary | undefined> {
   const client = createApiClient(platform, {
     servers: locations.map(({ apiListen }) => apiListen),
@@ -197,7 +197,7 @@ export async function queryWorkloads(
 /** Returns the nodes that depend on a tunnel. Servers that do not respond in time are ignored. */
 async function queryTunnelledNodes(
   platform: Platform,
-  locations: readonly Place[],
+  locations: readonly ServerLocation[],
 ): Promise<readonly string[]> {
   const options = { tls: 'mutual', timeoutMillis: tunnelsMillisMax } as const;
   const responses = await Promise.all(

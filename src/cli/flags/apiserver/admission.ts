@@ -7,11 +7,11 @@ import type { JsonMap } from '../../../api/formats/json.ts';
 import { defaultPolicyOf } from '../../../api/pod-security/policy.ts';
 import type { AdmissionOptions } from '../../../apiserver/admission/admission.ts';
 import { admissionPlugins } from '../../../apiserver/admission/plugins.ts';
-import type { PodSecurityOptions } from '../../../apiserver/admission/pod-security.ts';
 import { listValue } from '../flag-set.ts';
 import { usageError, integerOption } from '../../../host/options.ts';
 import { readTextFile } from '../../../host/pki/tls-files.ts';
 import type { ApiServerFlags } from './flag-table.ts';
+import type { PodSecurityOptions } from '../../../apiserver/admission/pod-security-options.ts';
 
 const fileFlag = 'admission-control-config-file';
 const secondsMax = 2 ** 31 - 1;

@@ -3,7 +3,6 @@ import { parse } from 'yaml';
 import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import { readAuthenticationConfiguration } from '../../../apiserver/authentication/openid/configuration.ts';
 import type { AuthenticationConfiguration } from '../../../apiserver/authentication/openid/configuration.ts';
-import type { OpenIdIssuer } from '../../../apiserver/authentication/openid/openid-tokens.ts';
 import { verifyToken } from '../../../platform/os/os-token-verifier.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { durationMillis, listValue } from '../flag-set.ts';
@@ -11,6 +10,7 @@ import { readTextFile } from '../../../host/pki/tls-files.ts';
 import { readWebhook } from '../webhook-config.ts';
 import { usageError } from '../../../host/options.ts';
 import type { ApiServerFlags } from './flag-table.ts';
+import type { OpenIdIssuer } from '../../../apiserver/authentication/openid/issuer.ts';
 
 const algorithms = /^(RS|ES|PS)(256|384|512)$/;
 const oidcFlags = [
