@@ -12,7 +12,15 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 
 import { isThorough } from './thorough.ts';
-import { findCachedTool, findChromium, findOnPath, findTool, referenceData } from './tools.ts';
+import {
+  findCachedTool,
+  findChromium,
+  findOnPath,
+  findTool,
+  referenceData,
+  releaseCommit,
+  releaseDirectory,
+} from './tools.ts';
 
 interface Definition {
   /** Requirements that must be met before `probe` is meaningful. */
@@ -35,7 +43,7 @@ const installHostTools = 'run .ci/fetch-host-tools as root';
 export const requirements = {
   thorough: {
     probe: () => isThorough,
-    description: 'thorough mode, because they are slow',
+    description: 'thorough mode',
     remedy: 'run npm run test:thorough',
   },
   'reference-data': {
@@ -137,6 +145,19 @@ export const requirements = {
     probe: () => areCached('workloads'),
     description: 'nginx, PostgreSQL and Traefik',
     remedy: 'run .ci/fetch-workloads',
+  },
+  'release-history': {
+    probe: () =>
+      areCached(releaseDirectory) ||
+      succeeds('git', '-C', import.meta.dirname, 'cat-file', '-e', `${releaseCommit}^{commit}`),
+    description: `the released commit, ${releaseCommit.slice(0, 8)}, in the git history`,
+    remedy: 'use a full clone, or run git fetch --unshallow',
+  },
+  release: {
+    after: ['release-history'],
+    probe: () => areCached(releaseDirectory),
+    description: 'a build of the released commit',
+    remedy: 'run .ci/build-release',
   },
 } satisfies Record<string, Definition>;
 

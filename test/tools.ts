@@ -1,5 +1,5 @@
 /** Locates the external programs and data that some tests use. */
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 
 /** The directory that the scripts in .ci/ install programs into. */
@@ -7,6 +7,15 @@ export const toolCache = resolve(import.meta.dirname, '../node_modules/.cache/dr
 
 /** Recorded Kubernetes responses and published traces, which are not part of the repository. */
 export const referenceData = resolve(import.meta.dirname, '../../shared/data');
+
+/** The released commit that the current build must stay compatible with. */
+export const releaseCommit = readFileSync(
+  resolve(import.meta.dirname, '../.ci/released-commit'),
+  'utf8',
+).trim();
+
+/** The directory in the tool cache that .ci/build-release builds `releaseCommit` into. */
+export const releaseDirectory = `release-${releaseCommit}`;
 
 /** Returns the path of a program in the tool cache. Use it when a test depends on the exact version. */
 export function findCachedTool(name: string): string | undefined {

@@ -1,0 +1,77 @@
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+
+import { strictModeExemptions } from './strict-mode.ts';
+
+const pathOf = (file: string) => JSON.stringify(join(import.meta.dirname, file));
+
+/** Runs vitest with the reporter on one passing test followed by `tests`. */
+function runVitest(tests: string, { isStrict }: { isStrict: boolean }) {
+  const directory = mkdtempSync(join(tmpdir(), 'drydock-skips-'));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+  writeFileSync(
+    join(directory, 'vitest.config.mjs'),
+    `import { SkipReporter } from ${pathOf('skip-reporter.ts')};
+    export default { test: { reporters: [new SkipReporter()] } };`,
+  );
+  writeFileSync(
+    join(directory, 'sample.test.js'),
+    `import { requires } from ${pathOf('requirements.ts')};
+    const pass = () => {};
+    // What requires() returns on a machine without the tool.
+    const without = (name) => ({ skip: true, meta: { ['unmet:' + name]: true } });
+    it('passes', pass);
+    ${tests}`,
+  );
+  const vitest = join(import.meta.dirname, '../node_modules/vitest/vitest.mjs');
+  const env = { PATH: process.env['PATH'], NO_COLOR: '1', ...(isStrict && { DRYDOCK_STRICT_TESTS: '1' }) };
+  return spawnSync(process.execPath, [vitest, 'run', '--globals'], { cwd: directory, env, encoding: 'utf8' });
+}
+
+const slowSuite = `describe('slow', requires('thorough'), () => { it('a', pass); it('b', pass); });`;
+const forbiddenSkips = `
+  describe('slow', requires('thorough'), () => it('needs etcd too', without('etcd'), pass));
+  it.skip('static', pass);
+  it('dynamic', ({ skip }) => skip());
+  it.todo('todo');
+  describe.skip('empty', pass);`;
+
+describe('the skip reporter', { timeout: 60_000 }, () => {
+  it('lists skipped tests with their remedies, and does not fail the run by default', () => {
+    const { status, stdout } = runVitest(forbiddenSkips, { isStrict: false });
+    expect(stdout).toContain('Skipped 5 tests.');
+    expect(stdout).toContain(
+      'Requires etcd (1 test). To enable: run .ci/fetch-etcd, or set $ETCD.\n  sample.test.js\n',
+    );
+    expect(stdout).toContain('No declared requirement (4 tests).');
+    expect(status).toBe(0);
+  });
+
+  it('allows exempt requirements in strict mode, and prints the reason', () => {
+    const { status, stdout } = runVitest(slowSuite, { isStrict: true });
+    expect(stdout).toContain(
+      'Requires thorough mode (2 tests). To enable: run npm run test:thorough.\n' +
+        'Allowed in strict mode: these suites exceed the time limit of CI.\n',
+    );
+    expect(status).toBe(0);
+  });
+
+  it('fails the run in strict mode for a missing tool and for every undeclared skip', () => {
+    const { status, stdout } = runVitest(slowSuite + forbiddenSkips, { isStrict: true });
+    expect(stdout.slice(stdout.indexOf('FAIL')).trimEnd().split('\n')).toEqual([
+      'FAIL: strict mode does not allow skipping 5 tests:',
+      ...['slow > needs etcd too', 'static', 'dynamic', 'todo', 'empty'].map(
+        (name) => `  sample.test.js > ${name}`,
+      ),
+    ]);
+    expect(status).toBe(1);
+  });
+});
+
+it('strict mode exempts system packages only if CI cannot install them', () => {
+  expect(strictModeExemptions(false)).toHaveProperty('chromium');
+  expect(strictModeExemptions(true)).not.toHaveProperty('chromium');
+});

@@ -1,0 +1,30 @@
+import type { Requirement } from './requirements.ts';
+
+/**
+ * Returns the only requirements that may be unmet in strict mode, each with the reason that .ci/run cannot
+ * provide it. Never add something that .ci/run installs.
+ */
+export function strictModeExemptions(isRoot: boolean): Partial<Record<Requirement, string>> {
+  const privileges = 'CI does not choose its user';
+  const kernel = 'CI does not choose its kernel or distribution';
+  const packages = 'only root can install system packages';
+  return {
+    thorough: 'these suites exceed the time limit of CI',
+    'reference-data': 'the data is not in the repository and cannot be downloaded',
+    'release-history': 'the checkout may be a shallow clone or an exported tree',
+    root: privileges,
+    'non-root': privileges,
+    namespaces: kernel,
+    'user-namespaces': kernel,
+    'test-hosts': kernel,
+    systemd: kernel,
+    ...(!isRoot && {
+      'network-tools': packages,
+      busybox: packages,
+      setcap: packages,
+      compressors: packages,
+      h2load: packages,
+      chromium: packages,
+    }),
+  };
+}
