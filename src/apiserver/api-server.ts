@@ -11,7 +11,7 @@ import { Audit } from './audit/audit.ts';
 import type { AuditOptions } from './audit/audit.ts';
 import { createAuthenticators } from './authentication/authenticators.ts';
 import type { AuthenticationOptions } from './authentication/authenticators.ts';
-import { proxyAuthority } from './authentication/request-header.ts';
+import { frontProxyCa } from './authentication/request-header.ts';
 import { Authorization } from './authorization/authorization.ts';
 import type { AuthorizationOptions } from './authorization/authorization.ts';
 import { WebhookAuthorizer } from './authorization/webhook-authorizer.ts';
@@ -168,7 +168,7 @@ export class ApiServer {
     const { listen, tls: given, requestHeader: proxies } = this.#options;
     const tls =
       typeof given === 'object' && proxies !== undefined
-        ? { ...given, otherAuthorities: { [proxyAuthority]: proxies.ca } }
+        ? { ...given, otherAuthorities: { [frontProxyCa]: proxies.ca } }
         : given;
     const { network, logger } = this.#platform;
     this.#registries.run();

@@ -3,7 +3,7 @@ import { equalJson, listOf, mapOf, textOf } from '../../api/formats/json.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
 import type { AdmissionRequest } from './attributes.ts';
-import { isAbout, refusal, specOf } from './requests.ts';
+import { isAbout, forbiddenRequest, specOf } from './requests.ts';
 
 const group = 'certificates.k8s.io';
 const requests = 'certificatesigningrequests';
@@ -17,7 +17,7 @@ export function certificateApproval(context: AdmissionContext): AdmissionPlugin 
     async validate(request) {
       const signer = signerOf(request.old);
       if (await isAuthorizedForSigner(context, request, 'approve', signer)) return;
-      throw refusal(
+      throw forbiddenRequest(
         request,
         `user not permitted to approve requests with signerName ${JSON.stringify(signer)}`,
       );
@@ -37,7 +37,10 @@ export function certificateSigning(context: AdmissionContext): AdmissionPlugin {
       if (equalJson(writtenIn(request.object), writtenIn(request.old))) return;
       const signer = signerOf(request.old);
       if (await isAuthorizedForSigner(context, request, 'sign', signer)) return;
-      throw refusal(request, `user not permitted to sign requests with signerName ${JSON.stringify(signer)}`);
+      throw forbiddenRequest(
+        request,
+        `user not permitted to sign requests with signerName ${JSON.stringify(signer)}`,
+      );
     },
   };
 }
@@ -51,9 +54,12 @@ export function certificateSubjectRestriction(): AdmissionPlugin {
       if (spec['signerName'] !== clientSigner) return;
       const requested = readRequest(requestBytes(textOf(spec['request'])) ?? emptyBytes);
       // Reject it, because another signer might be able to parse it.
-      if (requested === undefined) throw refusal(request, 'failed to parse CSR: invalid subject');
+      if (requested === undefined) throw forbiddenRequest(request, 'failed to parse CSR: invalid subject');
       if (!requested.organizations.includes(mastersGroup)) return;
-      throw refusal(request, `use of ${clientSigner} signer with ${mastersGroup} group is not allowed`);
+      throw forbiddenRequest(
+        request,
+        `use of ${clientSigner} signer with ${mastersGroup} group is not allowed`,
+      );
     },
   };
 }

@@ -5,7 +5,7 @@ import type { ApiObject } from '../../api/types/meta.ts';
 import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
 import type { AdmissionRequest } from './attributes.ts';
 import { limitProblems } from './limits.ts';
-import { isAbout, refusal } from './requests.ts';
+import { isAbout, forbiddenRequest } from './requests.ts';
 
 const limitRanges = { group: '', version: 'v1', resource: 'limitranges' } as const;
 const annotation = 'kubernetes.io/limit-ranger';
@@ -35,7 +35,7 @@ export function limitRanger({ objects }: AdmissionContext): AdmissionPlugin {
       for (const items of await itemsOf(request)) {
         const problems = [...new Set(items.flatMap((item) => check(mapOf(object['spec']), item)))];
         if (problems.length > 0)
-          throw refusal(request, problems.length === 1 ? problems[0]! : `[${problems.join(', ')}]`);
+          throw forbiddenRequest(request, problems.length === 1 ? problems[0]! : `[${problems.join(', ')}]`);
       }
     },
   };

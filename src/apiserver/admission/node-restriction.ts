@@ -9,7 +9,7 @@ import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
 import type { AdmissionRequest } from './attributes.ts';
 import { mirrorProblem } from './mirror-pods.ts';
 import { tokenProblem } from './node-tokens.ts';
-import { refusal, specOf } from './requests.ts';
+import { forbiddenRequest, specOf } from './requests.ts';
 
 const pods = { group: '', version: 'v1', resource: 'pods' } as const;
 const userPrefix = 'system:node:';
@@ -49,12 +49,15 @@ export function nodeRestriction(context: AdmissionContext): AdmissionPlugin {
       if (!isOwn || source === undefined || equalJson(source, specOf(old)['configSource'])) return object;
       // This copies Kubernetes' message, which really says "pods".
       const what = old === undefined ? 'create pods with a' : 'update configSource to a new';
-      throw refusal(request, `node "${name}" is not allowed to ${what} non-nil configSource`);
+      throw forbiddenRequest(request, `node "${name}" is not allowed to ${what} non-nil configSource`);
     },
     async validate(request) {
       const node = request.user.name.slice(userPrefix.length);
       if (node === '')
-        throw refusal(request, `could not determine node from user ${JSON.stringify(request.user.name)}`);
+        throw forbiddenRequest(
+          request,
+          `could not determine node from user ${JSON.stringify(request.user.name)}`,
+        );
       const { group, resource } = request.resource;
       const isEviction = resource === 'pods' && request.subresource === 'eviction';
       // The rule receives the evicted pod as `old`.
@@ -65,7 +68,7 @@ export function nodeRestriction(context: AdmissionContext): AdmissionPlugin {
       if (isEviction && old === undefined) throw notFound({ group: '', resource: 'pod' }, request.name);
       const rule = rules[group === '' ? resource : `${resource}.${group}`];
       const problem = await rule?.({ ...request, old }, node, context);
-      if (problem !== undefined) throw refusal(request, problem);
+      if (problem !== undefined) throw forbiddenRequest(request, problem);
     },
   };
 }

@@ -4,7 +4,7 @@ import { compareQuantities, mustParseQuantity } from '../../api/formats/quantity
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { ResourceList } from '../../api/types/node.ts';
 import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
-import { isAbout, refusal } from './requests.ts';
+import { isAbout, forbiddenRequest } from './requests.ts';
 
 const storageClasses = { group: 'storage.k8s.io', version: 'v1', resource: 'storageclasses' } as const;
 
@@ -32,7 +32,7 @@ export function persistentVolumeClaimResize({ objects }: AdmissionContext): Admi
       );
       if (compareQuantities(size!, oldSize!) <= 0) return;
       if (before.status?.phase !== 'Bound') {
-        throw refusal(request, 'Only bound persistent volume claims can be expanded');
+        throw forbiddenRequest(request, 'Only bound persistent volume claims can be expanded');
       }
       const className = storageClassOf(before as unknown as JsonMap);
       const found =
@@ -42,7 +42,7 @@ export function persistentVolumeClaimResize({ objects }: AdmissionContext): Admi
       if (found?.allowVolumeExpansion === true) return;
       const message =
         'only dynamically provisioned pvc can be resized and the storageclass that provisions the pvc must support resize';
-      throw refusal(request, message);
+      throw forbiddenRequest(request, message);
     },
   };
 }

@@ -18,7 +18,7 @@ import type { ApiObject } from '../../api/types/meta.ts';
 import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
 import type { AdmissionRequest } from './attributes.ts';
 import { namespaces } from './cached-objects.ts';
-import { isAbout, refusal } from './requests.ts';
+import { isAbout, forbiddenRequest } from './requests.ts';
 import type { PodSecurityOptions } from './pod-security-options.ts';
 
 export type { PodSecurityOptions };
@@ -26,7 +26,7 @@ export type { PodSecurityOptions };
 const pods = { group: '', version: 'v1', resource: 'pods' } as const;
 
 /** The pod subresources that cannot change a pod's privileges. */
-const harmless: ReadonlySet<string> = new Set([
+const ignoredSubresources: ReadonlySet<string> = new Set([
   'exec',
   'attach',
   'binding',
@@ -54,7 +54,7 @@ export function podSecurity({ objects, podSecurity: options }: AdmissionContext)
     handles: ({ operation, resource, subresource }) =>
       (operation === 'CREATE' || operation === 'UPDATE') &&
       (resource.group === '' && resource.resource === 'pods'
-        ? !harmless.has(subresource)
+        ? !ignoredSubresources.has(subresource)
         : subresource === '' && (templatePlace(resource) !== undefined || isNamespaces(resource))),
     async validate(request) {
       const object = request.object as unknown as JsonMap;
@@ -69,19 +69,19 @@ export function podSecurity({ objects, podSecurity: options }: AdmissionContext)
       if (!isWatched && (!isPod || enforce.level === 'privileged')) return;
       if (isPod && request.old !== undefined && !isSignificant(object, request.old as unknown as JsonMap))
         return;
-      const pod = judgedPod(isPod ? object : (place.reduce(mapAt, object) as JsonMap));
+      const pod = podToCheck(isPod ? object : (place.reduce(mapAt, object) as JsonMap));
       if (isExemptPod(pod)) return;
-      const noted = doubtsOf(audit, pod);
+      const noted = describeViolations(audit, pod);
       if (noted !== undefined) request.annotate('pod-security.kubernetes.io/audit-violations', noted);
       if (isPod) {
-        const broken = violationsOf(enforce, pod);
-        if (broken.length > 0)
-          throw refusal(
+        const violations = violationsOf(enforce, pod);
+        if (violations.length > 0)
+          throw forbiddenRequest(
             request,
-            `violates PodSecurity "${standardText(enforce)}": ${violationsText(broken)}`,
+            `violates PodSecurity "${standardText(enforce)}": ${violationsText(violations)}`,
           );
       }
-      const warning = doubtsOf(warn, pod);
+      const warning = describeViolations(warn, pod);
       if (warning !== undefined) request.warn(warning);
     },
   };
@@ -93,17 +93,17 @@ export function podSecurity({ objects, podSecurity: options }: AdmissionContext)
     if (problems.length > 0 && !equalJson(problems, policyProblems(before)))
       throw invalid(request.resource, request.name, problems);
     if (exemptions.namespaces.includes(request.name)) {
-      const asked = askedText(labels);
-      if (asked !== '' && asked !== askedText(before))
+      const requested = askedText(labels);
+      if (requested !== '' && requested !== askedText(before))
         request.warn(
-          `namespace ${JSON.stringify(request.name)} is exempt from Pod Security, and the policy (${asked}) will be ignored`,
+          `namespace ${JSON.stringify(request.name)} is exempt from Pod Security, and the policy (${requested}) will be ignored`,
         );
       return;
     }
     if (request.operation === 'CREATE') return;
-    const [enforce, had] = [policyOf(labels, defaults).enforce, policyOf(before, defaults).enforce];
-    const isLaxer = enforce.version === had.version && !isStricter(enforce.level, had.level);
-    if (equalJson(enforce, had) || enforce.level === 'privileged' || isLaxer) return;
+    const [enforce, oldEnforce] = [policyOf(labels, defaults).enforce, policyOf(before, defaults).enforce];
+    const isLaxer = enforce.version === oldEnforce.version && !isStricter(enforce.level, oldEnforce.level);
+    if (equalJson(enforce, oldEnforce) || enforce.level === 'privileged' || isLaxer) return;
     for (const warning of await warningsOf(request.name, enforce)) request.warn(warning);
   }
 
@@ -113,10 +113,10 @@ export function podSecurity({ objects, podSecurity: options }: AdmissionContext)
     const checked = all.slice(0, podsCheckedMax);
     const names = new Map<string, string[]>();
     for (const pod of checked) {
-      const judged = judgedPod(pod as unknown as JsonMap);
-      const broken = isExemptPod(judged) ? [] : violationsOf(enforce, judged);
-      if (broken.length === 0) continue;
-      const reasons = broken.map(({ reason }) => reason).join(', ');
+      const checkedPod = podToCheck(pod as unknown as JsonMap);
+      const violations = isExemptPod(checkedPod) ? [] : violationsOf(enforce, checkedPod);
+      if (violations.length === 0) continue;
+      const reasons = violations.map(({ reason }) => reason).join(', ');
       names.set(reasons, [...(names.get(reasons) ?? []), pod.metadata.name]);
     }
     const warnings: string[] = [];
@@ -137,10 +137,10 @@ export function podSecurity({ objects, podSecurity: options }: AdmissionContext)
 }
 
 /** Describes a pod's violations of an audit or warn standard. */
-function doubtsOf(standard: Standard, pod: JudgedPod): string | undefined {
-  const broken = violationsOf(standard, pod);
-  if (broken.length === 0) return undefined;
-  return `would violate PodSecurity "${standardText(standard)}": ${violationsText(broken)}`;
+function describeViolations(standard: Standard, pod: JudgedPod): string | undefined {
+  const violations = violationsOf(standard, pod);
+  if (violations.length === 0) return undefined;
+  return `would violate PodSecurity "${standardText(standard)}": ${violationsText(violations)}`;
 }
 
 function isNamespaces({ group, resource }: AdmissionRequest['resource']): boolean {
@@ -151,7 +151,7 @@ function labelsOf(object: ApiObject | undefined): JsonMap {
   return object?.metadata.labels ?? {};
 }
 
-function judgedPod(pod: JsonMap): JudgedPod {
+function podToCheck(pod: JsonMap): JudgedPod {
   return { annotations: mapOf(mapOf(pod['metadata'])['annotations']), spec: mapOf(pod['spec']) };
 }
 

@@ -3,7 +3,7 @@ import type { Pod } from '../../api/types/pod.ts';
 import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
 import type { AdmissionRequest } from './attributes.ts';
 import type { CachedObjects } from './cached-objects.ts';
-import { isAbout, refusal } from './requests.ts';
+import { isAbout, forbiddenRequest } from './requests.ts';
 
 const priorityClasses = { group: 'scheduling.k8s.io', version: 'v1', resource: 'priorityclasses' } as const;
 
@@ -24,7 +24,7 @@ export function priority({ objects }: AdmissionContext): AdmissionPlugin {
       const pod = request.object as Pod;
       return request.operation === 'CREATE'
         ? withPriority(request, pod, await classOf(objects, request, pod))
-        : keepPriority(pod, request.old as Pod);
+        : preservePriority(pod, request.old as Pod);
     },
     async validate(request) {
       const given = request.object as PriorityClass;
@@ -32,7 +32,7 @@ export function priority({ objects }: AdmissionContext): AdmissionPlugin {
       const current = await defaultClass(objects);
       if (current === undefined || current.metadata.name === given.metadata.name) return;
       const { name } = current.metadata;
-      throw refusal(
+      throw forbiddenRequest(
         request,
         `PriorityClass ${name} is already marked as default. Only one default can exist`,
       );
@@ -48,7 +48,7 @@ async function classOf(
   if (priorityClassName === '') return defaultClass(objects);
   const found = await objects.get<PriorityClass>(priorityClasses, undefined, priorityClassName);
   if (found === undefined)
-    throw refusal(request, `no PriorityClass with name ${priorityClassName} was found`);
+    throw forbiddenRequest(request, `no PriorityClass with name ${priorityClassName} was found`);
   return found;
 }
 
@@ -64,12 +64,12 @@ function withPriority(request: AdmissionRequest, pod: Pod, found: PriorityClass 
   const { value = 0, preemptionPolicy = 'PreemptLowerPriority' } = found ?? {};
   const given = pod.spec as { readonly priority?: number; readonly preemptionPolicy?: string };
   if (given.priority !== undefined && given.priority !== value) {
-    const why = `the integer value of priority (${given.priority}) must not be provided in pod spec; priority admission controller computed ${value} from the given PriorityClass name`;
-    throw refusal(request, why);
+    const message = `the integer value of priority (${given.priority}) must not be provided in pod spec; priority admission controller computed ${value} from the given PriorityClass name`;
+    throw forbiddenRequest(request, message);
   }
   if (given.preemptionPolicy !== undefined && given.preemptionPolicy !== preemptionPolicy) {
-    const why = `the string value of PreemptionPolicy (${given.preemptionPolicy}) must not be provided in pod spec; priority admission controller computed ${preemptionPolicy} from the given PriorityClass name`;
-    throw refusal(request, why);
+    const message = `the string value of PreemptionPolicy (${given.preemptionPolicy}) must not be provided in pod spec; priority admission controller computed ${preemptionPolicy} from the given PriorityClass name`;
+    throw forbiddenRequest(request, message);
   }
   const name = found === undefined ? {} : { priorityClassName: found.metadata.name };
   const written = { ...name, priority: value, preemptionPolicy };
@@ -77,7 +77,7 @@ function withPriority(request: AdmissionRequest, pod: Pod, found: PriorityClass 
 }
 
 /** Preserves the fields that this plugin set if an update omits them. */
-function keepPriority(pod: Pod, old: Pod): Pod {
+function preservePriority(pod: Pod, old: Pod): Pod {
   const [spec, before] = [pod.spec, old.spec] as { priority?: number; preemptionPolicy?: string }[];
   const kept = {
     ...(spec!.priority === undefined && before!.priority !== undefined && { priority: before!.priority }),

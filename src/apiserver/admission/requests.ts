@@ -12,7 +12,7 @@ export function isAbout(request: AdmissionRequest, group: string, name: string):
 }
 
 /** Reports whether the request creates a pod. */
-export function makesPod(request: AdmissionRequest): boolean {
+export function createsPod(request: AdmissionRequest): boolean {
   return request.operation === 'CREATE' && isAbout(request, '', 'pods');
 }
 
@@ -22,8 +22,8 @@ export function specOf(object: unknown): JsonMap {
 }
 
 /** Returns a 403 for the request, such as `pods "web" is forbidden: REASON`. */
-export function refusal({ resource, name }: AdmissionRequest, why: string): ApiError {
-  return forbidden(resource, name, why);
+export function forbiddenRequest({ resource, name }: AdmissionRequest, reason: string): ApiError {
+  return forbidden(resource, name, reason);
 }
 
 /**

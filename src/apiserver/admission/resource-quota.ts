@@ -15,8 +15,8 @@ import type { ApiObject } from '../../api/types/meta.ts';
 import { ownWrites } from '../requests/write-options.ts';
 import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
 import type { AdmissionRequest } from './attributes.ts';
-import { refusal, specOf } from './requests.ts';
-import { Turns } from './keyed-mutex.ts';
+import { forbiddenRequest, specOf } from './requests.ts';
+import { KeyedMutex } from './keyed-mutex.ts';
 
 const quotas = { group: '', version: 'v1', resource: 'resourcequotas' } as const;
 const zero = mustParseQuantity('0');
@@ -29,7 +29,7 @@ const zero = mustParseQuantity('0');
 export function resourceQuota({ objects, registries }: AdmissionContext): AdmissionPlugin {
   // Serialize writes per namespace. Otherwise they would all update the same quota revision, and all but one
   // would conflict.
-  const turns = new Turns();
+  const locks = new KeyedMutex();
   return {
     handles: (request) =>
       request.object !== undefined &&
@@ -42,7 +42,7 @@ export function resourceQuota({ objects, registries }: AdmissionContext): Admiss
       const isConcerned = (quota: ApiObject): boolean => isInScopes(specOf(quota), object, request.resource);
       const known = (await objects.list(quotas, namespace)).filter(isConcerned);
       if (known.length === 0) return;
-      companions?.whenOver(await turns.take(namespace));
+      companions?.whenOver(await locks.lock(namespace));
       const registry = registries.core('resourcequotas');
       for (const { metadata } of known) {
         const quota = await objects.getFromStore(quotas, namespace, metadata.name);
@@ -84,11 +84,14 @@ function withUsage(request: AdmissionRequest, quota: ApiObject, added: Totals): 
   const usable = new Set(evaluator.usageOf(object).keys());
   const limited = new Set([...hard.keys()].filter((one) => usable.has(one) || isNeeded(request, one)));
   const problem = evaluator.problemOf?.(object, limited);
-  if (problem !== undefined) throw refusal(request, `failed quota: ${name}: ${problem}`);
+  if (problem !== undefined) throw forbiddenRequest(request, `failed quota: ${name}: ${problem}`);
   const unknown = [...limited].filter((one) => !used.has(one));
   if (unknown.length > 0 || (hard.size === 0 && isLimited(specOf(quota), usable))) {
     const names = unknown.length > 0 ? unknown : Object.keys(mapOf(specOf(quota)['hard']));
-    throw refusal(request, `status unknown for quota: ${name}, resources: ${names.toSorted().join(',')}`);
+    throw forbiddenRequest(
+      request,
+      `status unknown for quota: ${name}, resources: ${names.toSorted().join(',')}`,
+    );
   }
   const counted = [...added].filter(([one]) => hard.has(one));
   const next = new Map(used);
@@ -100,8 +103,8 @@ function withUsage(request: AdmissionRequest, quota: ApiObject, added: Totals): 
   if (exceeded.length > 0) {
     const shown = (amounts: Totals): string =>
       exceeded.map((one) => `${one}=${formatQuantity(amounts.get(one) ?? zero)}`).join(',');
-    const why = `exceeded quota: ${name}, requested: ${shown(added)}, used: ${shown(used)}, limited: ${shown(hard)}`;
-    throw refusal(request, why);
+    const message = `exceeded quota: ${name}, requested: ${shown(added)}, used: ${shown(used)}, limited: ${shown(hard)}`;
+    throw forbiddenRequest(request, message);
   }
   return counted.length === 0 ? quota : withUsed(quota, next);
 }

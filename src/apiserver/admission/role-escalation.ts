@@ -13,7 +13,7 @@ import type { Binding } from '../authorization/rbac/rule-resolver.ts';
 import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
 import type { ObjectRequest } from './attributes.ts';
 
-const fullAuthority: readonly PolicyRule[] = [
+const allPermissions: readonly PolicyRule[] = [
   { verbs: ['*'], apiGroups: ['*'], resources: ['*'] },
   { verbs: ['*'], nonResourceURLs: ['*'] },
 ];
@@ -34,16 +34,20 @@ export function roleEscalation({ authorization }: AdmissionContext): AdmissionPl
   };
 
   /** Returns why `user` may not grant `rules` in `namespace`, or undefined if that is allowed. */
-  const objection = (user: User, namespace: string, rules: readonly PolicyRule[]): string | undefined => {
+  const escalationProblem = (
+    user: User,
+    namespace: string,
+    rules: readonly PolicyRule[],
+  ): string | undefined => {
     const { granted, errors } = authorization.rules.grantsOf(user, namespace);
     const owned = granted.map(({ rule }) => rule);
     if (isTooWide(owned, rules)) return 'too many RBAC permissions to compare with those currently held';
     const missing = missingRules(owned, rules);
     if (missing.length === 0) return undefined;
     const shown = [...new Set(compactRules(missing).map(ruleText))].toSorted(compareStrings).join('\n');
-    const who = `user ${JSON.stringify(user.name)} (groups=${quotedList(user.groups)})`;
+    const subject = `user ${JSON.stringify(user.name)} (groups=${quotedList(user.groups)})`;
     const unresolved = errors.length === 0 ? '' : `; resolution errors: [${errors.join(' ')}]`;
-    return `${who} is attempting to grant RBAC permissions not currently held:\n${shown}${unresolved}`;
+    return `${subject} is attempting to grant RBAC permissions not currently held:\n${shown}${unresolved}`;
   };
 
   const checkRole = async (request: ObjectRequest): Promise<void> => {
@@ -53,13 +57,13 @@ export function roleEscalation({ authorization }: AdmissionContext): AdmissionPl
     const object = request.object as unknown as JsonMap;
     // The object has not been validated yet. A rule without verbs grants nothing.
     const rules = listOf(object['rules']).filter((rule) => listOf(mapOf(rule)['verbs']).length > 0);
-    const why = objection(user, namespace, rules as readonly PolicyRule[]);
-    if (why !== undefined) throw forbidden(resource, name, why);
+    const problem = escalationProblem(user, namespace, rules as readonly PolicyRule[]);
+    if (problem !== undefined) throw forbidden(resource, name, problem);
     // An aggregated role can acquire any rule, so it requires all permissions.
-    const gathers = [object, request.old as unknown as JsonMap | undefined].some((role) =>
+    const aggregates = [object, request.old as unknown as JsonMap | undefined].some((role) =>
       isMap(role?.['aggregationRule']),
     );
-    if (gathers && objection(user, namespace, fullAuthority) !== undefined) {
+    if (aggregates && escalationProblem(user, namespace, allPermissions) !== undefined) {
       throw forbidden(resource, name, 'must have cluster-admin privileges to use the aggregationRule');
     }
   };
@@ -71,15 +75,15 @@ export function roleEscalation({ authorization }: AdmissionContext): AdmissionPl
     if (await isAllowed({ verb: 'bind', ...role })) return;
     const rules = authorization.rules.rulesOf(roleRef, namespace);
     if (rules === undefined) throw notFound({ group: rbacGroup, resource: bound }, roleRef.name);
-    const why = objection(user, namespace, rules);
-    if (why !== undefined) throw forbidden(resource, name, why);
+    const problem = escalationProblem(user, namespace, rules);
+    if (problem !== undefined) throw forbidden(resource, name, problem);
   };
 
   return {
     handles: ({ resource, user }) => resource.group === rbacGroup && !user.groups.includes('system:masters'),
     async mutate(request) {
       const { resource, object, old } = request;
-      if (old !== undefined && isOnlyLetGo(object, old)) return object;
+      if (old !== undefined && isGarbageCollectorUpdate(object, old)) return object;
       await (resource.resource.endsWith('bindings') ? checkBinding(request) : checkRole(request));
       return object;
     },
@@ -87,7 +91,7 @@ export function roleEscalation({ authorization }: AdmissionContext): AdmissionPl
 }
 
 /** Reports whether only finalizers and owner references change, as in updates by the garbage collector. */
-function isOnlyLetGo(object: ApiObject, old: ApiObject): boolean {
+function isGarbageCollectorUpdate(object: ApiObject, old: ApiObject): boolean {
   const kept = (one: ApiObject): JsonMap => {
     const {
       finalizers: _finalizers,

@@ -5,7 +5,7 @@ import type { ResourceList, Toleration } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
 import type { AdmissionRequest } from './attributes.ts';
-import { makesPod, refusal, specOf } from './requests.ts';
+import { createsPod, forbiddenRequest, specOf } from './requests.ts';
 
 const runtimeClasses = { group: 'node.k8s.io', version: 'v1', resource: 'runtimeclasses' } as const;
 
@@ -21,7 +21,7 @@ interface RuntimeClass extends ApiObject {
 export function runtimeClass(context: AdmissionContext): AdmissionPlugin {
   return {
     handles(request) {
-      if (!makesPod(request)) return false;
+      if (!createsPod(request)) return false;
       const { runtimeClassName, overhead } = specOf(request.object);
       return runtimeClassName !== undefined || overhead !== undefined;
     },
@@ -45,7 +45,7 @@ export function runtimeClass(context: AdmissionContext): AdmissionPlugin {
       const given = overheadOf(request.object as Pod);
       if (overhead !== undefined) checkOverhead(request, overhead, given);
       else if (given !== undefined)
-        throw refusal(
+        throw forbiddenRequest(
           request,
           'pod rejected: Pod Overhead set without corresponding RuntimeClass defined Overhead',
         );
@@ -61,7 +61,7 @@ async function classOf(
   if (runtimeClassName === undefined) return undefined;
   const found = await objects.find<RuntimeClass>(runtimeClasses, undefined, runtimeClassName);
   if (found === undefined)
-    throw refusal(request, `pod rejected: RuntimeClass "${runtimeClassName}" not found`);
+    throw forbiddenRequest(request, `pod rejected: RuntimeClass "${runtimeClassName}" not found`);
   return found;
 }
 
@@ -76,7 +76,10 @@ function checkOverhead(
   given: ResourceList | undefined,
 ): void {
   if (equalJson(wanted, given)) return;
-  throw refusal(request, "pod rejected: Pod's Overhead doesn't match RuntimeClass's defined Overhead");
+  throw forbiddenRequest(
+    request,
+    "pod rejected: Pod's Overhead doesn't match RuntimeClass's defined Overhead",
+  );
 }
 
 /** Merges the RuntimeClass's node selector and tolerations into the pod's. */
@@ -91,7 +94,7 @@ function scheduling(
     const own = nodeSelector[key];
     if (Object.hasOwn(nodeSelector, key) && own !== value) {
       const why = `conflict: runtimeClass.scheduling.nodeSelector[${key}] = ${value}; pod.spec.nodeSelector[${key}] = ${own}`;
-      throw refusal(request, why);
+      throw forbiddenRequest(request, why);
     }
   }
   const tolerations = where === undefined ? [] : mergeTolerations([...given, ...(where.tolerations ?? [])]);

@@ -7,13 +7,13 @@ import type { ApiObject } from '../../api/types/meta.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
 import type { AdmissionRequest } from './attributes.ts';
-import { makesPod, refusal } from './requests.ts';
+import { createsPod, forbiddenRequest } from './requests.ts';
 
 const serviceAccounts = { group: '', version: 'v1', resource: 'serviceaccounts' } as const;
 const defaultAccount = 'default';
 const enforceAnnotation = 'kubernetes.io/enforce-mountable-secrets';
 /** The strings that Go's strconv.ParseBool reads as true. */
-const truths: ReadonlySet<unknown> = new Set(['1', 't', 'T', 'true', 'True', 'TRUE']);
+const trueStrings: ReadonlySet<unknown> = new Set(['1', 't', 'T', 'true', 'True', 'TRUE']);
 const volumePrefix = 'kube-api-access-';
 const tokenDirectory = '/var/run/secrets/kubernetes.io/serviceaccount';
 /** This exact value marks a token whose lifetime may be extended for legacy clients. */
@@ -33,7 +33,7 @@ interface ServiceAccount extends ApiObject {
 export function serviceAccount(context: AdmissionContext): AdmissionPlugin {
   const { random } = context.platform;
   return {
-    handles: (request) => makesPod(request) || addsContainers(request),
+    handles: (request) => createsPod(request) || addsContainers(request),
     async mutate(request) {
       const pod = request.object as Pod;
       // Mirror pods must not be modified.
@@ -57,10 +57,10 @@ export function serviceAccount(context: AdmissionContext): AdmissionPlugin {
       if (isMirror(pod)) return checkMirror(request, pod);
       if (serviceAccountName === '') {
         const { namespace = '', name } = pod.metadata;
-        throw refusal(request, `no service account specified for pod ${namespace}/${name}`);
+        throw forbiddenRequest(request, `no service account specified for pod ${namespace}/${name}`);
       }
       const account = await lookUp(context, request, serviceAccountName);
-      if (!truths.has(account.metadata.annotations?.[enforceAnnotation])) return;
+      if (!trueStrings.has(account.metadata.annotations?.[enforceAnnotation])) return;
       const { ephemeralContainers } = mapOf(pod.spec);
       checkSecrets(request, addsContainers(request) ? { ephemeralContainers } : mapOf(pod.spec), account);
     },
@@ -91,17 +91,17 @@ async function lookUp(
     const found = await objects.find<ServiceAccount>(serviceAccounts, request.namespace, name);
     if (found !== undefined) return found;
   }
-  const why = `error looking up service account ${request.namespace ?? ''}/${name}: serviceaccount "${name}" not found`;
-  throw refusal(request, why);
+  const message = `error looking up service account ${request.namespace ?? ''}/${name}: serviceaccount "${name}" not found`;
+  throw forbiddenRequest(request, message);
 }
 
 /** Mounts the token at the standard path in each container that has no mount there. */
 function withToken(spec: JsonMap, random: (below: number) => number): JsonMap {
   const volumes = listOf(spec['volumes']);
-  const had = volumes
+  const existing = volumes
     .map((volume) => textOf(mapOf(volume)['name']))
     .find((name) => name.startsWith(volumePrefix));
-  const name = had ?? generateName(volumePrefix, random);
+  const name = existing ?? generateName(volumePrefix, random);
   let isNeeded = false;
   const mountIn = (item: unknown): unknown => {
     const container = mapOf(item);
@@ -117,7 +117,7 @@ function withToken(spec: JsonMap, random: (below: number) => number): JsonMap {
     ...spec,
     containers,
     ...(initContainers.length > 0 && { initContainers }),
-    ...(had === undefined && { volumes: [...volumes, { name, projected: tokenVolume }] }),
+    ...(existing === undefined && { volumes: [...volumes, { name, projected: tokenVolume }] }),
   };
 }
 
@@ -138,14 +138,16 @@ const tokenVolume = {
 function checkMirror(request: AdmissionRequest, pod: Pod): void {
   const spec = pod.spec as unknown as JsonMap;
   if (textOf(spec['serviceAccountName']) !== '')
-    throw refusal(request, 'a mirror pod may not reference service accounts');
-  if (secretReferences(spec).length > 0) throw refusal(request, 'a mirror pod may not reference secrets');
+    throw forbiddenRequest(request, 'a mirror pod may not reference service accounts');
+  if (secretReferences(spec).length > 0)
+    throw forbiddenRequest(request, 'a mirror pod may not reference secrets');
   const usesToken = listOf(spec['volumes']).some((volume) =>
     listOf(mapOf(mapOf(volume)['projected'])['sources']).some(
       (source) => mapOf(source)['serviceAccountToken'] !== undefined,
     ),
   );
-  if (usesToken) throw refusal(request, 'a mirror pod may not use ServiceAccountToken volume projections');
+  if (usesToken)
+    throw forbiddenRequest(request, 'a mirror pod may not use ServiceAccountToken volume projections');
 }
 
 /** Restricts the pod to the secrets that its service account lists. */
@@ -155,7 +157,7 @@ function checkSecrets(request: AdmissionRequest, spec: JsonMap, account: Service
   for (const { secretName, where, isForPulling } of secretReferences(spec)) {
     if ((isForPulling ? pullNames : names).has(secretName)) continue;
     const what = isForPulling ? 'imagePullSecret' : 'secret';
-    const why = `${where}="${secretName}" is not allowed because service account ${account.metadata.name} does not reference that ${what}`;
-    throw refusal(request, why);
+    const message = `${where}="${secretName}" is not allowed because service account ${account.metadata.name} does not reference that ${what}`;
+    throw forbiddenRequest(request, message);
   }
 }

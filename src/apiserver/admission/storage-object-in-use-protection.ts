@@ -21,9 +21,9 @@ export function storageObjectInUseProtection(): AdmissionPlugin {
         isAbout(request, 'storage.k8s.io', 'volumeattributesclasses')),
     mutate({ object, resource }): ApiObject {
       const finalizer = finalizers[resource.resource as keyof typeof finalizers];
-      const { finalizers: had = [] } = object.metadata;
-      if (had.includes(finalizer)) return object;
-      return { ...object, metadata: { ...object.metadata, finalizers: [...had, finalizer] } };
+      const { finalizers: existing = [] } = object.metadata;
+      if (existing.includes(finalizer)) return object;
+      return { ...object, metadata: { ...object.metadata, finalizers: [...existing, finalizer] } };
     },
   };
 }

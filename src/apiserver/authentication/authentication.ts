@@ -22,8 +22,8 @@ export interface Authenticator {
 }
 
 export class Authentication {
-  readonly #ways: readonly Authenticator[];
-  readonly #nobody: User | undefined;
+  readonly #authenticators: readonly Authenticator[];
+  readonly #defaultUser: User | undefined;
   /** The paths that allow anonymous requests. Undefined means all paths. */
   readonly #openPaths: ReadonlySet<string> | undefined;
 
@@ -33,25 +33,25 @@ export class Authentication {
    */
   constructor(
     tls: 'mutual' | 'none',
-    ways: readonly Authenticator[],
+    authenticators: readonly Authenticator[],
     admitsAnonymous: boolean | ReadonlySet<string> = true,
   ) {
-    this.#ways = ways;
-    this.#nobody = tls === 'none' ? superuser : admitsAnonymous === false ? undefined : anonymous;
+    this.#authenticators = authenticators;
+    this.#defaultUser = tls === 'none' ? superuser : admitsAnonymous === false ? undefined : anonymous;
     this.#openPaths = typeof admitsAnonymous === 'object' ? admitsAnonymous : undefined;
   }
 
   /** Rejects with ApiError Unauthorized. */
   async authenticate(request: HttpServerRequest): Promise<User> {
-    for (const way of this.#ways) {
-      const answer = way.authenticate(request);
-      const user = answer instanceof Promise ? await answer : answer;
+    for (const authenticator of this.#authenticators) {
+      const result = authenticator.authenticate(request);
+      const user = result instanceof Promise ? await result : result;
       if (user !== undefined) return withAuthenticated(user);
     }
     // A client certificate that no authenticator accepted is an invalid credential.
-    if (this.#nobody === undefined || request.identity !== undefined) throw unauthorized();
+    if (this.#defaultUser === undefined || request.identity !== undefined) throw unauthorized();
     if (this.#openPaths?.has(request.path.split('?', 1)[0]!) === false) throw unauthorized();
-    return this.#nobody;
+    return this.#defaultUser;
   }
 }
 

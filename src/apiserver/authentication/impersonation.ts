@@ -26,14 +26,14 @@ interface Mode {
    * `impersonate-on:NAME:VERB` on the request.
    */
   readonly name: string;
-  appliesTo(wanted: User, asker: User): boolean;
+  appliesTo(target: User, caller: User): boolean;
   /**
    * Checks the permission for the node name `*`. `appliesTo` has already verified that it is the caller's own
    * node.
    */
   readonly anyName?: boolean;
   /** Returns the caller as authorizers should see it. */
-  asker?(asker: User): User;
+  caller?(caller: User): User;
 }
 
 /** Returns the node that a service account token is bound to through its pod. */
@@ -52,26 +52,26 @@ const isNameOnly = ({ uid, groups, extra }: User): boolean =>
 const modes: readonly Mode[] = [
   {
     name: 'associated-node',
-    appliesTo: (wanted, asker) =>
-      isNameOnly(wanted) &&
-      serviceAccountOf(asker.name) !== undefined &&
-      nodeOf(wanted.name) !== undefined &&
-      nodeOf(wanted.name) === nodeOfPod(asker),
+    appliesTo: (target, caller) =>
+      isNameOnly(target) &&
+      serviceAccountOf(caller.name) !== undefined &&
+      nodeOf(target.name) !== undefined &&
+      nodeOf(target.name) === nodeOfPod(caller),
     anyName: true,
     // Use the same attributes for all pods of the account, whichever node they run on.
-    asker: (asker) => ({
-      ...asker,
+    caller: (caller) => ({
+      ...caller,
       extra: {
-        'authentication.kubernetes.io/associated-node-keys': Object.keys(asker.extra).toSorted(
+        'authentication.kubernetes.io/associated-node-keys': Object.keys(caller.extra).toSorted(
           compareStrings,
         ),
       },
     }),
   },
-  { name: 'arbitrary-node', appliesTo: (wanted) => isNameOnly(wanted) && nodeOf(wanted.name) !== undefined },
+  { name: 'arbitrary-node', appliesTo: (target) => isNameOnly(target) && nodeOf(target.name) !== undefined },
   {
     name: 'serviceaccount',
-    appliesTo: (wanted) => isNameOnly(wanted) && serviceAccountOf(wanted.name) !== undefined,
+    appliesTo: (target) => isNameOnly(target) && serviceAccountOf(target.name) !== undefined,
   },
   {
     name: 'user-info',
@@ -98,115 +98,124 @@ export class Impersonation {
    * ApiError.
    */
   async userOf(request: HttpServerRequest, attributes: Attributes): Promise<User> {
-    const asker = attributes.user;
-    const wanted = wantedUser(request);
-    if (wanted === undefined) return asker;
-    const last = this.#lastMode.get(asker.name);
+    const caller = attributes.user;
+    const target = requestedUser(request);
+    if (target === undefined) return caller;
+    const last = this.#lastMode.get(caller.name);
     const ordered = last === undefined ? modes : [last, ...modes.filter((mode) => mode !== last)];
-    let refusal: ApiError | undefined;
+    let denial: ApiError | undefined;
     for (const mode of ordered) {
-      if (!mode.appliesTo(wanted, asker)) continue;
+      if (!mode.appliesTo(target, caller)) continue;
       try {
-        await this.#check(mode, wanted, attributes);
+        await this.#check(mode, target, attributes);
       } catch (error) {
         if (!(error instanceof ApiError)) throw error;
-        refusal ??= error;
+        denial ??= error;
         continue;
       }
       if (this.#lastMode.size >= knownUsersMax) this.#lastMode.clear();
-      this.#lastMode.set(asker.name, mode);
-      return completed(wanted, mode);
+      this.#lastMode.set(caller.name, mode);
+      return withImpliedGroups(target, mode);
     }
-    throw must(refusal, 'the legacy impersonation mode must apply to every user');
+    throw must(denial, 'the legacy impersonation mode must apply to every user');
   }
 
-  async #check(mode: Mode, wanted: User, attributes: Attributes): Promise<void> {
-    const asker = mode.asker?.(attributes.user) ?? attributes.user;
-    const isOld = mode.name === '';
-    const verb = isOld ? 'impersonate' : `impersonate:${mode.name}`;
-    const ask = (resource: string, name: string, more: Partial<ResourceAttributes> = {}) => {
-      const group = isOld && resource !== 'uids' && resource !== 'userextras' ? '' : 'authentication.k8s.io';
+  async #check(mode: Mode, target: User, attributes: Attributes): Promise<void> {
+    const caller = mode.caller?.(attributes.user) ?? attributes.user;
+    const isLegacy = mode.name === '';
+    const verb = isLegacy ? 'impersonate' : `impersonate:${mode.name}`;
+    const attributesFor = (resource: string, name: string, more: Partial<ResourceAttributes> = {}) => {
+      const group =
+        isLegacy && resource !== 'uids' && resource !== 'userextras' ? '' : 'authentication.k8s.io';
       const what = { group, version: 'v1', resource, subresource: '', namespace: '', name };
-      return { type: 'resource', user: asker, verb, ...what, ...more } as const;
+      return { type: 'resource', user: caller, verb, ...what, ...more } as const;
     };
-    if (!isOld) {
+    if (!isLegacy) {
       const on = `impersonate-on:${mode.name}:${attributes.verb}`;
-      await this.#require({ ...attributes, user: asker, verb: on });
+      await this.#require({ ...attributes, user: caller, verb: on });
     }
-    const account = serviceAccountOf(wanted.name);
-    const node = isOld ? undefined : nodeOf(wanted.name);
+    const account = serviceAccountOf(target.name);
+    const node = isLegacy ? undefined : nodeOf(target.name);
     if (account !== undefined) {
-      await this.#require(ask('serviceaccounts', account.name, { namespace: account.namespace }));
+      await this.#require(attributesFor('serviceaccounts', account.name, { namespace: account.namespace }));
     } else if (node === undefined) {
-      await this.#require(ask('users', wanted.name));
+      await this.#require(attributesFor('users', target.name));
     } else {
-      await this.#require(ask('nodes', mode.anyName === true ? '*' : node));
+      await this.#require(attributesFor('nodes', mode.anyName === true ? '*' : node));
     }
-    if (wanted.uid !== '') await this.#require(ask('uids', wanted.uid));
-    if (!isOld) refuseUnfit(wanted, ask);
-    const groups = wanted.groups.map((name) => ask('groups', name));
-    await this.#requireAll(groups, isOld ? undefined : ask('groups', '*'));
-    const extra = Object.entries(wanted.extra).flatMap(([subresource, values]) =>
-      values.map((value) => ask('userextras', value, { subresource })),
+    if (target.uid !== '') await this.#require(attributesFor('uids', target.uid));
+    if (!isLegacy) rejectInvalidIdentity(target, attributesFor);
+    const groups = target.groups.map((name) => attributesFor('groups', name));
+    await this.#requireAll(groups, isLegacy ? undefined : attributesFor('groups', '*'));
+    const extra = Object.entries(target.extra).flatMap(([subresource, values]) =>
+      values.map((value) => attributesFor('userextras', value, { subresource })),
     );
-    await this.#requireAll(extra, isOld ? undefined : ask('userextras', '*', { subresource: '*' }));
+    await this.#requireAll(
+      extra,
+      isLegacy ? undefined : attributesFor('userextras', '*', { subresource: '*' }),
+    );
   }
 
   /** Requires all of the permissions. If there are many, the wildcard permission `any` is sufficient. */
-  async #requireAll(questions: readonly Attributes[], any: Attributes | undefined): Promise<void> {
-    if (any !== undefined && questions.length >= manyNames) {
+  async #requireAll(checks: readonly Attributes[], any: Attributes | undefined): Promise<void> {
+    if (any !== undefined && checks.length >= manyNames) {
       if ((await this.#authorization.refusalOf(any)) === undefined) return;
     }
-    for (const question of questions) await this.#require(question);
+    for (const check of checks) await this.#require(check);
   }
 
-  async #require(question: Attributes): Promise<void> {
-    const refusal = await this.#authorization.refusalOf(question);
-    if (refusal !== undefined) throw refusal;
+  async #require(check: Attributes): Promise<void> {
+    const denial = await this.#authorization.refusalOf(check);
+    if (denial !== undefined) throw denial;
   }
 }
 
 /** Rejects the groups and extra attributes that only the legacy mode allows. Throws ApiError. */
-function refuseUnfit(
+function rejectInvalidIdentity(
   { groups, extra }: User,
-  ask: (resource: string, name: string) => ResourceAttributes,
+  attributesFor: (resource: string, name: string) => ResourceAttributes,
 ): void {
   const isNotAllowed = (what: string): string => `impersonating ${what} is not allowed`;
-  if (groups.includes('')) throw forbiddenError(ask('groups', ''), isNotAllowed('the empty string group'));
+  if (groups.includes(''))
+    throw forbiddenError(attributesFor('groups', ''), isNotAllowed('the empty string group'));
   if (groups.includes('system:masters')) {
-    throw forbiddenError(ask('groups', 'system:masters'), isNotAllowed('the system:masters group'));
+    throw forbiddenError(attributesFor('groups', 'system:masters'), isNotAllowed('the system:masters group'));
   }
   for (const [key, values] of Object.entries(extra)) {
-    const refuse = (what: string): ApiError => forbiddenError(ask('userextras', ''), isNotAllowed(what));
-    if (key === '') throw refuse('the empty string key in extra');
+    const reject = (what: string): ApiError =>
+      forbiddenError(attributesFor('userextras', ''), isNotAllowed(what));
+    if (key === '') throw reject('the empty string key in extra');
     if (!/^[a-z0-9.-]+\/.+$/.test(key)) {
-      const why = `extra.key: Invalid value: ${JSON.stringify(key)}: must be a domain-prefixed path (such as "acme.io/foo")`;
-      throw forbiddenError(ask('userextras', ''), `${isNotAllowed('an invalid key in extra')}: ${why}`);
+      const cause = `extra.key: Invalid value: ${JSON.stringify(key)}: must be a domain-prefixed path (such as "acme.io/foo")`;
+      throw forbiddenError(
+        attributesFor('userextras', ''),
+        `${isNotAllowed('an invalid key in extra')}: ${cause}`,
+      );
     }
-    if (values.includes('')) throw refuse('the empty string value in extra');
+    if (values.includes('')) throw reject('the empty string value in extra');
   }
 }
 
 /** Adds the groups that the user's name implies. */
-function completed(wanted: User, mode: Mode): User {
-  const account = serviceAccountOf(wanted.name);
-  const isNode = mode.name !== '' && nodeOf(wanted.name) !== undefined;
-  let { groups } = wanted;
+function withImpliedGroups(target: User, mode: Mode): User {
+  const account = serviceAccountOf(target.name);
+  const isNode = mode.name !== '' && nodeOf(target.name) !== undefined;
+  let { groups } = target;
   if (isNode) groups = ['system:nodes'];
   else if (account !== undefined && groups.length === 0) groups = serviceAccountGroups(account.namespace);
-  const isAnonymous = wanted.name === anonymous.name;
+  const isAnonymous = target.name === anonymous.name;
   const needed =
     isAnonymous || groups.includes('system:unauthenticated')
       ? 'system:unauthenticated'
       : 'system:authenticated';
-  return { ...wanted, groups: groups.includes(needed) ? groups : [...groups, needed] };
+  return { ...target, groups: groups.includes(needed) ? groups : [...groups, needed] };
 }
 
 /**
  * Returns the user in the impersonation headers, or undefined if there are none. Throws ApiError BadRequest
  * if they lack a user name.
  */
-function wantedUser(request: HttpServerRequest): User | undefined {
+function requestedUser(request: HttpServerRequest): User | undefined {
   const one = (name: string): string => headerValues(request, name)[0] ?? '';
   const name = one('impersonate-user');
   const uid = one('impersonate-uid');
@@ -215,11 +224,11 @@ function wantedUser(request: HttpServerRequest): User | undefined {
   const user = { name, uid, groups, extra };
   if (name !== '') return user;
   if (isNameOnly(user)) return undefined;
-  throw badRequest(`requested ${shownUser(user)} without impersonating a user name`);
+  throw badRequest(`requested ${formatUser(user)} without impersonating a user name`);
 }
 
 /** Formats a user in Go syntax, as kube-apiserver does. */
-function shownUser({ name, uid, groups, extra }: User): string {
+function formatUser({ name, uid, groups, extra }: User): string {
   const quoted = (text: string): string => JSON.stringify(text);
   const list = (values: readonly string[]): string => `[]string{${values.map(quoted).join(', ')}}`;
   const keys = Object.keys(extra).toSorted(compareStrings);

@@ -20,7 +20,7 @@ export interface RequestHeaderOptions {
 }
 
 /** The name under which the listener knows the front-proxy CA. */
-export const proxyAuthority = 'front-proxy';
+export const frontProxyCa = 'front-proxy';
 
 /**
  * Authenticates the user that a proxy names. The headers are ignored unless the client presents a proxy's
@@ -40,7 +40,7 @@ export function requestHeader(options: RequestHeaderOptions): Authenticator {
   return {
     authenticate(request) {
       const { identity } = request;
-      if (identity?.signedBy?.includes(proxyAuthority) !== true) return undefined;
+      if (identity?.signedBy?.includes(frontProxyCa) !== true) return undefined;
       if (allowedNames.length > 0 && !allowedNames.includes(identity.user)) return undefined;
       const [name] = all(request, names);
       if (name === undefined) return undefined;

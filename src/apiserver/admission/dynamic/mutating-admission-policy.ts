@@ -11,7 +11,7 @@ import { err, ok } from '../../../base/result.ts';
 import type { Result } from '../../../base/result.ts';
 import type { AdmissionContext, AdmissionPlugin } from '../plugin.ts';
 import type { ObjectRequest } from '../attributes.ts';
-import { defaulted, refusal } from '../requests.ts';
+import { defaulted, forbiddenRequest } from '../requests.ts';
 import type { Expressions } from './expressions.ts';
 import { environmentWith } from './expressions.ts';
 import { isExemptFromPolicies } from './matching.ts';
@@ -64,7 +64,7 @@ async function applyPolicy(
   const failed = (cause: string): ApiObject => {
     if (failsOpen(bound)) return object;
     const names = `policy '${policy.metadata.name}' with binding '${binding.metadata.name}'`;
-    throw refusal(request, `${names} denied request: ${cause}`);
+    throw forbiddenRequest(request, `${names} denied request: ${cause}`);
   };
   if (!expressions.ok) return failed(expressions.error);
   for (const [index, mutation] of listOf(spec['mutations']).entries()) {

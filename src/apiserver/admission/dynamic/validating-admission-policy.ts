@@ -4,7 +4,7 @@ import { ApiError } from '../../../api/meta/status.ts';
 import type { StatusReason } from '../../../api/meta/status.ts';
 import type { AdmissionContext, AdmissionPlugin } from '../plugin.ts';
 import type { AdmissionRequest } from '../attributes.ts';
-import { refusal } from '../requests.ts';
+import { forbiddenRequest } from '../requests.ts';
 import type { Expressions } from './expressions.ts';
 import { isExemptFromPolicies } from './matching.ts';
 import { actionsOf, boundPolicies, failsOpen, policyKinds } from './policies.ts';
@@ -115,7 +115,7 @@ function messageOf(expressions: Expressions, validation: Readonly<Record<string,
 
 function denial(request: AdmissionRequest, names: string, { message, reason }: Violation): ApiError {
   const text = `${names} denied request: ${message}`;
-  const { status } = refusal(request, text);
+  const { status } = forbiddenRequest(request, text);
   return new ApiError({
     ...status,
     reason: reason as StatusReason,

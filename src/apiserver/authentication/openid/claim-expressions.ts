@@ -49,20 +49,20 @@ export function checkClaims(rules: readonly ClaimRule[], claims: JsonMap): void 
 
 /** Throws InvalidToken if a user validation rule fails. */
 export function checkUser(rules: readonly ClaimRule[], { name, uid, groups, extra }: User): void {
-  const shown = valueOfJson({ username: name, uid, groups, extra });
-  checkRules(rules, shown, 'error evaluating user info validation rule');
+  const input = valueOfJson({ username: name, uid, groups, extra });
+  checkRules(rules, input, 'error evaluating user info validation rule');
 }
 
-function checkRules(rules: readonly ClaimRule[], shown: Value, doing: string): void {
+function checkRules(rules: readonly ClaimRule[], input: Value, operation: string): void {
   for (const { program, source, message } of rules) {
-    if (evaluate(program, shown, doing) === true) continue;
-    throw new InvalidToken(`oidc: ${doing}: validation expression '${source}' failed: ${message}`);
+    if (evaluate(program, input, operation) === true) continue;
+    throw new InvalidToken(`oidc: ${operation}: validation expression '${source}' failed: ${message}`);
   }
 }
 
-function evaluate(program: Program, shown: Value, doing: string): Value {
-  const { result } = program.run(() => shown);
-  if (!result.ok) throw new InvalidToken(`oidc: ${doing}: ${result.error.message}`);
+function evaluate(program: Program, input: Value, operation: string): Value {
+  const { result } = program.run(() => input);
+  if (!result.ok) throw new InvalidToken(`oidc: ${operation}: ${result.error.message}`);
   return result.value;
 }
 

@@ -32,11 +32,11 @@ export function userOfClaims(claims: JsonMap, mappings: ClaimMappings): User {
     const value = claims[claim];
     if (value === undefined) throw new InvalidToken(`oidc: required claim ${claim} not present in ID token`);
     if (value === wanted) continue;
-    const why =
+    const cause =
       typeof value === 'string'
         ? `required claim ${claim} value does not match. Got = ${value}, want = ${wanted}`
         : `parse claim ${claim}: not a string`;
-    throw new InvalidToken(`oidc: ${why}`);
+    throw new InvalidToken(`oidc: ${cause}`);
   }
   checkClaims(claimRules, claims);
   checkUser(userRules, user);
@@ -56,9 +56,9 @@ function textIn(claims: JsonMap, mapping: ClaimMapping, what: 'username' | 'uid'
   const { claim, prefix } = mapping;
   const value = claims[claim];
   if (typeof value !== 'string') {
-    const why = value === undefined ? 'claim not present' : 'not a string';
+    const cause = value === undefined ? 'claim not present' : 'not a string';
     throw new InvalidToken(
-      `oidc: parse ${what === 'username' ? 'username claims' : 'uid claim'} "${claim}": ${why}`,
+      `oidc: parse ${what === 'username' ? 'username claims' : 'uid claim'} "${claim}": ${cause}`,
     );
   }
   // An unverified address may belong to another person (OpenID Connect Core 1.0 §5.7).
@@ -86,13 +86,13 @@ function groupsIn(claims: JsonMap, mapping: ClaimMapping): readonly string[] {
 
 function extraIn(claims: JsonMap, extra: ClaimMappings['extra']): User['extra'] {
   const found = extra.map((mapping) => {
-    const doing = `error evaluating extra claim expression: ${mapping.source}`;
-    return [mapping.key, listed(textsOf(valueOfClaims(mapping, claims, 'extra')), doing)] as const;
+    const operation = `error evaluating extra claim expression: ${mapping.source}`;
+    return [mapping.key, listed(textsOf(valueOfClaims(mapping, claims, 'extra')), operation)] as const;
   });
   return Object.fromEntries(found.filter(([, values]) => values.length > 0));
 }
 
-function listed(texts: readonly string[] | undefined, doing: string): readonly string[] {
+function listed(texts: readonly string[] | undefined, operation: string): readonly string[] {
   if (texts !== undefined) return texts;
-  throw new InvalidToken(`oidc: ${doing}: expression must return a string or a list of strings`);
+  throw new InvalidToken(`oidc: ${operation}: expression must return a string or a list of strings`);
 }

@@ -79,12 +79,12 @@ function issuerIn(
     );
   }
   if (discoveryURL !== undefined) checkUrl(textOf(discoveryURL), `${at}.issuer.discoveryURL`, errors);
-  const meant = listOf(audiences).map(textOf);
-  if (meant.length === 0)
+  const accepted = listOf(audiences).map(textOf);
+  if (accepted.length === 0)
     errors.required(`${at}.issuer.audiences`, `at least one ${at}.issuer.audiences is required`);
-  if (meant.length > 1 && audienceMatchPolicy !== 'MatchAny') {
-    const why = 'audienceMatchPolicy must be MatchAny for multiple audiences';
-    errors.invalid(`${at}.issuer.audienceMatchPolicy`, why, textOf(audienceMatchPolicy));
+  if (accepted.length > 1 && audienceMatchPolicy !== 'MatchAny') {
+    const message = 'audienceMatchPolicy must be MatchAny for multiple audiences';
+    errors.invalid(`${at}.issuer.audienceMatchPolicy`, message, textOf(audienceMatchPolicy));
   }
   const mappings = mapOf(one['claimMappings']);
   const place = `${at}.claimMappings`;
@@ -97,7 +97,7 @@ function issuerIn(
     url: textOf(url),
     ...(discoveryURL !== undefined && { discoveryUrl: textOf(discoveryURL) }),
     ca: textOf(certificateAuthority),
-    audiences: meant,
+    audiences: accepted,
     algorithms,
     username: username ?? { claim: 'sub', prefix: '' },
     ...(groups !== undefined && { groups }),
@@ -118,10 +118,10 @@ function checkEmailIsVerified(
 ): void {
   if (!('source' in username) || !readsClaim(username, 'email')) return;
   if ([username, ...extra, ...claimRules].some((one) => readsClaim(one, 'email_verified'))) return;
-  const why =
+  const message =
     'claims.email_verified must be used in claimMappings.username.expression or claimMappings.extra[*].valueExpression or ' +
     'claimValidationRules[*].expression when claims.email is used in claimMappings.username.expression';
-  errors.invalid(at, why, username.source);
+  errors.invalid(at, message, username.source);
 }
 
 /** Detects `claims.name` and `claims.?name`, the only forms that kube-apiserver detects. */
@@ -146,8 +146,9 @@ function mappingIn(value: unknown, at: string, errors: FieldErrors): ClaimMappin
   }
   if (claim === undefined) return undefined;
   if (prefix === undefined) {
-    const why = 'prefix is required when claim is set. It can be set to an empty string to disable prefixing';
-    errors.required(`${at}.prefix`, why);
+    const message =
+      'prefix is required when claim is set. It can be set to an empty string to disable prefixing';
+    errors.required(`${at}.prefix`, message);
   }
   return { claim: textOf(claim), prefix: textOf(prefix) };
 }
@@ -160,8 +161,8 @@ function extraIn(value: unknown, path: string, errors: FieldErrors): OpenIdIssue
     if (domain === undefined) {
       errors.invalid(`${at}.key`, 'must be a domain-prefixed path (such as "acme.io/foo")', key);
     } else if (/(^|\.)(kubernetes|k8s)\.io$/.test(domain)) {
-      const why = 'k8s.io, kubernetes.io and their subdomains are reserved for Kubernetes use';
-      errors.invalid(`${at}.key`, why, key);
+      const message = 'k8s.io, kubernetes.io and their subdomains are reserved for Kubernetes use';
+      errors.invalid(`${at}.key`, message, key);
     }
     if (key !== key.toLowerCase()) errors.invalid(`${at}.key`, 'must be lowercase', key);
     if (found.some((other) => other.key === key)) errors.duplicate(`${at}.key`, key);

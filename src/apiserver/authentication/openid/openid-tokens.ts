@@ -3,7 +3,7 @@ import type { JsonMap } from '../../../api/formats/json.ts';
 import type { VerifyToken } from '../../../platform/credentials.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { quotedList } from '../../authorization/rbac/policy-rule.ts';
-import { unprovenClaims } from '../tokens/json-web-token.ts';
+import { unverifiedClaims } from '../tokens/json-web-token.ts';
 import { InvalidToken } from '../tokens/token-authenticator.ts';
 import type { User } from '../user.ts';
 import { userOfClaims } from './claim-mappings.ts';
@@ -31,40 +31,43 @@ export class OpenIdTokens {
 
   /** Resolves with undefined if the token is from another issuer. Rejects with InvalidToken. */
   async userOf(token: string): Promise<User | undefined> {
-    const said = unprovenClaims(token);
+    const unverified = unverifiedClaims(token);
     // Google's older tokens lack the scheme (OpenID Connect Core 1.0 §15.6.2).
-    const issuer = said['iss'] === 'accounts.google.com' ? 'https://accounts.google.com' : said['iss'];
+    const issuer =
+      unverified['iss'] === 'accounts.google.com' ? 'https://accounts.google.com' : unverified['iss'];
     if (issuer !== this.#issuer.url) return undefined;
     // Do the cheap checks before verifying the signature.
-    this.#checkTimes(said);
-    const claims = await this.#proven(token);
+    this.#checkAudienceAndTimes(unverified);
+    const claims = await this.#verifiedClaims(token);
     return userOfClaims(claims, this.#issuer);
   }
 
-  #checkTimes({ aud, exp, nbf }: JsonMap): void {
+  #checkAudienceAndTimes({ aud, exp, nbf }: JsonMap): void {
     const { audiences } = this.#issuer;
-    const meant = typeof aud === 'string' ? [aud] : listOf(aud).map(textOf);
-    if (!meant.some((audience) => audiences.includes(audience))) {
-      throw refused(`expected audience in ${quotedList(audiences)} got ${quotedList(meant)}`);
+    const tokenAudiences = typeof aud === 'string' ? [aud] : listOf(aud).map(textOf);
+    if (!tokenAudiences.some((audience) => audiences.includes(audience))) {
+      throw verificationError(
+        `expected audience in ${quotedList(audiences)} got ${quotedList(tokenAudiences)}`,
+      );
     }
     const now = this.#platform.clock.wallMillis() / 1000;
-    if (typeof exp !== 'number' || exp < now) throw refused('token is expired');
+    if (typeof exp !== 'number' || exp < now) throw verificationError('token is expired');
     if (typeof nbf === 'number' && nbf - notBeforeLeewaySeconds > now) {
-      throw refused('current time before the nbf (not before) time');
+      throw verificationError('current time before the nbf (not before) time');
     }
   }
 
   /** Verifies the signature. On failure it refetches the keys, because the issuer may have rotated them. */
-  async #proven(token: string): Promise<JsonMap> {
+  async #verifiedClaims(token: string): Promise<JsonMap> {
     const { algorithms } = this.#issuer;
     const claims =
       (await this.#verify(token, await this.#keys.current(), algorithms)) ??
-      (await this.#verify(token, await this.#keys.renewed(), algorithms));
-    if (claims === undefined) throw refused('failed to verify signature');
+      (await this.#verify(token, await this.#keys.refresh(), algorithms));
+    if (claims === undefined) throw verificationError('failed to verify signature');
     return claims;
   }
 }
 
-function refused(why: string): InvalidToken {
-  return new InvalidToken(`oidc: verify token: oidc: ${why}`);
+function verificationError(cause: string): InvalidToken {
+  return new InvalidToken(`oidc: verify token: oidc: ${cause}`);
 }

@@ -29,11 +29,11 @@ export class PublishedKeys {
   /** Returns the cached keys, fetching them first if they are missing or expired. */
   async current(): Promise<readonly JsonMap[]> {
     const age = this.#platform.clock.monotonicMillis() - this.#fetchedMillis;
-    return age > keysMillisMax ? this.renewed() : this.#keys;
+    return age > keysMillisMax ? this.refresh() : this.#keys;
   }
 
   /** Fetches the keys. Returns the cached ones if the fetch fails or is rate limited. */
-  async renewed(): Promise<readonly JsonMap[]> {
+  async refresh(): Promise<readonly JsonMap[]> {
     const now = this.#platform.clock.monotonicMillis();
     if (this.#fetching === undefined && now - this.#triedMillis >= betweenFetchesMillis) {
       this.#triedMillis = now;

@@ -12,17 +12,17 @@ import { InvalidToken } from './token-authenticator.ts';
 import type { TokenAuthenticator, TokenHolder } from './token-authenticator.ts';
 
 /** How long a valid token is cached. It keeps working this long after its bound object is deleted. */
-const knownMillis = 10_000;
+const cacheTtlMillis = 10_000;
 
 /** Authenticates `Authorization: Bearer TOKEN`. */
 export class BearerTokens implements Authenticator {
-  readonly #sorts: readonly TokenAuthenticator[];
+  readonly #authenticators: readonly TokenAuthenticator[];
   /** Keyed by token hash. A cache hit needs no signature check and no lookups. */
-  readonly #known: TimedCache<TokenHolder>;
+  readonly #cache: TimedCache<TokenHolder>;
 
-  constructor(clock: Clock, sorts: readonly TokenAuthenticator[]) {
-    this.#sorts = sorts;
-    this.#known = new TimedCache(clock);
+  constructor(clock: Clock, authenticators: readonly TokenAuthenticator[]) {
+    this.#authenticators = authenticators;
+    this.#cache = new TimedCache(clock);
   }
 
   async authenticate({ headers }: HttpServerRequest): Promise<User | undefined> {
@@ -39,19 +39,19 @@ export class BearerTokens implements Authenticator {
   /** Authenticates a token for `audiences`, which default to this server's. Rejects with InvalidToken. */
   async holderOf(token: string, audiences?: readonly string[]): Promise<TokenHolder> {
     const key = tokenKey(token, audiences);
-    const known = this.#known.get(key);
+    const known = this.#cache.get(key);
     if (known !== undefined) return known;
-    const holder = await this.#examine(token, audiences);
-    this.#known.set(key, holder, knownMillis);
+    const holder = await this.#tryAll(token, audiences);
+    this.#cache.set(key, holder, cacheTtlMillis);
     return holder;
   }
 
   /** Tries all authenticators, because one may accept a token that another rejects. */
-  async #examine(token: string, audiences: readonly string[] | undefined): Promise<TokenHolder> {
+  async #tryAll(token: string, audiences: readonly string[] | undefined): Promise<TokenHolder> {
     const errors: string[] = [];
-    for (const sort of this.#sorts) {
+    for (const authenticator of this.#authenticators) {
       try {
-        const holder = await sort.authenticate(token, audiences);
+        const holder = await authenticator.authenticate(token, audiences);
         if (holder !== undefined) return holder;
       } catch (error) {
         if (!(error instanceof InvalidToken)) throw error;

@@ -4,7 +4,7 @@ import { decodeBase64 } from '../../../base/base64.ts';
 import { decodeUtf8 } from '../../../base/bytes.ts';
 
 /** Decodes a token's claims without verifying them. Returns an empty map if it is not a JWT. */
-export function unprovenClaims(token: string): JsonMap {
+export function unverifiedClaims(token: string): JsonMap {
   const bytes = decodeBase64(token.split('.')[1] ?? '');
   if (bytes === undefined) return {};
   try {
@@ -16,5 +16,5 @@ export function unprovenClaims(token: string): JsonMap {
 
 /** Returns a token's unverified issuer, which selects the authenticator. */
 export function issuerOf(token: string): string {
-  return textOf(unprovenClaims(token)['iss']);
+  return textOf(unverifiedClaims(token)['iss']);
 }

@@ -10,8 +10,8 @@ export function plainTokens(
   find: (token: string) => User | undefined | Promise<User | undefined>,
 ): TokenAuthenticator {
   return {
-    async authenticate(token, asked = audiences) {
-      const common = audiences.filter((audience) => asked.includes(audience));
+    async authenticate(token, requested = audiences) {
+      const common = audiences.filter((audience) => requested.includes(audience));
       if (common.length === 0 && audiences.length > 0) return undefined;
       const user = await find(token);
       return user && { user, audiences: common };
