@@ -14,8 +14,8 @@ import type { Applied, Request, RequestAuth } from './request.ts';
 import type { StateMachine } from '../storage/state-machine.ts';
 
 /**
- * Applies one committed request to the state. Every member runs exactly this on the same requests in the
- * same order, so it may depend on nothing but its arguments: no clock, no randomness, no member's name.
+ * Applies one committed request to the state machine. Every member runs this on the same requests in the same
+ * order, so it must depend only on its arguments, and not on the clock, randomness or the member's identity.
  */
 export function apply(
   state: StateMachine,
@@ -29,13 +29,16 @@ export function apply(
   return result.ok ? ok({ response: result.value, revision: state.store.revision, raftTerm }) : result;
 }
 
-/** What alarms and permissions have against it, now that it is its turn (etcd's corrupt, quota and auth appliers). */
+/**
+ * Returns the error if an alarm or a missing permission forbids the request at apply time (etcd's corrupt,
+ * quota and auth appliers).
+ */
 function refuse(
   { alarms, auth: users, store }: StateMachine,
   request: Request,
   auth: RequestAuth | undefined,
 ): EtcdError | undefined {
-  // The alarm itself can be disarmed.
+  // Alarm requests are always allowed, so that an alarm can be disarmed.
   if (request.type === 'alarm' || isInternal(request)) return undefined;
   if (alarms.raised('corrupt') && touchesData(request)) return corruptError();
   const denied = users.checkRequest(request, auth, store);
@@ -43,12 +46,12 @@ function refuse(
   return alarms.raised('nospace') && takesSpace(request) ? noSpaceError() : undefined;
 }
 
-/** What members say among themselves: nobody's permission is asked. */
+/** Reports whether the members themselves propose this request type. Such requests need no permission. */
 function isInternal({ type }: Request): boolean {
   return type === 'member-attributes' || type === 'cluster-version' || type === 'lease-checkpoint';
 }
 
-/** What etcd's corrupt applier refuses; users and members can still be seen to. */
+/** Reports whether etcd's corrupt applier rejects the request. Users and members can still be managed. */
 function touchesData({ type }: Request): boolean {
   switch (type) {
     case 'put':
@@ -63,7 +66,7 @@ function touchesData({ type }: Request): boolean {
   }
 }
 
-/** Puts and grants; whoever deletes, compacts or reads makes room or needs none. */
+/** Reports whether the request counts against the quota. Only puts and lease grants do. */
 export function takesSpace(request: Request): boolean {
   switch (request.type) {
     case 'put':

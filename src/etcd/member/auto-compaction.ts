@@ -12,20 +12,23 @@ export interface AutoCompactorOptions {
   readonly clock: Clock;
   readonly compaction: AutoCompaction;
   readonly revision: () => number;
-  /** Only the leader compacts; the others keep looking, so that a new leader knows what was when. */
+  /** Only the leader compacts. Followers still sample revisions, so that a new leader has the history. */
   readonly leading: () => boolean;
-  /** Never rejects. */
+  /** Compacts to `revision`. Never rejects. */
   readonly compact: (revision: number) => Promise<void>;
 }
 
 /**
- * Compacts by itself (etcd's v3compactor). Periodic: looks at the revision ten times per retention (at least every hour) and
- * compacts to what was newest one retention ago. By revision: every five minutes, to all but the newest so many.
+ * Compacts the store automatically (etcd's v3compactor).
+ *
+ * Periodic mode samples the revision ten times per retention period, or per hour if that is shorter, and
+ * compacts to the revision that was current one period ago. Revision mode compacts every five minutes and
+ * retains the newest `retentionRevisions`.
  */
 export class AutoCompactor {
   readonly #options: AutoCompactorOptions;
   readonly #checkMillis: number;
-  /** Revisions as they were, oldest first; as many as make up one retention. */
+  /** The revisions sampled during the last retention period, oldest first. */
   #seen: number[] = [];
   #compacted = 0;
   #timer: Timer | undefined;

@@ -24,10 +24,10 @@ import { findCluster, queryFounders, type FoundCluster } from '../membership/joi
 import { withDefaults, type MemberOptions } from './options.ts';
 import { Membership, promoteMember, removeMember, type ClusterMember } from '../membership/membership.ts';
 
-/** Who a member is and what it has when a life of it begins. */
+/** The member's identity and the state recovered from disk at startup. */
 export interface Opening extends OpenedLog {
   readonly identity: DataIdentity;
-  /** Whom to speak to until the leader's snapshot says who is in the cluster. */
+  /** The members to connect to until the leader's snapshot provides the membership. */
   readonly introduced: readonly ClusterMember[];
 }
 
@@ -102,7 +102,8 @@ function newIdentity(cluster: ClusterConfig, name: string, found: FoundCluster |
 
 /** @throws DataDirectoryError if the stored identity shows that the directory was given to the wrong member */
 function checkOwner(directory: string, stored: DataIdentity, cluster: ClusterConfig, name: string): void {
-  // The configuration of a member that joined says nothing about how the cluster began, and it may be renamed.
+  // A joined member's configuration does not describe how the cluster was bootstrapped, and its name may
+  // change.
   if (cluster.state === 'existing') return;
   if (
     cluster.bootstrapOnly !== true &&
@@ -113,7 +114,10 @@ function checkOwner(directory: string, stored: DataIdentity, cluster: ClusterCon
   if (stored.name !== name) throw otherMemberError(directory, stored, name);
 }
 
-/** Makes this member its cluster. The others are removed for good: one that comes back is refused. */
+/**
+ * Makes this member the cluster's only voter. The others are removed permanently, and rejected if they
+ * return.
+ */
 async function standAlone(
   { logger }: Platform,
   { backend, log, applied }: OpenedLog,

@@ -5,7 +5,9 @@ import { DataDirectoryError } from '../storage/data-directory.ts';
 import { EtcdError } from '../errors.ts';
 import type { EtcdServer } from './etcd-server.ts';
 
-/** What another member says it has at a revision; without a hash it cannot say (it is behind, or compacted further). */
+/**
+ * A peer's hash at a revision. `hash` is absent if the peer is behind that revision or has compacted past it.
+ */
 export interface HashAnswer {
   readonly hash?: number;
   readonly compactRevision?: number;
@@ -13,32 +15,36 @@ export interface HashAnswer {
 
 export interface CorruptionCheckOptions {
   readonly member: EtcdServer;
-  /** The member's data directory, for what is said of it. */
+  /** The member's data directory, for error messages. */
   readonly directory: string;
-  /** How often the leader looks; 0: never. */
+  /** The interval between the leader's checks. 0 disables them. */
   readonly intervalMillis: number;
-  /** @throws EtcdError */
+  /** Requests a peer's hash at `revision`. @throws EtcdError */
   readonly askHash: (member: MemberId, revision: number) => Promise<HashAnswer>;
-  /** Since when a link to the member stands; undefined while there is none. */
+  /** Returns when the current link to the member was established, or undefined if there is none. */
   readonly connectedSinceMillis: (member: MemberId) => number | undefined;
-  /** Whether the member has a link to this one, for its answers. */
+  /** Reports whether the member has an inbound link to this one, which its response needs. */
   readonly hasDialled: (member: MemberId) => boolean;
 }
 
 type OwnHash = Awaited<ReturnType<EtcdServer['hashKv']>>;
 
-/** A member that starts waits this long for a link to another one: who is down is not waited for. */
+/** How long the initial check waits for a link to a peer before it treats the peer as down. */
 const linkMillisMax = 1000;
-/** An answer needs a link of the other's own. Who has not dialled back by then is asked all the same. */
+/**
+ * How long to wait for the peer's inbound link, which carries the response, before sending the request
+ * anyway.
+ */
 const linkSettledMillis = 400;
-/** How long answers are waited for at a start, besides twice the time that hashing took here. */
+/** How long the initial check waits for responses, in addition to twice the local hashing time. */
 const answerMillisMax = 3000;
 const pollMillis = 10;
 
 /**
- * Compares what members have (etcd's corruption monitor): the leader hashes its history at a revision and asks the others for
- * theirs. Only hashes over the same range of history can be compared. Who differs from the leader, with the leader in the
- * majority or not, raises the CORRUPT alarm, and from then on every request is refused until people have looked.
+ * Detects members whose data differs (etcd's corruption monitor). The leader hashes its history at a revision
+ * and requests the same hash from the other voters. Only hashes over the same range of history are
+ * comparable. Any mismatch raises the CORRUPT alarm for that follower, even if the leader is in the minority.
+ * The cluster then rejects writes until an operator disarms the alarm.
  */
 export class CorruptionCheck {
   readonly #options: CorruptionCheckOptions;
@@ -48,7 +54,7 @@ export class CorruptionCheck {
     this.#options = options;
   }
 
-  /** This member leads now. */
+  /** Starts the periodic check. Called when this member becomes the leader. */
   start(): void {
     const { intervalMillis, member } = this.#options;
     this.#timer?.cancel();
@@ -66,24 +72,25 @@ export class CorruptionCheck {
   }
 
   /**
-   * Before a member serves, it compares what it has with the others (etcd's InitialCheck). Who is down, behind, or compacted
-   * to another revision is passed over. With a majority of the voters on its side it is the others who are wrong, and it starts.
+   * Compares this member's hash with its peers' before it serves clients (etcd's InitialCheck). Skips peers
+   * that are down, behind, or compacted to another revision. Despite a mismatch, the member starts if a
+   * majority of the voters agrees with it.
    *
-   * @throws DataDirectoryError when it is the odd one out
+   * @throws DataDirectoryError if a peer differs and no majority agrees with this member
    */
   async checkBeforeServing(): Promise<void> {
     const { member, directory } = this.#options;
     const { clock, logger } = member.platform;
     const voters = member.members().filter(({ learner }) => !learner);
     const others = voters.filter(({ id }) => id !== member.id);
-    // Nothing was written yet: there is nothing to be wrong.
+    // An empty store has nothing to compare.
     if (others.length === 0 || member.store.revision <= 1) return;
     const begunAt = clock.monotonicMillis();
     let own: OwnHash;
     try {
       own = await member.hashKv(0);
     } catch (error) {
-      // Stopped meanwhile.
+      // The member stopped while hashing.
       if (!(error instanceof EtcdError)) throw error;
       return;
     }
@@ -115,7 +122,7 @@ export class CorruptionCheck {
     );
   }
 
-  /** undefined: the member is down, or did not answer in time. */
+  /** Requests a peer's hash. Resolves with undefined if the peer is down or does not respond in time. */
   async #answerOf(id: MemberId, revision: number, untilMillis: number): Promise<HashAnswer | undefined> {
     const { member, askHash, connectedSinceMillis, hasDialled } = this.#options;
     const { clock } = member.platform;
@@ -140,7 +147,7 @@ export class CorruptionCheck {
     });
   }
 
-  /** Never rejects: what cannot be compared now is compared next time. */
+  /** Runs one periodic check. An EtcdError is only logged, because the next check tries again. */
   async check(): Promise<void> {
     const { member } = this.#options;
     try {

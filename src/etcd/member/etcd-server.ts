@@ -11,20 +11,21 @@ import type { ClusterMember, Downgrade } from '../membership/membership.ts';
 import type { Applied, Request, RequestAuth } from './request.ts';
 
 /**
- * A member as its services see it (etcd's EtcdServer). All state that is read here is this member's own, as far as it has
- * applied the log. Methods that return promises reject with an EtcdError whose message is etcd's sentence.
+ * The interface that the services use to reach a member (etcd's EtcdServer). All state read through it is
+ * local, as of the last applied entry. Methods that return promises reject with an EtcdError that has etcd's
+ * message.
  */
 export interface EtcdServer {
   readonly platform: Platform;
   readonly id: MemberId;
-  /** Lower-case hex, as MemberId. */
+  /** The cluster ID in lower-case hex, like a MemberId. */
   readonly clusterId: string;
   readonly name: string;
   readonly store: Store;
   readonly auth: AuthStore;
   readonly electionTimeoutMillis: number;
 
-  /** The leader as far as this member knows, or noMember. */
+  /** The leader known to this member, or noMember. */
   readonly leader: MemberId;
   readonly leading: boolean;
   readonly term: Term;
@@ -34,33 +35,42 @@ export interface EtcdServer {
   readonly learner: boolean;
 
   /**
-   * Puts a change into the log; resolves when it was applied here. `encoded`, if given, is the request's protobuf message
-   * as it came in (etcdserverpb.PutRequest …) and is kept as it is: the caller has decoded and checked it.
+   * Proposes a request and resolves once it has been applied locally. If `encoded` is given, it is the
+   * request's protobuf message as received, such as etcdserverpb.PutRequest. It enters the log unchanged, so
+   * the caller must have decoded and validated it.
    */
   propose<R extends Request>(request: R, options?: ProposeOptions): Promise<Applied<R>>;
-  /** As `propose` without a promise, for the hot path. Exactly one of the callbacks is called, later. */
+  /**
+   * Like `propose`, with callbacks instead of a promise, for the hot path. Exactly one callback is called.
+   */
   submit<R extends Request>(request: R, options: ProposeOptions, done: Done<Applied<R>>): void;
 
-  /** Resolves when this member's store is at least as new as anything acknowledged before. One round serves all who wait. */
+  /**
+   * Resolves once the local store includes every write acknowledged before the call. Concurrent reads share
+   * one ReadIndex round.
+   */
   linearizableRead(): Promise<void>;
-  /** As `linearizableRead` without a promise. May call back at once when nothing stands in the way. */
+  /** Like `linearizableRead`, with callbacks instead of a promise. May call back synchronously. */
   whenReadable(done: Done<void>): void;
 
   watch(request: WatchRequest, events: WatchEvents): Watch;
 
-  /** Renews; the new time to live in seconds, 0 for an unknown or expired lease. Forwarded to the leader. */
+  /**
+   * Renews a lease on the leader. Resolves with the new TTL in seconds, or 0 if the lease is unknown or has
+   * expired.
+   */
   leaseKeepAlive(id: LeaseId): Promise<number>;
-  /** Asked of the leader. undefined: no such lease. Keys as they are here. */
+  /** Queries the leader for a lease's remaining TTL. Resolves with undefined if there is no such lease. */
   leaseTimeToLive(
     id: LeaseId,
   ): Promise<{ readonly grantedTtl: number; readonly remainingTtl: number } | undefined>;
-  /** Those that this member knows. The leader names the one that ends next first. */
+  /** Returns the leases known to this member. On the leader they are ordered by expiry. */
   leases(): readonly Lease[];
-  /** A lease id that nobody has: a positive int63. */
+  /** Returns an unused lease ID, a positive int63. */
   newLeaseId(): LeaseId;
 
   members(): readonly ClusterMember[];
-  /** `user`: whom its certificate must name; absent: nobody asks. */
+  /** Adds a member. If `user` is set, the member's certificate must name that user. */
   memberAdd(peerUrls: readonly string[], learner: boolean, user?: string): Promise<ClusterMember>;
   memberRemove(id: MemberId): Promise<void>;
   memberUpdate(id: MemberId, peerUrls: readonly string[]): Promise<void>;
@@ -68,26 +78,29 @@ export interface EtcdServer {
   moveLeader(target: MemberId): Promise<void>;
 
   alarms(): readonly Alarm[];
-  /** Which release this member is, `3.6.0`. */
+  /** This member's release, such as `3.6.0`. */
   readonly release: string;
-  /** The version all members can speak, `3.6.0`; undefined while undecided. */
+  /** The version that all members support, such as `3.6.0`. Undefined until it has been decided. */
   readonly clusterVersion: string | undefined;
   readonly downgrade: Downgrade;
 
-  /** The quota in bytes of live data; 0 = none. */
+  /** The quota in bytes of live data. 0 means no limit. */
   readonly quotaBytes: number;
   readonly dbSizeBytes: number;
   readonly dbSizeInUseBytes: number;
 
-  /** Resolves when the physical part of the newest compaction is done here (Compact with `physical`). */
+  /** Resolves once the latest compaction has been physically applied locally (Compact with `physical`). */
   compacted(): Promise<void>;
-  /** etcd's HashKV at `revision` (0 = newest), in slices, without stopping the member. */
+  /**
+   * Computes etcd's HashKV at `revision`, or at the current revision for 0. Runs in batches, without blocking
+   * the member.
+   */
   hashKv(
     revision: number,
   ): Promise<{ readonly hash: number; readonly compactRevision: number; readonly hashRevision: Revision }>;
-  /** A consistent view of everything applied, for the Snapshot RPC. The caller closes it. */
+  /** Returns a consistent view of the applied state, for the Snapshot RPC. The caller closes it. */
   view(): BackendView;
-  /** Gives pages back where the backend can. */
+  /** Releases free pages, where the backend supports it. */
   defragment(): Promise<void>;
 }
 

@@ -4,14 +4,16 @@ import type { Clock } from '../../platform/clock.ts';
 import { fromMvccError, stoppedError } from '../errors.ts';
 import type { StateMachine } from '../storage/state-machine.ts';
 
-/** How much of the history is gone through before other work gets its turn. */
+/** The number of records processed before yielding to other work. */
 const recordsPerScrub = 2000;
 const recordsPerHashStep = 5000;
 
-/** What goes through a member's whole history, in slices: scrubbing it after a compaction, and hashing it. */
+/**
+ * Runs the tasks that scan a member's whole history in batches: scrubbing after a compaction, and hashing.
+ */
 export class HistoryWork {
   readonly #clock: Clock;
-  /** The state in force: a leader's snapshot may replace it between two slices. */
+  /** Returns the current state machine. A leader's snapshot may replace it between two batches. */
   readonly #state: () => StateMachine;
   #scrubbing: Promise<void> | undefined;
   #stopped = false;
@@ -21,19 +23,19 @@ export class HistoryWork {
     this.#state = state;
   }
 
-  /** Removes what the compactions so far have made unreadable. */
+  /** Starts deleting the records that compactions have made unreadable. */
   scrub(): void {
     this.#scrubbing ??= this.#scrubAll().finally(() => {
       this.#scrubbing = undefined;
     });
   }
 
-  /** Resolves when there is nothing to scrub. */
+  /** Resolves when no scrub is in progress. */
   scrubbed(): Promise<void> {
     return this.#scrubbing ?? Promise.resolve();
   }
 
-  /** As EtcdServer.hashKv. @throws EtcdError */
+  /** Implements EtcdServer.hashKv. @throws EtcdError */
   async hashKv(
     revision: number,
   ): Promise<{ readonly hash: number; readonly compactRevision: number; readonly hashRevision: Revision }> {
@@ -47,7 +49,7 @@ export class HistoryWork {
           await this.#clock.sleep(0);
           if (this.#stopped) throw stoppedError();
         }
-        // A compaction meanwhile, or another state altogether: what was in force cannot be told any more.
+        // A compaction or a snapshot during the scan invalidates the hash, so start again.
         if (store !== this.#store || Math.max(0, run.compactRevision) !== store.compactRevision) continue;
         return {
           hash: run.hash,

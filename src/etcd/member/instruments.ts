@@ -4,10 +4,10 @@ import { Counter, exponentialBounds, Histogram, HistogramFamily, type Metrics } 
 import type { Request } from './request.ts';
 
 const millisPerSecond = 1000;
-/** etcd's buckets of everything that waits for a disk. */
+/** etcd's histogram buckets for disk operations. */
 const diskBounds = exponentialBounds(0.001, 2, 14);
 
-/** What etcd calls an operation that was applied. Those that are not here have no name there. */
+/** etcd's `op` label for each request type. etcd has no label for the types that are missing. */
 const operations: Partial<Record<Request['type'], string>> = {
   put: 'Put',
   'delete-range': 'DeleteRange',
@@ -19,7 +19,7 @@ const operations: Partial<Record<Request['type'], string>> = {
   alarm: 'Alarm',
 };
 
-/** What a member counts where it happens: an addition each. Whoever wants to tell of it reads it (`addTo`). */
+/** The counters and histograms that a member updates as it works. `addTo` registers them for export. */
 export class MemberMeters {
   readonly proposalsFailed = new Counter();
   readonly readIndexesFailed = new Counter();
@@ -37,7 +37,7 @@ export class MemberMeters {
   readonly #snapshotSeconds = new Histogram(exponentialBounds(0.01, 2, 17));
   readonly compactionMillis = new Histogram(exponentialBounds(100, 2, 14));
   defragmenting = 0;
-  /** Of the wall clock; 0 before the first. */
+  /** The Unix time of the last compaction, or 0 before the first. */
   lastCompactionSeconds = 0;
   #openViews = 0;
   readonly #clock: Clock;
@@ -50,13 +50,13 @@ export class MemberMeters {
   readonly #applied = new Map<string, Histogram>();
   #mark = 0;
 
-  /** @param slowApplyMillis an entry that took longer to apply is slow (etcd's warning-apply-duration) */
+  /** @param slowApplyMillis the threshold for a slow apply (etcd's warning-apply-duration) */
   constructor(clock: Clock, slowApplyMillis: number) {
     this.#clock = clock;
     this.#slowApplyMillis = slowApplyMillis;
   }
 
-  /** Entries are about to be applied, one after another. */
+  /** Starts timing a batch of entries. Each `applied` call then measures the time since the previous one. */
   beginApplying(): void {
     this.#mark = this.#clock.monotonicMillis();
   }
@@ -77,7 +77,7 @@ export class MemberMeters {
     histogram.observe(took / millisPerSecond);
   }
 
-  /** Runs `work` and observes its time in seconds, or in what `unitMillis` says. */
+  /** Runs `work` and records its duration in units of `unitMillis`, which defaults to seconds. */
   async time<T>(histogram: Histogram, work: () => Promise<T>, unitMillis = millisPerSecond): Promise<T> {
     const begun = this.#clock.monotonicMillis();
     const result = await work();
@@ -85,7 +85,10 @@ export class MemberMeters {
     return result;
   }
 
-  /** `view`, counted as long as it is open: it is how a snapshot is read. */
+  /**
+   * Wraps `view` so that it counts as an open read transaction, and records its lifetime as a snapshot
+   * duration.
+   */
   countView(view: BackendView): BackendView {
     const begun = this.#clock.monotonicMillis();
     let open = true;
@@ -105,7 +108,7 @@ export class MemberMeters {
     };
   }
 
-  /** Tells of everything under etcd's names. */
+  /** Registers all of these metrics under etcd's names. */
   addTo(metrics: Metrics): void {
     const counters: readonly (readonly [name: string, help: string, counter: Counter])[] = [
       [

@@ -6,30 +6,39 @@ import { noLeaderError } from '../errors.ts';
 import type { LeaseCheckpoint } from './request.ts';
 
 /**
- * The most revocations in flight. They share Raft batches and fsyncs, and the next batch follows as soon as
- * they are applied, so that a client's write waits behind at most this many.
+ * The maximum number of revocations in flight. They share Raft batches and fsyncs, and the next batch follows
+ * as soon as they are applied, so that a client's write waits behind at most this many.
  */
 const revocationsPerBatchMax = 500;
 const checkMillis = 500;
-/** A keep-alive of a lease that has expired waits for its end no longer than this before it looks again. */
+/** How often the renewal of an expired lease checks whether the lease has been revoked. */
 const revokedPollMillis = 50;
 
 export interface LeaseKeeperOptions {
   readonly clock: Clock;
   readonly faults?: FaultPoints;
-  /** Confirms with a quorum that this member still leads (etcd's ensureLeadership, #15247). @throws EtcdError */
+  /**
+   * Confirms with a quorum that this member is still the leader (etcd's ensureLeadership, etcd#15247).
+   *
+   * @throws EtcdError
+   */
   readonly confirmLeadership: () => Promise<void>;
-  /** Puts the revocation into this leader's own log, or rejects: it must not be passed on to another leader. */
+  /**
+   * Appends the revocation to this leader's own log, or rejects. It must not be forwarded to another leader.
+   */
   readonly revoke: (id: LeaseId) => Promise<unknown>;
-  /** Puts what remains of long leases into the log, so that the next leader does not begin them anew. */
+  /** Replicates the remaining TTLs of long leases, so that the next leader does not reset them. */
   readonly checkpoint: (checkpoints: readonly LeaseCheckpoint[]) => Promise<unknown>;
-  /** Whether the cluster's version has that: until then a lease lives on in full after a change of leaders. */
+  /**
+   * Reports whether the cluster version supports checkpoints. Without them, a leader change resets every TTL.
+   */
   readonly tellsRemaining: () => boolean;
 }
 
 /**
- * The time of leases. Only the leader keeps it; that a lease has ended is decided by a log entry, so that
- * every member deletes its keys at the same revision. A new leader gives every lease its full time again.
+ * Tracks lease expiry on the leader. An expired lease is revoked through the log, so that every member
+ * deletes its keys at the same revision. A new leader gives each lease its full TTL again, or its
+ * checkpointed remainder.
  */
 export class LeaseKeeper {
   readonly #options: LeaseKeeperOptions;
@@ -43,7 +52,10 @@ export class LeaseKeeper {
     this.#options = options;
   }
 
-  /** This member leads now: `leases` are all there are. `extendMillis` (an election timeout) is added to each. */
+  /**
+   * Starts tracking all `leases` when this member becomes the leader. Each is extended by `extendMillis`, an
+   * election timeout.
+   */
   promote(leases: readonly Lease[], extendMillis: number): void {
     this.#leading = true;
     this.#expiry.promote(leases, this.#now(), extendMillis);
@@ -64,7 +76,12 @@ export class LeaseKeeper {
     if (this.#leading) this.#expiry.revoked(id);
   }
 
-  /** Renews at the leader: the time to live in seconds, 0 for an unknown lease, or one that ended. @throws EtcdError */
+  /**
+   * Renews a lease on the leader. Resolves with the TTL in seconds, or 0 if the lease is unknown or has
+   * expired.
+   *
+   * @throws EtcdError
+   */
   async renew(id: LeaseId): Promise<number> {
     await this.#options.confirmLeadership();
     for (;;) {
@@ -72,15 +89,19 @@ export class LeaseKeeper {
       await this.#tellFullTime(id);
       const ttlSeconds = this.#expiry.renew(id, this.#now());
       if (ttlSeconds !== undefined) return ttlSeconds;
-      // Expired and not yet revoked: the answer waits for the end, so that nobody sees keys of a lease that was told dead.
+      // The lease has expired but is not yet revoked. Wait, so that a client never sees the keys of a lease
+      // that was reported as expired.
       if (this.#expiry.remainingMillis(id, this.#now()) === undefined) return 0;
       await this.#options.clock.sleep(revokedPollMillis);
     }
   }
 
-  /** The next leader must know of a renewal that its owner counts on, when it was told that less remained. */
+  /**
+   * Clears the lease's checkpoint before a renewal. Otherwise the next leader would use the shorter,
+   * checkpointed TTL.
+   */
   async #tellFullTime(id: LeaseId): Promise<void> {
-    // Again if a checkpoint fell due meanwhile.
+    // Repeats if another checkpoint became due in the meantime.
     while (this.#expiry.takeShortened(id)) {
       try {
         await this.#options.checkpoint([{ id, remainingTtlSeconds: 0 }]);
@@ -92,7 +113,12 @@ export class LeaseKeeper {
     }
   }
 
-  /** What remains at the leader, in whole seconds; -1 for a lease that is unknown or has expired. @throws EtcdError */
+  /**
+   * Resolves with the remaining TTL on the leader in whole seconds, or -1 if the lease is unknown or has
+   * expired.
+   *
+   * @throws EtcdError
+   */
   async remaining(id: LeaseId): Promise<number> {
     await this.#options.confirmLeadership();
     if (!this.#leading) throw noLeaderError();
@@ -154,7 +180,7 @@ export class LeaseKeeper {
     try {
       await this.#options.checkpoint(due);
     } catch {
-      // Due again later; without it the lease only lives longer.
+      // The checkpoint becomes due again later. Without it, the lease only lives longer.
     } finally {
       this.#checkpointing = false;
     }

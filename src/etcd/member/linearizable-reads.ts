@@ -5,11 +5,13 @@ import { timeoutError, tooManyRequestsError, type EtcdError } from '../errors.ts
 import type { Done } from './etcd-server.ts';
 import type { MemberMeters } from './instruments.ts';
 
-/** Most reads that may wait at once. */
+/** The maximum number of waiting reads. */
 const waitingMax = 10_000;
-/** A ReadIndex request that got no answer is asked again with a new context (etcd: 500 ms). */
+/** An unanswered ReadIndex request is repeated with a new context after this time (etcd: 500 ms). */
 const retryMillis = 500;
-/** How often the deadlines are looked at. One timer for all: a timer per read would cost more than the read. */
+/**
+ * How often deadlines are checked. All reads share one timer, because a timer would cost more than a read.
+ */
 const sweepMillis = 250;
 
 interface Waiter {
@@ -17,19 +19,19 @@ interface Waiter {
   readonly deadlineMillis: number;
 }
 
-/** Reads that one round serves. */
+/** The reads that one ReadIndex round serves. */
 interface Batch {
   waiters: Waiter[];
-  /** Where the state machine must be; undefined until the leader has answered. */
+  /** The index that must be applied first. Undefined until the leader has responded. */
   index: Index | undefined;
 }
 
 /**
- * Linearizable reads without log entries (Raft thesis §6.4): ask the leader for its commit index, confirmed
- * by a quorum after the read began, then wait until that much is applied here.
+ * Serves linearizable reads without log entries (Raft thesis §6.4). Requests the leader's commit index,
+ * confirmed by a quorum after the read began, and waits until that index is applied locally.
  *
- * One round is out at a time. Reads that come while it is out wait for the next one: a round may only serve
- * reads that began before it was sent.
+ * One round is in flight at a time. Reads that arrive meanwhile wait for the next one, because a round may
+ * only serve reads that began before it was sent.
  */
 export class LinearizableReads {
   readonly #clock: Clock;
@@ -38,11 +40,11 @@ export class LinearizableReads {
   readonly #contextPrefix: string;
   readonly #meters: Pick<MemberMeters, 'readIndexesFailed' | 'slowReadIndexes'> | undefined;
   #nextContext = 0;
-  /** Begun, not yet part of a round. */
+  /** Reads that are not yet part of a round. */
   #queued: Waiter[] = [];
-  /** The round that is out. */
+  /** The round in flight. */
   #round: { readonly context: string; readonly batch: Batch; readonly askedMillis: number } | undefined;
-  /** Confirmed, waiting for their index to be applied; in index order. */
+  /** Confirmed batches that are waiting for their index to be applied, in index order. */
   #confirmed: Batch[] = [];
   #waiting = 0;
   #applied: Index;
@@ -51,11 +53,11 @@ export class LinearizableReads {
   constructor(options: {
     clock: Clock;
     timeoutMillis: number;
-    /** Makes the contexts of this member's life its own. */
+    /** Makes request contexts unique to this member and incarnation. */
     contextPrefix: string;
-    /** What is applied when this life begins. */
+    /** The applied index at startup. */
     applied: Index;
-    /** Sends a ReadIndex request; may be lost. */
+    /** Sends a ReadIndex request, which may be lost. */
     ask: (context: string) => void;
     meters?: Pick<MemberMeters, 'readIndexesFailed' | 'slowReadIndexes'>;
   }) {
@@ -67,7 +69,7 @@ export class LinearizableReads {
     this.#meters = options.meters;
   }
 
-  /** `done.ok` when this member's state is at least as new as anything acknowledged before the call. */
+  /** Calls `done.ok` once the local state includes every write acknowledged before this call. */
   wait(done: Done<void>): void {
     if (this.#waiting >= waitingMax) {
       done.failed(tooManyRequestsError());
@@ -78,7 +80,10 @@ export class LinearizableReads {
     this.#sweep ??= this.#clock.setTimer(sweepMillis, () => this.#lookAround());
   }
 
-  /** Begins a round for those who wait, unless one is out. The driver calls it once per turn, so that a turn's reads share it. */
+  /**
+   * Starts a round for the queued reads, unless one is in flight. The driver calls this once per batch of
+   * input, so that those reads share a round.
+   */
   startRound(): void {
     if (this.#round !== undefined || this.#queued.length === 0) return;
     const waiters = this.#queued;
@@ -86,14 +91,14 @@ export class LinearizableReads {
     this.#send({ waiters, index: undefined });
   }
 
-  /** The round that is out will hardly be answered: its reads wait for the next one, with those that came meanwhile. */
+  /** Gives up on the round in flight, which is unlikely to be answered. Its reads join the next round. */
   abandonRound(): void {
     if (this.#round === undefined) return;
     this.#queued = [...this.#round.batch.waiters, ...this.#queued];
     this.#round = undefined;
   }
 
-  /** An answer of the leader. Answers to earlier contexts are stale and say nothing about this round. */
+  /** Handles the leader's ReadIndex response. Responses for earlier contexts are stale and ignored. */
   confirmed(state: ReadState): void {
     const round = this.#round;
     if (round === undefined || round.context !== state.context) return;
@@ -103,7 +108,7 @@ export class LinearizableReads {
     this.applied(this.#applied);
   }
 
-  /** Everything up to `index` is applied. */
+  /** Completes the reads that were waiting for `index` or an earlier one to be applied. */
   applied(index: Index): void {
     this.#applied = index;
     while (this.#confirmed.length > 0 && this.#confirmed[0]!.index! <= index) {
@@ -147,7 +152,7 @@ export class LinearizableReads {
     if (this.#waiting > 0) this.#sweep = this.#clock.setTimer(sweepMillis, () => this.#lookAround());
   }
 
-  /** In order of their deadlines, so the expired ones are in front. */
+  /** Fails the expired waiters and returns the rest. `waiters` is ordered by deadline. */
   #expire(waiters: Waiter[], now: number): Waiter[] {
     let expired = 0;
     while (expired < waiters.length && waiters[expired]!.deadlineMillis <= now) expired++;

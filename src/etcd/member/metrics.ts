@@ -4,7 +4,7 @@ import type { EtcdServer } from './etcd-server.ts';
 import type { Metrics } from '../../base/metrics.ts';
 import type { MemberObserver } from './observer.ts';
 
-/** A member's state under etcd's names. Read when somebody asks; a member pays nothing for it otherwise. */
+/** Registers a member's state as metrics under etcd's names. The values are read only when scraped. */
 export function addMemberMetrics(
   metrics: Metrics,
   member: EtcdServer & {
@@ -98,7 +98,7 @@ export function addMemberMetrics(
     'Total number of unsynced slow watchers.',
     () => member.store.slowWatcherCount,
   );
-  // A snapshot brings a store of its own, which begins to count anew: to Prometheus a restart.
+  // Installing a snapshot replaces the store and resets these counters. Prometheus treats that as a restart.
   const totals = [
     ['etcd_mvcc_range_total', 'Total number of ranges seen by this member.', 'ranges'],
     ['etcd_debugging_mvcc_range_total', 'Total number of ranges seen by this member.', 'ranges'],
@@ -115,7 +115,7 @@ export function addMemberMetrics(
   gauge('etcd_debugging_auth_revision', 'The current revision of auth store.', () => member.auth.revision);
 }
 
-/** An observer that counts leaders, and tells `other` everything. */
+/** Returns an observer that counts leader changes and forwards all events to `other`. */
 export function countLeaders(metrics: Metrics, other: MemberObserver | undefined): MemberObserver {
   const seen = metrics.counter('etcd_server_leader_changes_seen_total', 'The number of leader changes seen.');
   let last: MemberId = noMember;
@@ -123,7 +123,7 @@ export function countLeaders(metrics: Metrics, other: MemberObserver | undefined
   return {
     opened: (...facts) => other?.opened(...facts),
     roleChanged: (member, role, term, leader) => {
-      // As in etcd, losing a leader is no change.
+      // As in etcd, losing the leader does not count as a change.
       if (leader !== noMember && leader !== last) seen.add();
       last = leader;
       other?.roleChanged(member, role, term, leader);

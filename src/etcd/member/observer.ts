@@ -13,31 +13,37 @@ import type {
   Term,
 } from '../../raft/types.ts';
 
-/** What a member begins a life with. */
+/** The state that a member recovers from disk at startup. */
 export interface ObservedOpening {
   readonly snapshot: SnapshotMetadata;
   readonly entries: readonly Entry[];
   readonly hardState?: HardState;
   readonly release?: string;
-  /** What was cut off the log's end: a write that a crash had torn. */
+  /** The number of bytes truncated from the end of the log because a crash tore a write. */
   readonly cutBytes?: number;
 }
 
 /**
- * Sees what a member does, when it does it: the eyes of the simulator's checkers. It must not change
- * anything, and costs nothing when absent.
+ * Receives a member's internal events as they happen, for the simulator's checkers. An observer must not
+ * modify anything. A member without one pays no cost.
  */
 export interface MemberObserver {
-  /** A life begins with this log, as its disk has it: more than `saved` told, if it died in the middle of a write. */
+  /**
+   * The member started with this log. After a crash during a write, it may contain more than `saved`
+   * reported.
+   */
   opened(member: MemberId, opening: ObservedOpening): void;
   roleChanged(member: MemberId, role: Role, term: Term, leader: MemberId): void;
-  /** `ready`'s entries, hard state and snapshot are durable now. */
+  /** The entries, hard state and snapshot of `ready` are now durable. */
   saved(member: MemberId, ready: Ready): void;
-  /** A message leaves for another member. */
+  /** A message is being sent to another member. */
   sent?(member: MemberId, message: Message): void;
-  /** `entry` was applied; `store` and `confState` are the state after it. */
+  /** `entry` was applied. `store` and `confState` are the resulting state. */
   applied(member: MemberId, entry: Entry, store: Store, confState: ConfState): void;
   installed(member: MemberId, snapshot: Snapshot, store: Store): void;
-  /** A step that Raft's TLA+ specification knows. Making these costs something: leave it out where nobody reads them. */
+  /**
+   * Raft took a step of its TLA+ specification. Building these events is expensive, so omit this method if
+   * unused.
+   */
   traced?(state: TraceState, event: TracedEvent): void;
 }

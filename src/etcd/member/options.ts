@@ -11,45 +11,54 @@ export interface MemberOptions {
   readonly cluster: ClusterConfig;
   readonly dataDirectory: string;
   readonly backends: Backends;
-  /** Where other members reach it. Default: its peer address in `cluster`. */
+  /** The addresses on which to accept peers. Defaults to this member's peer address in `cluster`. */
   readonly listenPeer?: readonly Address[];
-  /** Told to clients that ask for members. */
+  /** The client URLs that MemberList reports for this member. */
   readonly advertiseClientUrls?: readonly string[];
-  /** Default 100 ms × 10 ticks: an election timeout of 1 to 2 s; a heartbeat each tick. */
+  /**
+   * The Raft tick, which is also the heartbeat interval. The defaults, 100 ms and 10 election ticks, give an
+   * election timeout of 1 to 2 s.
+   */
   readonly tickMillis?: number;
   readonly electionTicks?: number;
-  /** The log is truncated after this many applied entries. Default 10 000 (etcd 3.6). */
+  /** The number of applied entries after which the log is truncated. Defaults to 10,000, as in etcd 3.6. */
   readonly snapshotEntries?: number;
-  /** Entries kept behind that for slow followers. Default 5000 (etcd). */
+  /** The number of entries retained after truncation for slow followers. Defaults to 5,000, as in etcd. */
   readonly catchUpEntries?: number;
   readonly segmentBytes?: number;
-  /** How long a client's request may take. Default 7 s: etcd's 5 s and two election timeouts. */
+  /** The timeout of a client request. Defaults to 7 s: etcd's 5 s plus two election timeouts. */
   readonly requestTimeoutMillis?: number;
-  /** Largest proposal. Default 1.5 MiB. */
+  /** The maximum size of a proposal. Defaults to 1.5 MiB. */
   readonly requestBytesMax?: number;
-  /** Most live data before the alarm; 0 = no limit. Default 2 GiB. */
+  /** The size of live data that raises the NOSPACE alarm. 0 means no limit. Defaults to 2 GiB. */
   readonly quotaBytes?: number;
-  /** Most learners in the cluster. Default 1. */
+  /** The maximum number of learners in the cluster. Defaults to 1. */
   readonly learnersMax?: number;
-  /** Refuse membership changes that would lose the quorum. Default true. */
+  /** Rejects membership changes that would lose the quorum. Defaults to true. */
   readonly strictReconfigCheck?: boolean;
-  /** How long a link must have stood for its member to count as up in that. Default 5 s (etcd's HealthInterval). */
+  /**
+   * How long a peer must have been connected for `strictReconfigCheck` to count it as healthy. Defaults to 5
+   * s (etcd's HealthInterval).
+   */
   readonly healthyLinkMillis?: number;
   readonly autoCompaction?: AutoCompaction;
-  /** Compare hashes with the others before serving. Default true. */
+  /** Compares hashes with peers before serving. Defaults to true. */
   readonly initialCorruptCheck?: boolean;
-  /** How often the leader compares hashes; 0 = never. Default 5 minutes. */
+  /** The interval between the leader's hash comparisons. 0 disables them. Defaults to 5 minutes. */
   readonly corruptCheckMillis?: number;
-  /** Go on alone with the data of a cluster whose other members are lost (etcd's --force-new-cluster). Default false. */
+  /**
+   * Restarts as a single-member cluster with the existing data, after the other members were lost (etcd's
+   * --force-new-cluster). Defaults to false.
+   */
   readonly forceNewCluster?: boolean;
-  /** An entry that takes longer to apply counts as slow. Default 100 ms. */
+  /** The threshold above which applying an entry counts as slow. Defaults to 100 ms. */
   readonly slowApplyMillis?: number;
   /**
-   * The release of etcd that it acts as: what it tells of itself, and what it does where that depends on the cluster's version.
-   * Default: this build's. With an older one upgrades can be tried before there is a newer build.
+   * The etcd release that the member reports, which also determines the cluster versions it supports.
+   * Defaults to this build's. Setting an older release allows testing upgrades with a single build.
    */
   readonly release?: string;
-  /** Told of what happens inside, for checkers. */
+  /** Receives the member's internal events, for checkers. */
   readonly observer?: MemberObserver;
 }
 
@@ -83,8 +92,9 @@ export function withDefaults(options: MemberOptions): ResolvedOptions {
 }
 
 /**
- * A write through a follower takes two round trips of the leader's, and a sync. With more than a third of the request timeout
- * for each, the leader is of no use to the others' clients.
+ * Returns the slowest replication round, in ticks, at which a leader is still useful. A write through a
+ * follower takes two of the leader's round trips and an fsync, so each may take at most a third of the
+ * request timeout.
  */
 export function roundTicksMaxOf(options: ResolvedOptions): number {
   const { electionTicks, requestTimeoutMillis, tickMillis } = options;
@@ -92,7 +102,7 @@ export function roundTicksMaxOf(options: ResolvedOptions): number {
 }
 
 /**
- * How long the backend of a server's member gathers what was applied; the log has made it durable. With etcd's 100 ms each renewal of a
- * Lease would be a transaction of its own, with two more fsyncs.
+ * The backend commit interval of the member in `drydock server`. Applied entries are already durable in the
+ * log. With etcd's 100 ms, each Lease renewal would be a transaction of its own, with two more fsyncs.
  */
 export const serverCommitMillis = 5_000;

@@ -7,8 +7,8 @@ import { decodeDeleteRangeRequest, decodePutRequest, decodeTxnRequest } from '..
 import { encodeDeleteRangeRequest, encodePutRequest, encodeTxnRequest } from '../wire/requests.ts';
 
 /**
- * A Request in the log. `life` and `sequence` name it: its proposer knows it again, and nobody takes it for another one,
- * also over restarts.
+ * A Request as stored in the log. `incarnation` and `sequence` identify it uniquely, even across restarts, so
+ * that the proposer can recognize it.
  */
 export interface Proposal {
   readonly life: number;
@@ -17,25 +17,26 @@ export interface Proposal {
   readonly request: Request;
 }
 
-/** Lives are numbers below this: 48 bits of chance. */
+/** The exclusive upper bound of an incarnation, which is 48 random bits. */
 export const lifeMax = 2 ** 48;
 
 /**
- * The bytes of a log entry:
+ * The kinds of payload. A log entry has this layout:
+ * - byte 0: the kind. Put, delete-range and txn are etcd's protobuf messages. All other requests are msgpack.
+ * - bytes 1 to 6: the incarnation.
+ * - bytes 7 to 12: the sequence.
+ * - byte 13: the length of the user name. If it is not 0, the name and a 6-byte auth revision follow.
+ * - the payload.
  *
- *   0      what follows the header: 1 put, 2 delete-range, 3 txn as etcd's own protobuf message; 0 any other, as msgpack
- *   1..6   life      7..12  sequence
- *   13     length of the user's name; if not 0: the name, and 6 bytes of auth revision
- *
- * The three hot requests are kept as the client sent them, so that a put is encoded by nobody.
+ * The three frequent requests are stored as the client sent them, so that they need not be encoded again.
  */
 const kinds = { other: 0, put: 1, 'delete-range': 2, txn: 3 } as const;
 const headerBytes = 14;
 
-/** Entries leave the log in the order they came: what shares a slab dies together. */
+/** Entries leave the log in order, so the entries that share a slab are freed together. */
 const slab = new Slab();
 
-/** `encoded`, if given, is the request's protobuf message. */
+/** Encodes a proposal. `encoded`, if given, is the request's protobuf message. */
 export function encodeProposal(
   life: number,
   sequence: number,
@@ -64,7 +65,7 @@ export function encodeProposal(
   return bytes;
 }
 
-/** The request's byte strings are views of `bytes`. */
+/** Decodes a proposal. The request's byte strings are views of `bytes`, not copies. */
 export function decodeProposal(bytes: Uint8Array): Proposal {
   const userLength = bytes[13]!;
   let at = headerBytes;
