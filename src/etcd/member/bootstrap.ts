@@ -44,11 +44,11 @@ export async function openMember(platform: Platform, options: MemberOptions): Pr
   const forced = options.forceNewCluster === true;
   if ((await findEtcdData(platform.disk, directory)) !== undefined) {
     await rejectEtcdDirectory(platform.disk, directory);
-    platform.logger.warn('ignoring the files of etcd in the data directory', { directory });
+    platform.logger.warn("ignoring etcd's files in the data directory", { directory });
   }
   const stored = await DurableLog.readIdentity(platform, directory);
   if (stored === undefined && forced) {
-    throw new DataDirectoryError(`${directory} holds no data that could be gone on with alone`);
+    throw new DataDirectoryError(`cannot force a new cluster: ${directory} contains no data`);
   }
   if (stored === undefined || cluster.bootstrapOnly !== true) checkCluster(cluster, name);
   if (stored !== undefined && !forced) checkOwner(directory, stored, cluster, name);
@@ -128,7 +128,7 @@ async function standAlone(
   for (const { id, name } of membership.members()) {
     if (id === self) continue;
     membership.apply(removeMember(id));
-    logger.warn('removed a member to go on alone', { member: id, name });
+    logger.warn('removed member to force a new cluster', { member: id, name });
   }
   const confState: ConfState = { ...emptyConfState, voters: [self] };
   writeApplied(backend, { ...applied, confState });

@@ -105,7 +105,7 @@ export class CorruptionCheck {
     });
     const differing = comparable.filter(({ hash }) => hash !== own.hash);
     const agreeing = comparable.length - differing.length;
-    logger.info('compared hashes with the other members', {
+    logger.info('compared hashes with peers', {
       revision: own.hashRevision,
       agreeing,
       differing: differing.length,
@@ -114,11 +114,12 @@ export class CorruptionCheck {
     const [first] = differing;
     if (first === undefined) return;
     if ((agreeing + 1) * 2 > voters.length) {
-      for (const { id, name } of differing) logger.error('this member is corrupt', { member: id, name });
+      for (const { id, name } of differing)
+        logger.error('peer is corrupt: its hash differs from the majority', { member: id, name });
       return;
     }
     throw new DataDirectoryError(
-      `${directory} differs from ${first.name || first.id} at revision ${own.hashRevision} (hash ${own.hash} here, ${first.hash} there): ${replaceMemberRemedy}; if it is the others that are wrong, start it with --initial-corrupt-check=false`,
+      `${directory} differs from ${first.name || first.id} at revision ${own.hashRevision} (hash ${own.hash} here, ${first.hash} there): ${replaceMemberRemedy}; if the other members are the corrupt ones, start this one with --initial-corrupt-check=false`,
     );
   }
 
@@ -157,7 +158,7 @@ export class CorruptionCheck {
       for (const { id } of others) await this.#compare(id, own);
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
-      member.platform.logger.debug('cannot compare hashes now', { error: error.message });
+      member.platform.logger.debug('failed to compare hashes', { error: error.message });
     }
   }
 
@@ -166,7 +167,7 @@ export class CorruptionCheck {
     const answer = await askHash(id, own.hashRevision);
     if (answer.hash === undefined || answer.compactRevision !== own.compactRevision) return;
     if (answer.hash === own.hash || !member.leading) return;
-    member.platform.logger.error('members differ: this cluster is corrupt', {
+    member.platform.logger.error('hash mismatch between members, raising CORRUPT alarm', {
       member: id,
       revision: own.hashRevision,
       ownHash: own.hash,

@@ -56,7 +56,7 @@ export function encodeProposal(
   putUint48(bytes, 1, life);
   putUint48(bytes, 7, sequence);
   if (user !== undefined) {
-    assert(user.length > 0 && user.length < 256, 'the name of a user has 1 to 255 bytes');
+    assert(user.length > 0 && user.length < 256, 'user name must be 1 to 255 bytes long');
     bytes[13] = user.length;
     bytes.set(user, headerBytes);
     putUint48(bytes, headerBytes + user.length, auth!.authRevision);
@@ -105,7 +105,7 @@ function decodeRequest(kind: number, payload: Uint8Array): Request {
     case kinds.txn:
       return { type: 'txn', request: decodeTxnRequest(payload) };
     default:
-      assert(kind === kinds.other, () => `a log entry of unknown kind ${kind}`);
+      assert(kind === kinds.other, () => `unknown log entry kind ${kind}`);
       return decode<Request>(payload);
   }
 }
