@@ -1,7 +1,7 @@
 import { deferred } from '../../base/deferred.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { MemberId } from '../../raft/types.ts';
-import type { MemberMeters } from './instruments.ts';
+import type { MemberMeters } from './member-metrics.ts';
 import type { ResolvedOptions } from './options.ts';
 
 /** The identity, configuration and lifecycle that all parts of a member share. */

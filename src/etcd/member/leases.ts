@@ -5,7 +5,7 @@ import { isOlder, leaseCheckpointsSince } from '../membership/cluster-version.ts
 import type { LeaseAsk, PeerQuestions } from '../peer/requests.ts';
 import type { MemberContext } from './context.ts';
 import type { EtcdServer } from './etcd-server.ts';
-import { LeaseKeeper } from './lease-expiry.ts';
+import { LeaseKeeper } from './lease-tracker.ts';
 import type { RaftDriver } from './raft-driver.ts';
 import type { Request } from './request.ts';
 

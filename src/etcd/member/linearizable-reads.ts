@@ -3,7 +3,7 @@ import type { ReadState } from '../../raft/ready.ts';
 import type { Index } from '../../raft/types.ts';
 import { timeoutError, tooManyRequestsError, type EtcdError } from '../errors.ts';
 import type { Done } from './etcd-server.ts';
-import type { MemberMeters } from './instruments.ts';
+import type { MemberMeters } from './member-metrics.ts';
 
 /** The maximum number of waiting reads. */
 const waitingMax = 10_000;

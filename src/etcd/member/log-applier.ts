@@ -9,7 +9,7 @@ import { MemberRemovedError } from '../storage/data-directory.ts';
 import { apply } from './applier.ts';
 import type { MemberContext } from './context.ts';
 import type { CorruptionCheck } from './corruption-check.ts';
-import type { LeaseKeeper } from './lease-expiry.ts';
+import type { LeaseKeeper } from './lease-tracker.ts';
 import type { LocalState } from './local-state.ts';
 import { decodeProposal } from './proposal-codec.ts';
 import type { RaftDriver } from './raft-driver.ts';

@@ -43,7 +43,7 @@ import { ClusterAdmin } from './cluster-admin.ts';
 import { Lifecycle, type MemberContext } from './context.ts';
 import { CorruptionCheck } from './corruption-check.ts';
 import type { Done, EtcdServer, ProposeOptions } from './etcd-server.ts';
-import { MemberMeters } from './instruments.ts';
+import { MemberMeters } from './member-metrics.ts';
 import { MemberLeases } from './leases.ts';
 import { LocalState } from './local-state.ts';
 import { LogApplier } from './log-applier.ts';

@@ -16,7 +16,7 @@ import { HttpEndpoints } from './http-endpoints.ts';
 import { measureDisk } from '../storage/measured-disk.ts';
 import { Member } from '../member/member.ts';
 import type { MemberOptions } from '../member/options.ts';
-import { addMemberMetrics, countLeaders } from '../member/metrics.ts';
+import { addMemberMetrics, countLeaders } from '../member/state-metrics.ts';
 import { Metrics } from '../../base/metrics.ts';
 import { addProcessMetrics, type ProcessFacts } from '../../base/process-metrics.ts';
 import { authService } from '../services/auth.ts';

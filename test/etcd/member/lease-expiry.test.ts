@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { LeaseKeeper } from '../../../src/etcd/member/lease-expiry.ts';
+import { LeaseKeeper } from '../../../src/etcd/member/lease-tracker.ts';
 import type { LeaseCheckpoint } from '../../../src/etcd/member/request.ts';
 import type { LeaseId } from '../../../src/mvcc/types.ts';
 import { FakeClock } from '../../client/fake-platform.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { addMemberMetrics, countLeaders } from '../../../src/etcd/member/metrics.ts';
+import { addMemberMetrics, countLeaders } from '../../../src/etcd/member/state-metrics.ts';
 import { Metrics } from '../../../src/base/metrics.ts';
 import { Store } from '../../../src/mvcc/store.ts';
 import { memberId, noMember, term } from '../../../src/raft/types.ts';
