@@ -11,23 +11,29 @@ interface Pending {
   readonly bytes: Uint8Array;
   readonly done: Done<Applied>;
   readonly deadlineMillis: number;
-  /** The term it was handed to Raft in; undefined while it waits for a leader. */
+  /** The term in which the proposal was passed to Raft. Undefined while it waits for a leader. */
   term: Term | undefined;
 }
 
-/** Most proposals that may wait for their result at once; one more is refused (etcd's gap between commit and apply). */
+/**
+ * The maximum number of pending proposals. Further ones are rejected (etcd's
+ * maxGapBetweenApplyAndCommitIndex).
+ */
 export const pendingMax = 5000;
-/** How often the deadlines are looked at. One timer for all: a timer per proposal would cost more than the proposal. */
+/**
+ * How often deadlines are checked. All proposals share one timer, because a timer would cost more than a
+ * proposal.
+ */
 const sweepMillis = 250;
 
 /**
- * The writes of this member's clients between proposing and applying. A proposal that was never handed to
- * Raft may be handed over later; one that was is never proposed again (it might be applied twice).
+ * Tracks this member's proposals until they are applied. A proposal that Raft has not accepted may be offered
+ * again later. An accepted one is never proposed again, because it could be applied twice.
  */
 export class Proposals {
-  /** By sequence, in order: the oldest first, so the first to expire. */
+  /** Pending proposals by sequence. Insertion order is also deadline order. */
   readonly #pending = new Map<number, Pending>();
-  /** Those that wait to be handed over, oldest first. */
+  /** Proposals that Raft has not yet accepted, oldest first. */
   #waiting: Pending[] = [];
   readonly #clock: Clock;
   readonly #timeoutMillis: number;
@@ -45,7 +51,7 @@ export class Proposals {
     return this.#pending.size;
   }
 
-  /** Whether there is something to hand over. */
+  /** Whether any proposal is waiting to be passed to Raft. */
   get areWaiting(): boolean {
     return this.#waiting.length > 0;
   }
@@ -54,7 +60,9 @@ export class Proposals {
     return this.#pending.size >= pendingMax;
   }
 
-  /** `done` hears the result once the proposal with this sequence was applied here. Sequences ascend. */
+  /**
+   * Adds a proposal. `done` receives the result once it has been applied locally. Sequences must increase.
+   */
   add(sequence: number, bytes: Uint8Array, done: Done<Applied>): void {
     if (this.full) {
       done.failed(tooManyRequestsError());
@@ -67,7 +75,7 @@ export class Proposals {
     this.#sweep ??= this.#clock.setTimer(sweepMillis, () => this.#expire());
   }
 
-  /** Hands every waiting proposal to `propose` until it refuses one; accepted ones are out at `term`. */
+  /** Passes waiting proposals to `propose` until it drops one, and records `term` on those accepted. */
   handOver(term: Term, propose: (bytes: Uint8Array) => 'accepted' | 'dropped'): void {
     const waiting = this.#waiting;
     let handed = 0;
@@ -83,7 +91,7 @@ export class Proposals {
     else if (handed > 0) waiting.splice(0, handed);
   }
 
-  /** The result of a committed proposal of this life; nothing if nobody waits any more. */
+  /** Completes a proposal of this incarnation. Does nothing if the proposal has already failed. */
   applied(sequence: number, result: Result<Applied, EtcdError>): void {
     const pending = this.#take(sequence);
     if (pending === undefined) return;
@@ -92,9 +100,8 @@ export class Proposals {
   }
 
   /**
-   * An entry of `term` was applied. Proposals handed over in an earlier term and not seen by now are
-   * most likely lost with their leader: tell their clients that the outcome is unknown, now and not at
-   * the end of the timeout.
+   * Handles the application of an entry from `term`. Proposals from earlier terms that are still pending were
+   * most likely lost with their leader. They fail now with an unknown outcome, instead of at their timeout.
    */
   termApplied(term: Term): void {
     if (term === this.#appliedTerm) return;

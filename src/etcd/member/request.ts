@@ -13,7 +13,7 @@ import type { MemberId } from '../../raft/types.ts';
 import type { AlarmType } from '../storage/alarms.ts';
 import type { Downgrade } from '../membership/membership.ts';
 
-/** A change of the replicated state: what a log entry holds. Reads are not here; they use ReadIndex. */
+/** A change to the replicated state, as stored in a log entry. Reads use ReadIndex instead of the log. */
 export type Request =
   | { readonly type: 'put'; readonly request: PutRequest }
   | { readonly type: 'delete-range'; readonly request: DeleteRangeRequest }
@@ -29,7 +29,7 @@ export type Request =
       readonly memberId: MemberId;
     }
   | { readonly type: 'auth'; readonly request: AuthRequest }
-  /** What a member tells of itself when it has started (etcd's publish). */
+  /** The attributes that a member publishes when it starts (etcd's publish). */
   | {
       readonly type: 'member-attributes';
       readonly memberId: MemberId;
@@ -37,7 +37,7 @@ export type Request =
       readonly clientUrls: readonly string[];
     }
   | { readonly type: 'member-update'; readonly memberId: MemberId; readonly peerUrls: readonly string[] }
-  /** The version that all members can speak. */
+  /** Sets the version that all members support. */
   | { readonly type: 'cluster-version'; readonly version: string }
   | { readonly type: 'downgrade'; readonly downgrade: Downgrade };
 
@@ -46,7 +46,7 @@ export interface LeaseCheckpoint {
   readonly remainingTtlSeconds: number;
 }
 
-/** The answer to each type of Request. */
+/** The response type for each type of Request. */
 export interface Responses {
   readonly put: PutResponse;
   readonly 'delete-range': DeleteRangeResponse;
@@ -64,15 +64,15 @@ export interface Responses {
 }
 
 /**
- * Who asks, as the door of this member found out; checked again when the request is applied, for by then the rules may
- * have changed: an `authRevision` that is no longer the store's refuses the request.
+ * The caller, as authenticated by the member that received the request. Permissions are checked again at
+ * apply time, because they may have changed. The request is rejected if `authRevision` is outdated by then.
  */
 export interface RequestAuth {
   readonly username: string;
   readonly authRevision: number;
 }
 
-/** A Request's answer with the revision of the store right after it was applied. */
+/** A Request's response, with the store's revision immediately after it was applied. */
 export interface Applied<R extends Request = Request> {
   readonly response: Responses[R['type']];
   readonly revision: Revision;

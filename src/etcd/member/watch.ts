@@ -9,18 +9,21 @@ import type { Watch, WatchEvents, WatchRequest } from '../client/client.ts';
 
 type Step = () => void;
 
-/** Where every turn's lists begin: a hundred watches that are given the same hand over one and the same array. */
+/**
+ * The empty list from which each batch starts, so that watches that receive the same events share one array.
+ */
 const nothing = new SharedList<StoreEvent>();
 
 export interface MemberWatchOwner {
   readonly ended: (watch: MemberWatch) => void;
-  /** The watch has resumed, and must catch up (Store.syncWatchers). */
+  /** Called when the watch has resumed and must catch up (Store.syncWatchers). */
   readonly behind: () => void;
 }
 
 /**
- * One watch on a member's store. The store calls while it applies; the consumer is called later, from a
- * microtask, so that neither can disturb the other, and always in the order created → events → closed.
+ * One watch on a member's store. The store produces events while it applies entries. The consumer receives
+ * them later, in a microtask, so that neither can disturb the other. The order is always created, events,
+ * closed.
  */
 export class MemberWatch implements Watch {
   readonly #consumer: WatchEvents;
@@ -28,13 +31,13 @@ export class MemberWatch implements Watch {
   readonly #startRevision: number;
   readonly #watcher: Watcher;
   readonly #undelivered: Step[] = [];
-  /** Events of this turn, to be handed over as one: several revisions, none divided. */
+  /** The events to deliver in the next batch. They may span several revisions, but never part of one. */
   #events = nothing;
   #eventsRevision: Revision | undefined;
   #store: Store;
   #delivering = false;
   #progressRequested = false;
-  /** Who takes nothing now: the consumer, or a simulator on its behalf. */
+  /** `#paused` is set by the consumer, and `#held` by fault injection. */
   #paused = false;
   #held = false;
   #closed = false;
@@ -57,7 +60,7 @@ export class MemberWatch implements Watch {
     return this.#watcher.synced;
   }
 
-  /** The consumer takes nothing now: what happens meanwhile is read from the store later, and held by nobody. */
+  /** Stops delivery. Nothing is buffered: the missed events are read from the store after `resume`. */
   pause(): void {
     this.#paused = true;
     this.#watcher.pause();
@@ -68,7 +71,7 @@ export class MemberWatch implements Watch {
     this.#goOn();
   }
 
-  /** As `pause`, until `release`, whatever the consumer says meanwhile. */
+  /** Pauses the watch until `release`, independently of the consumer's `pause` and `resume`. */
   hold(): void {
     this.#held = true;
     this.#watcher.pause();
@@ -85,7 +88,7 @@ export class MemberWatch implements Watch {
     if (!this.#watcher.synced) this.#owner.behind();
   }
 
-  /** The store behind this watch was replaced, and has adopted its watcher. */
+  /** Switches to the replacement store, which has already adopted the watcher. */
   moved(store: Store): void {
     this.#store = store;
   }
@@ -96,8 +99,9 @@ export class MemberWatch implements Watch {
   }
 
   /**
-   * Sends a requested progress once everything before it was handed over (etcd#15220). A watch that starts in
-   * this member's future has seen more elsewhere: telling it of less would take it back in time (etcd#20221).
+   * Sends a requested progress notification once all earlier events have been delivered (etcd#15220). A watch
+   * that starts after this member's revision has seen newer data elsewhere, so it waits: an older revision
+   * would take it back in time (etcd#20221).
    */
   progressIfSynced(): void {
     if (!this.#progressRequested || !this.#watcher.synced || this.#closed) return;
@@ -115,7 +119,7 @@ export class MemberWatch implements Watch {
     this.#owner.ended(this);
   }
 
-  /** The store behind this watch is gone. */
+  /** Ends the watch because the member is stopping. */
   close(reason: string): void {
     this.#watcher.cancel();
     this.#end({ reason });

@@ -4,19 +4,19 @@ import type { FaultPoints } from '../../platform/fault-points.ts';
 import type { Watch, WatchEvents, WatchRequest } from '../client/client.ts';
 import { MemberWatch } from './watch.ts';
 
-/** Watches that are behind catch up in slices, so that other work comes in between. */
+/** Unsynced watches catch up in batches of this many revisions, so that other work can run in between. */
 const revisionsPerSyncMax = 1000;
-/** How long watches stay behind that a simulator holds back. */
+/** How long fault injection holds watches back. */
 const behindMillis = 20;
 
-/** All watches on a member, whichever store is behind them at the time. */
+/** All watches on a member. They survive the replacement of its store by a snapshot. */
 export class MemberWatches {
   readonly #clock: Clock;
   readonly #faults: FaultPoints;
   readonly #watches = new Set<MemberWatch>();
   #store: Store;
   #catchingUp = false;
-  /** Why nobody may watch any more. */
+  /** The reason for closing, once the member has stopped. */
   #closed: string | undefined;
 
   constructor({ clock, faults }: { readonly clock: Clock; readonly faults: FaultPoints }, store: Store) {
@@ -39,7 +39,7 @@ export class MemberWatches {
     return watch;
   }
 
-  /** The store was replaced by one that is further: the watches go on where they are. */
+  /** Moves the watches to a newer store. They resume from their current revisions. */
   move(store: Store): void {
     store.adoptWatchers(this.#store);
     this.#store = store;
@@ -47,7 +47,7 @@ export class MemberWatches {
     this.#catchUp();
   }
 
-  /** Something was applied: who asked how far a watch is may be told now. */
+  /** Sends the progress notifications that have become possible. Called after entries are applied. */
   progress(): void {
     for (const watch of this.#watches) watch.progressIfSynced();
     if (this.#faults.rare('watch.behind')) this.#fallBehind();
@@ -58,7 +58,7 @@ export class MemberWatches {
     for (const watch of this.#watches) watch.close(reason);
   }
 
-  /** What happens in the next moment reaches nobody's watch at once: all must read it from the store. */
+  /** Injects a fault: holds all watches briefly, so that they have to catch up from the store. */
   #fallBehind(): void {
     const watches = [...this.#watches];
     for (const watch of watches) watch.hold();

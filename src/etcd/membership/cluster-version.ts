@@ -3,23 +3,28 @@ import { memoized } from '../../base/memo.ts';
 import type { Downgrade } from './membership.ts';
 import type { Request } from '../member/request.ts';
 
-/** The release of etcd that this build stands for, as clients are told; Kubernetes wants >= 3.5.13 for its consistent lists. */
+/**
+ * The etcd release that this build reports to clients. Kubernetes requires 3.5.13 or later for consistent
+ * lists.
+ */
 export const etcdVersion = '3.6.0';
 
-/** From this cluster version on leaders tell everybody what remains of long leases (etcd 3.6). */
+/** The cluster version from which leaders checkpoint the remaining TTL of long leases. */
 export const leaseCheckpointsSince = '3.6.0';
 
-/** Whether somebody has said a release, such as `3.6.0`. */
+/** Reports whether a value is a release number such as `3.6.0`. */
 export function isRelease(said: unknown): said is string {
   return typeof said === 'string' && /^\d+\.\d+\.\d+$/.test(said);
 }
 
-/** Whether `a` is of an older minor release than `b`. Patches of one minor release understand each other. */
+/** Reports whether `a` is an older minor release than `b`. Patch releases are compatible with each other. */
 export function isOlder(a: string, b: string): boolean {
   return minorOf(a) < minorOf(b);
 }
 
-/** Why a member of `release` cannot be part of a cluster of `version`; undefined when it can. */
+/**
+ * Returns why a member running `release` cannot be part of a cluster at `version`, or undefined if it can.
+ */
 export function releaseProblem(release: string, version: string | undefined): string | undefined {
   return version !== undefined && isOlder(release, version)
     ? `this is release ${release}, and the cluster has gone on to version ${version}: start a newer release, or have the cluster downgraded before with \`etcdctl downgrade enable\``
@@ -27,8 +32,9 @@ export function releaseProblem(release: string, version: string | undefined): st
 }
 
 /**
- * What a leader should say about the cluster's version, if anything (etcd's version monitor). It is the newest that every member
- * understands: what it allows may be in the log from then on. So nothing is said while a member's release is not known (undefined).
+ * Returns the version change that the leader should propose, if any (etcd's version monitor). The cluster
+ * version is the newest that every member supports, because its features may appear in the log from then on.
+ * Nothing is proposed while any member's release is unknown (undefined).
  */
 export function decideVersion(
   { version, downgrade }: { readonly version: string | undefined; readonly downgrade: Downgrade },
@@ -39,7 +45,7 @@ export function decideVersion(
   const { enabled, targetVersion } = downgrade;
   if (enabled) {
     if (version !== targetVersion) return { type: 'cluster-version', version: targetVersion };
-    // Everybody has gone back: it is over.
+    // The downgrade is complete once no member runs a newer release than the target.
     return releases.some((release) => isOlder(targetVersion, release))
       ? undefined
       : { type: 'downgrade', downgrade: { enabled: false, targetVersion: '' } };
@@ -49,7 +55,7 @@ export function decideVersion(
   return { type: 'cluster-version', version: `${oldest.split('.').slice(0, 2).join('.')}.0` };
 }
 
-/** A number that grows with the minor release. */
+/** Maps a release to a number that orders minor releases. */
 const minorOf = memoized({ textsMax: 64, lengthMax: 64 }, (release): number => {
   const [major, minor] = release.split('.').map(Number);
   return major! * 1000 + minor!;

@@ -7,26 +7,29 @@ import type { DataIdentity } from '../storage/data-directory.ts';
 import type { ClusterMember } from './membership.ts';
 import type { Peer } from '../peer/protocol.ts';
 
-/** One store member as the cluster's configuration names it. */
+/** One member in the initial cluster configuration. */
 export interface ConfiguredMember {
   readonly name: string;
-  /** Where its peers reach it. */
+  /** The address at which its peers reach it. */
   readonly peerAddress: Address;
-  /** The same as URLs, for those who list members; by default one made of `peerAddress`. */
+  /** The peer URLs that MemberList reports. Defaults to one URL built from `peerAddress`. */
   readonly peerUrls?: readonly string[];
   /**
-   * The user its certificate names. A link that claims to be this member must show it; absent: nobody is asked,
-   * for tests and networks that are themselves the lock.
+   * The user that this member's certificate must name on peer links. If absent, peers are not authenticated,
+   * which suits tests and trusted networks.
    */
   readonly user?: string;
 }
 
-/** The members a cluster starts with; every one of them is given the same list. */
+/** The initial cluster configuration. All founders must be given the same list. */
 export interface ClusterConfig {
-  /** Tells clusters with the same member names apart (etcd's --initial-cluster-token). */
+  /** Distinguishes clusters that have the same member names (etcd's --initial-cluster-token). */
   readonly token: string;
   readonly members: readonly ConfiguredMember[];
-  /** `existing`: this member was announced to a running cluster, whose members are listed too. Default `new`. */
+  /**
+   * `existing` means that this member was added to a running cluster, whose members are listed too. Defaults
+   * to `new`.
+   */
   readonly state?: 'new' | 'existing';
   /**
    * Ignore this configuration once the data directory has data, as etcd does with its `--initial-*` flags.
@@ -43,7 +46,7 @@ export interface ClusterConfig {
 const idSchemes = ['peer-urls', 'names'] as const;
 type IdScheme = (typeof idSchemes)[number];
 
-/** The ID of a founder. Without `peerUrls`, it is the ID under the `names` scheme. */
+/** Returns the ID of a founder. Without `peerUrls`, it is the ID under the `names` scheme. */
 export function memberIdOf(token: string, name: string, peerUrls: readonly string[] = []): MemberId {
   return idOf(['member', token, name, ...peerUrls.map(canonicalUrl).toSorted(compareStrings)].join(' '));
 }
@@ -53,7 +56,7 @@ function canonicalUrl(url: string): string {
   return url.toLowerCase().replace(/\/$/, '');
 }
 
-/** The id of a member that joins later; `chance` makes it new each time. */
+/** Returns the ID of a member that joins later. The random `nonce` makes it unique. */
 export function joiningMemberId(peerUrls: readonly string[], chance: string): MemberId {
   return idOf(`joining ${peerUrls.toSorted(compareStrings).join(' ')} ${chance}`);
 }
@@ -63,27 +66,33 @@ function idOf(text: string): MemberId {
   return memberId(id === '0' ? '1' : id);
 }
 
-/** The ID of a new cluster. It depends on the token and on the founders' names and peer URLs, in any order. */
+/**
+ * Returns the ID of a new cluster. It depends on the token and on the founders' names and peer URLs, in any
+ * order.
+ */
 export function clusterIdOf(config: ClusterConfig): string {
   const ids = foundersOf(config).map(({ id }) => id);
   return fnv1a64(`cluster ${config.token} ${ids.toSorted(compareStrings).join(' ')}`).toString(16);
 }
 
-/** The ID of a cluster under the `names` scheme. */
+/** Returns the ID of a cluster under the `names` scheme. */
 export function nameBasedClusterId(config: ClusterConfig): string {
   const names = config.members.map((member) => member.name).toSorted(compareStrings);
   return fnv1a64(`cluster ${config.token} ${names.join(' ')}`).toString(16);
 }
 
-/** The founders of the cluster `clusterId` if `config` bootstraps it under either scheme, otherwise none. */
+/**
+ * Returns the founders of the cluster `clusterId` if `config` bootstraps it under either scheme, otherwise
+ * none.
+ */
 export function foundersOfCluster(config: ClusterConfig, clusterId: string): readonly ClusterMember[] {
   if (clusterId === clusterIdOf(config)) return foundersOf(config);
   return clusterId === nameBasedClusterId(config) ? foundersOf(config, 'names') : [];
 }
 
 /**
- * Whether `member` has taken part in its cluster. Older releases do not record `started`, so client URLs count
- * too, and so does the name of a member that joined: only founders have a name before they start.
+ * Reports whether `member` has taken part in its cluster. Older releases do not record `started`, so client
+ * URLs count too, and so does the name of a member that joined: only founders have a name before they start.
  */
 export function hasStarted(member: ClusterMember, config: ClusterConfig): boolean {
   if (member.started === true || member.clientUrls.length > 0) return true;
@@ -95,7 +104,7 @@ export function peerUrlsOf({ peerUrls, peerAddress }: ConfiguredMember): readonl
   return peerUrls ?? [`http://${peerAddress.host}:${peerAddress.port}`];
 }
 
-/** The one of `members` that has a peer URL of `configured`. */
+/** Returns the member that shares a peer URL with `configured`. */
 export function findByPeerUrl(
   members: readonly ClusterMember[],
   configured: ConfiguredMember,
@@ -104,14 +113,14 @@ export function findByPeerUrl(
   return members.find(({ peerUrls }) => peerUrls.some((url) => urls.has(canonicalUrl(url))));
 }
 
-/** @throws AssertionError when two members share a name, or nobody has `name` */
+/** @throws AssertionError if two members have the same name, or none is called `name` */
 export function checkCluster(config: ClusterConfig, name: string): void {
   const names = new Set(config.members.map((member) => member.name));
   assert(names.size === config.members.length, 'two members of the cluster have the same name');
   assert(names.has(name), `member ${name} is not in the cluster's list`);
 }
 
-/** The founders as the cluster will know them. */
+/** Returns the initial membership for a configuration. */
 export function foundersOf(
   { token, members }: ClusterConfig,
   scheme: IdScheme = 'peer-urls',
@@ -130,19 +139,22 @@ export function foundersOf(
   });
 }
 
-/** The identity of the founder `name` of a new cluster. */
+/** Returns the identity of the founder `name` of a new cluster. */
 export function founderIdentity(config: ClusterConfig, name: string): DataIdentity {
   const { id } = must(foundersOf(config).find((founder) => founder.name === name));
   return { clusterId: clusterIdOf(config), memberId: id, name, configId: nameBasedClusterId(config) };
 }
 
-/** Where a member is reached: at the first of its peer URLs. */
+/**
+ * Returns how to connect to a member, using its first peer URL. Returns undefined if that is missing or
+ * invalid.
+ */
 export function peerOf({ peerUrls, user }: ClusterMember): Peer | undefined {
   const address = peerUrls[0] === undefined ? undefined : addressOf(peerUrls[0]);
   return address && { address, user };
 }
 
-/** The host and port of `http://host:port` or `https://[::1]:port`; undefined when it is not of that form. */
+/** Parses a URL such as `http://host:port` or `https://[::1]:port`. Returns undefined for any other form. */
 export function addressOf(url: string): Address | undefined {
   const found = /^https?:\/\/(?:\[([0-9a-fA-F:.]+)\]|([^/:[\]]+)):(\d{1,5})\/?$/.exec(url);
   if (found === null || Number(found[3]) > 65_535) return undefined;

@@ -10,17 +10,17 @@ export interface ConfChangesOptions {
   readonly propose: (change: ConfChange) => 'accepted' | 'dropped';
 }
 
-/** The membership changes of this member's clients between proposing and applying. */
+/** Tracks the membership changes that this member has proposed until they are applied. */
 export class ConfChanges {
   readonly #options: ConfChangesOptions;
-  /** By what they do: the same change twice at once is one. */
+  /** Pending changes, keyed by change type and member ID. */
   readonly #pending = new Map<string, Done<void>>();
 
   constructor(options: ConfChangesOptions) {
     this.#options = options;
   }
 
-  /** Resolves when the change is applied here. @throws EtcdError */
+  /** Proposes a change and resolves once it has been applied locally. @throws EtcdError */
   propose(change: ConfChange): Promise<void> {
     const { clock, hasLeader, propose, timeoutMillis } = this.#options;
     return new Promise((resolve, reject) => {
@@ -39,12 +39,16 @@ export class ConfChanges {
         },
       });
       if (propose(change) === 'accepted') return;
-      // Dropped while another change is under way: etcd lets the client wait for its time-out; saying so at once is kinder.
+      // Raft drops a change while another is in progress. etcd lets the client time out, but this fails
+      // immediately.
       this.applied(change, hasLeader() ? tooManyRequestsError() : noLeaderError());
     });
   }
 
-  /** The change was applied, or had become invalid when its turn came. */
+  /**
+   * Completes a pending change. `rejection` is set if the change was dropped, or had become invalid at apply
+   * time.
+   */
   applied(change: ConfChange, refusal?: EtcdError): void {
     const name = nameOf(change);
     const done = this.#pending.get(name);

@@ -10,7 +10,10 @@ import { isClusterIntroduction } from '../peer/message-validation.ts';
 import { peerProtocol, type ClusterIntroduction, type MembersQuestion } from '../peer/protocol.ts';
 
 const answerMillisMax = 5000;
-/** How long a joining member asks around: long for members that are down, briefly once one has answered that it knows of nobody. */
+/**
+ * The retry limits of a joining member. It retries for long while peers are down, but gives up sooner once
+ * they respond and do not list it.
+ */
 const retryMillis = 500;
 const attemptsMax = 120;
 const unknownMax = 10;
@@ -117,7 +120,7 @@ export async function queryFounders(
   return undefined;
 }
 
-/** The error for a member without log entries that `peer` knows as started. */
+/** Returns the error for a member without log entries that `peer` knows as started. */
 export function startedBefore(
   directory: string,
   name: string,
@@ -127,7 +130,11 @@ export function startedBefore(
   return new LostDataError(directory, { memberId, name }, `member ${peer} reports that it has run before`);
 }
 
-/** Asks the member at `address` who is in its cluster. @throws NetworkError, or an Error that says what was answered */
+/**
+ * Queries the member at `address` for its cluster's membership.
+ *
+ * @throws NetworkError, or an Error if the response is missing or invalid
+ */
 export async function askMembers(platform: Platform, address: Address): Promise<ClusterIntroduction> {
   const answer = deferred<ClusterIntroduction>();
   const link = await platform.network.links.connect(address, {

@@ -6,36 +6,39 @@ import type { Backend } from '../../mvcc/backend.ts';
 import type { ConfChange } from '../../raft/types.ts';
 import { compareMembers, memberId, type MemberId } from '../../raft/types.ts';
 
-/** A member of the cluster as everybody knows it (etcd's membership.Member). */
+/** The replicated record of a cluster member (etcd's membership.Member). */
 export interface ClusterMember {
   readonly id: MemberId;
-  /** Empty until the member has started and said it. */
+  /** Empty until the member has started and published its attributes. */
   readonly name: string;
   readonly peerUrls: readonly string[];
-  /** Empty until the member has started and said them. */
+  /** Empty until the member has started and published its attributes. */
   readonly clientUrls: readonly string[];
   readonly learner: boolean;
   /** Set once the member has published its attributes. Older releases do not set it; see `hasStarted`. */
   readonly started?: true;
-  /** The user its certificate names; a link that claims to be this member must show it. Absent: nobody is asked. */
+  /**
+   * The user that this member's certificate must name on peer links. If absent, the member is not
+   * authenticated.
+   */
   readonly user?: string;
 }
 
-/** Whether the cluster is on its way to an older version, and which. */
+/** Whether a downgrade is in progress, and its target version. */
 export interface Downgrade {
   readonly enabled: boolean;
   readonly targetVersion: string;
 }
 
-/** What a membership change carries besides its raft part: the context of a conf-change entry. */
+/** The context of a conf-change entry: the part of a membership change that Raft does not interpret. */
 interface ChangeContext {
   readonly peerUrls: readonly string[];
   readonly user?: string;
-  /** A learner becomes a voter: nothing else of it changes. */
+  /** Set if the change only promotes a learner to a voter. */
   readonly promote?: boolean;
 }
 
-/** Why a membership change is refused; etcd's sentences are in errors.ts. */
+/** The reasons for rejecting a membership change. errors.ts maps them to etcd's messages. */
 export type MembershipError =
   | 'member-exists'
   | 'peer-url-exists'
@@ -51,8 +54,8 @@ const downgradeName = 'cluster/downgrade';
 const noDowngrade: Downgrade = { enabled: false, targetVersion: '' };
 
 /**
- * Who is in the cluster, as of the applied index (etcd's RaftCluster). Part of the replicated state: it changes only
- * when an entry is applied, and is durable together with the applied index.
+ * The cluster's membership as of the applied index (etcd's RaftCluster). It is part of the replicated state:
+ * it changes only when an entry is applied, and becomes durable together with the applied index.
  */
 export class Membership {
   readonly #backend: Backend;
@@ -77,7 +80,7 @@ export class Membership {
       downgrade === undefined ? noDowngrade : (JSON.parse(decodeUtf8(downgrade)) as Downgrade);
   }
 
-  /** In id order. */
+  /** Returns the members, ordered by ID. */
   members(): readonly ClusterMember[] {
     return [...this.#members.values()].toSorted((a, b) => compareMembers(a.id, b.id));
   }
@@ -90,7 +93,7 @@ export class Membership {
     return this.#removed.has(id);
   }
 
-  /** The version that all members can speak; undefined while undecided. */
+  /** The version that all members support. Undefined until it has been decided. */
   get version(): string | undefined {
     return this.#version;
   }
@@ -99,13 +102,16 @@ export class Membership {
     return this.#downgrade;
   }
 
-  /** The founders, before the first entry. */
+  /** Records the founders, before the first entry is applied. */
   found(members: readonly ClusterMember[]): void {
     assert(this.#members.size === 0, 'a cluster is founded once');
     for (const member of members) this.#set(member);
   }
 
-  /** Whether a change would be valid now; proposed ones are checked here first, and again when they are applied. */
+  /**
+   * Validates a change against the current membership. A change is validated when proposed and again when
+   * applied.
+   */
   check(change: ConfChange): Result<void, MembershipError> {
     const { type, member: id } = change;
     const known = this.#members.get(id);
@@ -121,7 +127,7 @@ export class Membership {
     return ok(undefined);
   }
 
-  /** Applies a change that `check` found valid. */
+  /** Applies a change that has passed `check`. */
   apply(change: ConfChange): void {
     const { type, member: id } = change;
     if (type === 'remove') {
@@ -139,7 +145,7 @@ export class Membership {
     }
   }
 
-  /** Whether `peerUrls` could become those of `id`. */
+  /** Validates a change of the peer URLs of member `id`. */
   checkUpdate(id: MemberId, peerUrls: readonly string[]): Result<void, MembershipError> {
     if (this.#removed.has(id)) return err('member-removed');
     if (!this.#members.has(id)) return err('member-not-found');
@@ -151,7 +157,7 @@ export class Membership {
     if (member !== undefined) this.#set({ ...member, peerUrls });
   }
 
-  /** What a member tells of itself; nothing when it was removed meanwhile. */
+  /** Records a member's published attributes. Does nothing if the member has been removed. */
   setAttributes(id: MemberId, name: string, clientUrls: readonly string[]): void {
     const member = this.#members.get(id);
     if (member !== undefined) this.#set({ ...member, name, clientUrls, started: true });
@@ -179,7 +185,7 @@ export class Membership {
   }
 }
 
-/** The change that adds a member. */
+/** Returns the conf change that adds a member. */
 export function addMember(
   id: MemberId,
   { peerUrls, learner, user }: { peerUrls: readonly string[]; learner: boolean; user?: string | undefined },

@@ -7,22 +7,22 @@ import type { ClusterMember } from './membership.ts';
 export interface IntroductionsOptions {
   readonly platform: Platform;
   readonly clusterId: string;
-  /** Whom the others told of before this life's log says who is there. */
+  /** The members that peers reported at startup, before the local log had any membership. */
   readonly first: readonly ClusterMember[];
-  /** The members that this member's own log knows. */
+  /** Returns the members according to the local log. */
   readonly known: () => readonly ClusterMember[];
   readonly isRemoved: (id: MemberId) => boolean;
-  /** There are more now. */
+  /** Called when a new member has been discovered. */
   readonly changed: () => void;
 }
 
-/** One who is asked for again and again is looked up so often. */
+/** The minimum interval between two lookups. */
 const lookUpEveryMillis = 1000;
 
 /**
- * Members that others have told of. A member whose log lags has not heard of one that joined since, and that one may lead by now:
- * turned away for ever, it could never bring the log up to date. So the members that are known are asked about a stranger,
- * and one that they know is let in.
+ * Discovers members that the local log does not list yet. A lagging member may not know a peer that joined
+ * recently and has become the leader. If it kept rejecting that peer, its log could never catch up. So it
+ * queries the known members about an unknown peer, and accepts the peer if one of them lists it.
  */
 export class Introductions {
   readonly #options: IntroductionsOptions;
@@ -34,7 +34,10 @@ export class Introductions {
     for (const member of options.first) this.#told.set(member.id, member);
   }
 
-  /** Everybody known: as the log says, and as others say of those that it does not know. */
+  /**
+   * Returns the members in the local log, followed by the discovered ones that it neither lists nor has
+   * removed.
+   */
   members(): readonly ClusterMember[] {
     const { known, isRemoved } = this.#options;
     const own = known();
@@ -42,7 +45,7 @@ export class Introductions {
     return [...own, ...[...this.#told.values()].filter(({ id }) => !ids.has(id) && !isRemoved(id))];
   }
 
-  /** A member that nobody here knows has called. */
+  /** Starts a lookup of an unknown member that has connected, unless one was started recently. */
   lookUp(stranger: MemberId): void {
     const { platform } = this.#options;
     const now = platform.clock.monotonicMillis();
@@ -66,7 +69,7 @@ export class Introductions {
         changed();
         return;
       } catch (error) {
-        // Down, cut off, or no member at all: the next one may know.
+        // This peer is down, unreachable or not a member. Try the next one.
         platform.logger.debug('cannot ask about a member', { by: member.id, error: String(error) });
       }
     }

@@ -6,10 +6,11 @@ const retryMillis = 1000;
 const leaderPollMillis = 10;
 
 /**
- * Until the log has told the others what this member is called and where its clients find it, in this life or an earlier one, and
- * until this member has all that was committed before: what it told in an earlier life may be newer than what it kept of it.
+ * Publishes this member's name and client URLs through the log, unless an earlier run already did. Also waits
+ * until the member has applied everything committed so far, because before a restart it may have served data
+ * that is newer than what its backend persisted.
  *
- * @returns false when the member has stopped before
+ * @returns false if the member stopped first
  */
 export async function publish(
   member: EtcdServer,
@@ -23,7 +24,8 @@ export async function publish(
       continue;
     }
     try {
-      // A member that has just joined may have no link to the leader yet. A read that is lost is soon asked again; a proposal is not.
+      // A member that has just joined may have no link to the leader yet. Read first, because a lost read is
+      // retried quickly and a lost proposal is not.
       await member.linearizableRead();
       const known = member.members().find(({ id }) => id === member.id);
       if (known?.started !== true || known.name !== member.name || !sameTexts(known.clientUrls, clientUrls))

@@ -2,44 +2,51 @@ import type { MemberId } from '../../raft/types.ts';
 import { notEnoughStartedMembersError, unhealthyError, type EtcdError } from '../errors.ts';
 import type { ClusterMember } from './membership.ts';
 
-/** What this member sees of its cluster. */
+/** This member's view of the cluster's health. */
 export interface ClusterHealth {
   readonly voters: readonly ClusterMember[];
   readonly self: MemberId;
   readonly nowMillis: number;
-  /** Since when a link to the member stands; undefined while there is none. */
+  /** Returns when the current link to the member was established, or undefined if there is none. */
   readonly connectedSinceMillis: (member: MemberId) => number | undefined;
-  /** A link counts when it has stood for so long. */
+  /** How long a member must have been connected to count as healthy. */
   readonly healthyLinkMillis: number;
 }
 
 /**
- * What strict reconfiguration has against a change (etcd's mayAddMember, mayPromoteMember, mayRemoveMember,
- * --strict-reconfig-check): with what is up now, the cluster after the change must have a quorum.
+ * Returns the error if adding a member would be unsafe. The checks in this file implement
+ * --strict-reconfig-check (etcd's mayAddMember, mayPromoteMember and mayRemoveMember): the members that are
+ * up now must form a quorum after the change.
  */
 export function checkAddition(health: ClusterHealth, addsVoter: boolean): EtcdError | undefined {
   const { voters } = health;
   if (addsVoter) {
     const started = voters.filter(isStarted).length;
-    // The first member of a cluster of one may add a second: whoever asks for that knows what it does.
+    // A single-member cluster may add a second voter, because it has no other way to grow.
     const second = voters.length === 1 && started === 1;
     if (!second && started < majorityOf(voters.length + 1)) return notEnoughStartedMembersError();
   }
   return connectedCount(health) < voters.length ? unhealthyError() : undefined;
 }
 
-/** A learner that has caught up runs, and may stand in for a voter that is down: links do not matter. */
+/**
+ * Returns the error if a promotion would be unsafe. Connectivity is ignored, because a learner that has
+ * caught up is running and may replace a voter that is down.
+ */
 export function checkPromotion({ voters }: ClusterHealth): EtcdError | undefined {
   const started = voters.filter(isStarted).length + 1;
   return started < majorityOf(voters.length + 1) ? notEnoughStartedMembersError() : undefined;
 }
 
-/** Of a voter, or of one that nobody knows, which etcd looks for last. */
+/**
+ * Returns the error if removing a voter would be unsafe. As in etcd, an unknown ID gets this check before it
+ * is reported as not found.
+ */
 export function checkRemoval(health: ClusterHealth, removed: MemberId): EtcdError | undefined {
   const { voters } = health;
   const left = voters.filter(({ id }) => id !== removed);
   if (left.filter(isStarted).length < majorityOf(left.length)) return notEnoughStartedMembersError();
-  // One that is down is missed by nobody.
+  // Removing a member that is down cannot lose the quorum.
   if (removed !== health.self && health.connectedSinceMillis(removed) === undefined) return undefined;
   const active = connectedCount(health);
   return active - 1 < majorityOf(left.length) ? unhealthyError() : undefined;

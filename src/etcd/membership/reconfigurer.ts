@@ -7,7 +7,7 @@ import type { EtcdServer } from '../member/etcd-server.ts';
 import { addMember, promoteMember, removeMember, type ClusterMember, type Membership } from './membership.ts';
 import { checkAddition, checkPromotion, checkRemoval, type ClusterHealth } from './quorum-checks.ts';
 
-/** A learner is promoted when it has this share of the leader's log (etcd's readyPercent). */
+/** The fraction of the leader's log that a learner needs for promotion (etcd's readyPercent). */
 const readyShare = 0.9;
 
 export interface ReconfigurerOptions {
@@ -17,13 +17,15 @@ export interface ReconfigurerOptions {
   readonly strict: boolean;
   readonly healthyLinkMillis: number;
   readonly connectedSinceMillis: (member: MemberId) => number | undefined;
-  /** How far a member's log is known to match; only the leader knows. */
+  /** Returns a member's match index. Only the leader knows it. */
   readonly matchOf: (member: MemberId) => number;
-  /** Puts a change into the log; resolves when it is applied here. @throws EtcdError */
+  /** Proposes a change and resolves once it has been applied locally. @throws EtcdError */
   readonly propose: (change: ConfChange) => Promise<void>;
 }
 
-/** Changes of who is in the cluster, as clients ask for them: looks at what is allowed, then proposes. All throw EtcdError. */
+/**
+ * Validates and proposes the membership changes that clients request. All methods reject with an EtcdError.
+ */
 export class Reconfigurer {
   readonly #options: ReconfigurerOptions;
 
@@ -33,8 +35,8 @@ export class Reconfigurer {
 
   async add(peerUrls: readonly string[], learner: boolean, user?: string): Promise<ClusterMember> {
     const { member, membership, learnersMax } = this.#options;
-    // The cluster's health comes first, before a quorum is asked that there may not be; etcd looks at the rest when it applies
-    // the change.
+    // Health is checked first, because the linearizable read needs a quorum that may not exist. etcd makes
+    // the remaining checks at apply time.
     this.#check((health) => checkAddition(health, !learner));
     await member.linearizableRead();
     const id = joiningMemberId(peerUrls, toHex(member.platform.random.bytes(8)));
@@ -54,7 +56,7 @@ export class Reconfigurer {
     await this.#propose(removeMember(id));
   }
 
-  /** At the leader, who knows how far the learner is. */
+  /** Promotes a learner. Must run on the leader, which knows the learner's progress. */
   async promote(id: MemberId): Promise<void> {
     const { member, matchOf, membership } = this.#options;
     const change = promoteMember(id);

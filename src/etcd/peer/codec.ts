@@ -3,8 +3,8 @@ import type { Message, MsgApp, MsgProp } from '../../raft/messages.ts';
 import type { Entry, Index, Term } from '../../raft/types.ts';
 
 /**
- * Raft's messages as they cross a link. Entries are most of what members tell each other, and an object per entry, with its
- * names, would cost more than the entry: they travel as one flat list. Their indexes follow from the message.
+ * A Raft message in wire form. Entries are most of the peer traffic, and an object with named fields would be
+ * larger than a typical entry, so they are sent as one flat list. Their indexes are derived from the message.
  */
 export type PackedMessage =
   | Exclude<Message, MsgApp | MsgProp>
@@ -53,14 +53,16 @@ export function unpackMessage(packed: PackedMessage): Message {
   return packed;
 }
 
-/** One that only tells the commit index is the same in both forms. */
+/** Reports whether a MsgApp has no entries. Its packed and unpacked forms are then the same. */
 function isEmpty<T extends { readonly entries: readonly unknown[] }>(
   append: T,
 ): append is T & { readonly entries: readonly never[] } {
   return append.entries.length === 0;
 }
 
-/** Field by field: a spread of every append showed in the dock's profile. */
+/**
+ * Copies a MsgApp field by field, because a spread on this path was measurable in the simulator's profile.
+ */
 function appendWith<T>(
   { type, from, to, term, index, logTerm, commit }: Omit<MsgApp, 'entries'>,
   entries: T,

@@ -2,8 +2,8 @@ import type { Message } from '../../raft/messages.ts';
 import type { ClusterIntroduction, PeerMessage, TransferMessage, Wire } from './protocol.ts';
 
 /**
- * What comes over a link is anything until it is looked at: the shapes of what members say to each other. Members are trusted
- * to mean what they say; a link that brings something else is closed, and takes no process with it.
+ * A predicate for one field of a peer message. Members are trusted to send truthful values, so only shapes
+ * are validated. A malformed message closes its link instead of crashing the process.
  */
 type Check = (value: unknown) => boolean;
 type Shape = readonly (readonly [field: string, check: Check])[];
@@ -20,7 +20,7 @@ const maybe =
   (value) =>
     value === undefined || check(value);
 
-/** A flat list, as peer-codec.ts makes it: `checks` again and again. */
+/** Checks a flat list as codec.ts builds it, applying `checks` cyclically. */
 const repeated =
   (...checks: readonly Check[]): Check =>
   (value) =>
@@ -33,8 +33,8 @@ const appended = repeated(count, count, bytes);
 const envelope = { from: text, to: text, term: count };
 
 /**
- * Spelled out, where the others are tables: each message of a cluster comes by here, and a field that is read by a name out of a
- * table costs several times as much.
+ * Validates a Raft message. Unlike the other messages it does not use a table, because this is the hot path
+ * and a lookup by a dynamic field name costs several times as much.
  */
 function isRaftMessage(message: Unchecked<Message>): boolean {
   if (!text(message.from) || !text(message.to) || !count(message.term)) return false;
@@ -67,7 +67,7 @@ function isRaftMessage(message: Unchecked<Message>): boolean {
       return text(message.transferee);
     case 'MsgTimeoutNow':
       return true;
-    // MsgSnap, too: it travels on a link of its own (snapshot-transfer.ts).
+    // This includes MsgSnap, which has a link of its own (snapshot-transfer.ts).
     default:
       return false;
   }

@@ -2,7 +2,7 @@ import type { LinkMeter } from '../../platform/links.ts';
 import type { MemberId } from '../../raft/types.ts';
 import { Counter, exponentialBounds, HistogramFamily, type Metrics } from '../../base/metrics.ts';
 
-/** What goes between a member and one other. */
+/** The metrics of the traffic with one peer. */
 export class PeerMeter implements LinkMeter {
   readonly sentBytes = new Counter();
   readonly receivedBytes = new Counter();
@@ -30,7 +30,7 @@ export class PeerMeter implements LinkMeter {
   }
 }
 
-/** Of all other members that there have been in this life. */
+/** The metrics of every peer that this process has known. */
 export class PeerMeters {
   readonly #meters = new Map<MemberId, PeerMeter>();
   readonly #roundTripSeconds = new HistogramFamily(['To'], exponentialBounds(0.0001, 2, 16));
@@ -45,7 +45,9 @@ export class PeerMeters {
     return meter;
   }
 
-  /** Tells of everything under etcd's names. `connected`: whether a link to that member stands. */
+  /**
+   * Registers the metrics under etcd's names. `connected` reports whether a link to a member is established.
+   */
   addTo(metrics: Metrics, self: MemberId, connected: (member: MemberId) => boolean): void {
     const counters: readonly (readonly [name: string, help: string, 'To' | 'From', keyof PeerMeter])[] = [
       ['etcd_network_peer_sent_bytes_total', 'The total number of bytes sent to peers.', 'To', 'sentBytes'],
