@@ -151,7 +151,7 @@ export class MemberWatch implements Watch {
   }
 
   #enqueue(step: Step): void {
-    assert(!this.#closed, 'a closed watch delivers nothing');
+    assert(!this.#closed, 'closed watch must not deliver events');
     this.#undelivered.push(step);
     if (this.#delivering) return;
     this.#delivering = true;

@@ -27,7 +27,7 @@ export function isOlder(a: string, b: string): boolean {
  */
 export function releaseProblem(release: string, version: string | undefined): string | undefined {
   return version !== undefined && isOlder(release, version)
-    ? `this is release ${release}, and the cluster has gone on to version ${version}: start a newer release, or have the cluster downgraded before with \`etcdctl downgrade enable\``
+    ? `release ${release} is older than the cluster version ${version}: start a newer release, or first downgrade the cluster with \`etcdctl downgrade enable\``
     : undefined;
 }
 
@@ -40,7 +40,7 @@ export function decideVersion(
   { version, downgrade }: { readonly version: string | undefined; readonly downgrade: Downgrade },
   releases: readonly (string | undefined)[],
 ): Request | undefined {
-  assert(releases.length > 0, 'a leader has a member: itself');
+  assert(releases.length > 0, 'cluster must have at least one member');
   if (!releases.every((release) => release !== undefined)) return undefined;
   const { enabled, targetVersion } = downgrade;
   if (enabled) {

@@ -116,8 +116,8 @@ export function findByPeerUrl(
 /** @throws AssertionError if two members have the same name, or none is called `name` */
 export function checkCluster(config: ClusterConfig, name: string): void {
   const names = new Set(config.members.map((member) => member.name));
-  assert(names.size === config.members.length, 'two members of the cluster have the same name');
-  assert(names.has(name), `member ${name} is not in the cluster's list`);
+  assert(names.size === config.members.length, 'cluster configuration has duplicate member names');
+  assert(names.has(name), `member ${name} is not in the cluster configuration`);
 }
 
 /** Returns the initial membership for a configuration. */

@@ -47,10 +47,10 @@ export async function findCluster(
     );
   }
   const urls = peerUrlsOf(own);
-  let reason = 'no other member is named';
+  let reason = 'no other member is configured';
   let lost: LostDataError | undefined;
   let rejectAtMillis: number | undefined;
-  platform.logger.info('asks the others who is in the cluster', { name, peerUrls: urls.join(' ') });
+  platform.logger.info('querying peers for cluster membership', { name, peerUrls: urls.join(' ') });
   for (let attempt = 0, unknown = 0; attempt < attemptsMax && unknown < unknownMax; attempt++) {
     let answered = false;
     for (const other of cluster.members) {
@@ -59,7 +59,7 @@ export async function findCluster(
         const introduction = await askMembers(platform, other.peerAddress);
         answered = true;
         const self = findByPeerUrl(introduction.members, own);
-        if (self === undefined) reason = `${other.name} knows no member at ${urls.join(', ')}`;
+        if (self === undefined) reason = `${other.name} has no member with peer URL ${urls.join(', ')}`;
         // Not final yet: a lagging peer may still list a removed predecessor at this URL.
         else if (hasStarted(self, cluster)) lost = startedBefore(directory, name, self.id, other.name);
         else if (self.id !== lost?.memberId) return { ...introduction, memberId: self.id };
@@ -78,7 +78,7 @@ export async function findCluster(
   throw (
     lost ??
     new DataDirectoryError(
-      `${name} cannot join: ${reason}; announce it first with \`etcdctl member add\`, and name its peer URL as it was announced`,
+      `${name} cannot join: ${reason}; add it first with \`etcdctl member add\`, and start it with the same peer URL`,
     )
   );
 }
@@ -142,10 +142,10 @@ export async function askMembers(platform: Platform, address: Address): Promise<
       if (isClusterIntroduction(message)) answer.resolve(message);
       else answer.reject(new Error('the response is not a list of members'));
     },
-    closed: (reason) => answer.reject(new Error(`no answer: ${reason}`)),
+    closed: (reason) => answer.reject(new Error(`no response: ${reason}`)),
   });
   const timer = platform.clock.setTimer(answerMillisMax, () =>
-    answer.reject(new Error(`no answer within ${answerMillisMax} ms`)),
+    answer.reject(new Error(`no response within ${answerMillisMax} ms`)),
   );
   try {
     link.send({ type: 'members', protocol: peerProtocol } satisfies MembersQuestion);

@@ -64,13 +64,16 @@ export class Introductions {
         if (introduction.clusterId !== clusterId) continue;
         const found = introduction.members.find(({ id }) => id === stranger);
         if (found === undefined || isRemoved(stranger)) continue;
-        platform.logger.info('another member knows the one that called', { member: stranger, by: member.id });
+        platform.logger.info('discovered member through a peer', { member: stranger, by: member.id });
         this.#told.set(stranger, found);
         changed();
         return;
       } catch (error) {
         // This peer is down, unreachable or not a member. Try the next one.
-        platform.logger.debug('cannot ask about a member', { by: member.id, error: String(error) });
+        platform.logger.debug('failed to query peer about an unknown member', {
+          by: member.id,
+          error: String(error),
+        });
       }
     }
   }

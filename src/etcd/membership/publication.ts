@@ -38,7 +38,7 @@ export async function publish(
       return true;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
-      logger.debug('not published yet', { error: error.message });
+      logger.debug('failed to publish member attributes, retrying', { error: error.message });
       await clock.sleep(retryMillis);
     }
   }

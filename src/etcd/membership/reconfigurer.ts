@@ -46,7 +46,7 @@ export class Reconfigurer {
     const learners = member.members().filter((one) => one.learner).length;
     if (learner && learners >= learnersMax) throw fromMembershipError('too-many-learners');
     await this.#propose(change);
-    return must(membership().get(id), 'a change that was applied shows');
+    return must(membership().get(id), 'added member must be in the membership');
   }
 
   async remove(id: MemberId): Promise<void> {
