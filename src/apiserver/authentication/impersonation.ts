@@ -159,13 +159,13 @@ export class Impersonation {
   /** Requires all of the permissions. If there are many, the wildcard permission `any` is sufficient. */
   async #requireAll(checks: readonly Attributes[], any: Attributes | undefined): Promise<void> {
     if (any !== undefined && checks.length >= manyNames) {
-      if ((await this.#authorization.refusalOf(any)) === undefined) return;
+      if ((await this.#authorization.denialOf(any)) === undefined) return;
     }
     for (const check of checks) await this.#require(check);
   }
 
   async #require(check: Attributes): Promise<void> {
-    const denial = await this.#authorization.refusalOf(check);
+    const denial = await this.#authorization.denialOf(check);
     if (denial !== undefined) throw denial;
   }
 }

@@ -6,7 +6,7 @@ import type { RegistryLookup } from '../registry/registry-lookup.ts';
 import type { RequestInfo } from '../requests/request-info.ts';
 import { aggregate } from './authorizer.ts';
 import type { Attributes, Authorizer, RulesOfUser, Verdict } from './authorizer.ts';
-import { authorizersOf } from './modes.ts';
+import { createAuthorizers } from './modes.ts';
 import type { AuthorizationMode } from './modes.ts';
 import { RuleResolver } from './rbac/rule-resolver.ts';
 import type { AuthorizationWebhook } from './webhook-authorizer.ts';
@@ -32,14 +32,14 @@ export class Authorization implements Authorizer {
   /** Creates the authorizers. Until this is called, every request is denied. */
   start(modes: readonly AuthorizationMode[], registries: RegistryLookup, webhook?: Authorizer): void {
     this.rules.start(registries);
-    this.#authorizers = authorizersOf(modes, this.rules, registries, webhook);
+    this.#authorizers = createAuthorizers(modes, this.rules, registries, webhook);
   }
 
   async authorize(attributes: Attributes): Promise<Verdict> {
     const reasons: string[] = [];
     for (const authorizer of this.#authorizers) {
-      const answer = authorizer.authorize(attributes);
-      const verdict = answer instanceof Promise ? await answer : answer;
+      const result = authorizer.authorize(attributes);
+      const verdict = result instanceof Promise ? await result : result;
       if (verdict.decision !== 'no-opinion') return verdict;
       if (verdict.reason !== '') reasons.push(verdict.reason);
     }
@@ -56,7 +56,7 @@ export class Authorization implements Authorizer {
   }
 
   /** Returns the Forbidden error for a request, or undefined if it is allowed. */
-  async refusalOf(attributes: Attributes): Promise<ApiError | undefined> {
+  async denialOf(attributes: Attributes): Promise<ApiError | undefined> {
     const { decision, reason } = await this.authorize(attributes);
     return decision === 'allow' ? undefined : forbiddenError(attributes, reason);
   }
@@ -93,14 +93,14 @@ export function attributesOf(user: User, info: RequestInfo): Attributes {
 /** Builds kube-apiserver's error (responsewriters.ForbiddenMessage). */
 export function forbiddenError(attributes: Attributes, reason: string): ApiError {
   const because = reason === '' ? '' : `: ${reason}`;
-  const who = `User "${attributes.user.name}" cannot`;
+  const subject = `User "${attributes.user.name}" cannot`;
   if (attributes.type === 'path') {
     const { verb, path } = attributes;
-    return forbiddenPath(`${who} ${verb} path "${path}"${because}`);
+    return forbiddenPath(`${subject} ${verb} path "${path}"${because}`);
   }
   const { verb, group, resource, subresource, namespace, name } = attributes;
   const full = subresource === '' ? resource : `${resource}/${subresource}`;
   const where = namespace === '' ? 'at the cluster scope' : `in the namespace "${namespace}"`;
   const what = `${verb} resource "${full}" in API group "${group}" ${where}`;
-  return forbidden({ group, resource }, name, `${who} ${what}${because}`);
+  return forbidden({ group, resource }, name, `${subject} ${what}${because}`);
 }

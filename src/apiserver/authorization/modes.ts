@@ -35,8 +35,8 @@ const alwaysDeny: Authorizer = {
 };
 
 /** Creates the authorizers for these modes, in order. `webhook` implements the `Webhook` mode. */
-export function authorizersOf(
-  asked: readonly AuthorizationMode[],
+export function createAuthorizers(
+  enabled: readonly AuthorizationMode[],
   rules: RuleResolver,
   registries: RegistryLookup,
   webhook?: Authorizer,
@@ -48,5 +48,5 @@ export function authorizersOf(
     RBAC: () => new RbacAuthorizer(rules),
     Webhook: () => must(webhook, 'the Webhook authorization mode requires a webhook'),
   };
-  return [privilegedGroup, ...asked.map((mode) => create[mode]())];
+  return [privilegedGroup, ...enabled.map((mode) => create[mode]())];
 }

@@ -19,19 +19,19 @@ export interface AuthorizationWebhook extends Webhook {
 export class WebhookAuthorizer implements Authorizer {
   readonly #platform: Platform;
   readonly #webhook: AuthorizationWebhook;
-  readonly #known: TimedCache<Verdict>;
+  readonly #cache: TimedCache<Verdict>;
 
   constructor(platform: Platform, webhook: AuthorizationWebhook) {
     this.#platform = platform;
     this.#webhook = webhook;
-    this.#known = new TimedCache(platform.clock);
+    this.#cache = new TimedCache(platform.clock);
   }
 
   async authorize(attributes: Attributes): Promise<Verdict> {
     const { version, authorizedTtlMillis, unauthorizedTtlMillis } = this.#webhook;
     const spec = specOf(attributes, version);
     const key = JSON.stringify(spec);
-    const known = this.#known.get(key);
+    const known = this.#cache.get(key);
     if (known !== undefined) return known;
     let status: JsonMap;
     try {
@@ -45,7 +45,7 @@ export class WebhookAuthorizer implements Authorizer {
     const { allowed, denied, reason } = status;
     const decision = denied === true ? 'deny' : allowed === true ? 'allow' : 'no-opinion';
     const verdict = { decision, reason: textOf(reason) } as const;
-    this.#known.set(key, verdict, decision === 'allow' ? authorizedTtlMillis : unauthorizedTtlMillis);
+    this.#cache.set(key, verdict, decision === 'allow' ? authorizedTtlMillis : unauthorizedTtlMillis);
     return verdict;
   }
 }

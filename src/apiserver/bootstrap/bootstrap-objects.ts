@@ -7,7 +7,7 @@ import type { Registries } from '../registry/registries.ts';
 import { ownWrites } from '../requests/write-options.ts';
 
 /** An object that the server creates at bootstrap if it does not exist. */
-export interface FirstObject {
+export interface BootstrapObject {
   /** The object's resource. If that is not served, the object is skipped. */
   readonly place: Pick<Resource, 'group' | 'version' | 'resource'>;
   readonly metadata: Partial<ObjectMeta> & { readonly name: string };
@@ -20,7 +20,7 @@ export interface FirstObject {
   missingIn?(existing: JsonMap): JsonMap | undefined;
 }
 
-export const namespaces: readonly FirstObject[] = [
+export const namespaces: readonly BootstrapObject[] = [
   'default',
   'kube-system',
   'kube-public',
@@ -31,7 +31,7 @@ export const namespaces: readonly FirstObject[] = [
   fields: {},
 }));
 
-export const priorityClasses: readonly FirstObject[] = [
+export const priorityClasses: readonly BootstrapObject[] = [
   {
     name: 'system-node-critical',
     value: 2_000_001_000,
@@ -50,7 +50,7 @@ export const priorityClasses: readonly FirstObject[] = [
 }));
 
 /** Returns the default ServiceCIDR. */
-export function serviceRange(cidrs: readonly string[]): FirstObject {
+export function serviceRange(cidrs: readonly string[]): BootstrapObject {
   return {
     place: { group: 'networking.k8s.io', version: 'v1', resource: 'servicecidrs' },
     metadata: { name: 'kubernetes' },
@@ -62,7 +62,7 @@ export function serviceRange(cidrs: readonly string[]): FirstObject {
  * Returns the `kubernetes` service. `address` is its cluster IP, and `port` is the port on which servers
  * listen.
  */
-export function apiService(address: string, port: number, nodePort?: number): FirstObject {
+export function apiService(address: string, port: number, nodePort?: number): BootstrapObject {
   return {
     place: { group: '', version: 'v1', resource: 'services' },
     metadata: {
@@ -93,7 +93,7 @@ export function apiService(address: string, port: number, nodePort?: number): Fi
 /** Creates or completes a bootstrap object. Rejects with EtcdError if the store is unavailable. */
 export async function ensureObject(
   registries: Registries,
-  { place, metadata, fields, missingIn }: FirstObject,
+  { place, metadata, fields, missingIn }: BootstrapObject,
 ): Promise<void> {
   const resource = registries.find(place.group, place.version, place.resource);
   if (resource === undefined) return;

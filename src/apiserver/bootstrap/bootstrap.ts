@@ -6,12 +6,12 @@ import { ensureRbacPolicy } from '../authorization/rbac/bootstrap/reconciliation
 import { flowControlObjects } from '../flow-control/default-objects.ts';
 import type { Registries } from '../registry/registries.ts';
 import { repairNodePorts } from '../services/port-repair.ts';
-import type { FirstObject } from './bootstrap-objects.ts';
+import type { BootstrapObject } from './bootstrap-objects.ts';
 import { ensureObject, namespaces, priorityClasses } from './bootstrap-objects.ts';
 
 export interface BootstrapOptions {
   /** Objects to create at bootstrap, in addition to those that every cluster has. */
-  readonly firstObjects?: readonly FirstObject[];
+  readonly firstObjects?: readonly BootstrapObject[];
   /** Called once all bootstrap objects exist. */
   readonly onBootstrapped?: () => void;
 }
@@ -26,11 +26,11 @@ export async function bootstrap(
   platform: Platform,
   etcd: EtcdClient,
   registries: Registries,
-  own: readonly FirstObject[],
+  own: readonly BootstrapObject[],
   signal: AbortSignal,
 ): Promise<boolean> {
   const { clock, logger } = platform;
-  const ensureAll = async (objects: readonly FirstObject[]): Promise<void> => {
+  const ensureAll = async (objects: readonly BootstrapObject[]): Promise<void> => {
     // Concurrent writes share the store's disk syncs.
     await Promise.all(objects.map((object) => ensureObject(registries, object)));
   };

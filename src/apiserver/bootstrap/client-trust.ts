@@ -1,7 +1,7 @@
 import { mapOf, textOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import type { RequestHeaderOptions } from '../authentication/request-header.ts';
-import type { FirstObject } from './bootstrap-objects.ts';
+import type { BootstrapObject } from './bootstrap-objects.ts';
 
 /**
  * Returns the ConfigMap kube-system/extension-apiserver-authentication, which publishes this server's client
@@ -11,7 +11,7 @@ import type { FirstObject } from './bootstrap-objects.ts';
 export function clientTrust(
   clientCa: string | undefined,
   proxies: RequestHeaderOptions | undefined,
-): FirstObject | undefined {
+): BootstrapObject | undefined {
   const data: Record<string, string> = {
     ...(clientCa !== undefined && { 'client-ca-file': clientCa }),
     ...(proxies !== undefined && {
@@ -30,28 +30,28 @@ export function clientTrust(
     place: { group: '', version: 'v1', resource: 'configmaps' },
     metadata: { name: 'extension-apiserver-authentication', namespace: 'kube-system' },
     fields: { data },
-    missingIn: ({ data: there }) => missingIn(mapOf(there), data),
+    missingIn: ({ data: existing }) => missingIn(mapOf(existing), data),
   };
 }
 
 /** Merges `data` into the existing data. Returns undefined if nothing is missing. */
-function missingIn(there: JsonMap, data: Readonly<Record<string, string>>): JsonMap | undefined {
+function missingIn(existing: JsonMap, data: Readonly<Record<string, string>>): JsonMap | undefined {
   const merged = Object.fromEntries(
-    Object.entries(data).map(([key, own]) => [key, union(key, textOf(there[key]), own)]),
+    Object.entries(data).map(([key, own]) => [key, union(key, textOf(existing[key]), own)]),
   );
-  const isMissing = Object.entries(merged).some(([key, text]) => there[key] !== text);
-  return isMissing ? { data: { ...there, ...merged } } : undefined;
+  const isMissing = Object.entries(merged).some(([key, text]) => existing[key] !== text);
+  return isMissing ? { data: { ...existing, ...merged } } : undefined;
 }
 
-function union(key: string, there: string, own: string): string {
-  if (there === '' || there === own) return own;
+function union(key: string, existing: string, own: string): string {
+  if (existing === '' || existing === own) return own;
   if (key.endsWith('-file')) {
-    const more = certificatesIn(own).filter((one) => !certificatesIn(there).includes(one));
-    return more.length === 0 ? there : `${[there.trimEnd(), ...more].join('\n')}\n`;
+    const more = certificatesIn(own).filter((one) => !certificatesIn(existing).includes(one));
+    return more.length === 0 ? existing : `${[existing.trimEnd(), ...more].join('\n')}\n`;
   }
-  const known = namesIn(there);
+  const known = namesIn(existing);
   const more = namesIn(own).filter((name) => !known.includes(name));
-  return more.length === 0 ? there : JSON.stringify([...known, ...more]);
+  return more.length === 0 ? existing : JSON.stringify([...known, ...more]);
 }
 
 function certificatesIn(pem: string): readonly string[] {

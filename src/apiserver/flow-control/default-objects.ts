@@ -1,5 +1,5 @@
 import type { JsonMap } from '../../api/formats/json.ts';
-import type { FirstObject } from '../bootstrap/bootstrap-objects.ts';
+import type { BootstrapObject } from '../bootstrap/bootstrap-objects.ts';
 
 const metadataOf = (name: string) => ({ name, annotations: { 'apf.kubernetes.io/autoupdate-spec': 'true' } });
 const place = (resource: string) =>
@@ -102,7 +102,7 @@ const schemas: readonly (readonly [
 ];
 
 /** The priority levels and flow schemas that every cluster has. */
-export const flowControlObjects: readonly FirstObject[] = [
+export const flowControlObjects: readonly BootstrapObject[] = [
   ...Object.entries(priorityLevels).map(([name, spec]) => ({
     place: place('prioritylevelconfigurations'),
     metadata: metadataOf(name),

@@ -4,7 +4,7 @@ import { isApiError } from '../../api/meta/status.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { Endpoints } from '../../api/types/service.ts';
 import type { Address } from '../../platform/network.ts';
-import type { FirstObject } from '../bootstrap/bootstrap-objects.ts';
+import type { BootstrapObject } from '../bootstrap/bootstrap-objects.ts';
 import { ensureObject } from '../bootstrap/bootstrap-objects.ts';
 import type { Registries } from '../registry/registries.ts';
 import { ownWrites } from '../requests/write-options.ts';
@@ -56,7 +56,7 @@ export class EndpointReconciler {
     }
   }
 
-  async #write(wanted: FirstObject): Promise<void> {
+  async #write(wanted: BootstrapObject): Promise<void> {
     const { group, version, resource: plural } = wanted.place;
     const resource = this.#registries.find(group, version, plural);
     if (resource === undefined) return;

@@ -227,7 +227,7 @@ export class ResourceCall {
   /** Who makes an object by a PUT or an apply must be allowed to create. Rejects with ApiError Forbidden. */
   async #requireCreation(): Promise<void> {
     const attributes = attributesOf(this.user, { ...this.info, verb: 'create' });
-    const refusal = await this.parts.authorization.refusalOf(attributes);
+    const refusal = await this.parts.authorization.denialOf(attributes);
     if (refusal !== undefined) throw refusal;
   }
 

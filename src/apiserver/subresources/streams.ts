@@ -111,7 +111,7 @@ function portsOf(query: URLSearchParams): readonly number[] {
 
 /** A WebSocket begins with a GET, and who may only read everything must not get a shell by it (as Kubernetes since 1.35). */
 export async function requireCreate({ parts, user, info }: ResourceCall): Promise<void> {
-  const refusal = await parts.authorization.refusalOf({ ...attributesOf(user, info), verb: 'create' });
+  const refusal = await parts.authorization.denialOf({ ...attributesOf(user, info), verb: 'create' });
   if (refusal !== undefined) throw refusal;
 }
 

@@ -1,7 +1,7 @@
 import { stringify } from 'yaml';
 
 import { localPathProvisioner } from '../../api/storage/binding.ts';
-import type { FirstObject } from '../../apiserver/bootstrap/bootstrap-objects.ts';
+import type { BootstrapObject } from '../../apiserver/bootstrap/bootstrap-objects.ts';
 import type { ServerConfig } from '../../host/supervisor/cluster-plan.ts';
 import { joinPath } from '../join/join-service.ts';
 import { serverJoinersGroup } from '../../host/server/join-tokens.ts';
@@ -13,7 +13,7 @@ const rbac = { group: 'rbac.authorization.k8s.io', version: 'v1', resource: 'clu
 type ClusterFacts = Pick<ServerConfig, 'apiListen' | 'serviceCidr' | 'failover' | 'volumesDirectory'>;
 
 /** `drydock:NAME`: the group has the role. Who removes one on purpose finds it again at the next start: bind the group to nothing instead. */
-function binding(name: string, group: string, role: string): FirstObject {
+function binding(name: string, group: string, role: string): BootstrapObject {
   const apiGroup = rbac.group;
   return {
     place: rbac,
@@ -26,7 +26,7 @@ function binding(name: string, group: string, role: string): FirstObject {
 }
 
 /** How a machine becomes a server: with a token for that it may ask for the cluster's keys. */
-const serving: readonly FirstObject[] = [
+const serving: readonly BootstrapObject[] = [
   {
     place: { ...rbac, resource: 'clusterroles' },
     metadata: { name: 'drydock:server-joiner' },
@@ -36,7 +36,7 @@ const serving: readonly FirstObject[] = [
 ];
 
 /** kube-controller-manager approves none of these, so Kubernetes has no role for it. */
-const servingApproval: readonly FirstObject[] = [
+const servingApproval: readonly BootstrapObject[] = [
   {
     place: { ...rbac, resource: 'clusterroles' },
     metadata: { name: 'drydock:kubelet-serving-approver' },
@@ -76,7 +76,7 @@ const servingApproval: readonly FirstObject[] = [
  * How a node gets a certificate of kube-proxy. The controller that approves it signs certificates of the same signer anyway: it can do
  * nothing that it could not before.
  */
-const proxying: readonly FirstObject[] = [
+const proxying: readonly BootstrapObject[] = [
   {
     place: { ...rbac, resource: 'clusterroles' },
     metadata: { name: 'drydock:node-proxy-client' },
@@ -109,16 +109,19 @@ const requests = 'system:certificates.k8s.io:certificatesigningrequests';
 const joiners = 'system:bootstrappers';
 
 /** How a machine becomes a node, as kubeadm sets it up: with a token it may ask for a node's certificate and gets it, and with that for its next one. */
-const joining: readonly FirstObject[] = [
+const joining: readonly BootstrapObject[] = [
   binding('node-bootstrapper', joiners, 'system:node-bootstrapper'),
   binding('node-approval', joiners, `${requests}:nodeclient`),
   binding('node-renewal', 'system:nodes', `${requests}:selfnodeclient`),
 ];
 
 /** What machines that have only a token may know before they trust anybody: where the API is, and who vouches for it. Signed by the controllers. */
-function clusterInfo({ apiListen, serviceCidr, failover }: ClusterFacts, ca: string): readonly FirstObject[] {
+function clusterInfo(
+  { apiListen, serviceCidr, failover }: ClusterFacts,
+  ca: string,
+): readonly BootstrapObject[] {
   const metadata = { name: 'cluster-info', namespace: 'kube-public' };
-  const of = (resource: string): FirstObject['place'] => ({ ...rbac, resource });
+  const of = (resource: string): BootstrapObject['place'] => ({ ...rbac, resource });
   const cluster = {
     server: apiUrl(apiListen),
     'certificate-authority-data': Buffer.from(ca).toString('base64'),
@@ -152,7 +155,7 @@ function clusterInfo({ apiListen, serviceCidr, failover }: ClusterFacts, ca: str
 }
 
 /** Agents read the kubelet serving CA, and so may any client that connects to kubelets. */
-const kubeletCaReaders: readonly FirstObject[] = [
+const kubeletCaReaders: readonly BootstrapObject[] = [
   {
     place: { ...rbac, resource: 'roles' },
     metadata: { name: 'drydock:kubelet-serving-ca-reader', namespace: kubeletCaConfigMap.namespace },
@@ -178,7 +181,7 @@ const kubeletCaReaders: readonly FirstObject[] = [
 ];
 
 /** The certificate approver reads Nodes, so that it can deny a second host the name of an existing node. */
-const nodeNameCheck: readonly FirstObject[] = [
+const nodeNameCheck: readonly BootstrapObject[] = [
   {
     place: { ...rbac, resource: 'clusterroles' },
     metadata: { name: 'drydock:node-name-checker' },
@@ -195,7 +198,7 @@ const nodeNameCheck: readonly FirstObject[] = [
 ];
 
 /** Claims that name no class get a folder on the node of their pod. */
-function localPathClass(path: string | undefined): FirstObject {
+function localPathClass(path: string | undefined): BootstrapObject {
   return {
     place: { group: 'storage.k8s.io', version: 'v1', resource: 'storageclasses' },
     metadata: {
@@ -212,7 +215,7 @@ function localPathClass(path: string | undefined): FirstObject {
 }
 
 /** What a cluster of `drydock server`s has from its first start on, beside what every API server makes. `ca`: its authority, in PEM. */
-export function clusterFirstObjects(server: ClusterFacts, ca: string): readonly FirstObject[] {
+export function clusterFirstObjects(server: ClusterFacts, ca: string): readonly BootstrapObject[] {
   return [
     ...joining,
     ...proxying,

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 
 import type { ApiServerOptions } from '../../apiserver/api-server.ts';
 import { clientTrust } from '../../apiserver/bootstrap/client-trust.ts';
-import type { FirstObject } from '../../apiserver/bootstrap/bootstrap-objects.ts';
+import type { BootstrapObject } from '../../apiserver/bootstrap/bootstrap-objects.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { SignCertificate } from '../../platform/credentials.ts';
 import type { Http } from '../../platform/http.ts';
@@ -20,7 +20,7 @@ import { createSigner } from './server-signer.ts';
 /** How a server authenticates kubelets, authenticates itself to aggregated API servers, and signs certificates. */
 export interface ServerTrust {
   readonly apiServer: Pick<ApiServerOptions, 'kubelets' | 'proxyClient'>;
-  readonly firstObjects: readonly FirstObject[];
+  readonly firstObjects: readonly BootstrapObject[];
   /** Undefined on a server without the key of the cluster CA. */
   readonly signCertificate: SignCertificate | undefined;
   readonly run: (signal: AbortSignal) => Promise<void>;

@@ -121,12 +121,12 @@ export class ServiceAccountTokens implements TokenAuthenticator {
     const claims = await this.keys.verify(token);
     if (claims === undefined) return undefined;
     const own = listOf(claims['aud']).map(textOf);
-    const meant = own.length === 0 ? this.audiences : own;
-    const common = meant.filter((audience) => audiences.includes(audience));
+    const tokenAudiences = own.length === 0 ? this.audiences : own;
+    const common = tokenAudiences.filter((audience) => audiences.includes(audience));
     if (common.length === 0) {
       const targets = quotedList(audiences);
       throw new InvalidToken(
-        `token audiences ${quotedList(meant)} is invalid for the target audiences ${targets}`,
+        `token audiences ${quotedList(tokenAudiences)} is invalid for the target audiences ${targets}`,
       );
     }
     const user =
@@ -145,7 +145,7 @@ export class ServiceAccountTokens implements TokenAuthenticator {
     const { namespace, serviceaccount, pod, secret, node } = mapOf(claims['kubernetes.io']);
     const account = await this.#account(textOf(namespace), mapOf(serviceaccount));
     for (const [kind, ref] of Object.entries({ secret, pod, ...(!isMap(pod) && { node }) })) {
-      if (isMap(ref)) await this.#mustBeThere(kind as Bound['kind'], textOf(namespace), ref);
+      if (isMap(ref)) await this.#checkBoundObject(kind as Bound['kind'], textOf(namespace), ref);
     }
     const extra = Object.entries({ pod, node }).flatMap(([kind, ref]) =>
       Object.entries(mapOf(ref)).map(
@@ -185,13 +185,13 @@ export class ServiceAccountTokens implements TokenAuthenticator {
       throw new InvalidToken(`service account ${namespace}/${textOf(name)} has been deleted`);
     }
     if (account.metadata.uid !== uid) {
-      const why = `service account UID (${account.metadata.uid}) does not match claim (${textOf(uid)})`;
-      throw new InvalidToken(why);
+      const message = `service account UID (${account.metadata.uid}) does not match claim (${textOf(uid)})`;
+      throw new InvalidToken(message);
     }
     return account;
   }
 
-  async #mustBeThere(kind: Bound['kind'], namespace: string, { name, uid }: JsonMap): Promise<void> {
+  async #checkBoundObject(kind: Bound['kind'], namespace: string, { name, uid }: JsonMap): Promise<void> {
     const place = kind === 'node' ? undefined : namespace;
     const object = await this.#objects.find(resourceOf[kind], place, textOf(name));
     if (object === undefined || this.#isGone(object)) {

@@ -23,13 +23,13 @@ export class WebhookTokens implements TokenAuthenticator {
   readonly #platform: Platform;
   readonly #webhook: TokenWebhook;
   readonly #own: readonly string[];
-  readonly #known: TimedCache<JsonMap>;
+  readonly #cache: TimedCache<JsonMap>;
 
   constructor(platform: Platform, webhook: TokenWebhook, own: readonly string[]) {
     this.#platform = platform;
     this.#webhook = webhook;
     this.#own = own;
-    this.#known = new TimedCache(platform.clock);
+    this.#cache = new TimedCache(platform.clock);
   }
 
   async authenticate(
@@ -37,8 +37,8 @@ export class WebhookTokens implements TokenAuthenticator {
     audiences: readonly string[] = this.#own,
   ): Promise<TokenHolder | undefined> {
     const { authenticated, user, audiences: given, error } = await this.#review(token, audiences);
-    const meant = listOf(given).length === 0 ? this.#own : listOf(given).map(textOf);
-    const common = audiences.filter((audience) => meant.includes(audience));
+    const tokenAudiences = listOf(given).length === 0 ? this.#own : listOf(given).map(textOf);
+    const common = audiences.filter((audience) => tokenAudiences.includes(audience));
     if (common.length === 0 && audiences.length > 0) return undefined;
     if (authenticated === true) return { user: userIn(mapOf(user)), audiences: common };
     if (textOf(error) !== '') throw new InvalidToken(textOf(error));
@@ -47,14 +47,14 @@ export class WebhookTokens implements TokenAuthenticator {
 
   async #review(token: string, audiences: readonly string[]): Promise<JsonMap> {
     const key = tokenKey(token, audiences);
-    const known = this.#known.get(key);
+    const known = this.#cache.get(key);
     if (known !== undefined) return known;
     const { version, ttlMillis } = this.#webhook;
     const spec = { token, ...(audiences.length > 0 && { audiences }) };
     try {
       const review = { kind: 'TokenReview', apiVersion: `authentication.k8s.io/${version}`, spec };
       const status = await askWebhook(this.#platform, this.#webhook, review);
-      this.#known.set(key, status, ttlMillis);
+      this.#cache.set(key, status, ttlMillis);
       return status;
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;

@@ -30,7 +30,7 @@ export class NodeGraph {
       mirrorCache(registries.of(resource), {
         reset: () => edges.clear(),
         changed(current, previous) {
-          if (name === 'pods' && isBoundAlike(current, previous)) return;
+          if (name === 'pods' && hasSameEdges(current, previous)) return;
           for (const [from, to] of previous === undefined ? [] : edgesOf(previous)) edges.remove(from, to);
           for (const [from, to] of current === undefined ? [] : edgesOf(current)) edges.add(from, to);
         },
@@ -42,7 +42,7 @@ export class NodeGraph {
     follow(['resource.k8s.io', 'v1', 'resourceslices'], this.#slices, namedNode('resourceslices'));
   }
 
-  concerns(node: string, resource: string, namespace: string, name: string): boolean {
+  isRelated(node: string, resource: string, namespace: string, name: string): boolean {
     const object = `${resource} ${namespace}/${name}`;
     return (
       [this.#pods, this.#attachments, this.#slices].some((edges) => edges.has(object, node)) ||
@@ -86,7 +86,7 @@ class Edges {
  * Reports whether a pod update leaves its edges unchanged. A bound pod's references change only through
  * generated resource claims and ephemeral containers.
  */
-function isBoundAlike(current: ApiObject | undefined, previous: ApiObject | undefined): boolean {
+function hasSameEdges(current: ApiObject | undefined, previous: ApiObject | undefined): boolean {
   const [after, before] = [current, previous].map((pod) => {
     const { spec, status } = mapOf(pod);
     const { resourceClaimStatuses, extendedResourceClaimStatus } = mapOf(status);

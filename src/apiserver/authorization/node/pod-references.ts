@@ -34,9 +34,9 @@ export function namedObjects(pod: Pod): readonly Reference[] {
     for (const { name } of volumeSecrets(volume)) add('secrets', name);
     for (const { secret } of sources) add('secrets', mapOf(secret)['name']);
     for (const { configMap } of [volume, ...sources]) add('configmaps', mapOf(configMap)['name']);
-    const madeForIt =
+    const ephemeralClaim =
       volume['ephemeral'] === undefined ? '' : `${pod.metadata.name}-${textOf(volume['name'])}`;
-    add('persistentvolumeclaims', mapOf(volume['persistentVolumeClaim'])['claimName'] ?? madeForIt);
+    add('persistentvolumeclaims', mapOf(volume['persistentVolumeClaim'])['claimName'] ?? ephemeralClaim);
   }
   const { resourceClaimStatuses, extendedResourceClaimStatus } = mapOf(status);
   for (const claim of [...maps(resourceClaims), ...maps(resourceClaimStatuses)]) {

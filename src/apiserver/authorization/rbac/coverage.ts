@@ -17,8 +17,8 @@ export function isTooWide(owned: readonly PolicyRule[], wanted: readonly PolicyR
   let count = 0;
   for (const rule of uncovered(owned, wanted)) {
     const { verbs, apiGroups = [], resources = [], resourceNames = [], nonResourceURLs = [] } = rule;
-    const things = apiGroups.length * resources.length * Math.max(resourceNames.length, 1);
-    count += verbs.length * (things + nonResourceURLs.length);
+    const targets = apiGroups.length * resources.length * Math.max(resourceNames.length, 1);
+    count += verbs.length * (targets + nonResourceURLs.length);
   }
   return count > simpleRulesMax;
 }
@@ -30,31 +30,31 @@ function uncovered(owned: readonly PolicyRule[], wanted: readonly PolicyRule[]):
 
 /** Merges rules that differ only in their verbs. */
 export function compactRules(simple: readonly PolicyRule[]): readonly PolicyRule[] {
-  const byThing = new Map<string, PolicyRule & { readonly verbs: string[] }>();
+  const byTarget = new Map<string, PolicyRule & { readonly verbs: string[] }>();
   for (const rule of simple) {
-    const { verbs, ...thing } = rule;
+    const { verbs, ...target } = rule;
     // Non-resource rules are not merged, as in kube-apiserver's message.
-    const key = JSON.stringify(rule.nonResourceURLs === undefined ? thing : rule);
-    const same = byThing.get(key);
-    if (same === undefined) byThing.set(key, { ...rule, verbs: [...verbs] });
+    const key = JSON.stringify(rule.nonResourceURLs === undefined ? target : rule);
+    const same = byTarget.get(key);
+    if (same === undefined) byTarget.set(key, { ...rule, verbs: [...verbs] });
     else same.verbs.push(...verbs);
   }
-  return [...byThing.values()];
+  return [...byTarget.values()];
 }
 
 /** Expands a rule into rules with one verb and either one resource (with at most one name) or one path. */
 function simpleRules(rule: PolicyRule): PolicyRule[] {
   const { verbs, apiGroups = [], resources = [], resourceNames = [], nonResourceURLs = [] } = rule;
   const names = resourceNames.length === 0 ? [undefined] : resourceNames.map((name) => [name]);
-  const things: readonly Omit<PolicyRule, 'verbs'>[] = apiGroups.flatMap((group) =>
+  const targets: readonly Omit<PolicyRule, 'verbs'>[] = apiGroups.flatMap((group) =>
     resources.map((resource) => ({ apiGroups: [group], resources: [resource] })),
   );
   return [
-    ...things.flatMap((thing) =>
+    ...targets.flatMap((target) =>
       verbs.flatMap((verb) =>
         names.map((name) => ({
           verbs: [verb],
-          ...thing,
+          ...target,
           ...(name !== undefined && { resourceNames: name }),
         })),
       ),

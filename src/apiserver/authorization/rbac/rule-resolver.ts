@@ -41,7 +41,7 @@ export interface Grants {
 }
 
 /** The maximum number of cached pairs of user and namespace. */
-const knownUsersMax = 10_000;
+const cachedUsersMax = 10_000;
 
 /**
  * Resolves the RBAC rules of users. Bindings are indexed by subject, and a user's rules in a namespace are
@@ -51,7 +51,7 @@ export class RuleResolver {
   readonly #roles = new Map<string, readonly PolicyRule[]>();
   /** Keyed by namespace ('' for cluster-wide), then subject, then binding name. */
   readonly #bindings = new Map<string, Map<string, Map<string, Binding>>>();
-  readonly #known = new Map<string, Grants>();
+  readonly #cache = new Map<string, Grants>();
 
   /** Starts watching roles and bindings. */
   start(registries: RegistryLookup): void {
@@ -59,13 +59,13 @@ export class RuleResolver {
       registries.of(must(registries.find(rbacGroup, 'v1', resource), () => `${resource} is not served`));
     for (const resource of ['roles', 'clusterroles']) {
       mirrorCache(registryOf(resource), {
-        reset: () => this.#forget(this.#roles, resource === 'roles'),
+        reset: () => this.#clear(this.#roles, resource === 'roles'),
         changed: (current, previous) => this.#setRole(current, previous),
       });
     }
     for (const resource of ['rolebindings', 'clusterrolebindings']) {
       mirrorCache(registryOf(resource), {
-        reset: () => this.#forget(this.#bindings, resource === 'rolebindings'),
+        reset: () => this.#clear(this.#bindings, resource === 'rolebindings'),
         changed: (current, previous) => this.#setBinding(current as Binding, previous as Binding),
       });
     }
@@ -74,12 +74,12 @@ export class RuleResolver {
   /** Returns the user's rules in `namespace`, or only the cluster-wide rules if it is ''. */
   grantsOf(user: User, namespace: string): Grants {
     const key = JSON.stringify([namespace, user.name, user.groups]);
-    const known = this.#known.get(key);
+    const known = this.#cache.get(key);
     if (known !== undefined) return known;
     const grants = this.#resolve(user, namespace);
     if (key.length > keyCharsMax) return grants;
-    if (this.#known.size >= knownUsersMax) this.#known.clear();
-    this.#known.set(key, grants);
+    if (this.#cache.size >= cachedUsersMax) this.#cache.clear();
+    this.#cache.set(key, grants);
     return grants;
   }
 
@@ -122,7 +122,7 @@ export class RuleResolver {
   }
 
   #setRole(current: ApiObject | undefined, previous: ApiObject | undefined): void {
-    this.#known.clear();
+    this.#cache.clear();
     const { namespace = '', name } = must(current ?? previous).metadata;
     const key = roleKey(namespace, name);
     if (current === undefined) this.#roles.delete(key);
@@ -130,7 +130,7 @@ export class RuleResolver {
   }
 
   #setBinding(current: Binding | undefined, previous: Binding | undefined): void {
-    this.#known.clear();
+    this.#cache.clear();
     const { namespace = '', name } = must(current ?? previous).metadata;
     const bySubject = this.#bindings.get(namespace) ?? new Map<string, Map<string, Binding>>();
     for (const subject of previous?.subjects ?? []) {
@@ -150,8 +150,8 @@ export class RuleResolver {
   }
 
   /** Removes either the namespaced or the cluster-scoped entries of `map`. */
-  #forget(map: Map<string, unknown>, isNamespaced: boolean): void {
-    this.#known.clear();
+  #clear(map: Map<string, unknown>, isNamespaced: boolean): void {
+    this.#cache.clear();
     for (const key of map.keys()) {
       const namespace = key.split('/', 1)[0]!;
       if ((namespace !== '') === isNamespaced) map.delete(key);
@@ -179,11 +179,11 @@ function subjectKey({ kind, name, namespace }: Subject, bindingNamespace: string
 
 function sourceOf({ kind, metadata, roleRef, subjects = [] }: Binding, user: User): string {
   const { name, namespace = '' } = metadata;
-  const his = subjectsOf(user);
-  const subject = must(subjects.find((one) => his.includes(subjectKey(one, namespace))));
+  const userSubjects = subjectsOf(user);
+  const subject = must(subjects.find((one) => userSubjects.includes(subjectKey(one, namespace))));
   const subjectName =
     subject.kind === 'ServiceAccount' ? `${subject.name}/${subject.namespace || namespace}` : subject.name;
-  const shown = (text: string): string => JSON.stringify(text);
+  const quoted = (text: string): string => JSON.stringify(text);
   const binding = namespace === '' ? name : `${name}/${namespace}`;
-  return `${kind} ${shown(binding)} of ${roleRef.kind} ${shown(roleRef.name)} to ${subject.kind} ${shown(subjectName)}`;
+  return `${kind} ${quoted(binding)} of ${roleRef.kind} ${quoted(roleRef.name)} to ${subject.kind} ${quoted(subjectName)}`;
 }

@@ -29,9 +29,9 @@ export async function ensureRbacPolicy(registries: Registries, random: Random): 
     return objects.map((object) => ({ registry, object }));
   });
   const start = random.integer(all.length);
-  const inTurn = [...all.slice(start), ...all.slice(0, start)];
-  for (let at = 0; at < inTurn.length; at += writesMax) {
-    const batch = inTurn.slice(at, at + writesMax);
+  const rotated = [...all.slice(start), ...all.slice(0, start)];
+  for (let at = 0; at < rotated.length; at += writesMax) {
+    const batch = rotated.slice(at, at + writesMax);
     await Promise.all(batch.map(({ registry, object }) => ensure(registry, object)));
   }
 }
@@ -65,7 +65,7 @@ export function reconciled(existing: ApiObject, expected: PolicyObject): ApiObje
   const rules = listOf(object['rules']) as readonly PolicyRule[];
   const missing = missingRules(rules, listOf(wanted['rules']) as readonly PolicyRule[]);
   const subjects = listOf(object['subjects']);
-  const strangers = listOf(wanted['subjects']).filter(
+  const missingSubjects = listOf(wanted['subjects']).filter(
     (one) => !subjects.some((each) => equalJson(each, one)),
   );
   const metadata = {
@@ -75,14 +75,18 @@ export function reconciled(existing: ApiObject, expected: PolicyObject): ApiObje
   };
   const aggregationRule = mapOf(wanted['aggregationRule']);
   const isAggregated = equalJson(mapOf(object['aggregationRule']), aggregationRule);
-  if (missing.length + strangers.length === 0 && isAggregated && equalJson(metadata, existing.metadata)) {
+  if (
+    missing.length + missingSubjects.length === 0 &&
+    isAggregated &&
+    equalJson(metadata, existing.metadata)
+  ) {
     return existing;
   }
   return {
     ...existing,
     metadata,
     ...(missing.length > 0 && { rules: [...rules, ...missing] }),
-    ...(strangers.length > 0 && { subjects: [...subjects, ...strangers] }),
+    ...(missingSubjects.length > 0 && { subjects: [...subjects, ...missingSubjects] }),
     ...(!isAggregated && { aggregationRule: wanted['aggregationRule'] }),
   } as ApiObject;
 }

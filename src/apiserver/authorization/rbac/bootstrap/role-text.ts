@@ -25,13 +25,13 @@ const verbsOf: Readonly<Record<string, string>> = {
 
 function ruleOf(line: string): PolicyRule {
   const text = line.trim() === 'events' ? 'create,patch,update core,events.k8s.io events' : line.trim();
-  const [verbWord = '', groups = '', things = '', names] = text.split(' ');
+  const [verbWord = '', groups = '', targets = '', names] = text.split(' ');
   const verbs = (verbsOf[verbWord] ?? verbWord).split(',');
-  if (groups === 'paths') return { verbs, nonResourceURLs: things.split(',') };
+  if (groups === 'paths') return { verbs, nonResourceURLs: targets.split(',') };
   return {
     verbs,
     apiGroups: groups.split(',').map((group) => (group === 'core' ? '' : group)),
-    resources: things.split(','),
+    resources: targets.split(','),
     ...(names !== undefined && { resourceNames: names.split(',') }),
   };
 }
