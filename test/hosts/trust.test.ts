@@ -156,7 +156,7 @@ describe('trust between hosts', { ...requires('test-hosts'), timeout: 3 * millis
     const started = [x, y].map((host) => host.start(process.execPath, [drydock, ...joinFlags('twin')]));
     const loser = await Promise.race(started.map((one, i) => one.exited.then(() => i)));
     expect(started[loser]!.output).toContain('node name "twin" is in use by another host');
-    await started[1 - loser]!.says('kubelet runs', millisMax);
+    await started[1 - loser]!.says('kubelet started', millisMax);
     await started[1 - loser]!.stop();
     if (loser === 0) [x, y] = [y, x];
     expect(existsSync(y.pathOf(`${agentData}/pki/host.crt`))).toBe(false);
