@@ -1,5 +1,5 @@
 import type { ApiObject, WatchEvent } from '../../src/api/types/meta.ts';
-import type { ObservedOpening } from '../../src/etcd/member/observer.ts';
+import type { ObservedStartup } from '../../src/etcd/member/observer.ts';
 import type { Request, RequestAuth } from '../../src/etcd/member/request.ts';
 import type { Event, KeyRange, LeaseId } from '../../src/mvcc/types.ts';
 import type { Message } from '../../src/raft/messages.ts';
@@ -34,7 +34,7 @@ export type MemberFact =
       readonly leader: MemberId;
     }
   /** A member starts with this log, read from its disk: it replaces all that was known of its log. */
-  | ({ readonly type: 'log-opened'; readonly member: MemberId } & ObservedOpening)
+  | ({ readonly type: 'log-opened'; readonly member: MemberId } & ObservedStartup)
   /** Entries of a member's log are durable; they replace what the log held from the first one's index on. */
   | { readonly type: 'entries-saved'; readonly member: MemberId; readonly entries: readonly Entry[] }
   /** Term, vote and commit are durable. */

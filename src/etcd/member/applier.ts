@@ -23,8 +23,8 @@ export function apply(
   auth: RequestAuth | undefined,
   { index, term: raftTerm }: Pick<Entry, 'index' | 'term'>,
 ): Result<Applied, EtcdError> {
-  const refusal = refuse(state, request, auth);
-  if (refusal !== undefined) return err(refusal);
+  const rejection = checkAllowed(state, request, auth);
+  if (rejection !== undefined) return err(rejection);
   const result = dispatch(state, request, index);
   return result.ok ? ok({ response: result.value, revision: state.store.revision, raftTerm }) : result;
 }
@@ -33,7 +33,7 @@ export function apply(
  * Returns the error if an alarm or a missing permission forbids the request at apply time (etcd's corrupt,
  * quota and auth appliers).
  */
-function refuse(
+function checkAllowed(
   { alarms, auth: users, store }: StateMachine,
   request: Request,
   auth: RequestAuth | undefined,
@@ -43,7 +43,7 @@ function refuse(
   if (alarms.raised('corrupt') && touchesData(request)) return corruptError();
   const denied = users.checkRequest(request, auth, store);
   if (denied !== undefined) return fromAuthError(denied);
-  return alarms.raised('nospace') && takesSpace(request) ? noSpaceError() : undefined;
+  return alarms.raised('nospace') && consumesQuota(request) ? noSpaceError() : undefined;
 }
 
 /** Reports whether the members themselves propose this request type. Such requests need no permission. */
@@ -67,14 +67,15 @@ function touchesData({ type }: Request): boolean {
 }
 
 /** Reports whether the request counts against the quota. Only puts and lease grants do. */
-export function takesSpace(request: Request): boolean {
+export function consumesQuota(request: Request): boolean {
   switch (request.type) {
     case 'put':
     case 'lease-grant':
       return true;
     case 'txn':
       return [...request.request.success, ...request.request.failure].some(
-        (op) => op.type === 'put' || (op.type === 'txn' && takesSpace({ type: 'txn', request: op.request })),
+        (op) =>
+          op.type === 'put' || (op.type === 'txn' && consumesQuota({ type: 'txn', request: op.request })),
       );
     default:
       return false;
@@ -95,11 +96,11 @@ function dispatch(
     case 'txn':
       return fromStore(store.txn(request.request));
     case 'compact':
-      return nothing(store.compact(request.revision));
+      return withoutResponse(store.compact(request.revision));
     case 'lease-grant':
-      return nothing(store.leaseGrant(request.id, request.ttlSeconds));
+      return withoutResponse(store.leaseGrant(request.id, request.ttlSeconds));
     case 'lease-revoke':
-      return nothing(store.leaseRevoke(request.id));
+      return withoutResponse(store.leaseRevoke(request.id));
     case 'lease-checkpoint':
       for (const { id, remainingTtlSeconds } of request.checkpoints) {
         store.leaseCheckpoint(id, remainingTtlSeconds);
@@ -137,6 +138,6 @@ function fromStore<T>(result: Result<T, MvccError>): Result<T, EtcdError> {
   return result.ok ? result : err(fromMvccError(result.error.code));
 }
 
-function nothing(result: Result<unknown, MvccError>): Result<null, EtcdError> {
+function withoutResponse(result: Result<unknown, MvccError>): Result<null, EtcdError> {
   return result.ok ? ok(null) : err(fromMvccError(result.error.code));
 }

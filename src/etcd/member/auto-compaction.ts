@@ -29,7 +29,7 @@ export class AutoCompactor {
   readonly #options: AutoCompactorOptions;
   readonly #checkMillis: number;
   /** The revisions sampled during the last retention period, oldest first. */
-  #seen: number[] = [];
+  #samples: number[] = [];
   #compacted = 0;
   #timer: Timer | undefined;
 
@@ -67,9 +67,9 @@ export class AutoCompactor {
       const target = revision() - compaction.retentionRevisions;
       return target > 0 ? target : undefined;
     }
-    const kept = Math.ceil(compaction.retentionMillis / this.#checkMillis);
-    this.#seen.push(revision());
-    if (this.#seen.length <= kept) return undefined;
-    return this.#seen.shift();
+    const sampleCount = Math.ceil(compaction.retentionMillis / this.#checkMillis);
+    this.#samples.push(revision());
+    if (this.#samples.length <= sampleCount) return undefined;
+    return this.#samples.shift();
   }
 }

@@ -25,10 +25,10 @@ import { withDefaults, type MemberOptions } from './options.ts';
 import { Membership, promoteMember, removeMember, type ClusterMember } from '../membership/membership.ts';
 
 /** The member's identity and the state recovered from disk at startup. */
-export interface Opening extends OpenedLog {
+export interface StartupState extends OpenedLog {
   readonly identity: DataIdentity;
   /** The members to connect to until the leader's snapshot provides the membership. */
-  readonly introduced: readonly ClusterMember[];
+  readonly initialPeers: readonly ClusterMember[];
 }
 
 /**
@@ -38,7 +38,7 @@ export interface Opening extends OpenedLog {
  * @throws LostDataError if the directory has no data although the member has started before
  * @throws DataDirectoryError if the directory is etcd's, another member's, damaged, locked, or a removed member's
  */
-export async function openMember(platform: Platform, options: MemberOptions): Promise<Opening> {
+export async function openMember(platform: Platform, options: MemberOptions): Promise<StartupState> {
   const { cluster, name, backends } = options;
   const { dataDirectory: directory, segmentBytes, release } = withDefaults(options);
   const forced = options.forceNewCluster === true;
@@ -67,26 +67,26 @@ export async function openMember(platform: Platform, options: MemberOptions): Pr
     founders: founders.some(({ id }) => id === identity.memberId) ? founders : [],
   });
   const membership = new Membership(opened.backend);
-  const refuse = async (error: unknown): Promise<never> => {
+  const closeAndThrow = async (error: unknown): Promise<never> => {
     await opened.log.close();
     await opened.backend.close();
     throw error;
   };
   // A joining member learns its peers from the leader's snapshot. Until then it needs the configuration.
   if (opened.applied.index === 0 && !forced) {
-    found ??= await findCluster(platform, cluster, name, directory).catch(refuse);
+    found ??= await findCluster(platform, cluster, name, directory).catch(closeAndThrow);
   }
   if (membership.isRemoved(identity.memberId)) {
-    await refuse(
+    await closeAndThrow(
       new MemberRemovedError(
         `${directory} belongs to a member that was permanently removed from the cluster: to rejoin, add it again (\`etcdctl member add\`, or \`drydock server --join\`) with a new data directory`,
       ),
     );
   }
   const tooOld = releaseProblem(release, membership.version);
-  if (tooOld !== undefined) await refuse(new DataDirectoryError(`${directory}: ${tooOld}`));
-  if (forced) await standAlone(platform, opened, identity.memberId);
-  return { ...opened, identity, introduced: found?.members ?? [] };
+  if (tooOld !== undefined) await closeAndThrow(new DataDirectoryError(`${directory}: ${tooOld}`));
+  if (forced) await forceNewCluster(platform, opened, identity.memberId);
+  return { ...opened, identity, initialPeers: found?.members ?? [] };
 }
 
 function newIdentity(cluster: ClusterConfig, name: string, found: FoundCluster | undefined): DataIdentity {
@@ -118,7 +118,7 @@ function checkOwner(directory: string, stored: DataIdentity, cluster: ClusterCon
  * Makes this member the cluster's only voter. The others are removed permanently, and rejected if they
  * return.
  */
-async function standAlone(
+async function forceNewCluster(
   { logger }: Platform,
   { backend, log, applied }: OpenedLog,
   self: MemberId,

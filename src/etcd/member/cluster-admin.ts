@@ -63,7 +63,7 @@ export class ClusterAdmin {
 
   async promoteAsLeader(id: MemberId): Promise<void> {
     await this.reconfigurer.promote(id);
-    this.#context.meters.learnersPromoted.add();
+    this.#context.metrics.learnersPromoted.add();
   }
 
   async moveLeader(target: MemberId): Promise<void> {

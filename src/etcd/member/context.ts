@@ -1,7 +1,7 @@
 import { deferred } from '../../base/deferred.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { MemberId } from '../../raft/types.ts';
-import type { MemberMeters } from './member-metrics.ts';
+import type { MemberMetrics } from './member-metrics.ts';
 import type { ResolvedOptions } from './options.ts';
 
 /** The identity, configuration and lifecycle that all parts of a member share. */
@@ -10,7 +10,7 @@ export interface MemberContext {
   readonly id: MemberId;
   readonly clusterId: string;
   readonly options: ResolvedOptions;
-  readonly meters: MemberMeters;
+  readonly metrics: MemberMetrics;
   readonly lifecycle: Lifecycle;
 }
 

@@ -8,7 +8,7 @@ import type { EtcdServer } from './etcd-server.ts';
 /**
  * A peer's hash at a revision. `hash` is absent if the peer is behind that revision or has compacted past it.
  */
-export interface HashAnswer {
+export interface HashResponse {
   readonly hash?: number;
   readonly compactRevision?: number;
 }
@@ -20,11 +20,11 @@ export interface CorruptionCheckOptions {
   /** The interval between the leader's checks. 0 disables them. */
   readonly intervalMillis: number;
   /** Requests a peer's hash at `revision`. @throws EtcdError */
-  readonly askHash: (member: MemberId, revision: number) => Promise<HashAnswer>;
+  readonly requestHash: (member: MemberId, revision: number) => Promise<HashResponse>;
   /** Returns when the current link to the member was established, or undefined if there is none. */
   readonly connectedSinceMillis: (member: MemberId) => number | undefined;
   /** Reports whether the member has an inbound link to this one, which its response needs. */
-  readonly hasDialled: (member: MemberId) => boolean;
+  readonly hasInboundLink: (member: MemberId) => boolean;
 }
 
 type OwnHash = Awaited<ReturnType<EtcdServer['hashKv']>>;
@@ -37,7 +37,7 @@ const linkMillisMax = 1000;
  */
 const linkSettledMillis = 400;
 /** How long the initial check waits for responses, in addition to twice the local hashing time. */
-const answerMillisMax = 3000;
+const responseMillisMax = 3000;
 const pollMillis = 10;
 
 /**
@@ -85,7 +85,7 @@ export class CorruptionCheck {
     const others = voters.filter(({ id }) => id !== member.id);
     // An empty store has nothing to compare.
     if (others.length === 0 || member.store.revision <= 1) return;
-    const begunAt = clock.monotonicMillis();
+    const startedAt = clock.monotonicMillis();
     let own: OwnHash;
     try {
       own = await member.hashKv(0);
@@ -95,12 +95,12 @@ export class CorruptionCheck {
       return;
     }
     const hashedAt = clock.monotonicMillis();
-    const until = hashedAt + answerMillisMax + 2 * (hashedAt - begunAt);
-    const answers = await Promise.all(others.map(({ id }) => this.#answerOf(id, own.hashRevision, until)));
+    const until = hashedAt + responseMillisMax + 2 * (hashedAt - startedAt);
+    const responses = await Promise.all(others.map(({ id }) => this.#fetchHash(id, own.hashRevision, until)));
     const comparable = others.flatMap(({ id, name }, i) => {
-      const answer = answers[i];
-      return answer?.hash !== undefined && answer.compactRevision === own.compactRevision
-        ? [{ id, name, hash: answer.hash }]
+      const response = responses[i];
+      return response?.hash !== undefined && response.compactRevision === own.compactRevision
+        ? [{ id, name, hash: response.hash }]
         : [];
     });
     const differing = comparable.filter(({ hash }) => hash !== own.hash);
@@ -124,14 +124,14 @@ export class CorruptionCheck {
   }
 
   /** Requests a peer's hash. Resolves with undefined if the peer is down or does not respond in time. */
-  async #answerOf(id: MemberId, revision: number, untilMillis: number): Promise<HashAnswer | undefined> {
-    const { member, askHash, connectedSinceMillis, hasDialled } = this.#options;
+  async #fetchHash(id: MemberId, revision: number, untilMillis: number): Promise<HashResponse | undefined> {
+    const { member, requestHash, connectedSinceMillis, hasInboundLink } = this.#options;
     const { clock } = member.platform;
     const linkUntil = clock.monotonicMillis() + linkMillisMax;
     for (;;) {
       const now = clock.monotonicMillis();
       const since = connectedSinceMillis(id);
-      if (since !== undefined && (hasDialled(id) || now - since >= linkSettledMillis)) break;
+      if (since !== undefined && (hasInboundLink(id) || now - since >= linkSettledMillis)) break;
       if (now >= (since === undefined ? linkUntil : untilMillis)) return undefined;
       await clock.sleep(pollMillis);
     }
@@ -139,7 +139,7 @@ export class CorruptionCheck {
       const timer = clock.setTimer(Math.max(0, untilMillis - clock.monotonicMillis()), () =>
         resolve(undefined),
       );
-      askHash(id, revision)
+      requestHash(id, revision)
         .then(resolve, (error: unknown) => {
           if (error instanceof EtcdError) resolve(undefined);
           else reject(error as Error);
@@ -163,15 +163,15 @@ export class CorruptionCheck {
   }
 
   async #compare(id: MemberId, own: OwnHash): Promise<void> {
-    const { member, askHash } = this.#options;
-    const answer = await askHash(id, own.hashRevision);
-    if (answer.hash === undefined || answer.compactRevision !== own.compactRevision) return;
-    if (answer.hash === own.hash || !member.leading) return;
+    const { member, requestHash } = this.#options;
+    const response = await requestHash(id, own.hashRevision);
+    if (response.hash === undefined || response.compactRevision !== own.compactRevision) return;
+    if (response.hash === own.hash || !member.leading) return;
     member.platform.logger.error('hash mismatch between members, raising CORRUPT alarm', {
       member: id,
       revision: own.hashRevision,
       ownHash: own.hash,
-      hash: answer.hash,
+      hash: response.hash,
     });
     await member.propose({ type: 'alarm', action: 'activate', alarm: 'corrupt', memberId: id });
   }

@@ -11,7 +11,7 @@ const recordsPerHashStep = 5000;
 /**
  * Runs the tasks that scan a member's whole history in batches: scrubbing after a compaction, and hashing.
  */
-export class HistoryWork {
+export class HistoryTasks {
   readonly #clock: Clock;
   /** Returns the current state machine. A leader's snapshot may replace it between two batches. */
   readonly #state: () => StateMachine;
@@ -41,9 +41,9 @@ export class HistoryWork {
   ): Promise<{ readonly hash: number; readonly compactRevision: number; readonly hashRevision: Revision }> {
     for (;;) {
       const store = this.#store;
-      const begun = store.hashKv(revision);
-      if (!begun.ok) throw fromMvccError(begun.error.code);
-      const run = begun.value;
+      const started = store.hashKv(revision);
+      if (!started.ok) throw fromMvccError(started.error.code);
+      const run = started.value;
       try {
         while (run.step(recordsPerHashStep)) {
           await this.#clock.sleep(0);

@@ -14,7 +14,7 @@ const checkMillis = 500;
 /** How often the renewal of an expired lease checks whether the lease has been revoked. */
 const revokedPollMillis = 50;
 
-export interface LeaseKeeperOptions {
+export interface LeaseTrackerOptions {
   readonly clock: Clock;
   readonly faults?: FaultPoints;
   /**
@@ -32,7 +32,7 @@ export interface LeaseKeeperOptions {
   /**
    * Reports whether the cluster version supports checkpoints. Without them, a leader change resets every TTL.
    */
-  readonly tellsRemaining: () => boolean;
+  readonly supportsCheckpoints: () => boolean;
 }
 
 /**
@@ -40,15 +40,15 @@ export interface LeaseKeeperOptions {
  * deletes its keys at the same revision. A new leader gives each lease its full TTL again, or its
  * checkpointed remainder.
  */
-export class LeaseKeeper {
-  readonly #options: LeaseKeeperOptions;
+export class LeaseTracker {
+  readonly #options: LeaseTrackerOptions;
   readonly #expiry = new LeaseExpiry();
   #leading = false;
   #revoking = false;
   #checkpointing = false;
   #check: Timer | undefined;
 
-  constructor(options: LeaseKeeperOptions) {
+  constructor(options: LeaseTrackerOptions) {
     this.#options = options;
   }
 
@@ -86,7 +86,7 @@ export class LeaseKeeper {
     await this.#options.confirmLeadership();
     for (;;) {
       if (!this.#leading) throw noLeaderError();
-      await this.#tellFullTime(id);
+      await this.#clearCheckpoint(id);
       const ttlSeconds = this.#expiry.renew(id, this.#now());
       if (ttlSeconds !== undefined) return ttlSeconds;
       // The lease has expired but is not yet revoked. Wait, so that a client never sees the keys of a lease
@@ -100,7 +100,7 @@ export class LeaseKeeper {
    * Clears the lease's checkpoint before a renewal. Otherwise the next leader would use the shorter,
    * checkpointed TTL.
    */
-  async #tellFullTime(id: LeaseId): Promise<void> {
+  async #clearCheckpoint(id: LeaseId): Promise<void> {
     // Repeats if another checkpoint became due in the meantime.
     while (this.#expiry.takeShortened(id)) {
       try {
@@ -172,7 +172,7 @@ export class LeaseKeeper {
   }
 
   async #checkpoint(): Promise<void> {
-    if (this.#checkpointing || !this.#options.tellsRemaining()) return;
+    if (this.#checkpointing || !this.#options.supportsCheckpoints()) return;
     const early = this.#options.faults?.rare('lease.checkpoint') ?? false;
     const due = this.#expiry.checkpointsDue(this.#now(), early);
     if (due.length === 0) return;

@@ -5,34 +5,34 @@ import { isOlder, leaseCheckpointsSince } from '../membership/cluster-version.ts
 import type { LeaseAsk, PeerQuestions } from '../peer/requests.ts';
 import type { MemberContext } from './context.ts';
 import type { EtcdServer } from './etcd-server.ts';
-import { LeaseKeeper } from './lease-tracker.ts';
+import { LeaseTracker } from './lease-tracker.ts';
 import type { RaftDriver } from './raft-driver.ts';
 import type { Request } from './request.ts';
 
 /** A member's lease operations. Only the leader tracks expiry, so a follower forwards renewals and TTL queries. */
 export class MemberLeases {
-  readonly expiry: LeaseKeeper;
+  readonly tracker: LeaseTracker;
   readonly #context: MemberContext;
   readonly #server: EtcdServer;
   readonly #raft: RaftDriver;
   readonly #peerRequests: PeerQuestions;
 
   constructor(context: MemberContext, server: EtcdServer, raft: RaftDriver, peerRequests: PeerQuestions) {
-    const { platform, meters } = context;
+    const { platform, metrics } = context;
     this.#context = context;
     this.#server = server;
     this.#raft = raft;
     this.#peerRequests = peerRequests;
-    this.expiry = new LeaseKeeper({
+    this.tracker = new LeaseTracker({
       clock: platform.clock,
       faults: platform.faults,
       confirmLeadership: () => server.linearizableRead(),
       revoke: (id) => {
-        meters.leasesExpired.add();
+        metrics.leasesExpired.add();
         return this.#proposeAsLeader({ type: 'lease-revoke', id });
       },
       checkpoint: (checkpoints) => this.#proposeAsLeader({ type: 'lease-checkpoint', checkpoints }),
-      tellsRemaining: () =>
+      supportsCheckpoints: () =>
         server.clusterVersion !== undefined && !isOlder(server.clusterVersion, leaseCheckpointsSince),
     });
   }
@@ -60,12 +60,12 @@ export class MemberLeases {
   }
 
   list(): readonly Lease[] {
-    return this.expiry.soonestFirst(this.#server.store.leases());
+    return this.tracker.soonestFirst(this.#server.store.leases());
   }
 
   /** Serves a renewal or a TTL query on the leader. Resolves with the TTL in seconds. */
   serve(id: LeaseId, operation: LeaseAsk): Promise<number> {
-    return operation === 'renew' ? this.#renew(id) : this.expiry.remaining(id);
+    return operation === 'renew' ? this.#renew(id) : this.tracker.remaining(id);
   }
 
   async #callLeader(id: LeaseId, operation: LeaseAsk): Promise<number> {
@@ -75,8 +75,8 @@ export class MemberLeases {
   }
 
   async #renew(id: LeaseId): Promise<number> {
-    const ttlSeconds = await this.expiry.renew(id);
-    if (ttlSeconds > 0) this.#context.meters.leasesRenewed.add();
+    const ttlSeconds = await this.tracker.renew(id);
+    if (ttlSeconds > 0) this.#context.metrics.leasesRenewed.add();
     return ttlSeconds;
   }
 

@@ -3,7 +3,7 @@ import type { ReadState } from '../../raft/ready.ts';
 import type { Index } from '../../raft/types.ts';
 import { timeoutError, tooManyRequestsError, type EtcdError } from '../errors.ts';
 import type { Done } from './etcd-server.ts';
-import type { MemberMeters } from './member-metrics.ts';
+import type { MemberMetrics } from './member-metrics.ts';
 
 /** The maximum number of waiting reads. */
 const waitingMax = 10_000;
@@ -36,14 +36,14 @@ interface Batch {
 export class LinearizableReads {
   readonly #clock: Clock;
   readonly #timeoutMillis: number;
-  readonly #ask: (context: string) => void;
+  readonly #readIndex: (context: string) => void;
   readonly #contextPrefix: string;
-  readonly #meters: Pick<MemberMeters, 'readIndexesFailed' | 'slowReadIndexes'> | undefined;
+  readonly #metrics: Pick<MemberMetrics, 'readIndexesFailed' | 'slowReadIndexes'> | undefined;
   #nextContext = 0;
   /** Reads that are not yet part of a round. */
   #queued: Waiter[] = [];
   /** The round in flight. */
-  #round: { readonly context: string; readonly batch: Batch; readonly askedMillis: number } | undefined;
+  #round: { readonly context: string; readonly batch: Batch; readonly sentMillis: number } | undefined;
   /** Confirmed batches that are waiting for their index to be applied, in index order. */
   #confirmed: Batch[] = [];
   #waiting = 0;
@@ -58,15 +58,15 @@ export class LinearizableReads {
     /** The applied index at startup. */
     applied: Index;
     /** Sends a ReadIndex request, which may be lost. */
-    ask: (context: string) => void;
-    meters?: Pick<MemberMeters, 'readIndexesFailed' | 'slowReadIndexes'>;
+    readIndex: (context: string) => void;
+    metrics?: Pick<MemberMetrics, 'readIndexesFailed' | 'slowReadIndexes'>;
   }) {
     this.#clock = options.clock;
     this.#timeoutMillis = options.timeoutMillis;
     this.#contextPrefix = options.contextPrefix;
     this.#applied = options.applied;
-    this.#ask = options.ask;
-    this.#meters = options.meters;
+    this.#readIndex = options.readIndex;
+    this.#metrics = options.metrics;
   }
 
   /** Calls `done.ok` once the local state includes every write acknowledged before this call. */
@@ -77,7 +77,7 @@ export class LinearizableReads {
     }
     this.#waiting++;
     this.#queued.push({ done, deadlineMillis: this.#clock.monotonicMillis() + this.#timeoutMillis });
-    this.#sweep ??= this.#clock.setTimer(sweepMillis, () => this.#lookAround());
+    this.#sweep ??= this.#clock.setTimer(sweepMillis, () => this.#checkDeadlines());
   }
 
   /**
@@ -126,7 +126,7 @@ export class LinearizableReads {
     this.#round = undefined;
     this.#confirmed = [];
     this.#waiting = 0;
-    if (waiters.length > 0) this.#meters?.readIndexesFailed.add();
+    if (waiters.length > 0) this.#metrics?.readIndexesFailed.add();
     for (const { done } of waiters) done.failed(error());
   }
 
@@ -136,20 +136,20 @@ export class LinearizableReads {
 
   #send(batch: Batch): void {
     const context = `${this.#contextPrefix}-${this.#nextContext++}`;
-    this.#round = { context, batch, askedMillis: this.#clock.monotonicMillis() };
-    this.#ask(context);
+    this.#round = { context, batch, sentMillis: this.#clock.monotonicMillis() };
+    this.#readIndex(context);
   }
 
-  #lookAround(): void {
+  #checkDeadlines(): void {
     this.#sweep = undefined;
     const now = this.#clock.monotonicMillis();
     this.#queued = this.#expire(this.#queued, now);
     for (const batch of this.#batches()) batch.waiters = this.#expire(batch.waiters, now);
-    if (this.#round !== undefined && now - this.#round.askedMillis >= retryMillis) {
+    if (this.#round !== undefined && now - this.#round.sentMillis >= retryMillis) {
       this.abandonRound();
       this.startRound();
     }
-    if (this.#waiting > 0) this.#sweep = this.#clock.setTimer(sweepMillis, () => this.#lookAround());
+    if (this.#waiting > 0) this.#sweep = this.#clock.setTimer(sweepMillis, () => this.#checkDeadlines());
   }
 
   /** Fails the expired waiters and returns the rest. `waiters` is ordered by deadline. */
@@ -158,7 +158,7 @@ export class LinearizableReads {
     while (expired < waiters.length && waiters[expired]!.deadlineMillis <= now) expired++;
     if (expired === 0) return waiters;
     this.#waiting -= expired;
-    this.#meters?.slowReadIndexes.add();
+    this.#metrics?.slowReadIndexes.add();
     for (const { done } of waiters.slice(0, expired)) done.failed(timeoutError());
     return waiters.slice(expired);
   }

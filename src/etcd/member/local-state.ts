@@ -3,7 +3,7 @@ import type { ConfState, Index, SnapshotMetadata } from '../../raft/types.ts';
 import type { DurableLog } from '../storage/durable-log.ts';
 import { StateMachine } from '../storage/state-machine.ts';
 import type { MemberContext } from './context.ts';
-import { HistoryWork } from './history-tasks.ts';
+import { HistoryTasks } from './history-tasks.ts';
 import { MemberWatches } from './watches.ts';
 
 /**
@@ -13,7 +13,7 @@ import { MemberWatches } from './watches.ts';
 export class LocalState {
   readonly log: DurableLog;
   readonly watches: MemberWatches;
-  readonly history: HistoryWork;
+  readonly history: HistoryTasks;
   /** The Raft configuration as of the last applied entry. */
   confState: ConfState;
   /** The index at which the log was last truncated. */
@@ -29,7 +29,7 @@ export class LocalState {
     this.snapshotIndex = (log.storage.firstIndex() - 1) as Index;
     this.confState = this.#machine.applied.confState;
     this.watches = new MemberWatches(context.platform, this.#machine.store);
-    this.history = new HistoryWork(context.platform.clock, () => this.#machine);
+    this.history = new HistoryTasks(context.platform.clock, () => this.#machine);
   }
 
   get machine(): StateMachine {
@@ -42,7 +42,7 @@ export class LocalState {
 
   /** Returns a consistent view of the applied state. The caller closes it. */
   view(): BackendView {
-    return this.#context.meters.countView(this.#machine.backend.view());
+    return this.#context.metrics.countView(this.#machine.backend.view());
   }
 
   /** Opens an empty backend to receive the leader's snapshot at `index`. */
@@ -61,8 +61,8 @@ export class LocalState {
   }
 
   #monitor(backend: Backend): void {
-    const { lifecycle, meters } = this.#context;
+    const { lifecycle, metrics } = this.#context;
     void backend.failed.then((error) => lifecycle.fail(error));
-    backend.onDurable = (millis) => meters.backendCommitSeconds.observe(millis / 1000);
+    backend.onDurable = (millis) => metrics.backendCommitSeconds.observe(millis / 1000);
   }
 }

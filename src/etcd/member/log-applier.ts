@@ -9,7 +9,7 @@ import { MemberRemovedError } from '../storage/data-directory.ts';
 import { apply } from './applier.ts';
 import type { MemberContext } from './context.ts';
 import type { CorruptionCheck } from './corruption-check.ts';
-import type { LeaseKeeper } from './lease-tracker.ts';
+import type { LeaseTracker } from './lease-tracker.ts';
 import type { LocalState } from './local-state.ts';
 import { decodeProposal } from './proposal-codec.ts';
 import type { RaftDriver } from './raft-driver.ts';
@@ -22,7 +22,7 @@ export interface LogApplierParts {
   readonly state: LocalState;
   readonly raft: RaftDriver;
   readonly transport: Transport;
-  readonly leases: LeaseKeeper;
+  readonly leases: LeaseTracker;
   readonly confChanges: ConfChanges;
   readonly version: VersionMonitor;
   readonly corruption: CorruptionCheck;
@@ -44,10 +44,10 @@ export class LogApplier {
 
   /** Applies a non-empty batch of committed entries in one backend commit. */
   applyEntries(entries: readonly Entry[]): void {
-    const { platform, options, meters } = this.#context;
+    const { platform, options, metrics } = this.#context;
     const { state, raft } = this.#parts;
     const { faults } = platform;
-    meters.beginApplying();
+    metrics.beginApplying();
     for (const entry of entries) this.#applyEntry(entry);
     faults.reach('apply.before-commit');
     state.machine.commit();
@@ -91,30 +91,30 @@ export class LogApplier {
   }
 
   #applyProposal(entry: Entry): void {
-    const { platform, meters } = this.#context;
+    const { platform, metrics } = this.#context;
     const { state, raft, leases } = this.#parts;
-    const { life, sequence, auth, request } = decodeProposal(entry.data);
+    const { incarnation, sequence, auth, request } = decodeProposal(entry.data);
     const result = apply(state.machine, request, auth, entry);
-    meters.applied(request.type, result.ok);
+    metrics.applied(request.type, result.ok);
     if (result.ok) this.#afterSuccess(request);
     // The lease survives the revocation if the caller may not write its keys.
     if (request.type === 'lease-revoke' && state.machine.store.lease(request.id) === undefined) {
       leases.revoked(request.id);
-      if (result.ok) meters.leasesRevoked.add();
+      if (result.ok) metrics.leasesRevoked.add();
     }
-    if (life !== raft.incarnation) return;
+    if (incarnation !== raft.incarnation) return;
     platform.faults.reach('proposal.before-answer');
     raft.proposals.applied(sequence, result);
   }
 
   #afterSuccess(request: Request): void {
-    const { meters } = this.#context;
+    const { metrics } = this.#context;
     const { transport, leases, version } = this.#parts;
     switch (request.type) {
       case 'lease-grant':
         leases.granted(request.id, request.ttlSeconds);
-        meters.leasesGranted.add();
-        meters.leaseTtlSeconds.observe(request.ttlSeconds);
+        metrics.leasesGranted.add();
+        metrics.leaseTtlSeconds.observe(request.ttlSeconds);
         break;
       case 'compact':
         this.#startScrub();
@@ -133,11 +133,11 @@ export class LogApplier {
   }
 
   #startScrub(): void {
-    const { platform, meters } = this.#context;
+    const { platform, metrics } = this.#context;
     const { history } = this.#parts.state;
     history.scrub();
-    meters.lastCompactionSeconds = Math.floor(platform.clock.wallMillis() / 1000);
-    void meters.time(meters.compactionMillis, () => history.scrubbed(), 1);
+    metrics.lastCompactionSeconds = Math.floor(platform.clock.wallMillis() / 1000);
+    void metrics.time(metrics.compactionMillis, () => history.scrubbed(), 1);
   }
 
   /**

@@ -20,7 +20,7 @@ const operations: Partial<Record<Request['type'], string>> = {
 };
 
 /** The counters and histograms that a member updates as it works. `addTo` registers them for export. */
-export class MemberMeters {
+export class MemberMetrics {
   readonly proposalsFailed = new Counter();
   readonly readIndexesFailed = new Counter();
   readonly slowReadIndexes = new Counter();
@@ -63,9 +63,9 @@ export class MemberMeters {
 
   applied(type: Request['type'], succeeded: boolean): void {
     const now = this.#clock.monotonicMillis();
-    const took = now - this.#mark;
+    const elapsedMillis = now - this.#mark;
     this.#mark = now;
-    if (took > this.#slowApplyMillis) this.#slowApplies.add();
+    if (elapsedMillis > this.#slowApplyMillis) this.#slowApplies.add();
     const operation = operations[type];
     if (operation === undefined) return;
     const key = succeeded ? operation : `${operation} failed`;
@@ -74,14 +74,14 @@ export class MemberMeters {
       histogram = this.#applySeconds.of(operation, String(succeeded), 'v3');
       this.#applied.set(key, histogram);
     }
-    histogram.observe(took / millisPerSecond);
+    histogram.observe(elapsedMillis / millisPerSecond);
   }
 
   /** Runs `work` and records its duration in units of `unitMillis`, which defaults to seconds. */
   async time<T>(histogram: Histogram, work: () => Promise<T>, unitMillis = millisPerSecond): Promise<T> {
-    const begun = this.#clock.monotonicMillis();
+    const startMillis = this.#clock.monotonicMillis();
     const result = await work();
-    histogram.observe((this.#clock.monotonicMillis() - begun) / unitMillis);
+    histogram.observe((this.#clock.monotonicMillis() - startMillis) / unitMillis);
     return result;
   }
 
@@ -90,7 +90,7 @@ export class MemberMeters {
    * duration.
    */
   countView(view: BackendView): BackendView {
-    const begun = this.#clock.monotonicMillis();
+    const startMillis = this.#clock.monotonicMillis();
     let open = true;
     this.#openViews++;
     return {
@@ -103,7 +103,7 @@ export class MemberMeters {
         if (!open) return;
         open = false;
         this.#openViews--;
-        this.#snapshotSeconds.observe((this.#clock.monotonicMillis() - begun) / millisPerSecond);
+        this.#snapshotSeconds.observe((this.#clock.monotonicMillis() - startMillis) / millisPerSecond);
       },
     };
   }
@@ -188,7 +188,7 @@ export class MemberMeters {
         this.compactionMillis,
       ],
     ];
-    for (const [name, help, kept] of histograms) metrics.observed(name, help, kept);
+    for (const [name, help, histogram] of histograms) metrics.observed(name, help, histogram);
     metrics.gauge(
       'etcd_disk_defrag_inflight',
       'Whether or not defrag is active on the member. 1 means active, 0 means not.',

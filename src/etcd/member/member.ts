@@ -38,12 +38,12 @@ import type { ClusterMember, Downgrade } from '../membership/membership.ts';
 import { publish } from '../membership/publication.ts';
 import type { Alarm } from '../storage/alarms.ts';
 import { AutoCompactor, type AutoCompaction } from './auto-compaction.ts';
-import { openMember, type Opening } from './bootstrap.ts';
+import { openMember, type StartupState } from './bootstrap.ts';
 import { ClusterAdmin } from './cluster-admin.ts';
 import { Lifecycle, type MemberContext } from './context.ts';
 import { CorruptionCheck } from './corruption-check.ts';
 import type { Done, EtcdServer, ProposeOptions } from './etcd-server.ts';
-import { MemberMeters } from './member-metrics.ts';
+import { MemberMetrics } from './member-metrics.ts';
 import { MemberLeases } from './leases.ts';
 import { LocalState } from './local-state.ts';
 import { LogApplier } from './log-applier.ts';
@@ -62,7 +62,7 @@ export class Member implements EtcdServer {
   readonly platform: Platform;
   readonly electionTimeoutMillis: number;
   readonly quotaBytes: number;
-  readonly meters: MemberMeters;
+  readonly metrics: MemberMetrics;
   /** Resolves with the error if the member stops on a fatal one. The process is then expected to exit. */
   readonly failed: Promise<Error>;
   /** Resolves with true once the member's name and client URLs are in the log, or false if it stops first. */
@@ -86,23 +86,23 @@ export class Member implements EtcdServer {
    * @throws NetworkError if the peer address cannot be bound
    */
   static async start(platform: Platform, options: MemberOptions): Promise<Member> {
-    const opening = await openMember(platform, options);
+    const startup = await openMember(platform, options);
     const resolved = withDefaults(options);
-    const member = new Member(platform, resolved, opening);
+    const member = new Member(platform, resolved, startup);
     try {
       await member.#transport.peers.start();
     } catch (error) {
-      await opening.log.close();
-      await opening.backend.close();
+      await startup.log.close();
+      await startup.backend.close();
       throw error;
     }
-    const { hardState } = opening.log.storage.initialState();
+    const { hardState } = startup.log.storage.initialState();
     options.observer?.opened(member.id, {
-      snapshot: opening.applied,
-      entries: opening.log.entries(),
+      snapshot: startup.applied,
+      entries: startup.log.entries(),
       hardState,
       release: member.release,
-      cutBytes: opening.cutBytes,
+      cutBytes: startup.cutBytes,
     });
     member.#transport.updatePeers();
     member.#raft.start();
@@ -118,11 +118,11 @@ export class Member implements EtcdServer {
     return member;
   }
 
-  private constructor(platform: Platform, options: ResolvedOptions, opening: Opening) {
-    const { memberId: id, clusterId } = opening.identity;
-    const meters = new MemberMeters(platform.clock, options.slowApplyMillis);
+  private constructor(platform: Platform, options: ResolvedOptions, startup: StartupState) {
+    const { memberId: id, clusterId } = startup.identity;
+    const metrics = new MemberMetrics(platform.clock, options.slowApplyMillis);
     const lifecycle = new Lifecycle((reason) => this.#abort(reason));
-    const context: MemberContext = { platform, id, clusterId, options, meters, lifecycle };
+    const context: MemberContext = { platform, id, clusterId, options, metrics, lifecycle };
     this.id = id;
     this.clusterId = clusterId;
     this.name = options.name;
@@ -130,13 +130,13 @@ export class Member implements EtcdServer {
     this.platform = platform;
     this.electionTimeoutMillis = options.tickMillis * options.electionTicks;
     this.quotaBytes = options.quotaBytes;
-    this.meters = meters;
+    this.metrics = metrics;
     this.failed = lifecycle.failed;
     this.#lifecycle = lifecycle;
 
-    this.#state = new LocalState(context, opening.log, opening.backend);
+    this.#state = new LocalState(context, startup.log, startup.backend);
     this.#raft = new RaftDriver(context, this.#state, this.#readyHandler());
-    this.#transport = new Transport(context, this.#state, this.#raft, opening, this.#transportHandler());
+    this.#transport = new Transport(context, this.#state, this.#raft, startup, this.#transportHandler());
     this.#leases = new MemberLeases(context, this, this.#raft, this.#transport.requests);
     this.#admin = new ClusterAdmin(context, this, this.#state, this.#raft, this.#transport);
     this.#version = new VersionMonitor(context, this, this.#state, this.#transport.peers);
@@ -145,7 +145,7 @@ export class Member implements EtcdServer {
       state: this.#state,
       raft: this.#raft,
       transport: this.#transport,
-      leases: this.#leases.expiry,
+      leases: this.#leases.tracker,
       confChanges: this.#admin.confChanges,
       version: this.#version,
       corruption: this.#corruption,
@@ -159,7 +159,7 @@ export class Member implements EtcdServer {
       apply: (entries) => this.#applier.applyEntries(entries),
       install: (snapshot, ready) => this.#applier.installSnapshot(snapshot, ready),
       lostLeadership: () => {
-        this.#leases.expiry.demote();
+        this.#leases.tracker.demote();
         this.#corruption.stop();
       },
     };
@@ -187,8 +187,8 @@ export class Member implements EtcdServer {
       directory: options.dataDirectory,
       intervalMillis: options.corruptCheckMillis,
       connectedSinceMillis: (member) => peers.connectedSinceMillis(member),
-      hasDialled: (member) => peers.releaseOf(member) !== undefined,
-      askHash: (member, revision) => requests.hash(member, revision),
+      hasInboundLink: (member) => peers.releaseOf(member) !== undefined,
+      requestHash: (member, revision) => requests.hash(member, revision),
     });
   }
 
@@ -267,7 +267,7 @@ export class Member implements EtcdServer {
   /** Registers the member's metrics under etcd's names. */
   addMetrics(metrics: Metrics): void {
     const { peers } = this.#transport;
-    this.meters.addTo(metrics);
+    this.metrics.addTo(metrics);
     peers.meters.addTo(metrics, this.id, (member) => peers.isConnected(member));
   }
 
@@ -388,7 +388,7 @@ export class Member implements EtcdServer {
   }
 
   hashKv(revision: number): ReturnType<EtcdServer['hashKv']> {
-    return this.meters.time(this.meters.hashSeconds, () => this.#state.history.hashKv(revision));
+    return this.metrics.time(this.metrics.hashSeconds, () => this.#state.history.hashKv(revision));
   }
 
   view(): BackendView {
@@ -397,15 +397,15 @@ export class Member implements EtcdServer {
 
   /** Only flushes the backend. It reuses freed pages, so there is no need to block the member for a rewrite. */
   async defragment(): Promise<void> {
-    this.meters.defragmenting++;
+    this.metrics.defragmenting++;
     try {
-      await this.meters.time(this.meters.defragSeconds, () => this.#state.machine.backend.flush());
+      await this.metrics.time(this.metrics.defragSeconds, () => this.#state.machine.backend.flush());
     } catch (error) {
       // A disk failure also stops the member.
       if (error instanceof WalError || error instanceof DiskError) throw stoppedError();
       throw error;
     } finally {
-      this.meters.defragmenting--;
+      this.metrics.defragmenting--;
     }
   }
 
@@ -445,7 +445,7 @@ export class Member implements EtcdServer {
     this.#raft.reads.failAll(stoppedError);
     this.#transport.requests.failAll(stoppedError);
     this.#admin.confChanges.failAll(stoppedError);
-    this.#leases.expiry.stop();
+    this.#leases.tracker.stop();
     this.#state.history.stop();
     this.#raft.disk.close();
     this.#state.watches.close(reason);

@@ -14,7 +14,7 @@ import type {
 } from '../../raft/types.ts';
 
 /** The state that a member recovers from disk at startup. */
-export interface ObservedOpening {
+export interface ObservedStartup {
   readonly snapshot: SnapshotMetadata;
   readonly entries: readonly Entry[];
   readonly hardState?: HardState;
@@ -32,7 +32,7 @@ export interface MemberObserver {
    * The member started with this log. After a crash during a write, it may contain more than `saved`
    * reported.
    */
-  opened(member: MemberId, opening: ObservedOpening): void;
+  opened(member: MemberId, startup: ObservedStartup): void;
   roleChanged(member: MemberId, role: Role, term: Term, leader: MemberId): void;
   /** The entries, hard state and snapshot of `ready` are now durable. */
   saved(member: MemberId, ready: Ready): void;

@@ -11,14 +11,14 @@ import { encodeDeleteRangeRequest, encodePutRequest, encodeTxnRequest } from '..
  * that the proposer can recognize it.
  */
 export interface Proposal {
-  readonly life: number;
+  readonly incarnation: number;
   readonly sequence: number;
   readonly auth: RequestAuth | undefined;
   readonly request: Request;
 }
 
 /** The exclusive upper bound of an incarnation, which is 48 random bits. */
-export const lifeMax = 2 ** 48;
+export const incarnationMax = 2 ** 48;
 
 /**
  * The kinds of payload. A log entry has this layout:
@@ -38,7 +38,7 @@ const slab = new Slab();
 
 /** Encodes a proposal. `encoded`, if given, is the request's protobuf message. */
 export function encodeProposal(
-  life: number,
+  incarnation: number,
   sequence: number,
   request: Request,
   auth: RequestAuth | undefined,
@@ -53,7 +53,7 @@ export function encodeProposal(
   const userBytes = user === undefined ? 0 : user.length + 6;
   const bytes = slab.take(headerBytes + userBytes + payload.length);
   bytes[0] = kind;
-  putUint48(bytes, 1, life);
+  putUint48(bytes, 1, incarnation);
   putUint48(bytes, 7, sequence);
   if (user !== undefined) {
     assert(user.length > 0 && user.length < 256, 'user name must be 1 to 255 bytes long');
@@ -76,7 +76,7 @@ export function decodeProposal(bytes: Uint8Array): Proposal {
     at += userLength + 6;
   }
   return {
-    life: uint48(bytes, 1),
+    incarnation: uint48(bytes, 1),
     sequence: uint48(bytes, 7),
     auth,
     request: decodeRequest(bytes[0]!, bytes.subarray(at)),

@@ -12,7 +12,7 @@ import type { Done, ProposeOptions } from './etcd-server.ts';
 import { LinearizableReads } from './linearizable-reads.ts';
 import type { LocalState } from './local-state.ts';
 import { roundTicksMaxOf } from './options.ts';
-import { encodeProposal, lifeMax } from './proposal-codec.ts';
+import { encodeProposal, incarnationMax } from './proposal-codec.ts';
 import { Proposals } from './proposals.ts';
 import type { Applied, Request } from './request.ts';
 
@@ -47,13 +47,13 @@ export class RaftDriver {
   #tick: Timer | undefined;
 
   constructor(context: MemberContext, state: LocalState, handler: ReadyHandler) {
-    const { platform, id, options, meters, lifecycle } = context;
+    const { platform, id, options, metrics: meters, lifecycle } = context;
     this.#context = context;
     this.#state = state;
     this.#handler = handler;
     this.node = createNode(context, state);
     const nonce = platform.random.bytes(6);
-    this.incarnation = nonce.reduce((value, byte) => value * 256 + byte, 0) % lifeMax;
+    this.incarnation = nonce.reduce((value, byte) => value * 256 + byte, 0) % incarnationMax;
     this.idPrefix = `${id}-${toHex(nonce)}`;
     this.proposals = new Proposals(platform.clock, options.requestTimeoutMillis, meters.proposalsFailed);
     this.disk = new DiskQueue({
@@ -67,8 +67,8 @@ export class RaftDriver {
       timeoutMillis: options.requestTimeoutMillis,
       contextPrefix: this.idPrefix,
       applied: state.appliedIndex,
-      meters,
-      ask: (readContext) => {
+      metrics: meters,
+      readIndex: (readContext) => {
         this.node.readIndex(readContext);
       },
     });
@@ -171,7 +171,7 @@ export class RaftDriver {
   };
 
   #scheduleTick(): void {
-    const { platform, options, meters } = this.#context;
+    const { platform, options, metrics: meters } = this.#context;
     const { clock } = platform;
     const dueMillis = clock.monotonicMillis() + options.tickMillis;
     this.#tick = clock.setTimer(options.tickMillis, () => {

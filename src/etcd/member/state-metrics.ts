@@ -106,7 +106,7 @@ export function addMemberMetrics(
     ['etcd_mvcc_delete_total', 'Total number of deletes seen by this member.', 'deletes'],
     ['etcd_mvcc_txn_total', 'Total number of txns seen by this member.', 'txns'],
   ] as const;
-  for (const [name, help, what] of totals) metrics.counted(name, help, () => member.store.totals[what]);
+  for (const [name, help, field] of totals) metrics.counted(name, help, () => member.store.totals[field]);
   gauge(
     'etcd_debugging_mvcc_total_put_size_in_bytes',
     'The total size of put kv pairs seen by this member.',
@@ -116,22 +116,22 @@ export function addMemberMetrics(
 }
 
 /** Returns an observer that counts leader changes and forwards all events to `other`. */
-export function countLeaders(metrics: Metrics, other: MemberObserver | undefined): MemberObserver {
+export function countLeaderChanges(metrics: Metrics, other: MemberObserver | undefined): MemberObserver {
   const seen = metrics.counter('etcd_server_leader_changes_seen_total', 'The number of leader changes seen.');
   let last: MemberId = noMember;
   const traced = other?.traced;
   return {
-    opened: (...facts) => other?.opened(...facts),
+    opened: (...args) => other?.opened(...args),
     roleChanged: (member, role, term, leader) => {
       // As in etcd, losing the leader does not count as a change.
       if (leader !== noMember && leader !== last) seen.add();
       last = leader;
       other?.roleChanged(member, role, term, leader);
     },
-    saved: (...facts) => other?.saved(...facts),
-    applied: (...facts) => other?.applied(...facts),
-    installed: (...facts) => other?.installed(...facts),
-    sent: (...facts) => other?.sent?.(...facts),
-    ...(traced === undefined ? {} : { traced: (...facts) => traced.call(other, ...facts) }),
+    saved: (...args) => other?.saved(...args),
+    applied: (...args) => other?.applied(...args),
+    installed: (...args) => other?.installed(...args),
+    sent: (...args) => other?.sent?.(...args),
+    ...(traced === undefined ? {} : { traced: (...args) => traced.call(other, ...args) }),
   };
 }

@@ -12,7 +12,7 @@ import type { ClusterIntroduction, Peer, PeerMessage } from '../peer/protocol.ts
 import { PeerQuestions, type PeerQuestionsOptions } from '../peer/requests.ts';
 import { Snapshots } from '../peer/snapshots.ts';
 import { LostDataError, MemberRemovedError } from '../storage/data-directory.ts';
-import type { Opening } from './bootstrap.ts';
+import type { StartupState } from './bootstrap.ts';
 import type { MemberContext } from './context.ts';
 import type { LocalState } from './local-state.ts';
 import type { RaftDriver } from './raft-driver.ts';
@@ -43,7 +43,7 @@ export class Transport {
     context: MemberContext,
     state: LocalState,
     raft: RaftDriver,
-    opening: Opening,
+    opening: StartupState,
     handler: TransportHandler,
   ) {
     const { platform, options } = context;
@@ -51,7 +51,7 @@ export class Transport {
     this.#state = state;
     this.#raft = raft;
     this.#bootstrappedAlone = opening.identity.bootstrappedAlone === true;
-    this.#discovery = this.#createDiscovery(opening.introduced);
+    this.#discovery = this.#createDiscovery(opening.initialPeers);
     this.#emptyLogGuard = this.#createEmptyLogGuard();
     this.peers = this.#createPeers(handler);
     this.requests = new PeerQuestions({

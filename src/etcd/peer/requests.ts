@@ -3,7 +3,7 @@ import type { LeaseId } from '../../mvcc/types.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { MemberId } from '../../raft/types.ts';
-import type { HashAnswer } from '../member/corruption-check.ts';
+import type { HashResponse } from '../member/corruption-check.ts';
 import { EtcdError, timeoutError, tooManyRequestsError } from '../errors.ts';
 import type { PeerMessage } from './protocol.ts';
 
@@ -20,7 +20,7 @@ export interface PeerQuestionsOptions {
   /** What this member answers when it is asked. All reject with an EtcdError when it cannot. */
   readonly answers: {
     readonly lease: (id: LeaseId, ask: LeaseAsk) => Promise<number>;
-    readonly hash: (revision: number) => Promise<Required<HashAnswer>>;
+    readonly hash: (revision: number) => Promise<Required<HashResponse>>;
     readonly promote: (member: MemberId) => Promise<void>;
   };
 }
@@ -56,7 +56,7 @@ export class PeerQuestions {
   }
 
   /** What another member hashes at a revision. @throws EtcdError when no answer comes in time */
-  hash(member: MemberId, revision: number): Promise<HashAnswer> {
+  hash(member: MemberId, revision: number): Promise<HashResponse> {
     return this.#ask((requestId) => this.#options.send(member, { type: 'hash-ask', requestId, revision }));
   }
 

@@ -16,7 +16,7 @@ import { HttpEndpoints } from './http-endpoints.ts';
 import { measureDisk } from '../storage/measured-disk.ts';
 import { Member } from '../member/member.ts';
 import type { MemberOptions } from '../member/options.ts';
-import { addMemberMetrics, countLeaders } from '../member/state-metrics.ts';
+import { addMemberMetrics, countLeaderChanges } from '../member/state-metrics.ts';
 import { Metrics } from '../../base/metrics.ts';
 import { addProcessMetrics, type ProcessFacts } from '../../base/process-metrics.ts';
 import { authService } from '../services/auth.ts';
@@ -100,7 +100,7 @@ export class EtcdService {
     const metrics = new Metrics();
     const member = await Member.start(
       { ...platform, disk: measureDisk(platform.disk, platform.clock, metrics) },
-      { ...options.member, observer: countLeaders(metrics, options.member.observer) },
+      { ...options.member, observer: countLeaderChanges(metrics, options.member.observer) },
     );
     try {
       return await EtcdService.of(platform, member, options, metrics);

@@ -1,4 +1,4 @@
-import { takesSpace } from '../member/applier.ts';
+import { consumesQuota } from '../member/applier.ts';
 import { EtcdError, noSpaceError } from '../errors.ts';
 import type { EtcdServer } from '../member/etcd-server.ts';
 import type { Request } from '../member/request.ts';
@@ -35,7 +35,7 @@ function costOf(request: Request): number {
     case 'lease-grant':
       return leaseBytes;
     case 'txn': {
-      if (!takesSpace(request)) return 0;
+      if (!consumesQuota(request)) return 0;
       const branch = (ops: typeof request.request.success): number =>
         ops.reduce(
           (sum, op) => sum + (op.type === 'put' || op.type === 'txn' ? costOf(op as Request) : 0),

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { LeaseKeeper } from '../../../src/etcd/member/lease-tracker.ts';
+import { LeaseTracker } from '../../../src/etcd/member/lease-tracker.ts';
 import type { LeaseCheckpoint } from '../../../src/etcd/member/request.ts';
 import type { LeaseId } from '../../../src/mvcc/types.ts';
 import { FakeClock } from '../../client/fake-platform.ts';
@@ -11,7 +11,7 @@ function setUp() {
   const clock = new FakeClock();
   const told: LeaseCheckpoint[] = [];
   const world = { failing: false };
-  const keeper = new LeaseKeeper({
+  const keeper = new LeaseTracker({
     clock,
     confirmLeadership: async () => {},
     revoke: async () => {},
@@ -19,7 +19,7 @@ function setUp() {
       if (world.failing) throw new Error('no quorum');
       told.push(...checkpoints);
     },
-    tellsRemaining: () => true,
+    supportsCheckpoints: () => true,
   });
   return { clock, told, keeper, world };
 }
@@ -64,7 +64,7 @@ describe('expired leases', () => {
   function setUpExpiry(count: number, failure?: Error) {
     const clock = new FakeClock();
     const seen = { revoked: 0, attempts: 0, inFlight: 0, inFlightMax: 0, confirmations: 0 };
-    const keeper = new LeaseKeeper({
+    const keeper = new LeaseTracker({
       clock,
       confirmLeadership: async () => void seen.confirmations++,
       async revoke(lease) {
@@ -78,7 +78,7 @@ describe('expired leases', () => {
         keeper.revoked(lease);
       },
       checkpoint: async () => {},
-      tellsRemaining: () => false,
+      supportsCheckpoints: () => false,
     });
     const ids = Array.from({ length: count }, (_, i) => BigInt(i + 1) as LeaseId);
     return { clock, seen, keeper, ids };

@@ -12,7 +12,7 @@ function setUp() {
     timeoutMillis: 2000,
     contextPrefix: 'm',
     applied: index(0),
-    ask: (context) => asked.push(context),
+    readIndex: (context) => asked.push(context),
   });
   const served: string[] = [];
   const read = (name: string): void => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { addMemberMetrics, countLeaders } from '../../../src/etcd/member/state-metrics.ts';
+import { addMemberMetrics, countLeaderChanges } from '../../../src/etcd/member/state-metrics.ts';
 import { Metrics } from '../../../src/base/metrics.ts';
 import { Store } from '../../../src/mvcc/store.ts';
 import { memberId, noMember, term } from '../../../src/raft/types.ts';
@@ -51,7 +51,7 @@ it('counts what the store does, within transactions too, and follows a store tha
 
 it('counts leaders as they come, not as they go', () => {
   const metrics = new Metrics();
-  const { roleChanged } = countLeaders(metrics, undefined);
+  const { roleChanged } = countLeaderChanges(metrics, undefined);
   for (const leader of ['1', '', '1', '2', '2'].map((id) => (id === '' ? noMember : memberId(id)))) {
     roleChanged(memberId('1'), 'follower', term(1), leader);
   }
