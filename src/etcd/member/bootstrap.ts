@@ -2,7 +2,7 @@ import type { Platform } from '../../platform/platform.ts';
 import { emptyConfState } from '../../raft/storage.ts';
 import type { ConfState, MemberId } from '../../raft/types.ts';
 import { writeApplied } from '../storage/applied-state.ts';
-import { releaseProblem } from '../membership/cluster-version.ts';
+import { releaseIncompatibility } from '../membership/cluster-version.ts';
 import {
   checkCluster,
   clusterIdOf,
@@ -83,7 +83,7 @@ export async function openMember(platform: Platform, options: MemberOptions): Pr
       ),
     );
   }
-  const tooOld = releaseProblem(release, membership.version);
+  const tooOld = releaseIncompatibility(release, membership.version);
   if (tooOld !== undefined) await closeAndThrow(new DataDirectoryError(`${directory}: ${tooOld}`));
   if (forced) await forceNewCluster(platform, opened, identity.memberId);
   return { ...opened, identity, initialPeers: found?.members ?? [] };

@@ -52,7 +52,7 @@ export class Proposals {
   }
 
   /** Whether any proposal is waiting to be passed to Raft. */
-  get areWaiting(): boolean {
+  get hasWaiting(): boolean {
     return this.#waiting.length > 0;
   }
 
@@ -76,19 +76,19 @@ export class Proposals {
   }
 
   /** Passes waiting proposals to `propose` until it drops one, and records `term` on those accepted. */
-  handOver(term: Term, propose: (bytes: Uint8Array) => 'accepted' | 'dropped'): void {
+  flush(term: Term, propose: (bytes: Uint8Array) => 'accepted' | 'dropped'): void {
     const waiting = this.#waiting;
-    let handed = 0;
-    while (handed < waiting.length) {
-      const pending = waiting[handed]!;
+    let passed = 0;
+    while (passed < waiting.length) {
+      const pending = waiting[passed]!;
       if (this.#pending.has(pending.sequence)) {
         if (propose(pending.bytes) === 'dropped') break;
         pending.term = term;
       }
-      handed++;
+      passed++;
     }
-    if (handed === waiting.length) this.#waiting = [];
-    else if (handed > 0) waiting.splice(0, handed);
+    if (passed === waiting.length) this.#waiting = [];
+    else if (passed > 0) waiting.splice(0, passed);
   }
 
   /** Completes a proposal of this incarnation. Does nothing if the proposal has already failed. */

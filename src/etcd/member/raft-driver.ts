@@ -47,7 +47,7 @@ export class RaftDriver {
   #tick: Timer | undefined;
 
   constructor(context: MemberContext, state: LocalState, handler: ReadyHandler) {
-    const { platform, id, options, metrics: meters, lifecycle } = context;
+    const { platform, id, options, metrics, lifecycle } = context;
     this.#context = context;
     this.#state = state;
     this.#handler = handler;
@@ -55,7 +55,7 @@ export class RaftDriver {
     const nonce = platform.random.bytes(6);
     this.incarnation = nonce.reduce((value, byte) => value * 256 + byte, 0) % incarnationMax;
     this.idPrefix = `${id}-${toHex(nonce)}`;
-    this.proposals = new Proposals(platform.clock, options.requestTimeoutMillis, meters.proposalsFailed);
+    this.proposals = new Proposals(platform.clock, options.requestTimeoutMillis, metrics.proposalsFailed);
     this.disk = new DiskQueue({
       log: state.log,
       install: (snapshot, ready) => handler.install(snapshot, ready),
@@ -67,7 +67,7 @@ export class RaftDriver {
       timeoutMillis: options.requestTimeoutMillis,
       contextPrefix: this.idPrefix,
       applied: state.appliedIndex,
-      metrics: meters,
+      metrics,
       readIndex: (readContext) => {
         this.node.readIndex(readContext);
       },
@@ -171,13 +171,13 @@ export class RaftDriver {
   };
 
   #scheduleTick(): void {
-    const { platform, options, metrics: meters } = this.#context;
+    const { platform, options, metrics } = this.#context;
     const { clock } = platform;
     const dueMillis = clock.monotonicMillis() + options.tickMillis;
     this.#tick = clock.setTimer(options.tickMillis, () => {
       // As in etcd, a heartbeat that is sent a whole interval late counts as failed.
       const lateMillis = clock.monotonicMillis() - dueMillis;
-      if (this.leading && lateMillis > options.tickMillis) meters.heartbeatSendFailures.add();
+      if (this.leading && lateMillis > options.tickMillis) metrics.heartbeatSendFailures.add();
       this.node.tick();
       if (this.leading && platform.faults.rare('leader.transfer')) this.#transferToRandomVoter();
       this.#scheduleTick();
@@ -226,7 +226,7 @@ export class RaftDriver {
   /** Passes queued proposals and reads to Raft. */
   #flushRequests(): void {
     if (this.#context.lifecycle.stopped) return;
-    if (this.proposals.areWaiting) this.proposals.handOver(this.node.term, this.#batchProposer());
+    if (this.proposals.hasWaiting) this.proposals.flush(this.node.term, this.#batchProposer());
     this.reads.startRound();
   }
 

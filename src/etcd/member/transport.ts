@@ -3,10 +3,10 @@ import type { Message } from '../../raft/messages.ts';
 import { bootstrapIndex } from '../../raft/storage.ts';
 import type { MemberId } from '../../raft/types.ts';
 import { peerOf } from '../membership/cluster.ts';
-import { startedBefore } from '../membership/joining.ts';
+import { startedBeforeError } from '../membership/joining.ts';
 import { EmptyLogGuard, withPendingPublications } from '../membership/lost-data.ts';
 import type { ClusterMember } from '../membership/membership.ts';
-import { Introductions } from '../membership/peer-discovery.ts';
+import { PeerDiscovery } from '../membership/peer-discovery.ts';
 import { Peers } from '../peer/peers.ts';
 import type { ClusterIntroduction, Peer, PeerMessage } from '../peer/protocol.ts';
 import { PeerQuestions, type PeerQuestionsOptions } from '../peer/requests.ts';
@@ -36,22 +36,22 @@ export class Transport {
   readonly #state: LocalState;
   readonly #raft: RaftDriver;
   readonly #bootstrappedAlone: boolean;
-  readonly #discovery: Introductions;
+  readonly #discovery: PeerDiscovery;
   readonly #emptyLogGuard: EmptyLogGuard;
 
   constructor(
     context: MemberContext,
     state: LocalState,
     raft: RaftDriver,
-    opening: StartupState,
+    startup: StartupState,
     handler: TransportHandler,
   ) {
     const { platform, options } = context;
     this.#context = context;
     this.#state = state;
     this.#raft = raft;
-    this.#bootstrappedAlone = opening.identity.bootstrappedAlone === true;
-    this.#discovery = this.#createDiscovery(opening.initialPeers);
+    this.#bootstrappedAlone = startup.identity.bootstrappedAlone === true;
+    this.#discovery = this.#createDiscovery(startup.initialPeers);
     this.#emptyLogGuard = this.#createEmptyLogGuard();
     this.peers = this.#createPeers(handler);
     this.requests = new PeerQuestions({
@@ -139,12 +139,12 @@ export class Transport {
     return member && peerOf(member);
   }
 
-  #createDiscovery(initial: readonly ClusterMember[]): Introductions {
+  #createDiscovery(initial: readonly ClusterMember[]): PeerDiscovery {
     const { platform, clusterId, lifecycle } = this.#context;
-    return new Introductions({
+    return new PeerDiscovery({
       platform,
       clusterId,
-      first: initial,
+      initial,
       known: () => this.#state.machine.membership.members(),
       isRemoved: (member) => this.#state.machine.membership.isRemoved(member),
       changed: () => {
@@ -164,7 +164,7 @@ export class Transport {
       isLogEmpty: () => this.#raft.node.lastIndex <= bootstrapIndex,
       lost: (peer) => {
         const peerName = this.#state.machine.membership.get(peer)?.name || peer;
-        lifecycle.fail(startedBefore(options.dataDirectory, options.name, id, peerName));
+        lifecycle.fail(startedBeforeError(options.dataDirectory, options.name, id, peerName));
       },
     });
   }
@@ -219,8 +219,8 @@ export class Transport {
       peer: (member) => this.#peer(member),
       present: () => ({ applied: state.machine.applied, view: state.view() }),
       sent: (to, received) => {
-        const meter = this.peers.meters.of(to);
-        (received ? meter.snapshotsSent : meter.snapshotsNotSent).add();
+        const peerMetrics = this.peers.meters.of(to);
+        (received ? peerMetrics.snapshotsSent : peerMetrics.snapshotsNotSent).add();
         if (lifecycle.stopped) return;
         raft.node.reportSnapshot(to, received);
         raft.drive();

@@ -1,5 +1,5 @@
 import { EtcdError } from '../errors.ts';
-import { decideVersion, releaseProblem } from '../membership/cluster-version.ts';
+import { decideVersion, releaseIncompatibility } from '../membership/cluster-version.ts';
 import type { Peers } from '../peer/peers.ts';
 import { DataDirectoryError } from '../storage/data-directory.ts';
 import type { MemberContext } from './context.ts';
@@ -47,7 +47,7 @@ export class VersionMonitor {
 
   /** Stops the member if its release is incompatible with the cluster version, whose entries it may not understand. */
   checkRelease(): void {
-    const problem = releaseProblem(this.#server.release, this.#server.clusterVersion);
+    const problem = releaseIncompatibility(this.#server.release, this.#server.clusterVersion);
     if (problem !== undefined) this.#context.lifecycle.fail(new DataDirectoryError(problem));
   }
 }

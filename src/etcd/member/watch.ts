@@ -12,7 +12,7 @@ type Step = () => void;
 /**
  * The empty list from which each batch starts, so that watches that receive the same events share one array.
  */
-const nothing = new SharedList<StoreEvent>();
+const noEvents = new SharedList<StoreEvent>();
 
 export interface MemberWatchOwner {
   readonly ended: (watch: MemberWatch) => void;
@@ -32,7 +32,7 @@ export class MemberWatch implements Watch {
   readonly #watcher: Watcher;
   readonly #undelivered: Step[] = [];
   /** The events to deliver in the next batch. They may span several revisions, but never part of one. */
-  #events = nothing;
+  #events = noEvents;
   #eventsRevision: Revision | undefined;
   #store: Store;
   #delivering = false;
@@ -68,7 +68,7 @@ export class MemberWatch implements Watch {
 
   resume(): void {
     this.#paused = false;
-    this.#goOn();
+    this.#resumeIfAllowed();
   }
 
   /** Pauses the watch until `release`, independently of the consumer's `pause` and `resume`. */
@@ -79,10 +79,10 @@ export class MemberWatch implements Watch {
 
   release(): void {
     this.#held = false;
-    this.#goOn();
+    this.#resumeIfAllowed();
   }
 
-  #goOn(): void {
+  #resumeIfAllowed(): void {
     if (this.#paused || this.#held || this.#closed) return;
     this.#watcher.resume();
     if (!this.#watcher.synced) this.#owner.behind();
@@ -127,17 +127,17 @@ export class MemberWatch implements Watch {
 
   #deliver(events: readonly StoreEvent[], revision: Revision): void {
     if (this.#closed) return;
-    if (this.#events === nothing) this.#enqueue(() => this.#handOver());
+    if (this.#events === noEvents) this.#enqueue(() => this.#flushEvents());
     let list = this.#events;
     for (let i = 0; i < events.length; i++) list = list.append(events[i]!);
     this.#events = list;
     this.#eventsRevision = revision;
   }
 
-  #handOver(): void {
+  #flushEvents(): void {
     const { items } = this.#events;
-    this.#events = nothing;
-    nothing.forgetContinuations();
+    this.#events = noEvents;
+    noEvents.forgetContinuations();
     if (items.length > 0) this.#consumer.events(items, must(this.#eventsRevision));
   }
 

@@ -13,8 +13,8 @@ export const etcdVersion = '3.6.0';
 export const leaseCheckpointsSince = '3.6.0';
 
 /** Reports whether a value is a release number such as `3.6.0`. */
-export function isRelease(said: unknown): said is string {
-  return typeof said === 'string' && /^\d+\.\d+\.\d+$/.test(said);
+export function isRelease(value: unknown): value is string {
+  return typeof value === 'string' && /^\d+\.\d+\.\d+$/.test(value);
 }
 
 /** Reports whether `a` is an older minor release than `b`. Patch releases are compatible with each other. */
@@ -25,7 +25,7 @@ export function isOlder(a: string, b: string): boolean {
 /**
  * Returns why a member running `release` cannot be part of a cluster at `version`, or undefined if it can.
  */
-export function releaseProblem(release: string, version: string | undefined): string | undefined {
+export function releaseIncompatibility(release: string, version: string | undefined): string | undefined {
   return version !== undefined && isOlder(release, version)
     ? `release ${release} is older than the cluster version ${version}: start a newer release, or first downgrade the cluster with \`etcdctl downgrade enable\``
     : undefined;

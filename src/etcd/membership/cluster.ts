@@ -57,8 +57,8 @@ function canonicalUrl(url: string): string {
 }
 
 /** Returns the ID of a member that joins later. The random `nonce` makes it unique. */
-export function joiningMemberId(peerUrls: readonly string[], chance: string): MemberId {
-  return idOf(`joining ${peerUrls.toSorted(compareStrings).join(' ')} ${chance}`);
+export function joiningMemberId(peerUrls: readonly string[], nonce: string): MemberId {
+  return idOf(`joining ${peerUrls.toSorted(compareStrings).join(' ')} ${nonce}`);
 }
 
 function idOf(text: string): MemberId {

@@ -24,11 +24,11 @@ export class ConfChanges {
   propose(change: ConfChange): Promise<void> {
     const { clock, hasLeader, propose, timeoutMillis } = this.#options;
     return new Promise((resolve, reject) => {
-      const name = nameOf(change);
+      const key = keyOf(change);
       const timer = clock.setTimer(timeoutMillis, () => {
-        if (this.#pending.delete(name)) reject(timeoutError());
+        if (this.#pending.delete(key)) reject(timeoutError());
       });
-      this.#pending.set(name, {
+      this.#pending.set(key, {
         ok: () => {
           timer.cancel();
           resolve();
@@ -49,13 +49,13 @@ export class ConfChanges {
    * Completes a pending change. `rejection` is set if the change was dropped, or had become invalid at apply
    * time.
    */
-  applied(change: ConfChange, refusal?: EtcdError): void {
-    const name = nameOf(change);
-    const done = this.#pending.get(name);
+  applied(change: ConfChange, rejection?: EtcdError): void {
+    const key = keyOf(change);
+    const done = this.#pending.get(key);
     if (done === undefined) return;
-    this.#pending.delete(name);
-    if (refusal === undefined) done.ok();
-    else done.failed(refusal);
+    this.#pending.delete(key);
+    if (rejection === undefined) done.ok();
+    else done.failed(rejection);
   }
 
   failAll(error: () => EtcdError): void {
@@ -64,6 +64,6 @@ export class ConfChanges {
   }
 }
 
-function nameOf({ type, member }: ConfChange): string {
+function keyOf({ type, member }: ConfChange): string {
   return `${type} ${member}`;
 }

@@ -6,10 +6,10 @@ import type { MemberId } from '../../raft/types.ts';
 import { findByPeerUrl, foundersOfCluster, hasStarted, peerUrlsOf, type ClusterConfig } from './cluster.ts';
 import { DataDirectoryError, LostDataError } from '../storage/data-directory.ts';
 import type { ClusterMember } from './membership.ts';
-import { isClusterIntroduction } from '../peer/message-validation.ts';
+import { isMembersResponse } from '../peer/message-validation.ts';
 import { peerProtocol, type ClusterIntroduction, type MembersQuestion } from '../peer/protocol.ts';
 
-const answerMillisMax = 5000;
+const responseMillisMax = 5000;
 /**
  * The retry limits of a joining member. It retries for long while peers are down, but gives up sooner once
  * they respond and do not list it.
@@ -52,17 +52,17 @@ export async function findCluster(
   let rejectAtMillis: number | undefined;
   platform.logger.info('querying peers for cluster membership', { name, peerUrls: urls.join(' ') });
   for (let attempt = 0, unknown = 0; attempt < attemptsMax && unknown < unknownMax; attempt++) {
-    let answered = false;
+    let responded = false;
     for (const other of cluster.members) {
       if (other === own) continue;
       try {
-        const introduction = await askMembers(platform, other.peerAddress);
-        answered = true;
-        const self = findByPeerUrl(introduction.members, own);
+        const listing = await queryMembers(platform, other.peerAddress);
+        responded = true;
+        const self = findByPeerUrl(listing.members, own);
         if (self === undefined) reason = `${other.name} has no member with peer URL ${urls.join(', ')}`;
         // Not final yet: a lagging peer may still list a removed predecessor at this URL.
-        else if (hasStarted(self, cluster)) lost = startedBefore(directory, name, self.id, other.name);
-        else if (self.id !== lost?.memberId) return { ...introduction, memberId: self.id };
+        else if (hasStarted(self, cluster)) lost = startedBeforeError(directory, name, self.id, other.name);
+        else if (self.id !== lost?.memberId) return { ...listing, memberId: self.id };
       } catch (error) {
         reason = `${other.name}: ${error instanceof Error ? error.message : String(error)}`;
       }
@@ -72,7 +72,7 @@ export async function findCluster(
       rejectAtMillis ??= now + replacementMillisMax;
       if (now >= rejectAtMillis) break;
     }
-    if (answered) unknown++;
+    if (responded) unknown++;
     await platform.clock.sleep(retryMillis);
   }
   throw (
@@ -101,27 +101,28 @@ export async function queryFounders(
   const queries = cluster.members
     .filter((other) => other !== own)
     .map(async ({ name: peer, peerAddress }) => {
-      const introduction = await askMembers(platform, peerAddress);
-      const self = findByPeerUrl(introduction.members, own);
-      if (self !== undefined) listings.push({ peer, introduction, self });
+      const listing = await queryMembers(platform, peerAddress);
+      const self = findByPeerUrl(listing.members, own);
+      if (self !== undefined) listings.push({ peer, introduction: listing, self });
     });
   const timeout = deferred<void>();
   const timer = platform.clock.setTimer(bootstrapQueryMillisMax, () => timeout.resolve());
   await Promise.race([Promise.allSettled(queries), timeout.promise]);
   timer.cancel();
   const started = listings.filter(({ self }) => hasStarted(self, cluster));
-  const waiting = listings.find(({ introduction, self }) => {
+  const waiting = listings.find(({ introduction: listing, self }) => {
     if (started.some((one) => one.self.id === self.id)) return false;
     // A member without a name was added with `member add`, for example to replace one that lost its data.
-    return self.name === '' || foundersOfCluster(cluster, introduction.clusterId).length > 0;
+    return self.name === '' || foundersOfCluster(cluster, listing.clusterId).length > 0;
   });
   if (waiting !== undefined) return { ...waiting.introduction, memberId: waiting.self.id };
-  if (started[0] !== undefined) throw startedBefore(directory, name, started[0].self.id, started[0].peer);
+  if (started[0] !== undefined)
+    throw startedBeforeError(directory, name, started[0].self.id, started[0].peer);
   return undefined;
 }
 
 /** Returns the error for a member without log entries that `peer` knows as started. */
-export function startedBefore(
+export function startedBeforeError(
   directory: string,
   name: string,
   memberId: MemberId,
@@ -135,21 +136,21 @@ export function startedBefore(
  *
  * @throws NetworkError, or an Error if the response is missing or invalid
  */
-export async function askMembers(platform: Platform, address: Address): Promise<ClusterIntroduction> {
-  const answer = deferred<ClusterIntroduction>();
+export async function queryMembers(platform: Platform, address: Address): Promise<ClusterIntroduction> {
+  const response = deferred<ClusterIntroduction>();
   const link = await platform.network.links.connect(address, {
     message: (message) => {
-      if (isClusterIntroduction(message)) answer.resolve(message);
-      else answer.reject(new Error('the response is not a list of members'));
+      if (isMembersResponse(message)) response.resolve(message);
+      else response.reject(new Error('the response is not a list of members'));
     },
-    closed: (reason) => answer.reject(new Error(`no response: ${reason}`)),
+    closed: (reason) => response.reject(new Error(`no response: ${reason}`)),
   });
-  const timer = platform.clock.setTimer(answerMillisMax, () =>
-    answer.reject(new Error(`no response within ${answerMillisMax} ms`)),
+  const timer = platform.clock.setTimer(responseMillisMax, () =>
+    response.reject(new Error(`no response within ${responseMillisMax} ms`)),
   );
   try {
     link.send({ type: 'members', protocol: peerProtocol } satisfies MembersQuestion);
-    return await answer.promise;
+    return await response.promise;
   } finally {
     timer.cancel();
     link.close();

@@ -10,7 +10,7 @@
 import type { Platform } from '../../platform/platform.ts';
 import type { Entry, MemberId } from '../../raft/types.ts';
 import { hasStarted, type ClusterConfig } from './cluster.ts';
-import { askMembers } from './joining.ts';
+import { queryMembers } from './joining.ts';
 import type { ClusterMember } from './membership.ts';
 import type { Peer } from '../peer/protocol.ts';
 import { decodeProposal } from '../member/proposal-codec.ts';
@@ -75,7 +75,7 @@ export class EmptyLogGuard {
     const address = peer(id)?.address;
     if (address === undefined) return;
     this.#nextQueryMillis.set(id, Infinity);
-    const response = await askMembers(platform, address).catch((error: unknown) => {
+    const response = await queryMembers(platform, address).catch((error: unknown) => {
       platform.logger.debug('failed to query peer for its members', { member: id, error: String(error) });
     });
     this.#nextQueryMillis.set(id, platform.clock.monotonicMillis() + queryIntervalMillis);

@@ -103,7 +103,7 @@ export class Membership {
   }
 
   /** Records the founders, before the first entry is applied. */
-  found(members: readonly ClusterMember[]): void {
+  bootstrap(members: readonly ClusterMember[]): void {
     assert(this.#members.size === 0, 'membership must be empty at bootstrap');
     for (const member of members) this.#set(member);
   }

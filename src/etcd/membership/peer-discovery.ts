@@ -1,14 +1,14 @@
 import type { Platform } from '../../platform/platform.ts';
 import type { MemberId } from '../../raft/types.ts';
 import { peerOf } from './cluster.ts';
-import { askMembers } from './joining.ts';
+import { queryMembers } from './joining.ts';
 import type { ClusterMember } from './membership.ts';
 
-export interface IntroductionsOptions {
+export interface PeerDiscoveryOptions {
   readonly platform: Platform;
   readonly clusterId: string;
   /** The members that peers reported at startup, before the local log had any membership. */
-  readonly first: readonly ClusterMember[];
+  readonly initial: readonly ClusterMember[];
   /** Returns the members according to the local log. */
   readonly known: () => readonly ClusterMember[];
   readonly isRemoved: (id: MemberId) => boolean;
@@ -17,21 +17,21 @@ export interface IntroductionsOptions {
 }
 
 /** The minimum interval between two lookups. */
-const lookUpEveryMillis = 1000;
+const lookupIntervalMillis = 1000;
 
 /**
  * Discovers members that the local log does not list yet. A lagging member may not know a peer that joined
  * recently and has become the leader. If it kept rejecting that peer, its log could never catch up. So it
  * queries the known members about an unknown peer, and accepts the peer if one of them lists it.
  */
-export class Introductions {
-  readonly #options: IntroductionsOptions;
-  readonly #told = new Map<MemberId, ClusterMember>();
-  #askedAtMillis = -Infinity;
+export class PeerDiscovery {
+  readonly #options: PeerDiscoveryOptions;
+  readonly #discovered = new Map<MemberId, ClusterMember>();
+  #lastLookupMillis = -Infinity;
 
-  constructor(options: IntroductionsOptions) {
+  constructor(options: PeerDiscoveryOptions) {
     this.#options = options;
-    for (const member of options.first) this.#told.set(member.id, member);
+    for (const member of options.initial) this.#discovered.set(member.id, member);
   }
 
   /**
@@ -42,30 +42,30 @@ export class Introductions {
     const { known, isRemoved } = this.#options;
     const own = known();
     const ids = new Set(own.map(({ id }) => id));
-    return [...own, ...[...this.#told.values()].filter(({ id }) => !ids.has(id) && !isRemoved(id))];
+    return [...own, ...[...this.#discovered.values()].filter(({ id }) => !ids.has(id) && !isRemoved(id))];
   }
 
   /** Starts a lookup of an unknown member that has connected, unless one was started recently. */
-  lookUp(stranger: MemberId): void {
+  lookUp(unknownId: MemberId): void {
     const { platform } = this.#options;
     const now = platform.clock.monotonicMillis();
-    if (now - this.#askedAtMillis < lookUpEveryMillis) return;
-    this.#askedAtMillis = now;
-    void this.#ask(stranger);
+    if (now - this.#lastLookupMillis < lookupIntervalMillis) return;
+    this.#lastLookupMillis = now;
+    void this.#query(unknownId);
   }
 
-  async #ask(stranger: MemberId): Promise<void> {
+  async #query(unknownId: MemberId): Promise<void> {
     const { platform, clusterId, known, isRemoved, changed } = this.#options;
     for (const member of known()) {
       const peer = peerOf(member);
       if (peer === undefined) continue;
       try {
-        const introduction = await askMembers(platform, peer.address);
-        if (introduction.clusterId !== clusterId) continue;
-        const found = introduction.members.find(({ id }) => id === stranger);
-        if (found === undefined || isRemoved(stranger)) continue;
-        platform.logger.info('discovered member through a peer', { member: stranger, by: member.id });
-        this.#told.set(stranger, found);
+        const listing = await queryMembers(platform, peer.address);
+        if (listing.clusterId !== clusterId) continue;
+        const found = listing.members.find(({ id }) => id === unknownId);
+        if (found === undefined || isRemoved(unknownId)) continue;
+        platform.logger.info('discovered member through a peer', { member: unknownId, by: member.id });
+        this.#discovered.set(unknownId, found);
         changed();
         return;
       } catch (error) {

@@ -28,7 +28,11 @@ export async function publish(
       // retried quickly and a lost proposal is not.
       await member.linearizableRead();
       const known = member.members().find(({ id }) => id === member.id);
-      if (known?.started !== true || known.name !== member.name || !sameTexts(known.clientUrls, clientUrls))
+      if (
+        known?.started !== true ||
+        known.name !== member.name ||
+        !equalStrings(known.clientUrls, clientUrls)
+      )
         await member.propose({
           type: 'member-attributes',
           memberId: member.id,
@@ -45,6 +49,6 @@ export async function publish(
   return false;
 }
 
-function sameTexts(a: readonly string[], b: readonly string[]): boolean {
+function equalStrings(a: readonly string[], b: readonly string[]): boolean {
   return a.length === b.length && a.every((text, i) => text === b[i]);
 }

@@ -8,7 +8,7 @@ import { addMember, promoteMember, removeMember, type ClusterMember, type Member
 import { checkAddition, checkPromotion, checkRemoval, type ClusterHealth } from './quorum-checks.ts';
 
 /** The fraction of the leader's log that a learner needs for promotion (etcd's readyPercent). */
-const readyShare = 0.9;
+const readyFraction = 0.9;
 
 export interface ReconfigurerOptions {
   readonly member: EtcdServer;
@@ -62,7 +62,7 @@ export class Reconfigurer {
     const change = promoteMember(id);
     const checked = membership().check(change);
     if (!checked.ok) throw fromMembershipError(checked.error);
-    if (matchOf(id) < matchOf(member.id) * readyShare) throw learnerNotReadyError();
+    if (matchOf(id) < matchOf(member.id) * readyFraction) throw learnerNotReadyError();
     this.#check(checkPromotion);
     await this.#propose(change);
   }
@@ -76,13 +76,13 @@ export class Reconfigurer {
   #check(check: (health: ClusterHealth) => EtcdError | undefined): void {
     const { member, strict, connectedSinceMillis, healthyLinkMillis } = this.#options;
     if (!strict) return;
-    const refusal = check({
+    const rejection = check({
       voters: member.members().filter(({ learner }) => !learner),
       self: member.id,
       nowMillis: member.platform.clock.monotonicMillis(),
       connectedSinceMillis,
       healthyLinkMillis,
     });
-    if (refusal !== undefined) throw refusal;
+    if (rejection !== undefined) throw rejection;
   }
 }

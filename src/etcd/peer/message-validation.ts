@@ -15,7 +15,7 @@ const text: Check = (value) => typeof value === 'string';
 const flag: Check = (value) => typeof value === 'boolean';
 const count: Check = (value) => Number.isSafeInteger(value) && (value as number) >= 0;
 const bytes: Check = (value) => value instanceof Uint8Array;
-const maybe =
+const optional =
   (check: Check): Check =>
   (value) =>
     value === undefined || check(value);
@@ -73,7 +73,7 @@ function isRaftMessage(message: Unchecked<Message>): boolean {
   }
 }
 
-const conversation: {
+const requestFields: {
   readonly [T in Exclude<PeerMessage['type'], 'raft'>]: Fields<Extract<PeerMessage, { type: T }>>;
 } = {
   'lease-ask': {
@@ -83,11 +83,11 @@ const conversation: {
   },
   'lease-answer': { requestId: text, seconds: Number.isFinite },
   'hash-ask': { requestId: text, revision: count },
-  'hash-answer': { requestId: text, hash: maybe(count), compactRevision: maybe(Number.isFinite) },
+  'hash-answer': { requestId: text, hash: optional(count), compactRevision: optional(Number.isFinite) },
   'promote-ask': { requestId: text, memberId: text },
   'promote-answer': {
     requestId: text,
-    refusal: maybe((value) => isObject(value) && text(value['code']) && text(value['message'])),
+    refusal: optional((value) => isObject(value) && text(value['code']) && text(value['message'])),
   },
 };
 
@@ -98,28 +98,28 @@ const list =
 const confState = shapeOf({
   voters: list(text),
   learners: list(text),
-  votersOutgoing: maybe(list(text)),
-  learnersNext: maybe(list(text)),
-  autoLeave: maybe(flag),
+  votersOutgoing: optional(list(text)),
+  learnersNext: optional(list(text)),
+  autoLeave: optional(flag),
 });
-const metadata = shapeOf({ index: count, term: count, confState: (value) => has(value, confState) });
-const snapshot = shapeOf({ metadata: (value) => has(value, metadata), data: bytes });
-const msgSnap = shapeOf({ ...envelope, snapshot: (value) => has(value, snapshot) });
+const metadata = shapeOf({ index: count, term: count, confState: (value) => matches(value, confState) });
+const snapshot = shapeOf({ metadata: (value) => matches(value, metadata), data: bytes });
+const msgSnap = shapeOf({ ...envelope, snapshot: (value) => matches(value, snapshot) });
 
 const transfer: {
   readonly [T in TransferMessage['type']]: Fields<Extract<TransferMessage, { type: T }>>;
 } = {
-  begin: { message: (value) => has(value, msgSnap) },
+  begin: { message: (value) => matches(value, msgSnap) },
   records: { records: repeated(count, count, bytes) },
   values: { values: list((value) => Array.isArray(value) && text(value[0]) && bytes(value[1])) },
   end: { count, crc: count },
 };
 
 const member = shapeOf({ id: text, name: text, peerUrls: list(text), clientUrls: list(text), learner: flag });
-const introduction = shapeOf({ clusterId: text, members: list((value) => has(value, member)) });
+const membersResponse = shapeOf({ clusterId: text, members: list((value) => matches(value, member)) });
 
 const transferShapes = shapesOf(transfer);
-const conversationShapes = shapesOf(conversation);
+const requestShapes = shapesOf(requestFields);
 
 function shapesOf(table: Readonly<Record<string, Checks>>): ReadonlyMap<unknown, Shape> {
   return new Map(Object.entries(table).map(([type, fields]) => [type, shapeOf(fields)]));
@@ -135,24 +135,24 @@ export function isObject(value: unknown): value is Readonly<Record<string, unkno
 
 export function isPeerMessage(value: unknown): value is Wire {
   if (!isObject(value)) return false;
-  if (value['type'] !== 'raft') return fits(value, conversationShapes);
+  if (value['type'] !== 'raft') return matchesAny(value, requestShapes);
   return isObject(value['packed']) && isRaftMessage(value['packed']);
 }
 
 export function isTransferMessage(value: unknown): value is TransferMessage {
-  return isObject(value) && fits(value, transferShapes);
+  return isObject(value) && matchesAny(value, transferShapes);
 }
 
-export function isClusterIntroduction(value: unknown): value is ClusterIntroduction {
-  return has(value, introduction);
+export function isMembersResponse(value: unknown): value is ClusterIntroduction {
+  return matches(value, membersResponse);
 }
 
-function fits(value: Readonly<Record<string, unknown>>, shapes: ReadonlyMap<unknown, Shape>): boolean {
+function matchesAny(value: Readonly<Record<string, unknown>>, shapes: ReadonlyMap<unknown, Shape>): boolean {
   const shape = shapes.get(value['type']);
-  return shape !== undefined && has(value, shape);
+  return shape !== undefined && matches(value, shape);
 }
 
-function has(value: unknown, shape: Shape): boolean {
+function matches(value: unknown, shape: Shape): boolean {
   if (!isObject(value)) return false;
   for (const [field, check] of shape) if (!check(value[field])) return false;
   return true;

@@ -3,7 +3,7 @@ import type { MemberId } from '../../raft/types.ts';
 import { Counter, exponentialBounds, HistogramFamily, type Metrics } from '../../base/metrics.ts';
 
 /** The metrics of the traffic with one peer. */
-export class PeerMeter implements LinkMeter {
+export class PeerMetrics implements LinkMeter {
   readonly sentBytes = new Counter();
   readonly receivedBytes = new Counter();
   readonly sendFailures = new Counter();
@@ -31,25 +31,25 @@ export class PeerMeter implements LinkMeter {
 }
 
 /** The metrics of every peer that this process has known. */
-export class PeerMeters {
-  readonly #meters = new Map<MemberId, PeerMeter>();
+export class AllPeerMetrics {
+  readonly #byPeer = new Map<MemberId, PeerMetrics>();
   readonly #roundTripSeconds = new HistogramFamily(['To'], exponentialBounds(0.0001, 2, 16));
 
-  of(member: MemberId): PeerMeter {
-    let meter = this.#meters.get(member);
-    if (meter === undefined) {
+  of(member: MemberId): PeerMetrics {
+    let peer = this.#byPeer.get(member);
+    if (peer === undefined) {
       const seconds = this.#roundTripSeconds.of(member);
-      meter = new PeerMeter((millis) => seconds.observe(millis / 1000));
-      this.#meters.set(member, meter);
+      peer = new PeerMetrics((millis) => seconds.observe(millis / 1000));
+      this.#byPeer.set(member, peer);
     }
-    return meter;
+    return peer;
   }
 
   /**
    * Registers the metrics under etcd's names. `connected` reports whether a link to a member is established.
    */
   addTo(metrics: Metrics, self: MemberId, connected: (member: MemberId) => boolean): void {
-    const counters: readonly (readonly [name: string, help: string, 'To' | 'From', keyof PeerMeter])[] = [
+    const counters: readonly (readonly [name: string, help: string, 'To' | 'From', keyof PeerMetrics])[] = [
       ['etcd_network_peer_sent_bytes_total', 'The total number of bytes sent to peers.', 'To', 'sentBytes'],
       [
         'etcd_network_peer_received_bytes_total',
@@ -82,9 +82,9 @@ export class PeerMeters {
         'snapshotsReceived',
       ],
     ];
-    for (const [name, help, label, what] of counters) {
+    for (const [name, help, label, field] of counters) {
       metrics.labelled(name, help, 'counter', [label], () =>
-        Array.from(this.#meters, ([member, meter]) => [[member], (meter[what] as Counter).value] as const),
+        Array.from(this.#byPeer, ([member, peer]) => [[member], (peer[field] as Counter).value] as const),
       );
     }
     metrics.labelled(
@@ -92,7 +92,7 @@ export class PeerMeters {
       'The current number of active peer connections.',
       'gauge',
       ['Local', 'Remote'],
-      () => Array.from(this.#meters.keys(), (member) => [[self, member], connected(member) ? 1 : 0] as const),
+      () => Array.from(this.#byPeer.keys(), (member) => [[self, member], connected(member) ? 1 : 0] as const),
     );
     metrics.labelled(
       'etcd_network_disconnected_peers_total',
@@ -101,7 +101,7 @@ export class PeerMeters {
       ['Local', 'Remote'],
       () =>
         Array.from(
-          this.#meters,
+          this.#byPeer,
           ([member, { disconnections }]) => [[self, member], disconnections.value] as const,
         ),
     );

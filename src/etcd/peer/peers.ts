@@ -3,7 +3,7 @@ import type { Address, Listener } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import type { MemberId } from '../../raft/types.ts';
-import { type PeerMeter, PeerMeters } from './metrics.ts';
+import { type PeerMetrics, AllPeerMetrics } from './metrics.ts';
 import { isRelease } from '../membership/cluster-version.ts';
 import { isObject, isPeerMessage } from './message-validation.ts';
 import { packMessage, unpackMessage } from './codec.ts';
@@ -51,7 +51,7 @@ export interface PeersOptions {
  * it accepted it only receives. So a link has one direction and one owner, and no two ever race.
  */
 export class Peers {
-  readonly meters = new PeerMeters();
+  readonly meters = new AllPeerMetrics();
   readonly #platform: Platform;
   readonly #options: PeersOptions;
   readonly #dialled = new Map<MemberId, DialledPeer>();
@@ -210,7 +210,7 @@ class DialledPeer {
   readonly #platform: Platform;
   readonly #options: PeersOptions;
   readonly #member: MemberId;
-  readonly #meter: PeerMeter;
+  readonly #meter: PeerMetrics;
   readonly #stop = new AbortController();
   readonly #wakeup: Wakeup;
   #link: Link | undefined;
@@ -221,7 +221,7 @@ class DialledPeer {
     options: PeersOptions,
     member: MemberId,
     address: Address,
-    meter: PeerMeter,
+    meter: PeerMetrics,
   ) {
     this.address = address;
     this.#platform = platform;

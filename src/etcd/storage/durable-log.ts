@@ -127,7 +127,7 @@ export class DurableLog {
       founders.length === 0
         ? emptySnapshot
         : bootstrapSnapshot({ ...emptySnapshot.metadata.confState, voters: founders.map(({ id }) => id) });
-    if (founders.length > 0) new Membership(backend).found(founders);
+    if (founders.length > 0) new Membership(backend).bootstrap(founders);
     writeApplied(backend, start.metadata);
     backend.commit();
     await backend.flush();

@@ -34,8 +34,8 @@ describe('proposals', () => {
       handed.push(new TextDecoder().decode(data));
       return 'accepted';
     };
-    proposals.handOver(term(1), propose);
-    proposals.handOver(term(2), propose);
+    proposals.flush(term(1), propose);
+    proposals.flush(term(2), propose);
     expect(handed).toEqual(['a']);
   });
 
@@ -43,9 +43,9 @@ describe('proposals', () => {
     const proposals = new Proposals(new FakeClock(), 1000);
     void add(proposals, 1, 'a');
     void add(proposals, 2, 'b');
-    proposals.handOver(term(1), () => 'dropped');
+    proposals.flush(term(1), () => 'dropped');
     const handed: string[] = [];
-    proposals.handOver(term(2), (data) => {
+    proposals.flush(term(2), (data) => {
       handed.push(new TextDecoder().decode(data));
       return 'accepted';
     });
@@ -65,9 +65,9 @@ describe('proposals', () => {
   it('of an earlier term fail as unknown once a later term is applied; younger ones go on', async () => {
     const proposals = new Proposals(new FakeClock(), 1000);
     const old = outcome(add(proposals, 1, 'old'));
-    proposals.handOver(term(1), () => 'accepted');
+    proposals.flush(term(1), () => 'accepted');
     const young = outcome(add(proposals, 2, 'young'));
-    proposals.handOver(term(2), () => 'accepted');
+    proposals.flush(term(2), () => 'accepted');
     const waiting = outcome(add(proposals, 3, 'waiting'));
     proposals.termApplied(term(2));
     await settle();

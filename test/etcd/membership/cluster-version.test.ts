@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { decideVersion, releaseProblem } from '../../../src/etcd/membership/cluster-version.ts';
+import { decideVersion, releaseIncompatibility } from '../../../src/etcd/membership/cluster-version.ts';
 
 const none = { enabled: false, targetVersion: '' };
 const back = { enabled: true, targetVersion: '3.5.0' };
@@ -30,9 +30,9 @@ describe('the version that a leader says the cluster has', () => {
   });
 
   it('is no place for an older release', () => {
-    expect(releaseProblem('3.5.21', '3.6.0')).toContain('this is release 3.5.21');
-    expect(releaseProblem('3.6.0', '3.6.0')).toBeUndefined();
-    expect(releaseProblem('3.6.0', '3.5.0')).toBeUndefined();
-    expect(releaseProblem('3.5.21', undefined)).toBeUndefined();
+    expect(releaseIncompatibility('3.5.21', '3.6.0')).toContain('this is release 3.5.21');
+    expect(releaseIncompatibility('3.6.0', '3.6.0')).toBeUndefined();
+    expect(releaseIncompatibility('3.6.0', '3.5.0')).toBeUndefined();
+    expect(releaseIncompatibility('3.5.21', undefined)).toBeUndefined();
   });
 });
