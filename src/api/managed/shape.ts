@@ -5,8 +5,8 @@ import type { FieldType, ListType, Struct } from '../schema/schema.ts';
 import { publishedDefault } from '../schema/zero.ts';
 
 /**
- * How a value is owned: as a whole (leaf), key by key (map), or item by item (list). Where the schema says nothing the
- * value itself does: maps by key, the rest as a whole.
+ * How a value is owned: as a whole (leaf), by key (map) or by item (list). Without a schema, the shape is
+ * deduced from the value: maps are owned by key, and everything else as a whole.
  */
 export type Shape =
   | { readonly kind: 'leaf' }
@@ -15,10 +15,10 @@ export type Shape =
 
 const leaf: Shape = { kind: 'leaf' };
 
-/** Types are few and walked with every write: their shapes are made once. */
+/** Shapes are cached, because there are few types and every write walks them. */
 const known = new WeakMap<FieldType | Struct, Shape>();
 
-/** Of a value of `type`; undefined = the schema says nothing. */
+/** Returns the shape of a value of `type`, which is undefined if the value has no schema. */
 export function shapeOf(type: FieldType | undefined, value: unknown): Shape {
   if (type === undefined || (type.kind === 'scalar' && type.scalar === 'any'))
     return isMap(value) ? anyMap : leaf;
@@ -44,7 +44,7 @@ function shapeOfType(type: Exclude<FieldType, { kind: 'scalar' | 'variant' }>): 
   }
 }
 
-/** Of whole objects. */
+/** Returns the shape of a struct. */
 export function structShape(struct: Struct): Shape {
   let shape = known.get(struct);
   if (shape === undefined) {
@@ -63,7 +63,10 @@ function granular(struct: Struct): Shape {
 
 const anyMap: Shape = { kind: 'map', child: () => undefined, isField: () => false };
 
-/** How the items of a list of kind set or map are called: with their keys in order, those with defaults even when left out. */
+/**
+ * Returns a function that computes the path step of an item in a list of type set or map. Keys are sorted,
+ * and an omitted key takes its default.
+ */
 function stepper(type: ListType): (item: unknown) => string | undefined {
   if (type.listType === 'set') return (item) => `v:${stringifyJson(item)}`;
   const keys = type.listMapKeys
@@ -80,13 +83,15 @@ function stepper(type: ListType): (item: unknown) => string | undefined {
   };
 }
 
-/** What an item has for that key of its list when it says nothing. */
+/** Returns the value of a list map key for an item that omits it. */
 export function defaultKey({ element }: ListType, name: string): unknown {
   const field = element.kind === 'struct' ? element.struct.byName.get(name) : undefined;
   return field && publishedDefault(field);
 }
 
-/** Items of a list that have the same step, as updates may leave them. They are owned together, as one value. */
+/**
+ * List items that have the same path step, which updates can produce. They are owned together as one value.
+ */
 export class Namesakes {
   readonly items: unknown[];
 
@@ -95,7 +100,7 @@ export class Namesakes {
   }
 }
 
-/** The items of a list by their steps, in order; Namesakes where several have one. */
+/** Maps path steps to list items, in order. Items that share a step are grouped as `DuplicateItems`. */
 export function itemsByStep(
   shape: Extract<Shape, { kind: 'list' }>,
   value: unknown,
@@ -120,7 +125,7 @@ export function isEmptyValue(value: unknown): boolean {
   return true;
 }
 
-/** A map's own value, or nothing. */
+/** Returns an own property of a map, ignoring inherited ones. */
 export function at(map: JsonMap, key: string): unknown {
   return Object.hasOwn(map, key) ? map[key] : undefined;
 }

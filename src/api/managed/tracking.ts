@@ -22,23 +22,24 @@ import { isEmptyValue } from './shape.ts';
 import { onlyVersion } from './versions.ts';
 import type { InVersion } from './versions.ts';
 
-/** Who writes, and how his fields are called. */
+/** The field manager of a write, with the API version and subresource that it uses. */
 export interface Writer {
   readonly manager: string;
   readonly apiVersion: string;
-  /** '' = the object itself. */
+  /** '' for the main resource. */
   readonly subresource: string;
   /** RFC 3339, whole seconds. */
   readonly time: string;
-  /** What the kind's strategy puts back on this way of writing: nobody owns it by that. */
+  /** The fields that the strategy resets on this write. The writer does not gain ownership of them. */
   readonly resetFields: FieldSet;
-  /** Absent = the kind has one version. */
+  /** Converts between versions. Absent if the kind has only one. */
   readonly inVersion?: InVersion;
 }
 
 /**
- * `next` with who owns what after `writer` wrote it over `live` (any write but an apply): what he changed he owns, and
- * nobody else does. `live` is undefined for a new object. Where nobody is known to own anything nobody begins to.
+ * Returns `next` with its managedFields updated for a write other than an apply. The writer becomes the sole
+ * owner of the fields that it changed. `live` is undefined for a new object. An existing object without
+ * managedFields is not tracked.
  */
 export function trackUpdate(
   live: JsonMap | undefined,
@@ -65,7 +66,8 @@ export function trackUpdate(
   }
   const { taken, gone, lost } = change(withEntries(before, []), bare, struct, writer);
   const mine = taken.difference(unownedFields);
-  // Entries that a client wrote may be of nothing, of no version, too many, or out of order.
+  // Entries from a client must be normalized, because they can be empty, of an unknown version, too many or
+  // unsorted.
   if (lost.isEmpty && mine.isEmpty && current === entriesOf(before)) return withEntries(next, current);
   const identity = identityOf(own);
   const entries: ManagedFieldsEntry[] = [];
@@ -76,7 +78,7 @@ export function trackUpdate(
     if (!lostIn.has(version))
       lostIn.set(version, lostInVersion(withEntries(before, []), bare, struct, writer, version));
     const lostThere = lostIn.get(version);
-    // Of a version that is no more nobody knows what the fields are called now.
+    // The manager's API version no longer exists, so its field paths cannot be interpreted.
     if (lostThere === undefined) continue;
     if (!mine.isEmpty && identityOf(entry) === identity) {
       fields = edited(entry, gone, mine);
@@ -90,10 +92,10 @@ export function trackUpdate(
 }
 
 interface Change {
-  /** What the writer has given a value. */
+  /** The fields that the writer added or modified. */
   readonly taken: FieldSet;
   readonly gone: FieldSet;
-  /** Both: nobody else owns it any more. */
+  /** The union of both sets. Other managers lose ownership of these fields. */
   readonly lost: FieldSet;
 }
 
@@ -109,7 +111,9 @@ function change(
   return { taken, gone, lost: gone.isEmpty ? taken : taken.union(gone) };
 }
 
-/** What others lose who know another version; undefined: it is none of this kind. */
+/**
+ * Returns the fields that managers of another API version lose, or undefined if the kind has no such version.
+ */
 function lostInVersion(
   before: JsonMap,
   after: JsonMap,
@@ -123,7 +127,10 @@ function lostInVersion(
   return from && to && change(from.object, to.object, to.struct, writer).lost;
 }
 
-/** An entry's fields without some and with others; undefined when none is left. Mostly it has nothing to do with them. */
+/**
+ * Returns the fields of an entry minus `without` and plus `plus`, or undefined if none remain. The usual case
+ * of no change skips parsing.
+ */
 function edited(entry: ManagedFieldsEntry, without: FieldSet, plus?: FieldSet): JsonMap | undefined {
   const { fieldsV1 = {} } = entry;
   if (!holdsAny(fieldsV1, without) && (plus === undefined || holdsAll(fieldsV1, plus)))
@@ -135,7 +142,9 @@ function edited(entry: ManagedFieldsEntry, without: FieldSet, plus?: FieldSet): 
 
 const empty = new WeakMap<Struct, JsonMap>();
 
-/** What an object of the type has before anything was said: some fields are there whatever it says. */
+/**
+ * Returns the zero value of a type in canonical form, which includes the fields that are always serialized.
+ */
 export function emptyObject(struct: Struct): JsonMap {
   let object = empty.get(struct);
   if (object === undefined) {

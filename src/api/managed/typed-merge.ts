@@ -5,7 +5,9 @@ import type { FieldSet } from './field-set.ts';
 import { Namesakes, at, isEmptyValue, itemsByStep, shapeOf, structShape } from './shape.ts';
 import type { Shape } from './shape.ts';
 
-/** `live` with everything that `applied` says: maps and lists of kind set or map are merged, the rest is replaced. */
+/**
+ * Merges `applied` into `live`. Maps and lists of type set or map are merged, and other values are replaced.
+ */
 export function mergeObjects(live: JsonMap, applied: JsonMap, struct: Struct): JsonMap {
   return mergeShaped(structShape(struct), live, applied) as JsonMap;
 }
@@ -29,7 +31,10 @@ function mergeShaped(shape: Shape, live: unknown, applied: unknown): unknown {
   return mergeItems(shape, listOf(live), itemsByStep(shape, applied));
 }
 
-/** The applied order holds; items that only the live list has stay where they were among the others. */
+/**
+ * Merges list items in the applied order. Items that exist only in the live list keep their relative
+ * position.
+ */
 function mergeItems(
   shape: Extract<Shape, { kind: 'list' }>,
   live: readonly unknown[],
@@ -41,7 +46,8 @@ function mergeItems(
   let next = 0;
   const shared = [...applied.keys()].filter((step) => liveItems.has(step));
   let sharedCount = 0;
-  // As far as the item that both have and whose turn is next: where the applied order is another, that is to the end.
+  // Copies live-only items up to the next item that both lists share. If the applied order differs, this
+  // reaches the end.
   const takeLiveOnly = (): void => {
     for (; next < liveSteps.length && liveSteps[next] !== shared[sharedCount]; next++) {
       if (!applied.has(liveSteps[next]!)) result.push(live[next]);
@@ -58,7 +64,7 @@ function mergeItems(
   return result;
 }
 
-/** `object` without the fields in `set`. Lists and maps that are owned as a whole go as a whole or stay. */
+/** Returns `object` without the fields in `set`. Atomic lists and maps are removed entirely or not at all. */
 export function removeFields(object: JsonMap, set: FieldSet, struct: Struct): JsonMap {
   return mapOf(removeShaped(structShape(struct), object, set));
 }

@@ -9,8 +9,8 @@ import { pathText } from './field-set.ts';
 import { defaultKey, shapeOf } from './shape.ts';
 
 /**
- * Why nobody can own the fields of an applied object, in the words of structured-merge-diff; undefined when there is
- * nothing wrong. Stricter than decoding: what the schema does not have is refused, and so are items named twice.
+ * Validates an applied object against its schema, with the errors of structured-merge-diff. It is stricter
+ * than decoding, because it also rejects unknown fields and duplicate list keys.
  */
 export function typedProblemOf(object: JsonMap, struct: Struct): string | undefined {
   const complaints = new BoundedErrorList();
@@ -22,7 +22,10 @@ export function typedProblemOf(object: JsonMap, struct: Struct): string | undefi
 
 type Path = readonly string[];
 
-/** `isOpen`: something around it keeps unknown fields. Those in it may be applied then, though they are pruned. */
+/**
+ * `isOpen` is true if an ancestor preserves unknown fields. Unknown fields can then be applied, although they
+ * are pruned.
+ */
 function checkStruct(
   value: unknown,
   struct: Struct,
@@ -100,7 +103,7 @@ function checkList(
   }
 }
 
-/** Why an item has no name among the others. */
+/** Returns an error if no path step can be computed for a list item. */
 function itemProblem(item: unknown, type: ListType): string | undefined {
   if (type.listType === 'set') {
     if (isMap(item)) return "associative list without keys has an element that's a map type";
@@ -146,7 +149,7 @@ function tell(problems: BoundedErrorList, path: Path, problem: string): void {
   if (!problems.isFull) problems.add(path.length === 0 ? problem : `${pathText(path)}: ${problem}`);
 }
 
-/** As Go's %#v. */
+/** Formats a value like Go's %#v. */
 function goSyntax(value: unknown): string {
   if (value === null) return 'interface {}(nil)';
   if (Array.isArray(value)) return `[]interface {}{${value.map(goSyntax).join(', ')}}`;

@@ -1,16 +1,21 @@
 import type { JsonMap } from '../formats/json.ts';
 import type { Struct } from '../schema/schema.ts';
 
-/** An object as one version of its kind has it: managers own fields by the names of the version in which they wrote. */
+/**
+ * An object in one version of its kind. Managers own fields by their paths in the version that they wrote.
+ */
 export interface Versioned {
   readonly object: JsonMap;
   readonly struct: Struct;
   readonly apiVersion: string;
 }
 
-/** The same object in another version of its kind; undefined: there is none of that name (any more). Pure. */
+/**
+ * Converts an object to another version of its kind, or returns undefined if that version does not exist.
+ * Must be pure.
+ */
 export type InVersion = (versioned: Versioned, apiVersion: string) => Versioned | undefined;
 
-/** Of a kind that has no others. */
+/** The conversion for a kind that has only one version. */
 export const onlyVersion: InVersion = (versioned, apiVersion) =>
   versioned.apiVersion === apiVersion ? versioned : undefined;

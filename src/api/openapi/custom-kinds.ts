@@ -8,7 +8,10 @@ import { refTo } from './spec-version.ts';
 import type { Dialect } from './spec-version.ts';
 import { componentName } from './names.ts';
 
-/** The components of a custom resource and of its list, by name: what the definition says, with what every object has. */
+/**
+ * Returns the named schema components of a custom resource and its list: the definition's schema plus the
+ * standard metadata fields.
+ */
 export function customKinds(
   resource: ServedResource,
   dialect: Dialect,
@@ -40,7 +43,10 @@ export function customKinds(
   ];
 }
 
-/** Without examples and links, and with what extensions mean without saying so: clients that validate would refuse it. */
+/**
+ * Removes examples and external docs, and makes explicit what the Kubernetes extensions imply. Validating
+ * clients would otherwise reject the schema or valid objects.
+ */
 function completed(given: JsonMap, dialect: Dialect): JsonMap {
   const { example: _example, externalDocs: _link, ...schema } = given;
   const { properties, required } = schema;
@@ -66,7 +72,10 @@ function completed(given: JsonMap, dialect: Dialect): JsonMap {
 
 const bothTypes = [{ type: 'integer' }, { type: 'string' }];
 
-/** An int-or-string in words that every client knows: in `anyOf`, or first in `allOf` where that is taken. */
+/**
+ * Expresses int-or-string in standard OpenAPI: as `anyOf`, or as the first item of `allOf` if `anyOf` is in
+ * use.
+ */
 function withBothTypes(schema: JsonMap): JsonMap {
   const [anyOf, allOf] = [listOf(schema['anyOf']), listOf(schema['allOf'])];
   if (equalJson(anyOf, bothTypes) || equalJson(mapOf(allOf[0])['anyOf'], bothTypes)) return schema;

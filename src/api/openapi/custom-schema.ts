@@ -1,9 +1,12 @@
 import { isMap, listOf, mapOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 
-/** What OpenAPI v2 cannot say. And defaults: one that kubectl cannot read as YAML would spoil the whole document for it. */
+/**
+ * Keywords that OpenAPI v2 does not support, and `default`, because one default that kubectl cannot parse as
+ * YAML makes it reject the whole document.
+ */
 const onlyInV3: ReadonlySet<string> = new Set(['allOf', 'anyOf', 'default', 'not', 'nullable', 'oneOf']);
-/** Clients of v2 take a value for what these say, even where it may be something else. */
+/** v2 clients infer the type of a value from these keywords, even if it can also be something else. */
 const parts: ReadonlySet<string> = new Set(['items', 'properties']);
 
 /**
@@ -17,8 +20,8 @@ export function customRootSchemaV2(schema: JsonMap): JsonMap {
 }
 
 /**
- * A custom resource's schema as far as OpenAPI v2 can say it, and its clients bear it (apiextensions' `ToStructuralOpenAPIV2`): where
- * null or unknown fields are allowed, anything is.
+ * Converts a custom resource schema to what OpenAPI v2 and its clients support (apiextensions'
+ * `ToStructuralOpenAPIV2`). A schema that allows null or unknown fields becomes one that allows anything.
  */
 export function customSchemaV2(schema: JsonMap): JsonMap {
   const { nullable, 'x-kubernetes-preserve-unknown-fields': keepsUnknown } = schema;
@@ -30,7 +33,7 @@ export function customSchemaV2(schema: JsonMap): JsonMap {
     nullable !== true &&
     !(keepsUnknown === true && (type === 'array' || type === 'object'));
   const isNullable = (value: unknown): boolean => mapOf(value)['nullable'] === true;
-  // Who checks that a field is there does not take null for one.
+  // Clients treat a null field as missing, so nullable fields cannot be published as required.
   const needed =
     isOpen || isNullable(additionalProperties)
       ? []

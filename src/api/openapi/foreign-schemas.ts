@@ -5,7 +5,9 @@ import { groupVersionPath } from './names.ts';
 
 const parametersPrefix = '#/parameters/';
 
-/** How another API server describes a version of a group (OpenAPI v2), with whatever else it serves. */
+/**
+ * The OpenAPI v2 document of the extension API server for a group version. It may describe other groups too.
+ */
 export interface ForeignSchemas {
   readonly group: string;
   readonly version: string;
@@ -13,8 +15,9 @@ export interface ForeignSchemas {
 }
 
 /**
- * The OpenAPI v2 document `own` with what others say of the versions that they serve: their paths, and the definitions that these reach. A
- * definition whose name means something else here gets another (`NAME_v2`), as kube-aggregator does it.
+ * Merges the paths that extension API servers serve, and the definitions that they reference, into the
+ * OpenAPI v2 document `own`. As in kube-aggregator, a definition whose name conflicts is renamed to
+ * `NAME_v2`.
  */
 export function withForeignSchemas(own: JsonMap, others: readonly ForeignSchemas[]): JsonMap {
   const paths: Record<string, unknown> = { ...mapOf(own['paths']) };
@@ -34,7 +37,7 @@ export function withForeignSchemas(own: JsonMap, others: readonly ForeignSchemas
   return { ...own, paths, definitions };
 }
 
-/** What the operations of a path share among themselves is told where it is used. */
+/** Inlines references to shared parameters. */
 function withParameters(value: unknown, parameters: JsonMap): unknown {
   if (Array.isArray(value)) return value.map((one) => withParameters(one, parameters));
   if (!isMap(value)) return value;
@@ -45,7 +48,7 @@ function withParameters(value: unknown, parameters: JsonMap): unknown {
   );
 }
 
-/** The names of all definitions that `value` refers to, and these in turn. */
+/** Returns the names of all definitions that `value` references, directly or indirectly. */
 function reachable(value: unknown, definitions: JsonMap): ReadonlySet<string> {
   const found = new Set<string>();
   const pending = [value];
@@ -69,7 +72,7 @@ function freeName(name: string, definition: unknown, taken: JsonMap): string {
   return free;
 }
 
-/** `value` with its references under their names here. */
+/** Rewrites the references in `value` to the new definition names. */
 function renamed(value: unknown, names: ReadonlyMap<string, string>): unknown {
   if (Array.isArray(value)) return value.map((one) => renamed(one, names));
   if (!isMap(value)) return value;
@@ -82,7 +85,10 @@ function renamed(value: unknown, names: ReadonlyMap<string, string>): unknown {
   );
 }
 
-/** What a reference is to; undefined when it is none. A property may be called $ref, too: that is not text. */
+/**
+ * Returns the name that a reference points to, or undefined if the value is not a reference. A property can
+ * also be named $ref, but its value is not a string.
+ */
 function nameIn({ $ref: reference }: JsonMap, prefix = v2.refPrefix): string | undefined {
   return typeof reference === 'string' && reference.startsWith(prefix)
     ? reference.slice(prefix.length)

@@ -3,8 +3,9 @@ import type { ServedResource } from '../meta/resource.ts';
 import { isKnownGroupVersion } from '../schema/library.ts';
 
 /**
- * 'v1.Pod' → io.k8s.api.core.v1.Pod; 'discovery.k8s.io/v1.EndpointSlice' → io.k8s.api.discovery.v1.EndpointSlice: the names of
- * components are those of Go's packages. 'example.com/v1.Widget', which a client defined → com.example.v1.Widget.
+ * Returns the OpenAPI component name of a type. Built-in types are named after their Go packages: 'v1.Pod' is
+ * io.k8s.api.core.v1.Pod, and 'discovery.k8s.io/v1.EndpointSlice' is io.k8s.api.discovery.v1.EndpointSlice.
+ * Custom types reverse their group: 'example.com/v1.Widget' is com.example.v1.Widget.
  */
 export function componentName(type: string): string {
   if (type.startsWith('meta/')) return `io.k8s.apimachinery.pkg.apis.${type.replace('/', '.')}`;
@@ -20,13 +21,15 @@ export function componentName(type: string): string {
   return `io.k8s.api.${group}.${type.slice(slash + 1)}`;
 }
 
-/** Groups whose Go packages are not those of k8s.io/api. */
+/** Groups whose Go packages are outside k8s.io/api. */
 const packages: Readonly<Record<string, string>> = {
   apiextensions: 'apiextensions-apiserver.pkg.apis',
   apiregistration: 'kube-aggregator.pkg.apis',
 };
 
-/** What clients that are made from these documents call a group's methods after: Core, Apps, RbacAuthorization. */
+/**
+ * Returns the group name that generated clients use in method names, such as Core, Apps or RbacAuthorization.
+ */
 export function methodGroup(group: string): string {
   if (group === '') return 'Core';
   return group
@@ -36,7 +39,7 @@ export function methodGroup(group: string): string {
     .join('');
 }
 
-/** 'rbacAuthorization_v1': what their classes are called after. */
+/** Returns the tag that generated clients name their classes after, such as 'rbacAuthorization_v1'. */
 export function tagOf({ group, version }: Pick<ServedResource, 'group' | 'version'>): string {
   const name = methodGroup(group);
   return `${name.charAt(0).toLowerCase()}${name.slice(1)}_${version}`;
@@ -46,7 +49,7 @@ export function capitalized(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
-/** The path of the document that a resource is in. */
+/** Returns the path of the OpenAPI v3 document that contains a resource. */
 export function groupVersionPath(resource: Pick<ServedResource, 'group' | 'version'>): string {
   return resource.group === '' ? `api/${resource.version}` : `apis/${apiVersionOf(resource)}`;
 }

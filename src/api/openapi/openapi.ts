@@ -10,16 +10,17 @@ import { rootDocument } from './root-documents.ts';
 import { schemasOf } from './schemas.ts';
 
 /**
- * openapi/: the published description of the API, derived from the served resources and the schema, so that it cannot
- * disagree with either. It carries what clients act on: kinds, fields and how they merge, and for each operation its name, kind, action
- * and parameters. kubectl leaves validation to the server when the PATCH of a kind has `fieldValidation`.
+ * This directory builds the OpenAPI documents. They are derived from the served resources and the schema, so
+ * they cannot disagree with either. They contain what clients depend on: kinds, fields, merge strategies, and
+ * the name, kind, action and parameters of each operation. kubectl leaves validation to the server if the
+ * PATCH operation of a kind has the `fieldValidation` parameter.
  */
 
 const info = { title: 'Kubernetes', version: 'unversioned' };
 
 /**
- * The documents of /openapi/v3, as paths below it: `api/v1`, `apis/GROUP/VERSION`, and those about discovery itself. A group that
- * clients define has none of its own.
+ * Returns the document paths below /openapi/v3: `api/v1`, `apis/GROUP/VERSION`, and the discovery endpoints.
+ * A custom group has no `apis/GROUP` document.
  */
 export function openApiV3Paths(resources: readonly ServedResource[]): readonly string[] {
   const groups = resources.filter((one) => one.group !== '' && one.isCustom !== true);
@@ -35,7 +36,7 @@ export function openApiV3Paths(resources: readonly ServedResource[]): readonly s
   return [...new Set(paths)].toSorted(compareStrings);
 }
 
-/** GET /openapi/v3/PATH. `served` is what that group and version serve. */
+/** Returns the response to GET /openapi/v3/PATH. `served` lists the resources of that group version. */
 export function openApiV3Document(served: readonly ServedResource[], path: string): Json | undefined {
   const root = rootDocument(path);
   if (root === undefined && served.length === 0) return undefined;
@@ -47,7 +48,10 @@ export function openApiV3Document(served: readonly ServedResource[], path: strin
   };
 }
 
-/** GET /openapi/v2: all groups in one document, and those of other servers as these describe them. */
+/**
+ * Returns the response to GET /openapi/v2: one document with all groups, including those of extension API
+ * servers.
+ */
 export function openApiV2(
   resources: readonly ServedResource[],
   foreign: readonly ForeignSchemas[] = [],

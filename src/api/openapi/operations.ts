@@ -10,7 +10,7 @@ import { capitalized, groupVersionPath, methodGroup, tagOf } from './names.ts';
 interface Operation {
   readonly verb: Verb;
   readonly method: 'get' | 'post' | 'put' | 'patch' | 'delete';
-  /** What clients call it. */
+  /** The prefix of the operation ID, which becomes the method name in clients. */
   readonly name: string;
   readonly action: string;
   readonly parameters: readonly string[];
@@ -34,7 +34,10 @@ const builtinTypes = {
   list: listTypes,
   patch: [...plainPatchTypes, 'application/strategic-merge-patch+json'],
 };
-/** `kubectl apply` sends a strategic merge patch wherever one is offered. */
+/**
+ * Custom resources must not offer strategic merge patch, because `kubectl apply` uses it wherever it is
+ * offered.
+ */
 const customTypes = { object: textTypes, list: textTypes, patch: plainPatchTypes };
 
 const writeParameters = ['dryRun', 'fieldManager', 'fieldValidation'];
@@ -56,7 +59,7 @@ const selectionParameters = [
 ];
 const listParameters = ['allowWatchBookmarks:boolean', ...selectionParameters, 'watch:boolean'];
 
-/** On the collection. `watch` is a parameter of list. */
+/** The operations on a collection. Watch is a parameter of list. */
 const collectionOperations: readonly Operation[] = [
   { verb: 'list', method: 'get', name: 'list', action: 'list', parameters: listParameters },
   { verb: 'create', method: 'post', name: 'create', action: 'post', parameters: writeParameters },
@@ -87,18 +90,18 @@ const subresourceOperations: readonly Operation[] = [
   { verb: 'create', method: 'post', name: 'create', action: 'post', parameters: writeParameters },
 ];
 
-/** A path and what can be done there. */
+/** A URL path and its operations. */
 interface Place {
   readonly resource: ServedResource;
-  /** Absent: the resource itself. */
+  /** Absent for the main resource. */
   readonly subresource?: Subresource;
   readonly operations: readonly Operation[];
-  /** Of the path: `namespace`, `name`. */
+  /** The path parameters: `namespace` and `name`. */
   readonly parameters: readonly string[];
   readonly everywhere?: boolean;
 }
 
-/** All paths of `resources`. */
+/** Returns the `paths` object for `resources`. */
 export function operationsOf(resources: readonly ServedResource[], dialect: Dialect): Json {
   const paths = new Map<string, Json>();
   for (const resource of resources) {
@@ -124,7 +127,7 @@ export function operationsOf(resources: readonly ServedResource[], dialect: Dial
   return Object.fromEntries([...paths].toSorted((a, b) => compareStrings(a[0], b[0])));
 }
 
-/** undefined when nothing can be done there. */
+/** Returns undefined if none of the operations is served. */
 function pathItem(place: Place, dialect: Dialect): Json | undefined {
   const { resource, subresource, operations, parameters } = place;
   const { verbs } = subresource ?? resource;
@@ -180,7 +183,10 @@ function operationObject(place: Place, operation: Operation, dialect: Dialect): 
   };
 }
 
-/** listCoreV1NamespacedPod, readAppsV1NamespacedDeploymentScale, deleteCoreV1CollectionNode. */
+/**
+ * Returns an ID such as listCoreV1NamespacedPod, readAppsV1NamespacedDeploymentScale or
+ * deleteCoreV1CollectionNode.
+ */
 function operationId({ resource, subresource, everywhere }: Place, { verb, name }: Operation): string {
   const { group, version, kind, namespaced } = resource;
   const place = methodGroup(group) + capitalized(version);

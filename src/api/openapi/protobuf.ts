@@ -4,30 +4,32 @@ import type { Json } from '../meta/discovery.ts';
 import { isMap } from '../formats/json.ts';
 import { stringifyJson } from '../formats/large-integers.ts';
 
-/** What a client sends to get `GET /openapi/v2` in protobuf, and what it is called in the answer. */
+/**
+ * The media types for the protobuf form of `GET /openapi/v2`: the one in Accept, and the one in Content-Type.
+ */
 export const openApiV2ProtobufRange = 'application/com.github.proto-openapi.spec.v2@v1.0+protobuf';
 export const openApiV2ProtobufType = 'application/com.github.proto-openapi.spec.v2.v1.0+protobuf';
 
 /**
- * The OpenAPI v2 document as gnostic's openapi.v2.Document. kubectl reads this form and no other; it needs it
- * for manifests of kind List, which it validates itself.
+ * Encodes the OpenAPI v2 document as gnostic's openapi.v2.Document. kubectl reads only this form. It needs
+ * the document for manifests of kind List, which it validates on the client.
  *
- * Schemas of custom resources and of other servers can say more than what has a place here: that is left out, as is what has not the form that
- * its place is for.
+ * Schemas of custom resources and extension API servers can contain keywords that have no field here, or
+ * values of the wrong type. Both are omitted.
  */
 export function encodeOpenApiV2(document: Json): Uint8Array {
   return documentMessage(document);
 }
 
-/** How a value is written, where it has the form for that. */
+/** Encodes the values of one type. `fits` reports whether a value has that type. */
 interface Form {
   fits(value: unknown): boolean;
-  /** As field `number` of its message. */
+  /** Encodes the value as field `number` of its message. */
   write(number: number, value: unknown): Uint8Array;
 }
 /** Encodes an object as the contents of a message. */
 type Message = (value: unknown) => Uint8Array;
-/** The field of each key. */
+/** The field number and encoder for each JSON key. */
 type Fields = Readonly<Record<string, readonly [number: number, form: Form]>>;
 
 const text: Form = {
@@ -38,7 +40,7 @@ const flag: Form = {
   fits: (value) => typeof value === 'boolean',
   write: (number, value) => new Uint8Array([...varint(number * 8), value === true ? 1 : 0]),
 };
-/** int64: lengths and counts. */
+/** An int64, used for lengths and counts. */
 const count: Form = {
   fits: (value) => Number.isSafeInteger(value) && (value as number) >= 0,
   write: (number, value) => new Uint8Array([...varint(number * 8), ...varint(value as number)]),
@@ -51,7 +53,7 @@ const double: Form = {
     return concatBytes([new Uint8Array(varint(number * 8 + 1)), bytes]);
   },
 };
-/** Any value, as YAML. As JSON, that is. */
+/** An arbitrary value. The field holds YAML, of which JSON is a subset. */
 const any: Form = {
   fits: (value) => value !== undefined,
   write: (number, value) => run(number, text.write(2, stringifyJson(value))),
@@ -67,17 +69,17 @@ const inner = (message: Message): Form => ({
   fits: isMap,
   write: (number, value) => run(number, message(value)),
 });
-/** A message whose one field is the value: how the format spells unions and wrappers. */
+/** A message whose only field is the value, which is how gnostic represents unions and wrappers. */
 const wrapped = (field: number, form: Form): Form => ({
   fits: (value) => form.fits(value),
   write: (number, value) => run(number, form.write(field, value)),
 });
-/** The first form that fits. */
+/** Uses the first encoder that fits the value. */
 const oneOf = (...forms: readonly Form[]): Form => ({
   fits: (value) => forms.some((form) => form.fits(value)),
   write: (number, value) => forms.find((form) => form.fits(value))!.write(number, value),
 });
-/** A map: a message of (name, value) pairs. */
+/** A map, encoded as a message of (name, value) pairs. */
 const named = (form: Form, field = 1): Form => ({
   fits: isMap,
   write: (number, value) =>
@@ -91,9 +93,9 @@ const named = (form: Form, field = 1): Form => ({
     ),
 });
 
-/** `extensionField` takes the `x-` keys. */
+/** Builds a message encoder. Keys that start with `x-` are written to `extensionField`. */
 function message(makeFields: () => Fields, extensionField?: number): Message {
-  // Forms refer to each other: they are made when the first message is.
+  // Built on first use, because the encoders refer to each other.
   let fields: Fields | undefined;
   return (value) =>
     concatBytes(
@@ -169,7 +171,7 @@ const pathParameter = inner(
     uniqueItems: [19, flag],
   })),
 );
-/** By where it is. Those of headers and forms are nowhere in Kubernetes. */
+/** A parameter, by location. Kubernetes uses no header or form parameters. */
 const parameter = oneOf(
   placed('body', wrapped(1, wrapped(1, bodyParameter))),
   placed('path', wrapped(1, wrapped(2, wrapped(4, pathParameter)))),
@@ -215,7 +217,7 @@ const documentMessage: Message = message(() => ({
   definitions: [9, named(schema)],
 }));
 
-/** A length-prefixed field. */
+/** Encodes a length-delimited field. */
 function run(number: number, bytes: Uint8Array): Uint8Array {
   return concatBytes([new Uint8Array([...varint(number * 8 + 2), ...varint(bytes.length)]), bytes]);
 }

@@ -9,11 +9,11 @@ interface RootDocument {
   readonly schemas: Json;
 }
 
-/** What is served at a path that has no resources. */
+/** An endpoint that serves no resources. */
 interface Answer {
   readonly operationId: string;
   readonly tag: string;
-  /** A type of the schema; absent: text. */
+  /** The schema type of the response. If absent, the response is a string. */
   readonly type?: string;
 }
 
@@ -28,7 +28,10 @@ const answers: Readonly<Record<string, Answer>> = {
   version: { operationId: 'getCodeVersion', tag: 'version' },
 };
 
-/** The document of discovery's own paths: `api`, `apis`, `apis/GROUP`, `version`, …; undefined for those with resources. */
+/**
+ * Returns the document for a discovery path (`api`, `apis`, `apis/GROUP`, `version`, …), or undefined for a
+ * path that has resources.
+ */
 export function rootDocument(path: string): RootDocument | undefined {
   const group = /^apis\/([^/]+)$/.exec(path)?.[1];
   const answer = group === undefined ? answers[path] : groupAnswer(group);

@@ -11,10 +11,10 @@ import { refTo } from './spec-version.ts';
 import type { Dialect } from './spec-version.ts';
 import { componentName } from './names.ts';
 
-/** What every group-version's document needs besides its kinds. */
+/** Types that every group version's document includes in addition to its kinds. */
 const common = ['meta/v1.DeleteOptions', 'meta/v1.Status', 'meta/v1.Patch'];
 
-/** The components of `resources`: their kinds, and all types that these reach. */
+/** Returns the schema components for `resources`: their kinds and all types that those reference. */
 export function schemasOf(resources: readonly ServedResource[], dialect: Dialect): Json {
   const kinds = new Map<string, Json>();
   const schemas = new Map<string, Json>();
@@ -42,7 +42,7 @@ export function schemasOf(resources: readonly ServedResource[], dialect: Dialect
     schemas.set(componentName(struct.name), structSchema(struct, kinds.get(struct.name), dialect));
     for (const { type } of struct.fields) {
       const leaf = namedLeaf(type);
-      // Their forms are more than these documents can say.
+      // These types have JSON forms that the documents cannot express, so they are left unconstrained.
       if (leaf !== undefined)
         schemas.set(componentName(leaf), leaf.endsWith('RawExtension') ? { type: 'object' } : {});
     }
@@ -53,7 +53,7 @@ export function schemasOf(resources: readonly ServedResource[], dialect: Dialect
   return Object.fromEntries([...schemas].toSorted((a, b) => compareStrings(a[0], b[0])));
 }
 
-/** The name of a type that has a JSON form of its own and is no struct. */
+/** Returns the name of a non-struct type that has a custom JSON form. */
 function namedLeaf(type: FieldType): string | undefined {
   switch (type.kind) {
     case 'list':
@@ -108,7 +108,7 @@ function asDefault(value: unknown): Json {
   return value === undefined ? {} : { default: value };
 }
 
-/** How a value merges, where it does not merge as its form does. */
+/** Returns the extensions that override the default merge behavior of a type. */
 function mergeRules(type: FieldType): Json {
   switch (type.kind) {
     case 'list':
@@ -148,7 +148,7 @@ function typeSchema(type: FieldType, dialect: Dialect): Json {
   }
 }
 
-/** Scalars that have a name of their own in the published documents. */
+/** Scalars that are published as named components. */
 const scalarComponents: Readonly<Partial<Record<Scalar, string>>> = {
   Quantity: 'io.k8s.apimachinery.pkg.api.resource.Quantity',
   IntOrString: 'io.k8s.apimachinery.pkg.util.intstr.IntOrString',

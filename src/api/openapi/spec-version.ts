@@ -2,7 +2,7 @@ import type { Json } from '../meta/discovery.ts';
 import { customRootSchemaV2 } from './custom-schema.ts';
 import { componentName } from './names.ts';
 
-/** Where the two versions of OpenAPI differ. */
+/** The differences between OpenAPI v2 and v3. */
 export interface Dialect {
   readonly refPrefix: string;
   parameter(name: string, place: 'query' | 'path', type: string): Json;
@@ -11,11 +11,11 @@ export interface Dialect {
     mediaTypes: readonly string[],
   ): { readonly parameters: readonly Json[]; readonly operation: Json };
   response(description: string, schema: Json, mediaTypes: readonly string[]): Json;
-  /** A reference with more to say about it. */
+  /** Adds keywords such as a description to a reference. */
   annotated(ref: Json, more: Json): Json;
-  /** A custom resource's schema, which is in v3's terms. */
+  /** Converts the schema of a custom resource, which is written in OpenAPI v3. */
   custom(schema: Json): Json;
-  /** Whether documents tell what absent fields mean. */
+  /** Whether documents include default values. */
   readonly hasDefaults: boolean;
   readonly intOrString: Json;
 }
@@ -33,7 +33,7 @@ export const v3: Dialect = {
     operation: { requestBody: { content: contentOf(schema, mediaTypes), required: true } },
   }),
   response: (description, schema, mediaTypes) => ({ description, content: contentOf(schema, mediaTypes) }),
-  // Nothing may stand beside a $ref.
+  // A $ref may not have sibling keywords.
   annotated: (ref, more) => ({ allOf: [ref], ...more }),
   custom: (schema) => schema,
   hasDefaults: true,

@@ -28,7 +28,7 @@ const defaultCapabilities: ReadonlySet<unknown> = new Set([
   'SYS_CHROOT',
 ]);
 
-/** Settings of the kernel that are a pod's own, by the version that says so. */
+/** The safe sysctls, each with the Kubernetes minor version that added it. */
 export const safeSysctls: readonly (readonly [name: string, since: number])[] = [
   ['kernel.shm_rmid_forced', 0],
   ['net.ipv4.ip_local_port_range', 0],
@@ -54,7 +54,7 @@ const seLinuxTypes: readonly (readonly [name: string, since: number])[] = [
 
 const appArmorAnnotation = 'container.apparmor.security.beta.kubernetes.io/';
 
-/** In the order in which the real server names them. */
+/** The checks of the baseline level, in the order in which kube-apiserver reports violations. */
 export const baselineChecks: readonly SecurityCheck[] = [
   { since: 0, judge: appArmorProfile },
   {
@@ -121,7 +121,7 @@ export const baselineChecks: readonly SecurityCheck[] = [
   {
     since: 0,
     judge(pod, minor, isRestricted) {
-      // A pod with users of its own may see all of /proc, unless it is restricted.
+      // A pod in its own user namespace may unmask /proc, except at the restricted level.
       if (minor >= 35 && !isRestricted && pod.spec['hostUsers'] === false) return undefined;
       const mountOf = (container: JsonMap): string => textOf(securityOf(container, 'procMount')) || 'Default';
       const bad = containersOf(pod).filter((container) => mountOf(container) !== 'Default');
@@ -201,7 +201,7 @@ function appArmorProfile(pod: JudgedPod): Violation | undefined {
   };
 }
 
-/** A probe of another host asks from inside the cluster what the pod's author may not. */
+/** A probe or hook with an explicit host would let the pod's author send requests from inside the cluster. */
 function hostsOfHandlers(pod: JudgedPod): Violation | undefined {
   const hostsOf = (container: JsonMap): readonly string[] => {
     const { postStart, preStop } = mapOf(container['lifecycle']);
