@@ -149,7 +149,9 @@ export function emptyObject(struct: Struct): JsonMap {
   let object = empty.get(struct);
   if (object === undefined) {
     const result = canonicalize({}, struct);
-    object = mapOf(must(result.ok ? result.value.value : undefined, 'nothing is an object of every type'));
+    object = mapOf(
+      must(result.ok ? result.value.value : undefined, 'an empty object must be valid for every type'),
+    );
     empty.set(struct, object);
   }
   return object;
