@@ -4,8 +4,8 @@ import { mapOf } from '../../src/api/formats/json.ts';
 import type { JsonMap } from '../../src/api/formats/json.ts';
 import { resourceOf } from '../../src/api/custom/custom-resource.ts';
 import { customSchemaV2 } from '../../src/api/openapi/custom-schema.ts';
-import { v2, v3 } from '../../src/api/openapi/spec-version.ts';
-import type { Dialect } from '../../src/api/openapi/spec-version.ts';
+import { v2, v3 } from '../../src/api/openapi/dialect.ts';
+import type { Dialect } from '../../src/api/openapi/dialect.ts';
 import { schemasOf } from '../../src/api/openapi/schemas.ts';
 
 it('says of custom resources what clients of OpenAPI v2 can read', () => {

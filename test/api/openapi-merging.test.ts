@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { withForeignSchemas } from '../../src/api/openapi/foreign-schemas.ts';
+import { withForeignSchemas } from '../../src/api/openapi/extension-schemas.ts';
 
 describe("other servers' OpenAPI v2", () => {
   const ref = (name: string) => ({ $ref: `#/definitions/${name}` });

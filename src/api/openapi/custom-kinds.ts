@@ -4,8 +4,8 @@ import { listKindOf } from '../meta/resource.ts';
 import type { ServedResource } from '../meta/resource.ts';
 import { typeName } from '../schema/schema.ts';
 import { descriptionOf } from './descriptions.ts';
-import { refTo } from './spec-version.ts';
-import type { Dialect } from './spec-version.ts';
+import { refTo } from './dialect.ts';
+import type { Dialect } from './dialect.ts';
 import { componentName } from './names.ts';
 
 /**

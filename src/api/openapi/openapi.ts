@@ -1,9 +1,9 @@
 import { compareStrings } from '../../base/order.ts';
 import type { Json } from '../meta/discovery.ts';
 import type { ServedResource } from '../meta/resource.ts';
-import { v2, v3 } from './spec-version.ts';
-import { withForeignSchemas } from './foreign-schemas.ts';
-import type { ForeignSchemas } from './foreign-schemas.ts';
+import { v2, v3 } from './dialect.ts';
+import { withForeignSchemas } from './extension-schemas.ts';
+import type { ForeignSchemas } from './extension-schemas.ts';
 import { groupVersionPath } from './names.ts';
 import { operationsOf } from './operations.ts';
 import { rootDocument } from './root-documents.ts';

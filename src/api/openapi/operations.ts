@@ -3,8 +3,8 @@ import type { Json } from '../meta/discovery.ts';
 import { listKindOf } from '../meta/resource.ts';
 import type { ServedResource, Subresource, Verb } from '../meta/resource.ts';
 import { typeName } from '../schema/schema.ts';
-import { refTo } from './spec-version.ts';
-import type { Dialect } from './spec-version.ts';
+import { refTo } from './dialect.ts';
+import type { Dialect } from './dialect.ts';
 import { capitalized, groupVersionPath, methodGroup, tagOf } from './names.ts';
 
 interface Operation {

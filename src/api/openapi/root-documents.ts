@@ -1,6 +1,6 @@
 import type { Json } from '../meta/discovery.ts';
 import { reachableStructs } from '../schema/library.ts';
-import { v3 } from './spec-version.ts';
+import { v3 } from './dialect.ts';
 import { capitalized, componentName, methodGroup, tagOf } from './names.ts';
 import { structSchema } from './schemas.ts';
 

@@ -7,8 +7,8 @@ import type { Field, FieldType, Scalar, Struct } from '../schema/schema.ts';
 import { publishedDefault, publishedZero } from '../schema/zero.ts';
 import { customKinds } from './custom-kinds.ts';
 import { descriptionOf } from './descriptions.ts';
-import { refTo } from './spec-version.ts';
-import type { Dialect } from './spec-version.ts';
+import { refTo } from './dialect.ts';
+import type { Dialect } from './dialect.ts';
 import { componentName } from './names.ts';
 
 /** Types that every group version's document includes in addition to its kinds. */

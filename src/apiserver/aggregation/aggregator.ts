@@ -3,7 +3,7 @@ import type { GroupVersion } from '../../api/meta/discovery.ts';
 import { equalJson, mapOf, textOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import { apiServices, isLocal } from '../../api/kinds/apiservices.ts';
-import type { ForeignSchemas } from '../../api/openapi/foreign-schemas.ts';
+import type { ForeignSchemas } from '../../api/openapi/extension-schemas.ts';
 import { splitGroupVersion } from '../../api/meta/resource.ts';
 import type { ServedResource } from '../../api/meta/resource.ts';
 import { formatTime } from '../../api/formats/time.ts';

@@ -1,6 +1,6 @@
 import type { GroupVersion } from '../../api/meta/discovery.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
-import type { ForeignSchemas } from '../../api/openapi/foreign-schemas.ts';
+import type { ForeignSchemas } from '../../api/openapi/extension-schemas.ts';
 import type { ServedResource } from '../../api/meta/resource.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';

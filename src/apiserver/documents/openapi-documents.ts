@@ -1,5 +1,5 @@
 import type { JsonMap } from '../../api/formats/json.ts';
-import type { ForeignSchemas } from '../../api/openapi/foreign-schemas.ts';
+import type { ForeignSchemas } from '../../api/openapi/extension-schemas.ts';
 import { groupVersionPath } from '../../api/openapi/names.ts';
 import { openApiV2, openApiV3Document, openApiV3Paths } from '../../api/openapi/openapi.ts';
 import {

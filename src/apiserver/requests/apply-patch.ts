@@ -3,7 +3,7 @@ import { isMap, mapOf, textOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import { applyConfiguration } from '../../api/managed/apply.ts';
 import type { Writer } from '../../api/managed/tracking.ts';
-import { typedProblemOf } from '../../api/managed/typed-problems.ts';
+import { typedProblemOf } from '../../api/managed/typed-validation.ts';
 import type { ResourceName } from '../../api/meta/errors.ts';
 import { splitGroupVersion, apiVersionOf } from '../../api/meta/resource.ts';
 import type { Resource } from '../../api/meta/resource.ts';

@@ -1,6 +1,6 @@
 import { equalJson, isMap, mapOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
-import { v2 } from './spec-version.ts';
+import { v2 } from './dialect.ts';
 import { groupVersionPath } from './names.ts';
 
 const parametersPrefix = '#/parameters/';
