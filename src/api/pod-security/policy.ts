@@ -7,14 +7,14 @@ import { baselineChecks } from './baseline.ts';
 import { restrictedChecks } from './restricted.ts';
 import type { JudgedPod, Violation } from './violations.ts';
 
-/** How much pods of a namespace may do, as Kubernetes' Pod Security Standards say it; from lax to strict. */
+/** The levels of the Kubernetes Pod Security Standards, from least to most restrictive. */
 const levels = ['privileged', 'baseline', 'restricted'] as const;
 export type Level = (typeof levels)[number];
 
-/** One standard as it was in a version of Kubernetes. */
+/** A level as defined by one Kubernetes version. */
 export interface Standard {
   readonly level: Level;
-  /** `latest`, `v1.25`. */
+  /** `latest`, or a version such as `v1.25`. */
   readonly version: string;
 }
 
@@ -24,7 +24,7 @@ export type Policy = Readonly<Record<Mode, Standard>>;
 const modes: readonly Mode[] = ['enforce', 'audit', 'warn'];
 const prefix = 'pod-security.kubernetes.io/';
 
-/** What a pod breaks of a standard. */
+/** Returns the violations of a standard by a pod. */
 export function violationsOf({ level, version }: Standard, pod: JudgedPod): readonly Violation[] {
   if (level === 'privileged') return [];
   const minor = version === 'latest' ? Number.POSITIVE_INFINITY : Number(version.slice('v1.'.length));
@@ -34,14 +34,14 @@ export function violationsOf({ level, version }: Standard, pod: JudgedPod): read
     .flatMap((check) => check.judge(pod, minor, isRestricted) ?? []);
 }
 
-/** `privileged (container "c" must not …), hostPort (…)`. */
+/** Formats violations, for example as `privileged (container "c" must not …), hostPort (…)`. */
 export function violationsText(violations: readonly Violation[]): string {
   return violations
     .map(({ reason, detail }) => (detail === '' ? reason : `${reason} (${detail})`))
     .join(', ');
 }
 
-/** `restricted:latest`. */
+/** Formats a standard, for example as `restricted:latest`. */
 export function standardText({ level, version }: Standard): string {
   return `${level}:${version}`;
 }
@@ -51,12 +51,12 @@ export function isStricter(a: Level, b: Level): boolean {
 }
 
 const lax: Standard = { level: 'privileged', version: 'latest' };
-/** Where nobody says anything, everything goes. */
+/** The default policy, which allows everything. */
 export const laxPolicy: Policy = { enforce: lax, audit: lax, warn: lax };
 
 /**
- * What a namespace's labels ask for, and `defaults` where they say nothing. A label that cannot be read means the strictest to `enforce`, and
- * nothing to the others.
+ * Returns the policy that a namespace's labels specify, with `defaults` for missing labels. An invalid level
+ * is treated as restricted for `enforce`, and as privileged for the other modes.
  */
 export function policyOf(labels: JsonMap, defaults: Policy = laxPolicy): Policy {
   const of = (mode: Mode): Standard => {
@@ -69,14 +69,15 @@ export function policyOf(labels: JsonMap, defaults: Policy = laxPolicy): Policy 
   };
   const policy = { enforce: of('enforce'), audit: of('audit'), warn: of('warn') };
   const { enforce, warn } = policy;
-  // Who enforces and says nothing of warnings is warned of what controllers will not get either.
+  // Without a warn label, warn at the enforced level, so that users learn when a controller's pods would be
+  // rejected.
   const warns = labels[`${prefix}warn`] !== undefined || levelOf(labels[`${prefix}enforce`]) === undefined;
   if (warns || !isStricter(enforce.level, warn.level)) return policy;
   const { version } = labels[`${prefix}warn-version`] === undefined ? enforce : warn;
   return { ...policy, warn: { level: enforce.level, version } };
 }
 
-/** The policy that a PodSecurityConfiguration has for namespaces that say nothing (`defaults`), or what is wrong with it. */
+/** Parses the `defaults` of a PodSecurityConfiguration, which apply to namespaces without labels. */
 export function defaultPolicyOf(defaults: JsonMap): Result<Policy, string> {
   const labels = Object.fromEntries(Object.entries(defaults).map(([name, value]) => [prefix + name, value]));
   const [problem] = policyProblems(labels);
@@ -89,7 +90,10 @@ export function defaultPolicyOf(defaults: JsonMap): Result<Policy, string> {
   return ok({ enforce: of('enforce'), audit: of('audit'), warn: of('warn') });
 }
 
-/** What labels ask for beyond `privileged`: `enforce=baseline:latest, warn=…`; '' when that is nothing. */
+/**
+ * Formats the modes that the labels set above `privileged`: `enforce=baseline:latest, warn=…`. Returns '' if
+ * there are none.
+ */
 export function askedText(labels: JsonMap): string {
   const policy = policyOf(labels);
   return modes

@@ -24,7 +24,10 @@ const volumeTypes: readonly string[] = [
   'image',
 ];
 
-/** In the order in which the real server names them, after those of `baseline`. */
+/**
+ * The checks of the restricted level, in the order in which kube-apiserver reports them after the baseline
+ * checks.
+ */
 export const restrictedChecks: readonly SecurityCheck[] = [
   {
     since: 8,
@@ -138,12 +141,12 @@ export const restrictedChecks: readonly SecurityCheck[] = [
   },
 ];
 
-/** What Linux knows alone is not asked of pods for Windows. */
+/** Windows pods are exempt from Linux-only checks. */
 function isForWindows({ spec }: JudgedPod, minor: number): boolean {
   return minor >= 25 && mapOf(spec['os'])['name'] === 'windows';
 }
 
-/** Root in a pod with users of its own is nobody outside. */
+/** Root in a pod with its own user namespace is unprivileged on the host. */
 function hasOwnUsers({ spec }: JudgedPod, minor: number): boolean {
   return minor >= 35 && spec['hostUsers'] === false;
 }

@@ -1,7 +1,7 @@
 import { listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 
-/** A pod, or the template of one. */
+/** A pod or a pod template. */
 export interface JudgedPod {
   readonly annotations: JsonMap;
   readonly spec: JsonMap;
@@ -12,17 +12,20 @@ export interface Violation {
   readonly detail: string;
 }
 
-/** `baseline` keeps pods from known ways out, `restricted` asks for what is good practice on top. */
+/**
+ * One Pod Security check. Baseline checks prevent known privilege escalations, and restricted checks add
+ * hardening best practices.
+ */
 export interface SecurityCheck {
-  /** Minor version of Kubernetes from which on it counts. */
+  /** The Kubernetes minor version that introduced the check. */
   readonly since: number;
-  /** Not asked in `restricted`: a stricter check is there. */
+  /** Skipped at the restricted level, which has a stricter version of the check. */
   readonly isBaselineOnly?: boolean;
-  /** undefined: all is well. `minor`: the version whose policy is applied. */
+  /** Returns the violation, or undefined if the pod passes. `minor` is the version of the policy to apply. */
   judge(pod: JudgedPod, minor: number, isRestricted: boolean): Violation | undefined;
 }
 
-/** Init containers first, as they start. */
+/** Returns all containers of a pod, with init containers first. */
 export function containersOf({ spec }: JudgedPod): readonly JsonMap[] {
   return [
     ...listOf(spec['initContainers']),
@@ -31,12 +34,12 @@ export function containersOf({ spec }: JudgedPod): readonly JsonMap[] {
   ].map(mapOf);
 }
 
-/** A field of the security context of a container or a pod's spec. */
+/** Returns a field of the security context of a container or pod spec. */
 export function securityOf(holder: JsonMap, field: string): unknown {
   return mapOf(holder['securityContext'])[field];
 }
 
-/** `containers "a", "b"`. */
+/** Formats a noun with its names, for example as `containers "a", "b"`. */
 export function named(what: string, names: readonly string[]): string {
   return `${plural(what, names.length)} ${quoted(names)}`;
 }
@@ -53,7 +56,7 @@ export function plural(word: string, count: number): string {
   return count === 1 ? word : `${word}s`;
 }
 
-/** `pod and containers "a", "b"`: who breaks a rule. */
+/** Names the parts of a pod that violate a check, for example `pod and containers "a", "b"`. */
 export function settersText(isPod: boolean, containers: readonly JsonMap[]): string {
   const parts = [
     ...(isPod ? ['pod'] : []),

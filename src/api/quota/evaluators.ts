@@ -6,14 +6,14 @@ import { amountsOf, hasBudget, podTotals } from '../pods/totals.ts';
 import { mustParseQuantity } from '../formats/quantity.ts';
 import type { Quantity } from '../formats/quantity.ts';
 
-/** Where objects are that a quota may count. */
+/** Identifies a resource whose objects a quota can count. */
 export interface CountedResource {
   readonly group: string;
-  /** Plural, as in the path. */
+  /** The plural name, as used in URL paths. */
   readonly resource: string;
 }
 
-/** What is written: `subresource` '' = the object itself. */
+/** A write request. `subresource` is '' for the main resource. */
 interface Write {
   readonly operation: string;
   readonly subresource: string;
@@ -21,20 +21,20 @@ interface Write {
   readonly old: unknown;
 }
 
-/** What one object counts for in quotas, by the names under which quotas limit it. */
+/** Computes the quota usage of the objects of one resource, keyed by quota resource name. */
 export interface Evaluator {
-  /** Whether a write of the resource can change what is used. */
+  /** Reports whether a write can change the usage. */
   handles(write: Write): boolean;
   usageOf(object: JsonMap): Totals;
-  /** Whether quotas limit it under that name. */
+  /** Reports whether this evaluator tracks the given quota resource name. */
   counts(name: string): boolean;
-  /** Why an object cannot be counted against quotas that limit these names. */
+  /** Returns an error if the object lacks values that quotas on the `limited` names require. */
   problemOf?(object: JsonMap, limited: ReadonlySet<string>): string | undefined;
 }
 
 const one = mustParseQuantity('1');
 
-/** Of what is only counted. Every write asks, so each is made once; they go with their resource. */
+/** Caches object count evaluators, because every write needs one. An entry is collected with its resource. */
 const counting = new WeakMap<CountedResource, Evaluator>();
 
 export function evaluatorOf(of: CountedResource): Evaluator {
@@ -53,7 +53,7 @@ export function evaluatorOf(of: CountedResource): Evaluator {
 
 function countingEvaluator({ group, resource }: CountedResource): Evaluator {
   const names = [group === '' ? `count/${resource}` : `count/${resource}.${group}`];
-  // Names from the time when only these could be counted.
+  // Legacy quota names, which predate the `count/` syntax.
   if (group === '' && countedByName.has(resource)) names.push(resource);
   const usage = new Map(names.map((name) => [name, one]));
   return { handles: isCreation, usageOf: () => usage, counts: (name) => usage.has(name) };
@@ -70,7 +70,7 @@ const countedByName: ReadonlySet<string> = new Set([
   'secrets',
 ]);
 
-/** Resources that each container must name once a quota limits them. */
+/** Resources that every container must specify if a quota limits them. */
 const neededByContainers: ReadonlySet<string> = new Set([
   'cpu',
   'memory',
@@ -87,12 +87,12 @@ const podEvaluator: Evaluator = {
   counts: (name) =>
     /^(count\/)?pods$/.test(name) ||
     /^(requests\.|limits\.)?(cpu|memory|ephemeral-storage|hugepages-.+)$/.test(name) ||
-    // Devices: `requests.example.com/gpu`.
+    // Extended resources, such as `requests.example.com/gpu`.
     /^requests\..+\/.+$/.test(name),
   usageOf(pod) {
     const { phase } = mapOf(pod['status']);
     const usage = new Map([['count/pods', one]]);
-    // What has ended uses nothing but its place in the store.
+    // A terminated pod counts only toward the object count.
     if (phase === 'Succeeded' || phase === 'Failed') return usage;
     const spec = mapOf(pod['spec']);
     usage.set('pods', one);
@@ -122,14 +122,16 @@ const podEvaluator: Evaluator = {
   },
 };
 
-/** Of all that scopes ask about a pod, only whether it has a deadline can change. */
+/** The deadline is the only mutable pod field that quota scopes depend on. */
 function changesScope({ object, old }: Write): boolean {
   const hasDeadline = (pod: unknown): boolean =>
     mapOf(mapOf(pod)['spec'])['activeDeadlineSeconds'] !== undefined;
   return hasDeadline(object) !== hasDeadline(old);
 }
 
-/** Quotas know requests by two names where that is older than limits. */
+/**
+ * Requests for standard resources are also tracked under their legacy names, without the `requests.` prefix.
+ */
 function computeUsage(requests: Totals, limits: Totals): Map<string, Quantity> {
   const usage = new Map<string, Quantity>();
   for (const [name, amount] of requests) {
@@ -161,7 +163,7 @@ const serviceEvaluator: Evaluator = {
   },
 };
 
-/** Between the name of a class and what is limited of it. */
+/** Separates a StorageClass name from the resource name in a per-class quota. */
 const classSuffix = '.storageclass.storage.k8s.io/';
 
 const claimEvaluator: Evaluator = {
@@ -187,7 +189,7 @@ const claimEvaluator: Evaluator = {
 
 const devicesSuffix = '.deviceclass.resource.k8s.io/devices';
 const deviceClaims = 'count/resourceclaims.resource.k8s.io';
-/** What a request for all devices counts for: an allocation holds no more. */
+/** A request for all devices counts as the maximum size of an allocation. */
 const allocatedDevicesMax = 32;
 
 const deviceEvaluator: Evaluator = {
@@ -196,7 +198,7 @@ const deviceEvaluator: Evaluator = {
   usageOf(claim) {
     const counts = new Map([[deviceClaims, 1n]]);
     for (const request of listOf(mapOf(mapOf(claim['spec'])['devices'])['requests']).map(mapOf)) {
-      // Of alternatives any may be chosen.
+      // Any subrequest may be chosen, so count the maximum for each class.
       const most = new Map<string, number>();
       for (const way of [request['exactly'], ...listOf(request['firstAvailable'])].filter(isMap)) {
         const name = textOf(way['deviceClassName']) + devicesSuffix;
@@ -209,7 +211,7 @@ const deviceEvaluator: Evaluator = {
   },
 };
 
-/** Whether a quota with scopes is about that object: scopes choose among pods and claims only. */
+/** Reports whether an object matches all scopes of a quota. Only pods and claims can match a scope. */
 export function isInScopes(spec: JsonMap, object: JsonMap, { group, resource }: CountedResource): boolean {
   const selector = mapOf(spec['scopeSelector']);
   const requirements = [
@@ -225,7 +227,7 @@ export function isInScopes(spec: JsonMap, object: JsonMap, { group, resource }: 
   return requirements.every((requirement) => group === '' && matches?.(requirement, object) === true);
 }
 
-/** A claim whose volume is being changed counts for the class that it had, and for the one that it gets. */
+/** A claim whose volume is being modified counts toward both its current and its target class. */
 function matchesClaimScope(requirement: JsonMap, claim: JsonMap): boolean {
   if (requirement['scopeName'] !== 'VolumeAttributesClass') return false;
   const { currentVolumeAttributesClassName, modifyVolumeStatus } = mapOf(claim['status']);

@@ -13,20 +13,22 @@ import type { FieldType, ListType, MapType, ScalarType, Struct, VariantType } fr
 import { absentValue, fromSlots, isLeftOut, isSortedMap, zeroOf } from './zero.ts';
 
 /**
- * What an object looks like after it went through its Go struct: fields in the struct's order, zero values
- * dropped where the struct says omitempty and added where it does not (`resources: {}`, `lastProbeTime:
- * null`), quantities and times in their canonical text, unknown fields dropped. Clients compare and patch
- * that form, so it is the form that is stored. What is canonical already is not copied: most clients are Go programs.
+ * An object in canonical form, as it looks after a round trip through its Go struct. Fields are in struct
+ * order, and unknown fields are dropped. Zero values are dropped for omitempty fields and added for the
+ * others (`resources: {}`, `lastProbeTime: null`). Quantities and times have their canonical text.
+ *
+ * This form is stored, because clients compare and patch it. Values that are already canonical are not
+ * copied, which is the common case because most clients are Go programs.
  */
 export interface Canonical {
   readonly value: JsonMap;
-  /** Paths of fields that the schema does not have, in the order of the document. */
+  /** The paths of fields that are not in the schema, in document order. */
   readonly unknownFields: readonly string[];
 }
 
 /**
- * `value` as `type`. The error is the sentence of Go's decoder. `known` is another object of the type that is canonical: what
- * `value` shares with it is not looked at again.
+ * Converts `value` to the canonical form of `type`. Errors match Go's decoder. `known` is another canonical
+ * object of the same type; parts that `value` shares with it are skipped.
  */
 export function canonicalize(
   value: unknown,
@@ -40,19 +42,22 @@ export function canonicalize(
     : err(walk.problem);
 }
 
-/** A canonical `value` as it comes back from protobuf, in which a list without elements is none. */
+/**
+ * Returns a canonical `value` as it would come back from protobuf, which cannot distinguish an empty list
+ * from an absent one.
+ */
 export function withoutEmptyLists(value: JsonMap, type: string): JsonMap {
   return new Walk(false).root(structNamed(type), value) as JsonMap;
 }
 
-/** Where a value is not what its type says, for those who wrote it. */
+/** The location of a value that does not match its schema. */
 export interface Mistake {
   readonly path: readonly (string | number)[];
-  /** A field that the schema does not have; otherwise a value of a wrong type. */
+  /** True for an unknown field, false for a value of the wrong type. */
   readonly isUnknownField: boolean;
 }
 
-/** The first value in `value` that is not of its type or, when there is none, the first unknown field. */
+/** Returns the first value of a wrong type or, if there is none, the first unknown field. */
 export function findMistake(value: unknown, type: string): Mistake | undefined {
   const walk = new Walk();
   walk.root(structNamed(type), value);
@@ -66,22 +71,25 @@ const int32Max = 2 ** 31 - 1;
 /** Components compute with the typed fields of built-in kinds, so these must be exact as numbers. */
 const limitedInt64 = 'int64: drydock does not support values beyond 2^53 in this field';
 
-/** Most values are. */
+/** Fast path for non-empty strings, which most values are. */
 function isPlainText(type: FieldType, value: unknown): boolean {
   return typeof value === 'string' && value !== '' && type.kind === 'scalar' && type.scalar === 'string';
 }
 
 class Walk {
   readonly unknownFields = new BoundedErrorList();
-  /** The first thing that was wrong. */
+  /** The first error. */
   problem: string | undefined;
   problemPath: readonly (string | number)[] | undefined;
-  /** Of the first unknown field. */
+  /** The path of the first unknown field. */
   unknownPath: readonly (string | number)[] | undefined;
 
   readonly #keepsEmptyLists: boolean;
 
-  /** Where the walk is: field names, list indexes, and map keys behind a NUL. Made text only when needed. */
+  /**
+   * The current path: field names, list indexes, and map keys prefixed with NUL. It is formatted only when
+   * needed.
+   */
   readonly #path: (string | number)[] = [];
 
   constructor(keepsEmptyLists = true) {
@@ -94,7 +102,7 @@ class Walk {
     return this.#fail(value, 'struct', goTypeName(struct.name));
   }
 
-  /** The document's order decides which problem is reported first and how unknown fields are listed. */
+  /** Walks in document order, which determines the first error and the order of unknown fields. */
   #struct(struct: Struct, source: JsonMap, known?: unknown): unknown {
     const like = isMap(known) ? known : emptyMap;
     // eslint-disable-next-line unicorn/no-new-array -- one that grows is copied several times
@@ -102,7 +110,7 @@ class Walk {
     let isSame = true;
     let last = -1;
     let always = 0;
-    // In such a loop V8 finds each value without looking for its key.
+    // In a for-in loop, V8 reads each value without a key lookup.
     for (const key in source) {
       const field = struct.byName.get(key);
       if (field === undefined) {
@@ -114,7 +122,7 @@ class Walk {
       let value: unknown;
       if (item === null || item === undefined) {
         value = field.always ? absentValue(field) : undefined;
-        // A field that is there without a value is one for whoever counts fields.
+        // A property whose value is undefined must be dropped, because it would still be counted as a key.
         if (item === undefined) isSame = false;
       } else if (isPlainText(field.type, item) || (like !== emptyMap && item === like[key])) {
         value = item;
@@ -171,7 +179,7 @@ class Walk {
     return result ?? value;
   }
 
-  /** Go writes maps with sorted keys. */
+  /** Go serializes maps with sorted keys. */
   #map(type: MapType, value: unknown, owner: string, known?: unknown): unknown {
     if (!isMap(value)) return this.#fail(value, owner, goType(type));
     const like = isMap(known) ? known : emptyMap;
@@ -195,7 +203,7 @@ class Walk {
     if (type.form === 'object|bool') {
       return typeof value === 'boolean' ? value : this.#say('boolean or JSON schema expected');
     }
-    // Go's decoder passes over whatever else stands there.
+    // Go's decoder ignores values of any other type here.
     if (!Array.isArray(value)) return null;
     const element: FieldType =
       type.form === 'object|array' ? type.object : { kind: 'scalar', scalar: 'string' };
@@ -263,7 +271,7 @@ class Walk {
   }
 
   #element(type: FieldType, item: unknown, step: string | number, owner: string, known: unknown): unknown {
-    // No bytes come out of the real server's store as empty ones.
+    // kube-apiserver returns null bytes from its store as empty bytes.
     if (item === null) return type.kind === 'scalar' && type.scalar === 'bytes' ? '' : zeroOf(type);
     if (item === known && item !== undefined) return item;
     this.#path.push(step);
@@ -272,7 +280,7 @@ class Walk {
     return result;
   }
 
-  /** `spec.containers[0].name`, `data.key`. */
+  /** Formats the current path, for example as `spec.containers[0].name` or `data.key`. */
   #pathText(): string {
     let text = '';
     for (const step of this.#path) {
@@ -296,7 +304,7 @@ function isInt32(value: unknown): boolean {
   return typeof value === 'number' && Number.isInteger(value) && value <= int32Max && value >= -int32Max - 1;
 }
 
-/** Go names numbers that do not fit and fractions by their text. */
+/** Go's error includes the text of a number that is fractional or out of range. */
 function numberWords(value: number | bigint): string {
   return Number.isSafeInteger(value) && Math.abs(Number(value)) <= int32Max ? 'number' : `number ${value}`;
 }
@@ -329,7 +337,7 @@ const goScalars: Readonly<Partial<Record<ScalarType['scalar'], string>>> = {
   any: 'interface {}',
 };
 
-/** `apps/v1.DeploymentSpec` → v1.DeploymentSpec. */
+/** Strips the group: `apps/v1.DeploymentSpec` becomes `v1.DeploymentSpec`. */
 function goTypeName(name: string): string {
   return name.slice(name.indexOf('/') + 1);
 }

@@ -3,8 +3,8 @@ import { isJsonNumber } from '../formats/large-integers.ts';
 import type { FieldType, ScalarType, Struct } from './schema.ts';
 
 /**
- * Why a map does not become an object, in the words of Go's converter from unstructured data, which merges by schema go
- * through where everything else is decoded from JSON. undefined = it has nothing of its own to say.
+ * Returns the error that Go's unstructured converter would report for `value`, or undefined if it has no
+ * specific one. Schema-driven merges go through that converter, while everything else is decoded from JSON.
  */
 export function conversionProblem(value: unknown, struct: Struct): string | undefined {
   if (!isMap(value)) return value === null ? undefined : `cannot restore struct from: ${goKindOf(value)}`;
@@ -45,7 +45,7 @@ function scalarProblem(value: unknown, { scalar, name }: ScalarType): string | u
   switch (scalar) {
     case 'string':
       if (typeof value === 'string') return undefined;
-      // Go could make a character of a whole number, and the converter does not let it.
+      // Go could convert an integer to a rune string, but the converter forbids it.
       return goKindOf(value) === 'int64'
         ? `cannot convert int64 to ${name ?? 'string'}`
         : 'unrecognized type: string';
@@ -62,7 +62,7 @@ function scalarProblem(value: unknown, { scalar, name }: ScalarType): string | u
   }
 }
 
-/** As Go's %T tells what was read from JSON. */
+/** Returns the type of a decoded JSON value as Go's %T prints it. */
 export function goTypeOf(value: unknown): string {
   if (Array.isArray(value)) return '[]interface {}';
   return isMap(value) ? 'map[string]interface {}' : goKindOf(value);

@@ -9,8 +9,8 @@ import { prune } from './prune.ts';
 import type { TypeReference } from './schema.ts';
 
 /**
- * `value` as `type` has it. Of custom resources only the metadata has a form of its own; the rest loses what their schema
- * does not have, and is otherwise as the client sent it: whether it is valid is said later, all at once. `known` is as for `canonicalize`.
+ * Like `canonicalize`, but also handles custom resources. For those, only the metadata is canonicalized. The
+ * rest is pruned to the schema and otherwise left as sent, so that validation can report all errors at once.
  */
 export function canonicalizeAs(
   value: unknown,

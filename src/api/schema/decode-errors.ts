@@ -7,17 +7,17 @@ import { isKnownType } from './library.ts';
 import { typeNameOf } from './schema.ts';
 import type { TypeReference } from './schema.ts';
 
-/** What decoders answer to bodies they cannot use, in the real server's words. */
+/** The errors that decoders return for unusable bodies, with the messages of kube-apiserver. */
 
 export interface Kind {
   readonly apiVersion: string;
   readonly kind: string;
 }
 
-/** The first bytes are shown: so many. */
+/** How many leading bytes of the body an error includes. */
 const shownBytes = 30;
 
-/** 'v1.Pod' → v1, Pod; 'meta/v1.DeleteOptions' → v1, DeleteOptions. */
+/** Splits a type name into apiVersion and kind. The apiVersion of 'meta/v1.DeleteOptions' is v1. */
 export function kindOfType(type: TypeReference): Kind {
   const name = typeNameOf(type);
   const dot = name.lastIndexOf('.');
@@ -25,15 +25,18 @@ export function kindOfType(type: TypeReference): Kind {
   return { apiVersion: apiVersion === 'meta/v1' ? 'v1' : apiVersion, kind: name.slice(dot + 1) };
 }
 
-/** Whether a body in `apiVersion` is read as `wanted`. Evictions of policy/v1beta1 have the same fields, and old clients drain with them. */
+/**
+ * Reports whether a body in `apiVersion` can be decoded as `wanted`. policy/v1beta1 Evictions are accepted,
+ * because they have the same fields and old clients use them to drain nodes.
+ */
 export function isReadAs(apiVersion: string, wanted: Kind): boolean {
   if (apiVersion === wanted.apiVersion) return true;
   return apiVersion === 'policy/v1beta1' && wanted.apiVersion === 'policy/v1' && wanted.kind === 'Eviction';
 }
 
-/** The bytes are not an object of any kind. */
+/** The error for a body that is not an object of any kind. */
 export function unrecognized(why: string, bytes: Uint8Array, type: TypeReference): ApiError {
-  // Options are read without the sentence about objects around the problem.
+  // Errors for options types do not have the "object provided is unrecognized" wrapper.
   if (typeNameOf(type).startsWith('meta/')) return badRequest(why);
   const { kind } = kindOfType(type);
   return badRequest(
@@ -41,21 +44,21 @@ export function unrecognized(why: string, bytes: Uint8Array, type: TypeReference
   );
 }
 
-/** The object is of the right kind and does not fit it. */
+/** The error for an object that has the right kind but does not match its schema. */
 export function cannotBeHandled(why: string, wanted: Kind): ApiError {
   return badRequest(
     `${wanted.kind} in version "${versionOf(wanted.apiVersion)}" cannot be handled as a ${wanted.kind}: ${why}`,
   );
 }
 
-/** The object is of another kind. */
+/** The error for an object of another kind. */
 export function wrongKind(apiVersion: string, kind: string, wanted: Kind): ApiError {
   const version = versionOf(apiVersion);
   const why = kindProblem(apiVersion, kind, wanted) ?? '';
   return badRequest(`${kind} in version "${version}" cannot be handled as a ${wanted.kind}: ${why}`);
 }
 
-/** Why an object of that kind is not one of the wanted; undefined when it is. */
+/** Returns an error message if the apiVersion and kind are not the expected ones. */
 export function kindProblem(apiVersion: string, kind: string, wanted: Kind): string | undefined {
   if (apiVersion === wanted.apiVersion && kind === wanted.kind) return undefined;
   const version = versionOf(apiVersion);
@@ -64,19 +67,19 @@ export function kindProblem(apiVersion: string, kind: string, wanted: Kind): str
     : `no kind "${kind}" is registered for version "${apiVersion}" in scheme "pkg/api/legacyscheme/scheme.go:30"`;
 }
 
-/** The object says that it is in another version than its URL does. */
+/** The error for an object whose apiVersion differs from that of the URL. */
 export function wrongVersion(given: string, wanted: string): ApiError {
   return badRequest(
     `the API version in the data (${given}) does not match the expected API version (${wanted})`,
   );
 }
 
-/** Custom resources must say what they are. */
+/** The error for a custom resource without a kind. */
 export function missingKind(bytes: Uint8Array, type: TypeReference): ApiError {
   return unrecognized(`Object 'Kind' is missing in '${decodeUtf8(bytes)}'`, bytes, type);
 }
 
-/** The object is of another kind than the custom one that is asked for. */
+/** The error for a custom resource of the wrong kind. */
 export function wrongCustomKind(object: JsonMap, wanted: Kind): ApiError {
   const group = wanted.apiVersion.slice(0, wanted.apiVersion.indexOf('/'));
   const name = textOf(mapOf(object['metadata'])['name']);
@@ -86,7 +89,7 @@ export function wrongCustomKind(object: JsonMap, wanted: Kind): ApiError {
   ]);
 }
 
-/** In hex unless it looks like JSON. */
+/** Returns the start of a body, in hex unless it looks like JSON. */
 function summaryOf(bytes: Uint8Array): string {
   if (bytes.length === 0) return '<empty>';
   const start = bytes.subarray(0, shownBytes);
@@ -99,7 +102,7 @@ function versionOf(apiVersion: string): string {
   return apiVersion.slice(apiVersion.indexOf('/') + 1);
 }
 
-/** The package of the internal types: `core`, `coordination`. */
+/** Returns the Go package name of a group's internal types, such as `core` or `coordination`. */
 function internalGroupOf(apiVersion: string): string {
   return apiVersion.includes('/') ? apiVersion.slice(0, apiVersion.search(/[./]/)) : 'core';
 }

@@ -6,9 +6,9 @@ import type { Field, FieldType, Struct } from './schema.ts';
 import { isLeftOut } from './zero.ts';
 
 /**
- * `object` with the defaults that its schema declares, in every object that is there. Values that are not of their
- * type are left alone. Idempotent; what lacks nothing is not copied. `complete` is another object of the type that has its
- * defaults: what `object` shares with it is not looked at again.
+ * Applies the defaults that the schema declares to `object` and every nested object that is present. Values
+ * of a wrong type are left unchanged. It is idempotent and copies only what changes. `complete` is an already
+ * defaulted object of the same type; parts that `object` shares with it are skipped.
  */
 export function withDefaults(object: JsonMap, struct: Struct, complete?: unknown): JsonMap {
   const like = isMap(complete) ? complete : undefined;
@@ -28,11 +28,11 @@ function isAbsent(field: Field, value: unknown): boolean {
   return value === undefined || (value === null && !field.nullable);
 }
 
-/** Where Go has no pointer, a default that is the zero value changes nothing. */
+/** For a non-pointer Go field, a default that equals the zero value has no effect. */
 function defaultOf(field: Field, value: unknown): unknown {
   if (field.default === undefined) return value;
   if (!field.always && isLeftOut(field, field.default)) return value;
-  // The default itself may lack defaults of what it holds.
+  // The default value can itself have fields with defaults.
   return defaulted(field.type, field.default);
 }
 
@@ -68,7 +68,10 @@ function defaulted(type: FieldType, value: unknown, complete?: unknown): unknown
   }
 }
 
-/** Fields in the struct's order, then what the struct does not know. `slots` has the new values by index, and takes the others. */
+/**
+ * Rebuilds an object with its fields in struct order, followed by unknown fields. `slots` holds the new
+ * values by field index, and is filled in with the remaining ones.
+ */
 function inOrder(object: JsonMap, struct: Struct, slots: unknown[]): JsonMap {
   const unknown: string[] = [];
   for (const key in object) {
@@ -83,14 +86,14 @@ function inOrder(object: JsonMap, struct: Struct, slots: unknown[]): JsonMap {
   return result;
 }
 
-/** Their amounts are rounded, wherever they are (core's `SetDefaults_ResourceList`). */
+/** The quantities in every ResourceList are rounded (core's `SetDefaults_ResourceList`). */
 function isResourceList(type: FieldType): boolean {
   return type.kind === 'map' && type.name === 'v1.ResourceList';
 }
 
 const visited = new WeakMap<Struct, readonly Field[]>();
 
-/** Those that have a default, or may hold something that has. */
+/** Returns the fields that have a default or can contain one. */
 function fieldsToVisit(struct: Struct): readonly Field[] {
   let fields = visited.get(struct);
   if (fields === undefined) {
@@ -102,7 +105,7 @@ function fieldsToVisit(struct: Struct): readonly Field[] {
 
 const known = new WeakMap<Struct, boolean>();
 
-/** Most types have no default anywhere below: they are not walked. */
+/** Reports whether a struct has a default at any depth. Most types have none and are not walked. */
 function reachesDefault(struct: Struct): boolean {
   let reaches = known.get(struct);
   if (reaches === undefined) {

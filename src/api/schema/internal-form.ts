@@ -5,22 +5,22 @@ import type { Field, FieldType, Struct } from './schema.ts';
 import { zeroOf } from './zero.ts';
 
 /**
- * The form in which Kubernetes prints what it works with inside: its own structs have no JSON names, so every field is
- * there by its Go name, absent ones as null or zero. Clients see it in refusals (`Invalid value: {"Privileged":true,…}`)
- * and in the annotations that carry what an older version cannot say.
+ * Reproduces how Kubernetes serializes its internal types. They have no JSON tags, so every field appears
+ * under its Go name, and absent fields are null or zero. Clients see this form in validation errors (`Invalid
+ * value: {"Privileged":true,…}`) and in the annotations that carry fields for older API versions.
  */
 
-/** `value`, an object of the type `name` ('v1.SecurityContext'), in that form. */
+/** Converts `value`, an object of a type such as 'v1.SecurityContext', to the internal form. */
 export function internalForm(value: unknown, name: string): unknown {
   return value === undefined || value === null ? null : ofStruct(structNamed(name), mapOf(value));
 }
 
-/** The reverse: the JSON of an object of that type. Values of wrong types are left as they are. */
+/** The inverse of `internalForm`. Values of a wrong type are left unchanged. */
 export function fromInternalForm(value: unknown, name: string): JsonMap {
   return toStruct(structNamed(name), mapOf(value));
 }
 
-/** Types that look the same inside and outside. */
+/** Reports whether the internal and external forms of a type are the same. */
 function isShared(struct: Struct): boolean {
   return struct.name.startsWith('meta/v1.');
 }
@@ -30,7 +30,7 @@ function ofStruct(struct: Struct, object: JsonMap): unknown {
   const result: Record<string, unknown> = {};
   for (const field of fieldsInside(struct)) {
     const value = object[field.name];
-    // Metadata and the kind are embedded.
+    // ObjectMeta and TypeMeta are embedded structs.
     if (field.name === 'metadata') Object.assign(result, mapOf(value));
     else if (!struct.byName.has('metadata') || (field.name !== 'kind' && field.name !== 'apiVersion'))
       result[goName(field.name)] = ofField(field, value);
@@ -78,7 +78,7 @@ function toValue(type: FieldType, value: unknown): unknown {
   return value;
 }
 
-/** What a lower-case beginning stands for. */
+/** Prefixes that Go names write in upper case. */
 const initialisms: ReadonlySet<string> = new Set(
   'api aws cel cpu csi dns fc fs gce gmsa grpc http id ip iqn iscsi nfs os pd pid pvc rbd se tcp tty uid uri url'.split(
     ' ',
@@ -92,7 +92,7 @@ const irregular: Readonly<Record<string, string>> = {
   wwids: 'WWIDs',
 };
 
-/** `seLinuxOptions` → SELinuxOptions. */
+/** Returns the Go name of a field: `seLinuxOptions` becomes `SELinuxOptions`. */
 export function goName(name: string): string {
   const special = irregular[name];
   if (special !== undefined) return special;
@@ -103,7 +103,7 @@ export function goName(name: string): string {
   return word + name.slice(beginning.length);
 }
 
-/** Where the order of fields inside is not that of the API. */
+/** The field order of internal structs, where it differs from that of the API. */
 const orders: Readonly<Record<string, string>> = {
   'v1.PodSpec':
     'volumes initContainers containers ephemeralContainers restartPolicy terminationGracePeriodSeconds activeDeadlineSeconds dnsPolicy nodeSelector serviceAccountName automountServiceAccountToken nodeName securityContext imagePullSecrets hostname subdomain setHostnameAsFQDN affinity schedulerName tolerations hostAliases priorityClassName priority preemptionPolicy dnsConfig readinessGates runtimeClassName overhead enableServiceLinks topologySpreadConstraints os schedulingGates resourceClaims resources hostnameOverride schedulingGroup',

@@ -12,11 +12,11 @@ import { nestingMax } from '../formats/nesting.ts';
 
 export interface JsonText {
   readonly value: unknown;
-  /** Paths of fields that came more than once, each once per repetition. The last one counts. */
+  /** The path of each repeated field, once per repetition. The last value wins. */
   readonly duplicates: readonly string[];
 }
 
-/** Reads `text`; the error is Go's sentence. */
+/** Parses JSON. Errors match Go's encoding/json. */
 export function readJson(given: string): Result<JsonText, string> {
   const text = withoutLoneSurrogates(given);
   try {
@@ -50,22 +50,28 @@ function hasLargeNumber(value: unknown, depth: number): boolean {
   return false;
 }
 
-/** Calls `onField` for every field of valid JSON, in the order of the text. */
+/** Calls `onField` for every field of valid JSON, in document order. */
 export function forEachField(text: string, onField: FieldListener): void {
   new Reader(withoutLoneSurrogates(text), onField).read();
 }
 
-/** A surrogate pair, half of one, or another escape: the `u` after `\\` is none. */
+/**
+ * Matches a surrogate pair, a lone surrogate (captured) or any other escape, so that a `u` after `\\` is not
+ * misread.
+ */
 const escape =
   /\\u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2}|(\\u[dD][89a-fA-F][\da-fA-F]{2})|\\./g;
 
-/** Go reads half a pair as U+FFFD. Only escapes can make one: UTF-8 has none. */
+/**
+ * Replaces lone surrogates with U+FFFD, as Go does. They can only come from escapes, because UTF-8 cannot
+ * encode them.
+ */
 function withoutLoneSurrogates(text: string): string {
   if (!text.includes('\\') || !/\\u[dD]/.test(text)) return text;
   return text.replace(escape, (whole, half?: string) => (half === undefined ? whole : '\\ufffd'));
 }
 
-/** Colons outside of strings: in valid JSON there is one behind each key. */
+/** Counts the colons outside strings. In valid JSON, each follows one key. */
 function countKeysInText(text: string): number {
   let count = 0;
   let inString = false;
@@ -78,7 +84,10 @@ function countKeysInText(text: string): number {
   return count;
 }
 
-/** Infinity for what is too deep or too large. Plain loops: this is done for every body. */
+/**
+ * Returns Infinity if the value is too deep or contains a number beyond 2^53. Uses plain loops, because it
+ * runs on every body.
+ */
 function countKeysInValue(value: unknown, depth: number): number {
   if (typeof value === 'number') return Math.abs(value) > Number.MAX_SAFE_INTEGER ? Infinity : 0;
   if (typeof value !== 'object' || value === null) return 0;

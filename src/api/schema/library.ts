@@ -6,11 +6,15 @@ import { isAlwaysWritten, makeStruct } from './schema.ts';
 import type { Field, FieldType, Inline, Scalar, Struct, StructType, VariantType } from './schema.ts';
 
 /**
- * The built-in types, read from the generated texts. Each is read when it is first asked for: a server that never sees
- * a ResourceSlice never pays for it.
+ * Loads the built-in types from the generated schema texts. Each type is parsed on first use, so unused types
+ * cost nothing.
  */
 
-/** The struct of that name. @throws AssertionError when the schema has none */
+/**
+ * Returns the struct with the given name.
+ *
+ * @throws AssertionError if the schema has no such struct
+ */
 export function structNamed(name: string): Struct {
   const known = structs.get(name);
   if (known !== undefined) return known;
@@ -21,18 +25,18 @@ export function structNamed(name: string): Struct {
   return struct;
 }
 
-/** Whether the schema describes that struct. */
+/** Reports whether the schema has a struct with this name. */
 export function isKnownType(name: string): boolean {
   const block = blockNamed(name);
   return block !== undefined && isStruct(block);
 }
 
-/** Whether Kubernetes has that group and version: 'apps/v1'. */
+/** Reports whether a group version such as 'apps/v1' is built in. */
 export function isKnownGroupVersion(groupVersion: string): boolean {
   return schemaTexts.has(groupVersion);
 }
 
-/** Every struct of every group-version, by name in code-unit order. */
+/** Returns all built-in structs, sorted by name in code-unit order. */
 export function allStructs(): readonly Struct[] {
   return [...schemaTexts.keys()]
     .flatMap((groupVersion) =>
@@ -44,12 +48,12 @@ export function allStructs(): readonly Struct[] {
     .map(structNamed);
 }
 
-/** Every struct that `roots` reach, themselves included, by name in code-unit order. */
+/** Returns `roots` and all structs that they reference, sorted by name in code-unit order. */
 export function reachableStructs(roots: readonly string[]): readonly Struct[] {
   return reachableFrom(roots.map(structNamed)).toSorted((a, b) => compareStrings(a.name, b.name));
 }
 
-/** Every struct that `roots` reach, themselves included. */
+/** Returns `roots` and all structs that they reference. */
 export function reachableFrom(roots: readonly Struct[]): readonly Struct[] {
   const seen = new Set<Struct>();
   const pending = [...roots];
@@ -112,7 +116,7 @@ function isStruct({ header }: Block): boolean {
   return !/ = | form=/.test(header);
 }
 
-/** 'apps/v1.Deployment' → apps/v1, Deployment. */
+/** Splits 'apps/v1.Deployment' into 'apps/v1' and 'Deployment'. */
 function split(name: string): { readonly home: string; readonly short: string } {
   const dot = name.lastIndexOf('.');
   return { home: name.slice(0, dot), short: name.slice(dot + 1) };
@@ -184,7 +188,7 @@ function flagsOf(words: readonly string[]): ReadonlyMap<string, string> {
   );
 }
 
-/** How the value merges stands at the field; it belongs to the type there. */
+/** Moves the merge flags, which the schema text puts on the field, to the field's type. */
 function withMergeRules(type: FieldType, flags: ReadonlyMap<string, string>): FieldType {
   const listType = flags.get('list');
   const mapType = flags.get('map');
@@ -195,7 +199,7 @@ function withMergeRules(type: FieldType, flags: ReadonlyMap<string, string>): Fi
   if (type.kind === 'map' && mapType !== undefined) return { ...type, mapType };
   if (type.kind === 'struct') {
     const own = structType ?? mapType;
-    // A struct in a recursive type is not read yet: its getter must survive the copy.
+    // In a recursive type the struct may not be parsed yet, so the copy must keep the lazy getter.
     return own === undefined ? type : structOf(type.name, own);
   }
   return type;
@@ -264,7 +268,7 @@ function readNamed(name: string): FieldType {
   }
   const form = flagsOf(words).get('form');
   if (form === undefined) return structOf(name);
-  // The object stands in the first field that is a struct.
+  // The object form of a variant is the type of its `Schema` field.
   const row = must(block.rows.find((one) => one.trim().startsWith('Schema ')));
   const object = fullName(row.trim().split(' ')[2]!, home);
   return { kind: 'variant', name, form: form as VariantType['form'], object: structOf(object) };

@@ -18,7 +18,11 @@ export function startsWithMagic(bytes: Uint8Array): boolean {
   return equalBytes(bytes.subarray(0, magic.length), magic);
 }
 
-/** Of bytes that start with the magic. @throws ProtoError */
+/**
+ * Decodes an envelope. `bytes` must start with the magic prefix.
+ *
+ * @throws ProtoError
+ */
 export function readUnknown(bytes: Uint8Array): Unknown {
   const reader = new ProtoReader(bytes.subarray(magic.length));
   let apiVersion = '';
@@ -41,7 +45,7 @@ export function readUnknown(bytes: Uint8Array): Unknown {
   return { apiVersion, kind, raw };
 }
 
-/** Writes an envelope around what `writeRaw` writes. */
+/** Writes an envelope around the output of `writeRaw`. */
 export function writeUnknown(
   writer: ProtoWriter,
   apiVersion: string,
@@ -54,7 +58,7 @@ export function writeUnknown(
   return writer.finish();
 }
 
-/** The same around the pieces of `raw`, which are not copied. */
+/** Returns the chunks of an envelope around `raw`, without copying it. */
 export function unknownAround(
   apiVersion: string,
   kind: string,
@@ -69,7 +73,7 @@ export function unknownAround(
   return [writer.finish(), ...raw, emptyLastFields];
 }
 
-/** Go writes them. */
+/** Go always writes the empty contentEncoding and contentType fields. */
 const emptyLastFields = new Uint8Array([0x1a, 0, 0x22, 0]);
 
 function writeType(writer: ProtoWriter, apiVersion: string, kind: string): void {

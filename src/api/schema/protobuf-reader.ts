@@ -13,17 +13,21 @@ import type { Field, FieldType, Inline, ListType, ScalarType, Struct, VariantTyp
 import { fromSlots, isLeftOut, isSortedMap, zeroOf } from './zero.ts';
 
 /**
- * Protobuf messages as canonical objects, in one pass. What the message leaves out is what Go has there; what it says
- * and Go would leave out of JSON is left out.
+ * Decodes protobuf messages to canonical objects in one pass. Absent fields get their Go zero values, and
+ * fields that Go would omit from JSON are omitted.
  */
 
-/** No object nests deeper; more is an attack. */
+/** Limits recursion on untrusted input. No real object is this deep. */
 const depthMax = 100;
 
-/** Of the message that is being read. */
+/** The `exactly` option of the message that is being decoded. */
 let isExact = false;
 
-/** `exactly`: integers are refused sooner than rounded. @throws ProtoError when the bytes are not such a message */
+/**
+ * Decodes a message. With `exactly`, integers that would be rounded are rejected.
+ *
+ * @throws ProtoError if the bytes are not a valid message of this type
+ */
 export function readMessage(struct: Struct, bytes: Uint8Array, exactly = false): Record<string, unknown> {
   isExact = exactly;
   return readStruct(struct, new ProtoReader(bytes), 0);
@@ -44,7 +48,10 @@ function readStruct(struct: Struct, reader: ProtoReader, depth: number): Record<
   return fromSlots(struct, slots);
 }
 
-/** The fields of an inlined struct land among those of the outer one, from `offset` on. */
+/**
+ * Reads fields into `slots`. Those of an inlined struct go into the slots of the outer struct, starting at
+ * `offset`.
+ */
 function readFields(
   struct: Struct,
   offset: number,
@@ -65,7 +72,7 @@ function readFields(
   }
 }
 
-/** Lists and maps come in pieces; of other values the last one counts. */
+/** Repeated fields and maps accumulate. For other fields, the last value wins. */
 function readInto(type: FieldType, reader: ProtoReader, before: unknown, depth: number): unknown {
   if (type.kind === 'list' && type.wrapped !== true) {
     const list = (before ?? []) as unknown[];
@@ -83,7 +90,7 @@ function readInto(type: FieldType, reader: ProtoReader, before: unknown, depth: 
 function readElements(type: ListType, reader: ProtoReader, list: unknown[], depth: number): void {
   const { element } = type;
   const isPackable = element.kind === 'scalar' && element.scalar.startsWith('int');
-  // Kubernetes writes no packed lists; whoever does is understood.
+  // Kubernetes does not write packed lists, but other encoders may.
   if (isPackable && reader.wireType === wire.bytes) {
     for (const value of reader.packedInt32s()) list.push(value);
     return;
@@ -91,7 +98,7 @@ function readElements(type: ListType, reader: ProtoReader, list: unknown[], dept
   list.push(readValue(element, reader, depth));
 }
 
-/** A map entry is a message { 1: key, 2: value }; an absent value is an empty one. */
+/** A map entry is a message { 1: key, 2: value }. An absent value is the zero value. */
 function readEntry(
   element: FieldType,
   reader: ProtoReader,
@@ -131,7 +138,10 @@ function readValue(type: FieldType, reader: ProtoReader, depth: number): unknown
   }
 }
 
-/** The object is { schema }, the rest { allows } or { items }; see VariantType. */
+/**
+ * Reads a variant, which is { schema } for the object form and otherwise { allows } or { items }. See
+ * `VariantType`.
+ */
 function readVariant(type: VariantType, reader: ProtoReader, depth: number): unknown {
   if (depth > depthMax) throw new ProtoError(`protobuf message nests deeper than ${depthMax}`);
   const [objectNumber, otherNumber] = variantNumbers(type);
@@ -150,7 +160,7 @@ function readVariant(type: VariantType, reader: ProtoReader, depth: number): unk
   return list ?? object ?? null;
 }
 
-/** The field numbers of the object and of what stands beside it. */
+/** Returns the field numbers of the object form and of the other form of a variant. */
 export function variantNumbers(type: VariantType): readonly [object: number, other: number] {
   return type.form === 'object|bool' ? [2, 1] : [1, 2];
 }
@@ -223,11 +233,11 @@ function readIntOrString(reader: ProtoReader): number | string {
   return isText ? text : int;
 }
 
-/** The years that RFC 3339 can say, in seconds. */
+/** The range of times that can be serialized as RFC 3339, in Unix seconds. */
 const secondsMin = -62_135_596_800;
 const secondsMax = 253_402_300_799;
 
-/** An empty message is no time at all, and so is the zero time. */
+/** An empty message and the zero time both decode to null. */
 function readTime(reader: ProtoReader, format: (seconds: number, nanos: number) => string): string | null {
   let isEmpty = true;
   let seconds = 0;
@@ -245,7 +255,7 @@ function readTime(reader: ProtoReader, format: (seconds: number, nanos: number) 
   return format(seconds, nanos);
 }
 
-/** Text of JSON, or an object in an envelope of its own. */
+/** Reads a raw value, which is JSON text or an object in its own protobuf envelope. */
 function readRaw(reader: ProtoReader, depth: number): unknown {
   let raw: Uint8Array | undefined;
   for (let number = reader.tag(); number !== 0; number = reader.tag()) {
