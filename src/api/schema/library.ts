@@ -18,7 +18,7 @@ import type { Field, FieldType, Inline, Scalar, Struct, StructType, VariantType 
 export function structNamed(name: string): Struct {
   const known = structs.get(name);
   if (known !== undefined) return known;
-  const block = must(blockNamed(name), () => `the schema has no ${name}`);
+  const block = must(blockNamed(name), () => `unknown schema type ${name}`);
   assert(isStruct(block), () => `${name} is not a struct`);
   const struct = readStruct(name, block);
   structs.set(name, struct);
@@ -249,7 +249,7 @@ function readType(text: string, home: string): FieldType {
 }
 
 function readNamed(name: string): FieldType {
-  const block = must(blockNamed(name), () => `the schema has no ${name}`);
+  const block = must(blockNamed(name), () => `unknown schema type ${name}`);
   const { home } = split(name);
   const words = block.header.split(' ');
   if (words[1] === '=') {

@@ -134,7 +134,7 @@ function readValue(type: FieldType, reader: ProtoReader, depth: number): unknown
       return list;
     }
     case 'map':
-      throw new ProtoError('protobuf has no maps of maps');
+      throw new ProtoError('maps of maps cannot be decoded from protobuf');
   }
 }
 
@@ -194,7 +194,7 @@ function readScalar(type: ScalarType, reader: ProtoReader, depth: number): unkno
     case 'FieldsV1':
       return readRaw(reader.message(), depth);
     case 'any':
-      throw new ProtoError('protobuf has no values of any type');
+      throw new ProtoError('values of type any cannot be decoded from protobuf');
   }
 }
 
@@ -271,7 +271,7 @@ function readRaw(reader: ProtoReader, depth: number): unknown {
     return { ...readStruct(structNamed(type), new ProtoReader(inner), depth + 1), kind, apiVersion };
   }
   const read = readJson(decodeUtf8(raw));
-  if (!read.ok) throw new ProtoError('a raw value holds no JSON');
+  if (!read.ok) throw new ProtoError('raw value is not valid JSON');
   return read.value.value;
 }
 
