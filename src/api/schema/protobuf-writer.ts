@@ -11,8 +11,8 @@ import { variantNumbers } from './protobuf-reader.ts';
 import type { Field, FieldType, ScalarType, Struct, VariantType } from './schema.ts';
 
 /**
- * Canonical objects as the protobuf messages that Go writes, byte for byte: parts by number, maps by key; what is no
- * pointer, list, map or byte string is written even when it is zero.
+ * Encodes canonical objects as protobuf, byte for byte as Go does. Fields are ordered by number and map
+ * entries by key. Zero values are written too, except for pointers, lists, maps and byte strings.
  */
 
 /** Writes the fields of `object`, which is in canonical form. */
@@ -46,7 +46,7 @@ function writeField(writer: ProtoWriter, field: Field, value: unknown): void {
 
 const emptyMap: JsonMap = {};
 
-/** What Go writes where nothing was said. */
+/** Writes the zero value that Go encodes for an absent field. */
 function writeZero(writer: ProtoWriter, number: number, type: FieldType): void {
   if (type.kind === 'struct') return writeValue(writer, number, type, emptyMap);
   if (type.kind !== 'scalar') return undefined;
@@ -95,7 +95,7 @@ function writeValue(writer: ProtoWriter, number: number, type: FieldType, value:
     }
     case 'list': {
       const start = writer.begin(number);
-      // A null among wrapped lists is a list without items.
+      // A null wrapped list is encoded as an empty one.
       for (const item of (value ?? []) as readonly unknown[]) writeValue(writer, 1, type.element, item);
       return writer.end(start);
     }

@@ -6,16 +6,16 @@ import { canonicalize } from './canonical.ts';
 import type { FieldType, Scalar, Struct } from './schema.ts';
 
 /**
- * A custom object without the fields that its schema does not have. Values of a wrong type stay, for validation to name
- * them, but none of their fields is known. What has nothing too much is not copied.
+ * A custom object without the fields that its schema does not define. Values of a wrong type are kept so that
+ * validation can report them, but all of their fields are pruned. Unchanged values are not copied.
  */
 export interface Pruned {
   readonly value: JsonMap;
-  /** Paths of what was taken out, in the order of the document: `spec.foo`, `spec.list[0].bar`. */
+  /** The paths of the pruned fields in document order, such as `spec.foo` or `spec.list[0].bar`. */
   readonly unknownFields: readonly string[];
-  /** The same in the metadata of embedded resources. */
+  /** The paths of the fields pruned from the metadata of embedded resources. */
   readonly unknownMetadata: readonly string[];
-  /** Why the first embedded resource that cannot be read cannot. */
+  /** The error for the first embedded resource that cannot be decoded. */
   readonly problem: string | undefined;
 }
 
@@ -50,7 +50,10 @@ function pruneStruct(object: JsonMap, struct: Struct, path: string, found: Findi
   return isSame ? object : result;
 }
 
-/** Its metadata has the form that all metadata has, less what cannot be read: a schema may have come after what is stored. */
+/**
+ * Prunes an embedded resource and canonicalizes its metadata. Undecodable metadata fields are dropped,
+ * because the object may have been stored before the schema declared it embedded.
+ */
 function pruneEmbedded(object: JsonMap, struct: Struct, path: string, found: Findings): JsonMap {
   const refuse = (name: string, detail: string): void => {
     found.problem ??= fieldErrorText({

@@ -4,7 +4,7 @@ import { splitGroupVersion } from '../meta/resource.ts';
 import type { Column, Resource, Subresource, Verb } from '../meta/resource.ts';
 import { text } from './generated/resources.ts';
 
-/** What Kubernetes says of a resource, before anything here serves it. */
+/** The generated description of a Kubernetes resource, independent of how drydock serves it. */
 export interface ResourceFacts extends Pick<
   Resource,
   | 'group'
@@ -19,26 +19,30 @@ export interface ResourceFacts extends Pick<
   | 'columns'
   | 'selectableFields'
 > {
-  /** Undefined for what is never stored: reviews, bindings. */
+  /** Undefined for resources that are never stored, such as reviews and bindings. */
   readonly storagePrefix: string | undefined;
-  /** All that a default server has, by name. */
+  /** All subresources of a default kube-apiserver, sorted by name. */
   readonly subresources: readonly Subresource[];
 }
 
-/** The facts of `pods` in `v1`, of `deployments` in `apps/v1`. @throws AssertionError when there are none */
+/**
+ * Returns the description of a resource, such as `deployments` in `apps/v1`.
+ *
+ * @throws AssertionError if the resource is unknown
+ */
 export function resourceFacts(groupVersion: string, resource: string): ResourceFacts {
   const block = must(blocks().get(`${groupVersion} ${resource}`), () => `no ${resource} in ${groupVersion}`);
   return readBlock(block);
 }
 
-/** Every resource that a default server serves: group-version and plural. */
+/** Returns the descriptions of all resources that a default kube-apiserver serves. */
 export function allResourceFacts(): readonly ResourceFacts[] {
   return [...blocks().values()].map(readBlock);
 }
 
 let known: ReadonlyMap<string, readonly string[]> | undefined;
 
-/** The lines of each resource by group-version and plural. */
+/** Returns the lines of each resource, keyed by group version and plural name. */
 function blocks(): ReadonlyMap<string, readonly string[]> {
   known ??= new Map(
     text
@@ -52,10 +56,10 @@ function blocks(): ReadonlyMap<string, readonly string[]> {
   return known;
 }
 
-/** Clients that print names only take the columns of this format. */
+/** The columns with the format `name`, which clients use to print only names. */
 const nameColumns: ReadonlySet<string> = new Set(['Name', 'Attacher']);
 
-/** A table of what has no columns of its own. */
+/** The columns of a resource that defines none. */
 const fallbackColumns: readonly Column[] = [column('Name', 'string', 0), column('Created At', 'date', 0)];
 
 function readBlock([header = '', ...lines]: readonly string[]): ResourceFacts {

@@ -1,18 +1,19 @@
 /**
- * schema/: the language in which every type of the API is described, and the walkers over it.
+ * This directory has the schema model that describes every API type, and the walkers over it.
  *
- * Built-in types come from the generated texts (`library.ts`), custom resources from their openAPIV3Schema
- * (`structural.ts`); both become the types below, and nothing that walks them asks where they are from.
+ * Built-in types come from the generated texts (`library.ts`), and custom resources from their
+ * openAPIV3Schema (`structural.ts`). Both become the types below, so walkers do not distinguish between them.
  *
- * Walkers: `canonical.ts` (JSON as the Go struct would write it, strict decoding), `protobuf-reader.ts` and
- * `protobuf-writer.ts`, `defaults.ts`, `prune.ts`, `field-set-of.ts` (managed fields); beside this folder
- * `strategic-merge-patch.ts` and `openapi.ts`.
+ * The walkers are `canonical.ts` (strict decoding to the JSON that the Go struct would produce),
+ * `protobuf-reader.ts`, `protobuf-writer.ts`, `defaults.ts` and `prune.ts`. Others are in ../managed,
+ * ../patch and ../openapi.
  *
- * Invariants
- *   S1  A walker never changes what it is given. Where nothing changes it returns the very same value.
- *   S2  No input makes a walker throw or recurse without bound: the decoders limit depth before values are built.
- *   S3  A canonical value is a fixed point of `canonicalize`, and survives protobuf unchanged – but that an empty
- *       list where Go has a slice without omitempty comes back as null, as it does there.
+ * Invariants:
+ * - A walker never modifies its input. If nothing changes, it returns the same value.
+ * - No input makes a walker throw or recurse without bound, because the decoders limit depth before they
+ *   build values.
+ * - A canonical value is a fixed point of `canonicalize` and survives a protobuf round trip. As in Go, the
+ *   exception is an empty list without omitempty, which comes back as null.
  */
 
 export type Scalar =
@@ -26,11 +27,11 @@ export type Scalar =
   | 'IntOrString'
   | 'Time'
   | 'MicroTime'
-  /** Any JSON, kept as it came; in protobuf a message around its text. */
+  /** Arbitrary JSON, preserved as received. In protobuf it is a message that wraps the JSON text. */
   | 'raw'
-  /** The same, of managed fields. */
+  /** Like `raw`, for managed fields. */
   | 'FieldsV1'
-  /** Any JSON; never in protobuf. */
+  /** Arbitrary JSON that is never encoded as protobuf. */
   | 'any';
 
 export type FieldType = ScalarType | StructType | ListType | MapType | VariantType;
@@ -38,11 +39,11 @@ export type FieldType = ScalarType | StructType | ListType | MapType | VariantTy
 export interface ScalarType {
   readonly kind: 'scalar';
   readonly scalar: Scalar;
-  /** `v1.RestartPolicy`, where Go gives the scalar a name. */
+  /** The name of a named Go type, such as `v1.RestartPolicy`. */
   readonly name?: string;
-  /** The known values of a named string, in the order of their declaration. */
+  /** The known values of a named string type, in declaration order. */
   readonly values?: readonly string[];
-  /** No other value is valid. */
+  /** True if only `values` are valid. */
   readonly closed?: boolean;
 }
 
@@ -50,7 +51,7 @@ export interface StructType {
   readonly kind: 'struct';
   readonly name: string;
   readonly struct: Struct;
-  /** `atomic`: the whole is owned and replaced at once. */
+  /** `atomic` if the struct is owned and replaced as a whole. */
   readonly structType?: string;
 }
 
@@ -58,9 +59,9 @@ export interface ListType {
   readonly kind: 'list';
   readonly element: FieldType;
   readonly name?: string;
-  /** In protobuf a message of its own, { 1: items }. */
+  /** True if protobuf wraps the list in a message: { 1: items }. */
   readonly wrapped?: boolean;
-  /** `atomic` (also when absent), `set`, `map`. */
+  /** `atomic` (the default), `set` or `map`. */
   readonly listType?: string;
   readonly listMapKeys: readonly string[];
 }
@@ -69,54 +70,60 @@ export interface MapType {
   readonly kind: 'map';
   readonly element: FieldType;
   readonly name?: string;
-  /** `v1.ResourceName`, where the keys' type has a name. */
+  /** The name of the key type if it has one, such as `v1.ResourceName`. */
   readonly keyName?: string;
-  /** `granular` (also when absent), `atomic`. */
+  /** `granular` (the default) or `atomic`. */
   readonly mapType?: string;
 }
 
-/** One of two JSON forms: an object, or what `form` says beside it. In protobuf a message that holds either. */
+/**
+ * A type with two JSON forms: an object, or the alternative that `form` names. In protobuf it is a message
+ * that holds either.
+ */
 export interface VariantType {
   readonly kind: 'variant';
   readonly name: string;
   readonly form: 'object|bool' | 'object|array' | 'object|[]string' | 'object|any';
-  /** The object. */
+  /** The type of the object form. */
   readonly object: StructType;
 }
 
 export interface Field {
   readonly name: string;
-  /** Its place in the struct. */
+  /** The position of the field in its struct. */
   readonly index: number;
-  /** Stands in JSON whatever the object says, as null or as its zero value. */
+  /** True if the field is always serialized to JSON, as null or its zero value if it is unset. */
   readonly always: boolean;
-  /** Protobuf field number, in the message of its own struct; absent where protobuf does not carry the field. */
+  /**
+   * The protobuf field number in the message of the declaring struct. Absent if the field is not encoded in
+   * protobuf.
+   */
   readonly number?: number;
   readonly type: FieldType;
-  /** A Go pointer: absent and zero are different. */
+  /** True for a Go pointer, for which absent and zero differ. */
   readonly pointer: boolean;
   readonly omitEmpty: boolean;
   readonly omitZero: boolean;
-  /** Published as required. */
+  /** True if OpenAPI lists the field as required. */
   readonly required: boolean;
-  /** May be null without being absent. */
+  /** True if null is a value, distinct from absent. */
   readonly nullable: boolean;
-  /** What an absent value becomes. */
+  /** The default for an absent value. */
   readonly default?: unknown;
   /** `merge`, `replace`, `retainKeys`, or two of them. */
   readonly patchStrategies: readonly string[];
   readonly patchMergeKey?: string;
-  /** The feature gate behind which the field is. */
+  /** The feature gate that enables the field. */
   readonly gate?: string;
-  /** Says which member of a union is set. */
+  /** True if the field selects the member of a union. */
   readonly discriminator: boolean;
-  /** The union that it is a member of. */
+  /** The union that the field belongs to. */
   readonly oneOf?: string;
-  /** Declarative validation: `immutable`, `maxItems=32`. */
+  /** Declarative validation rules, such as `immutable` or `maxItems=32`. */
   readonly rules: readonly string[];
 }
 
-/** An inlined struct as protobuf has it: a message of its own whose fields land in the same object. */
+/** An inlined struct. It is a nested message in protobuf, but its fields belong to the outer JSON object. */
 export interface Inline {
   readonly inline: Struct;
   readonly number: number;
@@ -125,21 +132,24 @@ export interface Inline {
 }
 
 export interface Struct {
-  /** `v1.Pod`, `meta/v1.ObjectMeta`, `coordination.k8s.io/v1.Lease`; of a custom resource the path in it. */
+  /**
+   * For example `v1.Pod`, `meta/v1.ObjectMeta` or `coordination.k8s.io/v1.Lease`. A struct in a custom
+   * resource is named by its path.
+   */
   readonly name: string;
-  /** As in JSON: inlined structs are flattened, order is that of the output. */
+  /** The JSON fields in output order, with inlined structs flattened. */
   readonly fields: readonly Field[];
   readonly byName: ReadonlyMap<string, Field>;
-  /** As in protobuf, by number. */
+  /** The protobuf fields, sorted by number. */
   readonly parts: readonly (Field | Inline)[];
-  /** The same at their numbers, with holes. */
+  /** `parts` as a sparse array indexed by field number. */
   readonly byNumber: readonly (Field | Inline | undefined)[];
-  /** How many fields stand in JSON whatever the object says. */
+  /** The number of fields that are always serialized to JSON. */
   readonly alwaysCount: number;
   readonly structType?: string;
-  /** What becomes of fields that it does not have: dropped and reported, or kept as they are. */
+  /** True if unknown fields are preserved, instead of being dropped and reported. */
   readonly keepsUnknown: boolean;
-  /** An object of its own kind in it: apiVersion, kind and metadata belong to it. */
+  /** True for an embedded resource, which has its own apiVersion, kind and metadata. */
   readonly embedded: boolean;
 }
 
@@ -152,7 +162,7 @@ const structLike: ReadonlySet<Scalar> = new Set([
   'FieldsV1',
 ]);
 
-/** Whether omitempty never leaves the value out, for Go finds no struct empty. */
+/** Reports whether a type is a Go struct, which omitempty never omits. */
 export function isStructLike(type: FieldType): boolean {
   return (
     type.kind === 'struct' ||
@@ -161,13 +171,16 @@ export function isStructLike(type: FieldType): boolean {
   );
 }
 
-/** Whether a field stands in JSON whatever the object says. */
+/** Reports whether a field is serialized to JSON even if it is unset. */
 export function isAlwaysWritten(field: Pick<Field, 'type' | 'pointer' | 'omitEmpty' | 'omitZero'>): boolean {
   if (field.omitZero) return false;
   return !field.omitEmpty || (!field.pointer && isStructLike(field.type));
 }
 
-/** Puts the indexes together. `fields` are in the order of JSON; `parts` default to those with a number. */
+/**
+ * Builds a struct and its lookup tables. `fields` are in JSON order, and `parts` defaults to the fields that
+ * have a number.
+ */
 export function makeStruct(
   name: string,
   fields: readonly Field[],
@@ -196,15 +209,15 @@ export function makeStruct(
   };
 }
 
-/** How the type of an object is said: built-in ones by name ('v1.Pod'), those that a client defined by what they are. */
+/** Refers to a built-in type by name ('v1.Pod'), or to a custom type by its struct. */
 export type TypeReference = string | Struct;
 
-/** 'v1.Pod', 'example.com/v1.Widget'. */
+/** Returns the name of a type, such as 'v1.Pod' or 'example.com/v1.Widget'. */
 export function typeNameOf(type: TypeReference): string {
   return typeof type === 'string' ? type : type.name;
 }
 
-/** The schema's name of a kind: ('', 'v1', 'Pod') → 'v1.Pod'. */
+/** Returns the schema type name of a kind: ('', 'v1', 'Pod') gives 'v1.Pod'. */
 export function typeName(group: string, version: string, kind: string): string {
   return group === '' ? `${version}.${kind}` : `${group}/${version}.${kind}`;
 }

@@ -6,21 +6,24 @@ import { makeStruct } from './schema.ts';
 import type { Field, FieldType, Scalar, Struct } from './schema.ts';
 
 /**
- * The types of a custom resource, from the openAPIV3Schema of its definition. It must be structural (whoever accepts the
- * definition has seen to that); what it says beyond types is for validation. Every field may be absent: nothing of a
- * custom object is zero unless it says so.
+ * Builds the type of a custom resource from the openAPIV3Schema of its definition. The schema must be
+ * structural, which validation of the definition guarantees. Constraints other than types are left to
+ * validation. Every field is optional, because custom objects have no implicit zero values.
  */
 export function structFromOpenApi(schema: JsonMap, name: string): Struct {
   return objectStruct(schema, name, true);
 }
 
-/** The struct of `type: object` with properties. `isKind`: apiVersion, kind and metadata belong to it. */
+/**
+ * Builds the struct for `type: object` with properties. With `isKind`, it includes apiVersion, kind and
+ * metadata.
+ */
 function objectStruct(schema: JsonMap, name: string, isKind: boolean): Struct {
   const own = Object.entries(mapOf(schema['properties'])).filter(
     ([key]) => !isKind || !typeMetaFields.has(key),
   );
   const required = new Set(listOf(schema['required']));
-  // A definition's check asks anew for each default around it.
+  // Charged because validating a definition rebuilds this struct for each enclosing default.
   charge((own.length + required.size) * workPerField);
   const fields: Omit<Field, 'index'>[] = isKind
     ? structNamed('meta/v1.PartialObjectMetadata').fields.filter((field) => typeMetaFields.has(field.name))
@@ -65,7 +68,7 @@ function typeOf(schema: JsonMap, path: string): FieldType {
   if (schema['x-kubernetes-int-or-string'] === true) return { kind: 'scalar', scalar: 'IntOrString' };
   const hasProperties = Object.keys(mapOf(schema['properties'])).length > 0;
   if (hasProperties && textOf(schema['type']) === '') {
-    // The properties are for when it is an object; walkers pass over a variant that is anything else.
+    // The properties apply only if the value is an object. Walkers ignore a variant of any other type.
     const object = { kind: 'struct', name: path, struct: objectStruct(schema, path, false) } as const;
     return { kind: 'variant', name: path, form: 'object|any', object };
   }
@@ -81,7 +84,7 @@ function typeOf(schema: JsonMap, path: string): FieldType {
       };
     case 'object': {
       const additional = schema['additionalProperties'];
-      // What `false` forbids is not pruned: validation refuses it.
+      // With `additionalProperties: false`, extra fields are not pruned, so that validation rejects them.
       if (!hasProperties && (isMap(additional) || typeof additional === 'boolean')) {
         return {
           kind: 'map',
@@ -97,7 +100,7 @@ function typeOf(schema: JsonMap, path: string): FieldType {
   }
 }
 
-/** What a list says of unknown fields it says of its items. */
+/** Returns the item schema of a list, which inherits x-kubernetes-preserve-unknown-fields. */
 function itemsOf(list: JsonMap): JsonMap {
   const keeps = 'x-kubernetes-preserve-unknown-fields';
   return list[keeps] === true ? { ...mapOf(list['items']), [keeps]: true } : mapOf(list['items']);

@@ -21,17 +21,20 @@ import type { TypeReference } from './schema.ts';
 import { duplicateFieldError, strictErrorsInOrder, unknownFieldError } from './strict-errors.ts';
 import { readYaml } from './yaml-reader.ts';
 
-/** The `fieldValidation` parameter: what happens to unknown and duplicate fields. They are always dropped. */
+/**
+ * The `fieldValidation` parameter, which controls how unknown and duplicate fields are reported. They are
+ * always dropped.
+ */
 export type FieldValidation = 'Ignore' | 'Warn' | 'Strict';
 
 export interface Decoded {
-  /** In canonical form, kind and apiVersion filled in. */
+  /** The object in canonical form, with kind and apiVersion filled in. */
   readonly object: Readonly<Record<string, unknown>>;
-  /** Sentences for `Warning` headers; only in mode Warn. */
+  /** The texts for `Warning` headers. Empty unless the mode is Warn. */
   readonly warnings: readonly string[];
 }
 
-/** Reads a JSON body as `type` ('v1.Pod', 'meta/v1.DeleteOptions'). */
+/** Decodes a JSON body as `type` ('v1.Pod', 'meta/v1.DeleteOptions'). */
 export function decodeJson(
   bytes: Uint8Array,
   type: TypeReference,
@@ -50,7 +53,7 @@ export function decodeJson(
   );
 }
 
-/** Reads a YAML body (one document) as `type`. */
+/** Decodes a single-document YAML body as `type`. */
 export function decodeYaml(
   bytes: Uint8Array,
   type: TypeReference,
@@ -113,7 +116,9 @@ function decodeValue(
   return ok({ object: canonical.value.value, warnings: mode === 'Warn' ? complaints : [] });
 }
 
-/** Refusals name numbers that do not fit by their text, of which reading them has left an approximation. */
+/**
+ * Restores the original text of an out-of-range number in an error message, because parsing has rounded it.
+ */
 function withNumberAsSent(problem: string, bytes: Uint8Array): string {
   const number = / unmarshal number (-?\d\S*) into /.exec(problem)?.[1];
   if (number === undefined || Number.isSafeInteger(Number(number))) return problem;

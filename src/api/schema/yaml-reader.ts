@@ -22,19 +22,22 @@ import { readJson } from './json-reader.ts';
 
 export interface YamlText {
   readonly value: unknown;
-  /** `line 7: key "a" already set in map`, once per repetition. The last one counts. */
+  /** One message such as `line 7: key "a" already set in map` per repeated key. The last value wins. */
   readonly duplicates: readonly string[];
 }
 
-/** An anchor may be used so often before the document counts as an attack. */
+/** The maximum number of alias expansions. Guards against "billion laughs" documents. */
 const aliasesMax = 100;
-/** In characters: what is merged (`<<: *a`) is made anew for each use, and may be all of the text. */
+/**
+ * Limits merge keys (`<<: *a`), in characters. Each use rebuilds the merged map, which can be the whole
+ * document.
+ */
 const mergedLengthMax = 4_000_000;
-/** Each alias is looked for among all anchors and aliases. */
+/** The limit on anchors and aliases, because resolving each alias searches all of them. */
 const marksMax = 2000;
-/** Words, signs, spaces and line ends: each takes microseconds. A line of a manifest has about eight. */
+/** The limit on lexer tokens, each of which takes microseconds. A typical manifest line has about eight. */
 const lexemesMax = 400_000;
-/** In characters, of a document with all its aliases written out: twice what a request may have. */
+/** The maximum size of a document with its aliases expanded, in characters: twice the request size limit. */
 const expandedLengthMax = 6 * 1024 * 1024;
 const excessiveAliasing = 'yaml: document contains excessive aliasing';
 const surrogateEscape = /\\(?:u|U0000)[dD]/;
@@ -48,10 +51,13 @@ const binary: ScalarTag = {
   },
 };
 
-/** As for Go, `!!set` is a map, `!!omap` a list and `!!binary` a text: the library would make of them what JSON has not. */
+/**
+ * As in Go, `!!set` is a map, `!!omap` a list and `!!binary` a string. The library would otherwise produce
+ * non-JSON values.
+ */
 const options = { uniqueKeys: false, merge: true, resolveKnownTags: false, customTags: [binary] };
 
-/** Reads one document; the error is the sentence of Go's reader, as far as it can be told. */
+/** Parses a single YAML document. Errors match Go's parser where possible. */
 export function readYaml(text: string): Result<YamlText, string> {
   const json = asJson(text);
   if (json !== undefined) return ok(json);
@@ -72,7 +78,7 @@ export function readYaml(text: string): Result<YamlText, string> {
   try {
     value = document.toJS({ maxAliasCount: aliasesAllowedIn(text) });
   } catch (error) {
-    // Aliases that are unknown, too many, or merge what is no map.
+    // Thrown for unknown aliases, too many aliases, or a merge of something other than a map.
     return err(`yaml: ${(error as Error).message}`);
   }
   if (isTooDeep(value)) return err(tooDeep);
@@ -90,7 +96,10 @@ function restoreLargeIntegers(document: Document.Parsed): void {
   });
 }
 
-/** Go's clients apply in JSON, which is read many times faster. What there is something to say of is left to the words of YAML. */
+/**
+ * Fast path for JSON, which Go clients send for apply requests. Input with errors or duplicates falls back to
+ * the YAML parser for its messages.
+ */
 function asJson(text: string): YamlText | undefined {
   if (!text.startsWith('{') || surrogateEscape.test(text)) return undefined;
   const read = readJson(text);
@@ -98,8 +107,8 @@ function asJson(text: string): YamlText | undefined {
 }
 
 /**
- * What is too deep or too long is refused before the composer sees it. That one recurses, and
- * V8 aborts when it has to compile a pattern at the end of its stack.
+ * Tokenizes the text, and rejects input that is too deep or too long before the composer sees it. The
+ * composer is recursive, and V8 aborts if it must compile a regular expression with an exhausted stack.
  */
 function tokensOf(text: string, lines: LineCounter): Result<CST.Token[], string> {
   const parser = new Parser(lines.addNewLine);
@@ -116,7 +125,10 @@ function tokensOf(text: string, lines: LineCounter): Result<CST.Token[], string>
   return ok([...tokens, ...parser.end()]);
 }
 
-/** The first two. The composer makes an Error of each mistake, and nearly all the time that takes goes into its stack trace. */
+/**
+ * Composes the first two documents. Stack traces are disabled, because they dominate the cost of the Error
+ * that the composer creates for each syntax error.
+ */
 function documentsOf(tokens: readonly CST.Token[], length: number): readonly (Document.Parsed | undefined)[] {
   const errors = Error as { stackTraceLimit?: number | undefined };
   const { stackTraceLimit } = errors;
@@ -133,7 +145,7 @@ function aliasesAllowedIn(text: string): number {
   return text.includes('<<') ? Math.min(aliasesMax, Math.ceil(mergedLengthMax / text.length)) : aliasesMax;
 }
 
-/** What is left of `room` when `value` is written out; it is not looked at further than that. */
+/** Subtracts the serialized size of `value` from `budget`. Stops once the result is negative. */
 function roomAfter(value: unknown, room: number): number {
   if (typeof value !== 'object' || value === null) return room - String(value).length - 1;
   let left = room - 1;
@@ -144,7 +156,10 @@ function roomAfter(value: unknown, room: number): number {
   return left;
 }
 
-/** Go counts lines from 0 where its parser complains, from 1 where its scanner does, and names no first line. */
+/**
+ * Maps a parse error to Go's message. Go numbers lines from 0 in parser errors and from 1 in scanner errors,
+ * and omits the number for the first line.
+ */
 function sentenceOf({ code, message, pos }: YAMLError, text: string, line: number): string {
   const scanner = (what: string): string => scannerSentence(what, line);
   const parser = (what: string): string => `yaml: ${line === 0 ? '' : `line ${line}: `}${what}`;
@@ -171,7 +186,7 @@ function scannerSentence(what: string, line: number): string {
   return `yaml: ${line === 0 ? '' : `line ${line + 1}: `}${what}`;
 }
 
-/** Where a text begins whose escapes make half a surrogate pair. */
+/** Returns the offset of the first string whose escapes produce a lone surrogate. */
 function loneSurrogateIn(document: Document.Parsed): number | undefined {
   let at: number | undefined;
   visit(document, {
@@ -182,7 +197,10 @@ function loneSurrogateIn(document: Document.Parsed): number | undefined {
   return at;
 }
 
-/** The library would write each out as a text, and again for each such key around it. */
+/**
+ * Reports whether any key is a collection. The library would serialize each such key, once more for every
+ * enclosing one.
+ */
 function hasCollectionKey(document: Document.Parsed): boolean {
   let isFound = false;
   visit(document, {

@@ -1,9 +1,9 @@
 import { isMap } from '../formats/json.ts';
 import type { Field, FieldType, Struct } from './schema.ts';
 
-/** Zero values, and objects put together from the values of their fields. */
+/** Go zero values, and helpers that assemble canonical objects from field values. */
 
-/** What Go has where nothing was said. */
+/** Returns the Go zero value of a type. */
 export function zeroOf(type: FieldType): unknown {
   switch (type.kind) {
     case 'struct':
@@ -32,13 +32,16 @@ export function zeroOf(type: FieldType): unknown {
   }
 }
 
-/** What OpenAPI says that a field is when nobody says: as declared, or Go's zero value where there is always a value. */
+/**
+ * Returns the default that OpenAPI publishes for a field: the declared one, or Go's zero value if the field
+ * is always present.
+ */
 export function publishedDefault({ type, pointer, omitEmpty, default: declared }: Field): unknown {
   if (declared !== undefined || pointer) return declared;
   return omitEmpty && type.kind !== 'struct' ? undefined : publishedZero(type);
 }
 
-/** The same of an element of a list or a map. */
+/** Returns the default that OpenAPI publishes for an element of a list or map. */
 export function publishedZero(type: FieldType): unknown {
   if (type.kind === 'struct') return {};
   return type.kind === 'scalar' && plainScalars.has(type.scalar) ? zeroOf(type) : undefined;
@@ -46,7 +49,7 @@ export function publishedZero(type: FieldType): unknown {
 
 const plainScalars: ReadonlySet<string> = new Set(['string', 'bool', 'int32', 'int64', 'float64']);
 
-/** An object in canonical form from the values of its fields by index; undefined = absent. */
+/** Builds a canonical object from field values by index. Undefined means absent. */
 export function fromSlots(struct: Struct, slots: readonly unknown[]): Record<string, unknown> {
   const result: Record<string, unknown> = {};
   const { fields } = struct;
@@ -58,12 +61,12 @@ export function fromSlots(struct: Struct, slots: readonly unknown[]): Record<str
   return result;
 }
 
-/** What stands in JSON for a field that is always written. */
+/** Returns the JSON value of an unset field that is always serialized. */
 export function absentValue(field: Field): unknown {
   return field.pointer ? null : zeroOf(field.type);
 }
 
-/** Whether omitempty or omitzero leaves a value out of a field that is not always written. */
+/** Reports whether omitempty or omitzero omits this value, for a field that is not always serialized. */
 export function isLeftOut(field: Field, value: unknown): boolean {
   if (field.pointer) return false;
   switch (field.type.kind) {
@@ -83,13 +86,15 @@ function isEmpty(map: object): boolean {
   return true;
 }
 
-/** Whether keys stand in code-unit order, as Go writes maps. */
+/** Reports whether keys are in code-unit order, as Go serializes maps. */
 function isSorted(keys: readonly string[], from: number): boolean {
   for (let i = from; i < keys.length; i++) if (keys[i - 1]! > keys[i]!) return false;
   return true;
 }
 
-/** The same, but for keys that look like list indexes: JavaScript always puts those first, by their value. */
+/**
+ * Like `isSorted`, but skips integer-like keys, which JavaScript always enumerates first in numeric order.
+ */
 export function isSortedMap(keys: readonly string[]): boolean {
   let from = 0;
   while (from < keys.length && listIndex.test(keys[from]!)) from++;

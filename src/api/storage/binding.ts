@@ -4,28 +4,31 @@ import { matchesLabelSelector } from '../meta/selector.ts';
 import type { Pod } from '../types/pod.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../types/storage.ts';
 
-/** Which volume is for which claim: what scheduler and volume binder must agree on (component-helpers/storage/volume). */
+/**
+ * Matches volumes to claims. The scheduler and the volume binder must agree on this logic
+ * (component-helpers/storage/volume).
+ */
 
 export const bindCompletedAnnotation = 'pv.kubernetes.io/bind-completed';
-/** The binding is the controller's, not the user's: it may be taken back. */
+/** Marks a binding that a controller made rather than the user, and that can therefore be undone. */
 export const boundByControllerAnnotation = 'pv.kubernetes.io/bound-by-controller';
-/** Where the scheduler wants the volume to be made. */
+/** The node that the scheduler selected for provisioning the volume. */
 export const selectedNodeAnnotation = 'volume.kubernetes.io/selected-node';
 
-/** The provisioner of classes whose volumes are made by hand. */
+/** The provisioner of classes whose volumes are created manually. */
 export const noProvisioner = 'kubernetes.io/no-provisioner';
 
-/** Who has made the volume, and removes what is on it. */
+/** The provisioner that created the volume and is responsible for deleting its data. */
 export const provisionedByAnnotation = 'pv.kubernetes.io/provisioned-by';
-/** Makes volumes that are folders of nodes. */
+/** The provisioner for volumes that are directories on nodes. */
 export const localPathProvisioner = 'drydock.dev/local-path';
 
-/** Whether the claim has its volume, and both know it. */
+/** Reports whether the binding of a claim is complete in both directions. */
 export function isBound({ metadata, spec }: PersistentVolumeClaim): boolean {
   return (spec.volumeName ?? '') !== '' && metadata.annotations?.[bindCompletedAnnotation] !== undefined;
 }
 
-/** Whether the volume is kept for this claim, or has been given to it. */
+/** Reports whether the volume is reserved for or bound to the claim. */
 export function isFor(
   { spec: { claimRef } }: PersistentVolume,
   { metadata }: Pick<PersistentVolumeClaim, 'metadata'>,
@@ -37,7 +40,10 @@ export function isFor(
   );
 }
 
-/** The volume, kept for this claim; `undefined` when it is already. Whether a user had kept it for the claim stays to be seen. */
+/**
+ * Returns the volume bound to the claim, or undefined if it already is. The annotations show whether a user
+ * had reserved it.
+ */
 export function claimedBy(
   volume: PersistentVolume,
   { metadata: { name, namespace = '', uid } }: Pick<PersistentVolumeClaim, 'metadata'>,
@@ -48,7 +54,8 @@ export function claimedBy(
   const annotations = { ...metadata.annotations, [boundByControllerAnnotation]: 'yes' };
   return {
     ...volume,
-    // Whom it was kept for the user has said.
+    // An existing claimRef means that the user reserved the volume, so it is not marked as bound by a
+    // controller.
     metadata: claimRef === undefined ? { ...metadata, annotations } : metadata,
     spec: {
       ...spec,
@@ -57,13 +64,13 @@ export function claimedBy(
   };
 }
 
-/** Whether pods on the node can use it. */
+/** Reports whether the node satisfies the node affinity of the volume. */
 export function isReachedFrom(node: NodeIdentity, { spec: { nodeAffinity } }: PersistentVolume): boolean {
   const terms = nodeAffinity?.required?.nodeSelectorTerms;
   return terms === undefined || terms.some((term) => matchesNodeTerm(term, node));
 }
 
-/** Whether it is what the claim asks for, whoever has it. */
+/** Reports whether a volume meets the requirements of a claim, regardless of whether it is bound. */
 export function suits(
   { spec, metadata }: PersistentVolume,
   { spec: wanted }: PersistentVolumeClaim,
@@ -80,8 +87,8 @@ export function suits(
 }
 
 /**
- * The volume that is kept for the claim, or else the smallest of those that nobody has and that suit; `isFree` says what else is in
- * the way. undefined: there is none.
+ * Returns the volume that is reserved for the claim, or else the smallest matching available one. `isFree`
+ * can exclude further volumes. Returns undefined if none matches.
  */
 export function bestVolume(
   claim: PersistentVolumeClaim,
@@ -99,7 +106,7 @@ export function bestVolume(
   return best;
 }
 
-/** Of two of one size the first by name: whoever asks gets the same answer. */
+/** Breaks ties by name, so that every caller selects the same volume. */
 function isSmaller(a: PersistentVolume, b: PersistentVolume): boolean {
   const difference = compareQuantities(storageOf(a.spec.capacity), storageOf(b.spec.capacity));
   return difference < 0 || (difference === 0 && a.metadata.name < b.metadata.name);
@@ -110,7 +117,7 @@ function storageOf(amounts: Readonly<Record<string, string>> | undefined): Quant
   return parsed.ok ? parsed.value : { nanos: 0n, format: 'DecimalSI' };
 }
 
-/** Names of the claims that a pod uses, those included that are made for it alone. */
+/** Returns the names of the claims that a pod uses, including those of its generic ephemeral volumes. */
 export function claimsOf({ metadata, spec }: Pick<Pod, 'metadata' | 'spec'>): readonly string[] {
   return (spec.volumes ?? []).flatMap((volume) => {
     const claim = volume['persistentVolumeClaim'] as { readonly claimName?: string } | undefined;

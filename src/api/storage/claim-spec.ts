@@ -6,11 +6,11 @@ import { dnsSubdomainProblems } from '../validation/names.ts';
 import { checkTemplateMeta } from '../meta/object-meta.ts';
 import { fractionWarnings } from '../validation/resource-names.ts';
 
-/** The rules for what a claim asks of a volume: a PersistentVolumeClaim's, and those made from templates. */
+/** Validates the spec of a PersistentVolumeClaim or a claim template. */
 
 export const accessModes = ['ReadOnlyMany', 'ReadWriteMany', 'ReadWriteOnce', 'ReadWriteOncePod'];
 
-/** `spec` of a claim (core's `ValidatePersistentVolumeClaimSpec`). */
+/** Validates the `spec` of a claim (core's `ValidatePersistentVolumeClaimSpec`). */
 export function checkClaimSpec(spec: JsonMap, path: string, errors: FieldErrors): void {
   const modes = listOf(spec['accessModes']).map(textOf);
   if (modes.length === 0) errors.required(`${path}.accessModes`, 'at least 1 access mode is required');
@@ -32,7 +32,7 @@ export function checkClaimSpec(spec: JsonMap, path: string, errors: FieldErrors)
     errors.problems(`${path}.volumeAttributesClassName`, attributes, dnsSubdomainProblems(attributes));
 }
 
-/** Also of volumes themselves. */
+/** Validates the access modes of a claim or a volume. */
 export function checkAccessModes(modes: readonly string[], field: string, errors: FieldErrors): void {
   for (const mode of modes) {
     if (!accessModes.includes(mode)) errors.notSupported(field, mode, accessModes);
@@ -70,13 +70,13 @@ function checkDataSources(spec: JsonMap, path: string, errors: FieldErrors): voi
   }
 }
 
-/** A claim that is made with its pod. */
+/** Validates the claim template of a generic ephemeral volume. */
 export function checkClaimTemplate(template: JsonMap, path: string, errors: FieldErrors): void {
   checkTemplateMeta(mapOf(template['metadata']), `${path}.metadata`, errors);
   checkClaimSpec(mapOf(template['spec']), `${path}.spec`, errors);
 }
 
-/** What `spec` of a claim at `path` says and hardly means. */
+/** Warns about fractional byte quantities in the claim spec at `path`. */
 export function claimWarnings(spec: JsonMap, path: string): string[] {
   const resources = mapOf(spec['resources']);
   return ['requests', 'limits'].flatMap((list) =>

@@ -1,8 +1,8 @@
 import type { Source, SourceColumn } from './source.ts';
 
 /**
- * Columns that columns.json lacks, or of which it does not know the types. `Name; *Users; Value integer`: a star
- * means wide output only, and what is not said to be of another type is a string.
+ * Columns that columns.json lacks or has no types for, in the format `Name; *Users; Value integer`. A star
+ * marks a column for wide output only, and the default type is string.
  */
 const known: Readonly<Record<string, string>> = {
   'admissionregistration.k8s.io/v1/MutatingAdmissionPolicy': 'Name; Mutations integer; ParamKind; Age',
@@ -40,7 +40,7 @@ const known: Readonly<Record<string, string>> = {
   'v1/PodTemplate': 'Name; Containers; Images; Pod Labels',
 };
 
-/** The columns of a kind's table; none = those that every kind has. */
+/** Returns the table columns of a kind. An empty list means the default columns. */
 export function columnsOf(source: Source, kind: string): readonly SourceColumn[] {
   const text = known[kind];
   if (text === undefined) return source.columns.items.find((item) => item.kind === kind)?.columns ?? [];

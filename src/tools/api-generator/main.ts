@@ -5,8 +5,8 @@ import { generate } from './generate.ts';
 import type { Source } from './source.ts';
 
 /**
- * Writes src/api/schema/generated from a folder that holds types.json, resources.json, columns.json and
- * fieldselectors.json: `npm run generate:api -- FOLDER`.
+ * Generates src/api/schema/generated from a directory with types.json, resources.json, columns.json and
+ * fieldselectors.json: `npm run generate:api -- DIRECTORY`.
  */
 const [folder, output = 'src/api/schema/generated'] = process.argv.slice(2);
 if (folder === undefined) {

@@ -1,21 +1,21 @@
 import { columnsOf } from './columns.ts';
 import type { Source, SourceColumn } from './source.ts';
 
-/** Their labels are listed, but the server that serves them knows none of their own. */
+/** Kinds for which the input lists field selector labels that kube-apiserver does not actually support. */
 const unknownFields: ReadonlySet<string> = new Set(['apps/v1/ReplicaSet']);
 
 /**
- * The resources that a default server serves, as text: a block each, in the order of discovery.
+ * Renders the resources of a default kube-apiserver as one block each, in discovery order:
  *
  *   v1 pods pod Pod namespaced /registry/pods
  *     verbs create,delete,…
  *     short po
  *     categories all
  *     sub eviction policy/v1 Eviction create
- *     column Restarts string 1
+ *     column 1 string Restarts
  *     field spec.nodeName
  *
- * The first line: group-version, plural, singular, kind, scope, key prefix (- = not stored).
+ * The first line has the group version, plural, singular, kind, scope and key prefix (- if it is not stored).
  */
 export function resourcesText(source: Source): string {
   return source.resources.items
@@ -42,7 +42,7 @@ export function resourcesText(source: Source): string {
     .join('\n');
 }
 
-/** The name may hold spaces: it comes last. A type that was not seen is left open. */
+/** The name comes last because it can contain spaces. An unknown type is written as `-`. */
 function columnRow([name, type, priority]: SourceColumn): string {
   return `column ${priority} ${type ?? '-'} ${name}`;
 }

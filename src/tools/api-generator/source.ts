@@ -1,10 +1,10 @@
-/** The facts that the generator reads: types.json, resources.json, columns.json, fieldselectors.json. */
+/** The input of the generator: types.json, resources.json, columns.json and fieldselectors.json. */
 
 export interface SourceField {
   /** JSON name; empty when inlined. */
   readonly n: string;
   readonly t: string;
-  /** Protobuf: number, wire form, label. */
+  /** The protobuf field number, wire type and label. */
   readonly p?: readonly [number, string, string];
   readonly o?: 1;
   readonly oz?: 1;
@@ -36,13 +36,13 @@ export interface SourceType {
   readonly mt?: string;
 }
 
-/** By group-version: `v1`, `apps/v1`, `meta/v1`, `runtime`. */
+/** Keyed by group version, such as `v1`, `apps/v1`, `meta/v1` or `runtime`. */
 export type SourceTypes = Readonly<Record<string, { readonly types: Readonly<Record<string, SourceType>> }>>;
 
 export interface SourceSubresource {
   readonly kind: string;
   readonly verbs: readonly string[];
-  /** Of the kind, where it is not its parent's. */
+  /** The group version of the kind, if it differs from that of the parent resource. */
   readonly gv?: string;
 }
 

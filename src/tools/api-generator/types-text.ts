@@ -1,17 +1,18 @@
 import type { Source, SourceField, SourceType } from './source.ts';
 
 /**
- * The types of one group-version as schema text: a block per type, sorted by name.
+ * Renders the types of one group version as schema text, one block per type, sorted by name:
  *
- *   Pod struct=atomic              a struct; its fields follow, indented, in the order of JSON output
- *     @inline 2 VolumeSource       an inlined struct, with its protobuf number
- *     name 1 string flag flag      name, protobuf number (- = not in protobuf), type, flags
+ *   Pod struct=atomic a struct; its fields follow, indented, in JSON output order
+ *     @inline 2 VolumeSource an inlined struct, with its protobuf number
+ *     name 1 string flag flag name, protobuf number (- if none), type, flags
  *   DNSPolicy = string closed values=Default,None
- *   Verbs = []string wrapped       a named list, map or string; wrapped = a message of its own in protobuf
- *   JSON = raw                     a type with a JSON form of its own
+ *   Verbs = []string wrapped a named list, map or string; wrapped in a protobuf message
+ *   JSON = raw a type with a custom JSON form
  *   JSONSchemaPropsOrBool form=object|bool
  *
- * Types: [] list, {} map ({K} where the key type has a name), names of the same group-version bare, others in full.
+ * In types, [] is a list and {} is a map ({K} if the key type has a name). Names are qualified only if they
+ * are in another group version.
  */
 export function typesText(source: Source, groupVersion: string): string {
   const types = source.types[groupVersion]?.types ?? {};
@@ -22,7 +23,7 @@ export function typesText(source: Source, groupVersion: string): string {
     .join('\n');
 }
 
-/** Types that the schema language itself has; they are named without their group. */
+/** Types that are built into the schema language. They are written without their group. */
 const builtins: ReadonlySet<string> = new Set([
   'Quantity',
   'IntOrString',
@@ -79,7 +80,7 @@ function flag(name: string, value: string | undefined): readonly string[] {
   return value === undefined ? [] : [`${name}=${value}`];
 }
 
-/** Pointers are a flag of the field: `[]*Name` → `[]Name`. */
+/** Converts a Go type expression. Pointers become a field flag, so `[]*Name` is written as `[]Name`. */
 function typeExpression(expression: string): string {
   if (expression.startsWith('*')) return typeExpression(expression.slice(1));
   if (expression.startsWith('[]')) return `[]${typeExpression(expression.slice(2))}`;
@@ -90,7 +91,10 @@ function typeExpression(expression: string): string {
   return builtins.has(short) ? short : expression;
 }
 
-/** As JSON without spaces. A constant is given by its name, which ends in the value it stands for. */
+/**
+ * Returns a default as JSON without spaces. The input refers to a constant by its name, which ends in its
+ * value.
+ */
 function defaultOf(source: Source, groupVersion: string, field: SourceField): string {
   const constant = /^ref\((\w+)\)$/.exec(String(field.def))?.[1];
   if (constant === undefined) return JSON.stringify(field.def);
@@ -103,7 +107,10 @@ function defaultOf(source: Source, groupVersion: string, field: SourceField): st
   return JSON.stringify(value);
 }
 
-/** Declarative validation: `immutable`, `maxItems=32`, `subfield(name)=optional`. What other flags say is left out. */
+/**
+ * Returns the declarative validation rules, such as `immutable`, `maxItems=32` or `subfield(name)=optional`.
+ * Rules that other flags cover are omitted.
+ */
 function rulesOf(field: SourceField): readonly string[] {
   return (field.v ?? [])
     .filter((rule) => rule.includes('+k8s:'))
@@ -119,8 +126,8 @@ function rulesOf(field: SourceField): readonly string[] {
 }
 
 /**
- * The aggregator's own types are known from its published documents only, which tell neither protobuf numbers nor
- * the order of the structs: both stand here, as its generated.proto has them.
+ * The input has the aggregator's types only from its OpenAPI documents, which lack protobuf numbers and field
+ * order. This table supplies both, from its generated.proto.
  */
 const aggregator: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   APIService: { metadata: 1, spec: 2, status: 3 },
