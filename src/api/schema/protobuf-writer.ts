@@ -153,11 +153,11 @@ function writeScalar(writer: ProtoWriter, number: number, type: ScalarType, valu
 }
 
 function writeTime(writer: ProtoWriter, text: string, nanos: number): void {
-  const millis = must(parseTime(text), () => `not a time: ${text}`);
+  const millis = must(parseTime(text), () => `invalid time: ${text}`);
   writer.elementInt(1, Math.floor(millis / 1000));
   writer.elementInt(2, nanos);
 }
 
 function bytesOf(value: unknown): Uint8Array {
-  return must(decodeBase64(String(value)), () => 'not base64');
+  return must(decodeBase64(String(value)), () => 'invalid base64');
 }

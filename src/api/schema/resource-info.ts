@@ -31,7 +31,10 @@ export interface ResourceFacts extends Pick<
  * @throws AssertionError if the resource is unknown
  */
 export function resourceFacts(groupVersion: string, resource: string): ResourceFacts {
-  const block = must(blocks().get(`${groupVersion} ${resource}`), () => `no ${resource} in ${groupVersion}`);
+  const block = must(
+    blocks().get(`${groupVersion} ${resource}`),
+    () => `unknown resource ${resource} in ${groupVersion}`,
+  );
   return readBlock(block);
 }
 

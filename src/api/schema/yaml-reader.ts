@@ -47,7 +47,7 @@ const binary: ScalarTag = {
   tag: 'tag:yaml.org,2002:binary',
   resolve(text, onError) {
     const bytes = decodeBase64(text.replaceAll(/\s/g, ''));
-    return bytes === undefined ? onError('no base64') : decodeUtf8(bytes);
+    return bytes === undefined ? onError('invalid base64') : decodeUtf8(bytes);
   },
 };
 

@@ -10,7 +10,7 @@ import type { Source } from './source.ts';
  */
 const [folder, output = 'src/api/schema/generated'] = process.argv.slice(2);
 if (folder === undefined) {
-  process.stderr.write('usage: npm run generate:api -- FOLDER [OUTPUT]\n');
+  process.stderr.write('usage: npm run generate:api -- DIRECTORY [OUTPUT]\n');
   process.exitCode = 2;
 } else {
   mkdirSync(output, { recursive: true });
