@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { canonicalize } from '../../src/api/schema/canonical.ts';
 import { readJson } from '../../src/api/schema/json-reader.ts';
-import { decodeJson, decodeYaml } from '../../src/api/schema/walker.ts';
-import type { FieldValidation } from '../../src/api/schema/walker.ts';
+import { decodeJson, decodeYaml } from '../../src/api/schema/decode.ts';
+import type { FieldValidation } from '../../src/api/schema/decode.ts';
 
 function decode(text: string, type = 'v1.Pod', mode: FieldValidation = 'Strict'): unknown {
   const decoded = decodeJson(encodeUtf8(text), type, mode);

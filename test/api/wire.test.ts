@@ -5,8 +5,8 @@ import { invalid } from '../../src/api/meta/errors.ts';
 import type { Resource } from '../../src/api/meta/resource.ts';
 import { builtinResources } from '../../src/api/meta/resources.ts';
 import { typeName } from '../../src/api/schema/schema.ts';
-import { decodeJson, decodeYaml } from '../../src/api/schema/walker.ts';
-import type { FieldValidation } from '../../src/api/schema/walker.ts';
+import { decodeJson, decodeYaml } from '../../src/api/schema/decode.ts';
+import type { FieldValidation } from '../../src/api/schema/decode.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
 import { describeRecorded, recordedText } from './recorded.ts';
 

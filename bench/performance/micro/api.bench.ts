@@ -1,7 +1,7 @@
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import { decodeProtobuf, encodeProtobuf } from '../../../src/api/formats/protobuf.ts';
 import { canonicalize } from '../../../src/api/schema/canonical.ts';
-import { decodeJson } from '../../../src/api/schema/walker.ts';
+import { decodeJson } from '../../../src/api/schema/decode.ts';
 
 export const name = 'api';
 

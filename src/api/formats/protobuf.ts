@@ -7,7 +7,7 @@ import { readUnknown, startsWithMagic, unknownAround, writeUnknown } from '../sc
 import { readMessage } from '../schema/protobuf-reader.ts';
 import { writeStruct } from '../schema/protobuf-writer.ts';
 import { isReadAs, kindOfType, unrecognized, wrongKind } from '../schema/decode-errors.ts';
-import type { Decoded } from '../schema/walker.ts';
+import type { Decoded } from '../schema/decode.ts';
 import type { ApiError } from '../meta/status.ts';
 import type { ApiObject } from '../types/meta.ts';
 

@@ -22,7 +22,7 @@ import { structNamed } from '../../api/schema/library.ts';
 import { kindProblem } from '../../api/schema/decode-errors.ts';
 import type { Struct, TypeReference } from '../../api/schema/schema.ts';
 import { duplicateFieldError, unknownFieldError } from '../../api/schema/strict-errors.ts';
-import type { Decoded, FieldValidation } from '../../api/schema/walker.ts';
+import type { Decoded, FieldValidation } from '../../api/schema/decode.ts';
 import { goText, strategicMerge } from '../../api/patch/strategic-merge-patch.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import { assert } from '../../base/assert.ts';

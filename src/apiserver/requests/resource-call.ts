@@ -6,7 +6,7 @@ import { fencingTokenHeader } from '../../api/meta/fencing-token.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import { structNamed } from '../../api/schema/library.ts';
 import type { Struct } from '../../api/schema/schema.ts';
-import type { Decoded } from '../../api/schema/walker.ts';
+import type { Decoded } from '../../api/schema/decode.ts';
 import type { ApiObject, NewObject } from '../../api/types/meta.ts';
 import { must } from '../../base/assert.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';

@@ -1,6 +1,6 @@
 import { invalid } from '../../api/meta/errors.ts';
 import type { FieldError } from '../../api/validation/field-error.ts';
-import type { FieldValidation } from '../../api/schema/walker.ts';
+import type { FieldValidation } from '../../api/schema/decode.ts';
 import { memoized } from '../../base/memo.ts';
 import { superuser } from '../authentication/user.ts';
 import type { User } from '../authentication/user.ts';

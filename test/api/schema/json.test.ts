@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { allStructs, structNamed } from '../../../src/api/schema/library.ts';
 import { canonicalize } from '../../../src/api/schema/canonical.ts';
-import { decodeJson } from '../../../src/api/schema/walker.ts';
+import { decodeJson } from '../../../src/api/schema/decode.ts';
 import { arbitraryObject } from './arbitrary-object.ts';
 
 const kinds = allStructs().filter((struct) => struct.byName.has('kind') && struct.byName.has('metadata'));
