@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { withForeignSchemas } from '../../src/api/openapi/extension-schemas.ts';
+import { withExtensionSchemas } from '../../src/api/openapi/extension-schemas.ts';
 
 describe("other servers' OpenAPI v2", () => {
   const ref = (name: string) => ({ $ref: `#/definitions/${name}` });
@@ -32,7 +32,7 @@ describe("other servers' OpenAPI v2", () => {
         Other: {},
       },
     };
-    expect(withForeignSchemas(own, [{ group: 'lab.example.com', version: 'v1', document }])).toEqual({
+    expect(withExtensionSchemas(own, [{ group: 'lab.example.com', version: 'v1', document }])).toEqual({
       swagger: '2.0',
       paths: {
         ...own.paths,
@@ -51,7 +51,7 @@ describe("other servers' OpenAPI v2", () => {
   it('may be anything', () => {
     const place = { group: 'lab.example.com', version: 'v1' };
     const odd = { paths: { '/apis/lab.example.com/v1/pots': ref('nowhere') }, definitions: 3 };
-    const { paths } = withForeignSchemas(own, [
+    const { paths } = withExtensionSchemas(own, [
       { ...place, document: odd },
       { ...place, document: {} },
     ]);
@@ -61,6 +61,6 @@ describe("other servers' OpenAPI v2", () => {
 
 it('takes lists of any length from another server', () => {
   const paths = { '/apis/lab.example.com/v1/': { enum: Array.from({ length: 200_000 }, () => 1) } };
-  const merged = withForeignSchemas({}, [{ group: 'lab.example.com', version: 'v1', document: { paths } }]);
+  const merged = withExtensionSchemas({}, [{ group: 'lab.example.com', version: 'v1', document: { paths } }]);
   expect(Object.keys(merged['paths'] as object)).toEqual(Object.keys(paths));
 });

@@ -2,7 +2,7 @@ import { equalJson, isMap, mapOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import type { FieldType, Struct } from '../schema/schema.ts';
 import { FieldSet } from './field-set.ts';
-import { Namesakes, at, isEmptyValue, itemsByStep, shapeOf, structShape } from './shape.ts';
+import { DuplicateItems, at, isEmptyValue, itemsByStep, shapeOf, structShape } from './shape.ts';
 import type { Shape } from './shape.ts';
 
 /** The differences between two objects, as field sets. */
@@ -37,7 +37,7 @@ function compareStep(
   if (
     before !== undefined &&
     after !== undefined &&
-    before instanceof Namesakes !== after instanceof Namesakes
+    before instanceof DuplicateItems !== after instanceof DuplicateItems
   ) {
     // A single item and a group of duplicates are not compared: one is removed and the other is added.
     compareStep(type, before, undefined, step, found);

@@ -22,7 +22,7 @@ const known = new WeakMap<FieldType | Struct, Shape>();
 export function shapeOf(type: FieldType | undefined, value: unknown): Shape {
   if (type === undefined || (type.kind === 'scalar' && type.scalar === 'any'))
     return isMap(value) ? anyMap : leaf;
-  if (type.kind === 'scalar' || value instanceof Namesakes) return leaf;
+  if (type.kind === 'scalar' || value instanceof DuplicateItems) return leaf;
   if (type.kind === 'variant') return isMap(value) ? structShape(type.object.struct) : leaf;
   let shape = known.get(type);
   if (shape === undefined) known.set(type, (shape = shapeOfType(type)));
@@ -75,8 +75,8 @@ function stepper(type: ListType): (item: unknown) => string | undefined {
   return (item) => {
     if (!isMap(item)) return undefined;
     let text = '';
-    for (const { name, text: before, otherwise } of keys) {
-      const value = item[name] === undefined ? otherwise : item[name];
+    for (const { name, text: before, otherwise: fallback } of keys) {
+      const value = item[name] === undefined ? fallback : item[name];
       if (value !== undefined) text += `${text === '' ? '' : ','}${before}${stringifyJson(value)}`;
     }
     return text === '' ? undefined : `k:{${text}}`;
@@ -92,7 +92,7 @@ export function defaultKey({ element }: ListType, name: string): unknown {
 /**
  * List items that have the same path step, which updates can produce. They are owned together as one value.
  */
-export class Namesakes {
+export class DuplicateItems {
   readonly items: unknown[];
 
   constructor(items: unknown[]) {
@@ -111,8 +111,8 @@ export function itemsByStep(
     const step = shape.step(item);
     if (step === undefined) continue;
     const first = result.get(step);
-    if (first instanceof Namesakes) first.items.push(item);
-    else result.set(step, first === undefined ? item : new Namesakes([first, item]));
+    if (first instanceof DuplicateItems) first.items.push(item);
+    else result.set(step, first === undefined ? item : new DuplicateItems([first, item]));
   }
   return result;
 }

@@ -64,11 +64,16 @@ export function trackUpdate(
     const fieldsV1 = fieldsOfNew(bare, before, struct, writer.resetFields, unownedFields);
     return fieldsV1 === undefined ? bare : withEntries(next, [{ ...own, fieldsV1 }]);
   }
-  const { taken, gone, lost } = change(withEntries(before, []), bare, struct, writer);
-  const mine = taken.difference(unownedFields);
+  const {
+    changed: changedFields,
+    removed: removedFields,
+    lost,
+  } = change(withEntries(before, []), bare, struct, writer);
+  const writerFields = changedFields.difference(unownedFields);
   // Entries from a client must be normalized, because they can be empty, of an unknown version, too many or
   // unsorted.
-  if (lost.isEmpty && mine.isEmpty && current === entriesOf(before)) return withEntries(next, current);
+  if (lost.isEmpty && writerFields.isEmpty && current === entriesOf(before))
+    return withEntries(next, current);
   const identity = identityOf(own);
   const entries: ManagedFieldsEntry[] = [];
   let fields: JsonMap | undefined;
@@ -80,21 +85,21 @@ export function trackUpdate(
     const lostThere = lostIn.get(version);
     // The manager's API version no longer exists, so its field paths cannot be interpreted.
     if (lostThere === undefined) continue;
-    if (!mine.isEmpty && identityOf(entry) === identity) {
-      fields = edited(entry, gone, mine);
+    if (!writerFields.isEmpty && identityOf(entry) === identity) {
+      fields = edited(entry, removedFields, writerFields);
     } else {
       const kept = edited(entry, lostThere);
       if (kept !== undefined) entries.push(kept === entry.fieldsV1 ? entry : { ...entry, fieldsV1: kept });
     }
   }
-  if (!mine.isEmpty) entries.push({ ...own, fieldsV1: fields ?? mine.toFieldsV1() });
+  if (!writerFields.isEmpty) entries.push({ ...own, fieldsV1: fields ?? writerFields.toFieldsV1() });
   return withEntries(next, sortEntries(capUpdateManagers(entries)));
 }
 
 interface Change {
   /** The fields that the writer added or modified. */
-  readonly taken: FieldSet;
-  readonly gone: FieldSet;
+  readonly changed: FieldSet;
+  readonly removed: FieldSet;
   /** The union of both sets. Other managers lose ownership of these fields. */
   readonly lost: FieldSet;
 }
@@ -106,9 +111,13 @@ function change(
   { resetFields }: Pick<Writer, 'resetFields'>,
 ): Change {
   const { changed, removed } = compareObjects(before, after, struct);
-  const taken = changed.recursiveDifference(resetFields);
-  const gone = removed.recursiveDifference(resetFields);
-  return { taken, gone, lost: gone.isEmpty ? taken : taken.union(gone) };
+  const changedFields = changed.recursiveDifference(resetFields);
+  const removedFields = removed.recursiveDifference(resetFields);
+  return {
+    changed: changedFields,
+    removed: removedFields,
+    lost: removedFields.isEmpty ? changedFields : changedFields.union(removedFields),
+  };
 }
 
 /**

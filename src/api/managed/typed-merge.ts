@@ -2,7 +2,7 @@ import { isMap, listOf, mapOf, setOwn } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import type { FieldType, Struct } from '../schema/schema.ts';
 import type { FieldSet } from './field-set.ts';
-import { Namesakes, at, isEmptyValue, itemsByStep, shapeOf, structShape } from './shape.ts';
+import { DuplicateItems, at, isEmptyValue, itemsByStep, shapeOf, structShape } from './shape.ts';
 import type { Shape } from './shape.ts';
 
 /**
@@ -57,8 +57,8 @@ function mergeItems(
     takeLiveOnly();
     const old = liveItems.get(step);
     if (old !== undefined) sharedCount++;
-    if (item instanceof Namesakes) for (const one of item.items) result.push(one);
-    else result.push(old instanceof Namesakes ? item : mergeValues(shape.element, old, item));
+    if (item instanceof DuplicateItems) for (const one of item.items) result.push(one);
+    else result.push(old instanceof DuplicateItems ? item : mergeValues(shape.element, old, item));
   }
   takeLiveOnly();
   return result;

@@ -13,9 +13,9 @@ import { defaultKey, shapeOf } from './shape.ts';
  * than decoding, because it also rejects unknown fields and duplicate list keys.
  */
 export function typedProblemOf(object: JsonMap, struct: Struct): string | undefined {
-  const complaints = new BoundedErrorList();
-  checkStruct(object, struct, [], complaints, false);
-  const problems = complaints.list;
+  const errors = new BoundedErrorList();
+  checkStruct(object, struct, [], errors, false);
+  const problems = errors.list;
   const [only] = problems;
   return problems.length < 2 ? only : ['errors:', ...problems.map((one) => `  ${one}`)].join('\n');
 }
@@ -34,16 +34,16 @@ function checkStruct(
   isOpen: boolean,
 ): void {
   if (!isMap(value)) {
-    tell(problems, path, `expected map, got &{${goText(value)}}`);
+    addProblem(problems, path, `expected map, got &{${goText(value)}}`);
     return;
   }
-  const takesAll = isOpen || struct.keepsUnknown || struct.fields.length === 0;
+  const allowsUnknown = isOpen || struct.keepsUnknown || struct.fields.length === 0;
   for (const [key, item] of Object.entries(value)) {
     const field = struct.byName.get(key);
     const below = [...path, `f:${key}`];
     const isMetadata = struct.embedded && key === 'metadata';
-    if (field !== undefined) checkValue(item, field.type, below, problems, takesAll && !isMetadata);
-    else if (!takesAll) tell(problems, below, 'field not declared in schema');
+    if (field !== undefined) checkValue(item, field.type, below, problems, allowsUnknown && !isMetadata);
+    else if (!allowsUnknown) addProblem(problems, below, 'field not declared in schema');
   }
 }
 
@@ -58,7 +58,7 @@ function checkValue(
   switch (type.kind) {
     case 'scalar': {
       const problem = scalarProblem(value, type);
-      if (problem !== undefined) tell(problems, path, problem);
+      if (problem !== undefined) addProblem(problems, path, problem);
       return;
     }
     case 'struct':
@@ -67,7 +67,7 @@ function checkValue(
       if (isMap(value)) checkStruct(value, type.object.struct, path, problems, isOpen);
       return;
     case 'map':
-      if (!isMap(value)) tell(problems, path, `expected map, got &{${goText(value)}}`);
+      if (!isMap(value)) addProblem(problems, path, `expected map, got &{${goText(value)}}`);
       else
         for (const key in value)
           checkValue(value[key], type.element, [...path, `f:${key}`], problems, isOpen);
@@ -85,7 +85,7 @@ function checkList(
   isOpen: boolean,
 ): void {
   if (!Array.isArray(value)) {
-    tell(problems, path, `expected list, got &{${goText(value)}}`);
+    addProblem(problems, path, `expected list, got &{${goText(value)}}`);
     return;
   }
   const shape = shapeOf(type, value);
@@ -93,11 +93,11 @@ function checkList(
   for (const [index, item] of (value as readonly unknown[]).entries()) {
     const problem = shape.kind === 'list' ? itemProblem(item, type) : undefined;
     if (problem !== undefined) {
-      tell(problems, path, `element ${index}: ${problem}`);
+      addProblem(problems, path, `element ${index}: ${problem}`);
       continue;
     }
     const step = shape.kind === 'list' ? (shape.step(item) ?? `i:${index}`) : `i:${index}`;
-    if (seen.has(step)) tell(problems, path, `duplicate entries for key ${pathText([step])}`);
+    if (seen.has(step)) addProblem(problems, path, `duplicate entries for key ${pathText([step])}`);
     seen.add(step);
     checkValue(item, type.element, [...path, step], problems, isOpen);
   }
@@ -145,7 +145,7 @@ function scalarProblem(value: unknown, { scalar }: ScalarType): string | undefin
   }
 }
 
-function tell(problems: BoundedErrorList, path: Path, problem: string): void {
+function addProblem(problems: BoundedErrorList, path: Path, problem: string): void {
   if (!problems.isFull) problems.add(path.length === 0 ? problem : `${pathText(path)}: ${problem}`);
 }
 

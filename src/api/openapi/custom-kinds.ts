@@ -32,7 +32,7 @@ export function customKinds(
     required: ['items'],
     properties: {
       ...metaOf('ListMeta', dialect),
-      items: { ...about('.items'), type: 'array', items: refTo(name, dialect) },
+      items: { ...descriptionField('.items'), type: 'array', items: refTo(name, dialect) },
     },
     'x-kubernetes-group-version-kind': [{ group, kind: listKind, version }],
     ...selectable,
@@ -91,12 +91,12 @@ function withProperties(schema: JsonMap, more: JsonMap): JsonMap {
 
 function metaOf(metadata: 'ObjectMeta' | 'ListMeta', dialect: Dialect): JsonMap {
   return {
-    apiVersion: { ...about('.apiVersion'), type: 'string' },
-    kind: { ...about('.kind'), type: 'string' },
-    metadata: dialect.annotated(refTo(`meta/v1.${metadata}`, dialect), about('.metadata')),
+    apiVersion: { ...descriptionField('.apiVersion'), type: 'string' },
+    kind: { ...descriptionField('.kind'), type: 'string' },
+    metadata: dialect.annotated(refTo(`meta/v1.${metadata}`, dialect), descriptionField('.metadata')),
   };
 }
 
-function about(path: string): JsonMap {
+function descriptionField(path: string): JsonMap {
   return { description: descriptionOf(path) };
 }

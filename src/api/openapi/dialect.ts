@@ -5,7 +5,7 @@ import { componentName } from './names.ts';
 /** The differences between OpenAPI v2 and v3. */
 export interface Dialect {
   readonly refPrefix: string;
-  parameter(name: string, place: 'query' | 'path', type: string): Json;
+  parameter(name: string, location: 'query' | 'path', type: string): Json;
   body(
     schema: Json,
     mediaTypes: readonly string[],
@@ -22,10 +22,10 @@ export interface Dialect {
 
 export const v3: Dialect = {
   refPrefix: '#/components/schemas/',
-  parameter: (name, place, type) => ({
+  parameter: (name, location, type) => ({
     name,
-    in: place,
-    ...(place === 'path' ? { required: true } : {}),
+    in: location,
+    ...(location === 'path' ? { required: true } : {}),
     schema: { type, uniqueItems: true },
   }),
   body: (schema, mediaTypes) => ({
@@ -42,10 +42,10 @@ export const v3: Dialect = {
 
 export const v2: Dialect = {
   refPrefix: '#/definitions/',
-  parameter: (name, place, type) => ({
+  parameter: (name, location, type) => ({
     name,
-    in: place,
-    ...(place === 'path' ? { required: true } : {}),
+    in: location,
+    ...(location === 'path' ? { required: true } : {}),
     type,
     uniqueItems: true,
   }),

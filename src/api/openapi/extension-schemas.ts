@@ -8,7 +8,7 @@ const parametersPrefix = '#/parameters/';
 /**
  * The OpenAPI v2 document of the extension API server for a group version. It may describe other groups too.
  */
-export interface ForeignSchemas {
+export interface ExtensionSchemas {
   readonly group: string;
   readonly version: string;
   readonly document: JsonMap;
@@ -19,7 +19,7 @@ export interface ForeignSchemas {
  * OpenAPI v2 document `own`. As in kube-aggregator, a definition whose name conflicts is renamed to
  * `NAME_v2`.
  */
-export function withForeignSchemas(own: JsonMap, others: readonly ForeignSchemas[]): JsonMap {
+export function withExtensionSchemas(own: JsonMap, others: readonly ExtensionSchemas[]): JsonMap {
   const paths: Record<string, unknown> = { ...mapOf(own['paths']) };
   const definitions: Record<string, unknown> = { ...mapOf(own['definitions']) };
   for (const other of others) {

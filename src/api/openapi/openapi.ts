@@ -2,8 +2,8 @@ import { compareStrings } from '../../base/order.ts';
 import type { Json } from '../meta/discovery.ts';
 import type { ServedResource } from '../meta/resource.ts';
 import { v2, v3 } from './dialect.ts';
-import { withForeignSchemas } from './extension-schemas.ts';
-import type { ForeignSchemas } from './extension-schemas.ts';
+import { withExtensionSchemas } from './extension-schemas.ts';
+import type { ExtensionSchemas } from './extension-schemas.ts';
 import { groupVersionPath } from './names.ts';
 import { operationsOf } from './operations.ts';
 import { rootDocument } from './root-documents.ts';
@@ -54,15 +54,15 @@ export function openApiV3Document(served: readonly ServedResource[], path: strin
  */
 export function openApiV2(
   resources: readonly ServedResource[],
-  foreign: readonly ForeignSchemas[] = [],
+  extensions: readonly ExtensionSchemas[] = [],
 ): Json {
-  const elsewhere = new Set(foreign.map(groupVersionPath));
-  const own = resources.filter((resource) => !elsewhere.has(groupVersionPath(resource)));
+  const extensionPaths = new Set(extensions.map(groupVersionPath));
+  const own = resources.filter((resource) => !extensionPaths.has(groupVersionPath(resource)));
   const document = {
     swagger: '2.0',
     info,
     paths: operationsOf(own, v2),
     definitions: schemasOf(own, v2),
   };
-  return foreign.length === 0 ? document : withForeignSchemas(document, foreign);
+  return extensions.length === 0 ? document : withExtensionSchemas(document, extensions);
 }

@@ -91,14 +91,14 @@ const subresourceOperations: readonly Operation[] = [
 ];
 
 /** A URL path and its operations. */
-interface Place {
+interface Route {
   readonly resource: ServedResource;
   /** Absent for the main resource. */
   readonly subresource?: Subresource;
   readonly operations: readonly Operation[];
   /** The path parameters: `namespace` and `name`. */
   readonly parameters: readonly string[];
-  readonly everywhere?: boolean;
+  readonly allNamespaces?: boolean;
 }
 
 /** Returns the `paths` object for `resources`. */
@@ -109,15 +109,15 @@ export function operationsOf(resources: readonly ServedResource[], dialect: Dial
     const scope = resource.namespaced ? ['namespace'] : [];
     const collection = `${root}/${resource.namespaced ? 'namespaces/{namespace}/' : ''}${resource.resource}`;
     const item = `${collection}/{name}`;
-    const add = (path: string, place: Omit<Place, 'resource'>): void => {
-      const found = pathItem({ resource, ...place }, dialect);
+    const add = (path: string, route: Omit<Route, 'resource'>): void => {
+      const found = pathItem({ resource, ...route }, dialect);
       if (found !== undefined) paths.set(path, found);
     };
     add(collection, { operations: collectionOperations, parameters: scope });
     add(item, { operations: itemOperations, parameters: [...scope, 'name'] });
     if (resource.namespaced) {
       const operations = collectionOperations.filter(({ verb }) => verb === 'list');
-      add(`${root}/${resource.resource}`, { operations, parameters: [], everywhere: true });
+      add(`${root}/${resource.resource}`, { operations, parameters: [], allNamespaces: true });
     }
     for (const subresource of resource.subresources) {
       const parameters = [...scope, 'name'];
@@ -128,14 +128,14 @@ export function operationsOf(resources: readonly ServedResource[], dialect: Dial
 }
 
 /** Returns undefined if none of the operations is served. */
-function pathItem(place: Place, dialect: Dialect): Json | undefined {
-  const { resource, subresource, operations, parameters } = place;
+function pathItem(route: Route, dialect: Dialect): Json | undefined {
+  const { resource, subresource, operations, parameters } = route;
   const { verbs } = subresource ?? resource;
   const served = operations.filter(({ verb }) => verbs.includes(verb));
   if (served.length === 0) return undefined;
   return {
     ...Object.fromEntries(
-      served.map((operation) => [operation.method, operationObject(place, operation, dialect)]),
+      served.map((operation) => [operation.method, operationObject(route, operation, dialect)]),
     ),
     parameters: [
       ...parameters.map((name) => dialect.parameter(name, 'path', 'string')),
@@ -144,26 +144,26 @@ function pathItem(place: Place, dialect: Dialect): Json | undefined {
   };
 }
 
-function operationObject(place: Place, operation: Operation, dialect: Dialect): Json {
-  const { group, version, kind } = place.subresource ?? place.resource;
+function operationObject(route: Route, operation: Operation, dialect: Dialect): Json {
+  const { group, version, kind } = route.subresource ?? route.resource;
   const { verb, method, action, parameters } = operation;
   const object = refTo(typeName(group, version, kind), dialect);
-  const media = place.resource.isCustom === true ? customTypes : builtinTypes;
+  const media = route.resource.isCustom === true ? customTypes : builtinTypes;
   const isPatch = method === 'patch';
   const body =
     method === 'post' || method === 'put' || isPatch
       ? dialect.body(isPatch ? refTo('meta/v1.Patch', dialect) : object, isPatch ? media.patch : media.object)
       : undefined;
-  const [answer, types] =
+  const [responseSchema, types] =
     verb === 'list'
-      ? [refTo(typeName(group, version, listKindOf(place.resource)), dialect), media.list]
+      ? [refTo(typeName(group, version, listKindOf(route.resource)), dialect), media.list]
       : [
           verb === 'delete' || verb === 'deletecollection' ? refTo('meta/v1.Status', dialect) : object,
           media.object,
         ];
   return {
-    operationId: operationId(place, operation),
-    tags: [tagOf(place.resource)],
+    operationId: operationId(route, operation),
+    tags: [tagOf(route.resource)],
     'x-kubernetes-action': action,
     'x-kubernetes-group-version-kind': { group, kind, version },
     parameters: [
@@ -175,9 +175,9 @@ function operationObject(place: Place, operation: Operation, dialect: Dialect): 
     ],
     ...body?.operation,
     responses: {
-      '200': dialect.response('OK', answer, types),
+      '200': dialect.response('OK', responseSchema, types),
       ...(method === 'post' || method === 'put' || isPatch
-        ? { '201': dialect.response('Created', answer, types) }
+        ? { '201': dialect.response('Created', responseSchema, types) }
         : {}),
     },
   };
@@ -187,11 +187,14 @@ function operationObject(place: Place, operation: Operation, dialect: Dialect): 
  * Returns an ID such as listCoreV1NamespacedPod, readAppsV1NamespacedDeploymentScale or
  * deleteCoreV1CollectionNode.
  */
-function operationId({ resource, subresource, everywhere }: Place, { verb, name }: Operation): string {
+function operationId(
+  { resource, subresource, allNamespaces: everywhere }: Route,
+  { verb, name }: Operation,
+): string {
   const { group, version, kind, namespaced } = resource;
-  const place = methodGroup(group) + capitalized(version);
-  if (everywhere === true) return `${name}${place}${kind}ForAllNamespaces`;
+  const route = methodGroup(group) + capitalized(version);
+  if (everywhere === true) return `${name}${route}${kind}ForAllNamespaces`;
   const collection = verb === 'deletecollection' ? 'Collection' : '';
   const what = `${namespaced ? 'Namespaced' : ''}${kind}${capitalized(subresource?.name ?? '')}`;
-  return `${name}${place}${collection}${what}`;
+  return `${name}${route}${collection}${what}`;
 }

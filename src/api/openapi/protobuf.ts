@@ -22,7 +22,7 @@ export function encodeOpenApiV2(document: Json): Uint8Array {
 }
 
 /** Encodes the values of one type. `fits` reports whether a value has that type. */
-interface Form {
+interface Encoder {
   fits(value: unknown): boolean;
   /** Encodes the value as field `number` of its message. */
   write(number: number, value: unknown): Uint8Array;
@@ -30,22 +30,22 @@ interface Form {
 /** Encodes an object as the contents of a message. */
 type Message = (value: unknown) => Uint8Array;
 /** The field number and encoder for each JSON key. */
-type Fields = Readonly<Record<string, readonly [number: number, form: Form]>>;
+type Fields = Readonly<Record<string, readonly [number: number, form: Encoder]>>;
 
-const text: Form = {
+const text: Encoder = {
   fits: (value) => typeof value === 'string',
-  write: (number, value) => run(number, encodeUtf8(value as string)),
+  write: (number, value) => lengthDelimited(number, encodeUtf8(value as string)),
 };
-const flag: Form = {
+const flag: Encoder = {
   fits: (value) => typeof value === 'boolean',
   write: (number, value) => new Uint8Array([...varint(number * 8), value === true ? 1 : 0]),
 };
 /** An int64, used for lengths and counts. */
-const count: Form = {
+const count: Encoder = {
   fits: (value) => Number.isSafeInteger(value) && (value as number) >= 0,
   write: (number, value) => new Uint8Array([...varint(number * 8), ...varint(value as number)]),
 };
-const double: Form = {
+const double: Encoder = {
   fits: (value) => typeof value === 'number',
   write(number, value) {
     const bytes = new Uint8Array(8);
@@ -54,41 +54,45 @@ const double: Form = {
   },
 };
 /** An arbitrary value. The field holds YAML, of which JSON is a subset. */
-const any: Form = {
+const any: Encoder = {
   fits: (value) => value !== undefined,
-  write: (number, value) => run(number, text.write(2, stringifyJson(value))),
+  write: (number, value) => lengthDelimited(number, text.write(2, stringifyJson(value))),
 };
-const each = (form: Form): Form => ({
+const each = (encoder: Encoder): Encoder => ({
   fits: Array.isArray,
   write: (number, value) =>
     concatBytes(
-      (value as readonly unknown[]).filter((one) => form.fits(one)).map((one) => form.write(number, one)),
+      (value as readonly unknown[])
+        .filter((one) => encoder.fits(one))
+        .map((one) => encoder.write(number, one)),
     ),
 });
-const inner = (message: Message): Form => ({
+const inner = (message: Message): Encoder => ({
   fits: isMap,
-  write: (number, value) => run(number, message(value)),
+  write: (number, value) => lengthDelimited(number, message(value)),
 });
 /** A message whose only field is the value, which is how gnostic represents unions and wrappers. */
-const wrapped = (field: number, form: Form): Form => ({
-  fits: (value) => form.fits(value),
-  write: (number, value) => run(number, form.write(field, value)),
+const wrapped = (field: number, encoder: Encoder): Encoder => ({
+  fits: (value) => encoder.fits(value),
+  write: (number, value) => lengthDelimited(number, encoder.write(field, value)),
 });
 /** Uses the first encoder that fits the value. */
-const oneOf = (...forms: readonly Form[]): Form => ({
-  fits: (value) => forms.some((form) => form.fits(value)),
-  write: (number, value) => forms.find((form) => form.fits(value))!.write(number, value),
+const oneOf = (...encoders: readonly Encoder[]): Encoder => ({
+  fits: (value) => encoders.some((encoder) => encoder.fits(value)),
+  write: (number, value) => encoders.find((encoder) => encoder.fits(value))!.write(number, value),
 });
 /** A map, encoded as a message of (name, value) pairs. */
-const named = (form: Form, field = 1): Form => ({
+const named = (encoder: Encoder, field = 1): Encoder => ({
   fits: isMap,
   write: (number, value) =>
-    run(
+    lengthDelimited(
       number,
       concatBytes(
         Object.entries(value as Json)
-          .filter(([, one]) => form.fits(one))
-          .map(([name, one]) => run(field, concatBytes([text.write(1, name), form.write(2, one)]))),
+          .filter(([, one]) => encoder.fits(one))
+          .map(([name, one]) =>
+            lengthDelimited(field, concatBytes([text.write(1, name), encoder.write(2, one)])),
+          ),
       ),
     ),
 });
@@ -101,10 +105,10 @@ function message(makeFields: () => Fields, extensionField?: number): Message {
     concatBytes(
       Object.entries(value as Json).flatMap(([key, one]) => {
         fields ??= dictionary(makeFields());
-        const [number, form] = fields[key] ?? [];
-        if (number !== undefined) return form?.fits(one) === true ? [form.write(number, one)] : [];
+        const [number, encoder] = fields[key] ?? [];
+        if (number !== undefined) return encoder?.fits(one) === true ? [encoder.write(number, one)] : [];
         if (extensionField === undefined || !key.startsWith('x-')) return [];
-        return [run(extensionField, concatBytes([text.write(1, key), any.write(2, one)]))];
+        return [lengthDelimited(extensionField, concatBytes([text.write(1, key), any.write(2, one)]))];
       }),
     );
 }
@@ -140,7 +144,7 @@ const schemaMessage: Message = message(
   }),
   31,
 );
-const schema: Form = inner((value) => schemaMessage(value));
+const schema: Encoder = inner((value) => schemaMessage(value));
 
 const bodyParameter = inner(
   message(() => ({
@@ -173,13 +177,13 @@ const pathParameter = inner(
 );
 /** A parameter, by location. Kubernetes uses no header or form parameters. */
 const parameter = oneOf(
-  placed('body', wrapped(1, wrapped(1, bodyParameter))),
-  placed('path', wrapped(1, wrapped(2, wrapped(4, pathParameter)))),
-  placed('query', wrapped(1, wrapped(2, wrapped(3, queryParameter)))),
+  atLocation('body', wrapped(1, wrapped(1, bodyParameter))),
+  atLocation('path', wrapped(1, wrapped(2, wrapped(4, pathParameter)))),
+  atLocation('query', wrapped(1, wrapped(2, wrapped(3, queryParameter)))),
 );
 
-function placed(place: string, form: Form): Form {
-  return { ...form, fits: (value) => isMap(value) && value['in'] === place };
+function atLocation(location: string, encoder: Encoder): Encoder {
+  return { ...encoder, fits: (value) => isMap(value) && value['in'] === location };
 }
 
 const response = inner(message(() => ({ description: [1, text], schema: [2, wrapped(1, schema)] })));
@@ -218,7 +222,7 @@ const documentMessage: Message = message(() => ({
 }));
 
 /** Encodes a length-delimited field. */
-function run(number: number, bytes: Uint8Array): Uint8Array {
+function lengthDelimited(number: number, bytes: Uint8Array): Uint8Array {
   return concatBytes([new Uint8Array([...varint(number * 8 + 2), ...varint(bytes.length)]), bytes]);
 }
 

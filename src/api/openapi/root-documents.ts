@@ -10,14 +10,14 @@ interface RootDocument {
 }
 
 /** An endpoint that serves no resources. */
-interface Answer {
+interface RootEndpoint {
   readonly operationId: string;
   readonly tag: string;
   /** The schema type of the response. If absent, the response is a string. */
   readonly type?: string;
 }
 
-const answers: Readonly<Record<string, Answer>> = {
+const rootEndpoints: Readonly<Record<string, RootEndpoint>> = {
   '.well-known/openid-configuration': {
     operationId: 'getServiceAccountIssuerOpenIDConfiguration',
     tag: 'WellKnown',
@@ -34,9 +34,9 @@ const answers: Readonly<Record<string, Answer>> = {
  */
 export function rootDocument(path: string): RootDocument | undefined {
   const group = /^apis\/([^/]+)$/.exec(path)?.[1];
-  const answer = group === undefined ? answers[path] : groupAnswer(group);
-  if (answer === undefined) return undefined;
-  const { operationId, tag, type } = answer;
+  const endpoint = group === undefined ? rootEndpoints[path] : groupEndpoint(group);
+  if (endpoint === undefined) return undefined;
+  const { operationId, tag, type } = endpoint;
   const schema: Json = type === undefined ? { type: 'string' } : { $ref: v3.refPrefix + componentName(type) };
   const get = {
     operationId,
@@ -52,7 +52,7 @@ export function rootDocument(path: string): RootDocument | undefined {
   };
 }
 
-function groupAnswer(group: string): Answer {
+function groupEndpoint(group: string): RootEndpoint {
   return {
     operationId: `get${capitalized(methodGroup(group))}APIGroup`,
     tag: tagOf({ group, version: '' }).slice(0, -1),

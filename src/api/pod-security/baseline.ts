@@ -140,8 +140,8 @@ export const baselineChecks: readonly SecurityCheck[] = [
       const isBad = (holder: JsonMap): boolean => typeOf(holder) === 'Unconfined';
       const bad = containersOf(pod).filter(isBad);
       if (bad.length === 0 && !isBad(pod.spec)) return undefined;
-      const who = settersText(isBad(pod.spec), bad);
-      const detail = `${who} must not set securityContext.seccompProfile.type to "Unconfined"`;
+      const subjects = settersText(isBad(pod.spec), bad);
+      const detail = `${subjects} must not set securityContext.seccompProfile.type to "Unconfined"`;
       return { reason: 'seccompProfile', detail };
     },
   },
@@ -161,10 +161,10 @@ export const baselineChecks: readonly SecurityCheck[] = [
         mapOf(securityOf(holder, 'windowsOptions'))['hostProcess'] === true;
       const bad = containersOf(pod).filter(isBad);
       if (bad.length === 0 && !isBad(pod.spec)) return undefined;
-      const who = settersText(isBad(pod.spec), bad);
+      const subjects = settersText(isBad(pod.spec), bad);
       return {
         reason: 'hostProcess',
-        detail: `${who} must not set securityContext.windowsOptions.hostProcess=true`,
+        detail: `${subjects} must not set securityContext.windowsOptions.hostProcess=true`,
       };
     },
   },
@@ -207,7 +207,9 @@ function hostsOfHandlers(pod: JudgedPod): Violation | undefined {
     const { postStart, preStop } = mapOf(container['lifecycle']);
     const probes = ['livenessProbe', 'readinessProbe', 'startupProbe'].map((name) => container[name]);
     return [...probes, postStart, preStop]
-      .flatMap((handler) => ['httpGet', 'tcpSocket'].map((way) => textOf(mapOf(mapOf(handler)[way])['host'])))
+      .flatMap((handler) =>
+        ['httpGet', 'tcpSocket'].map((action) => textOf(mapOf(mapOf(handler)[action])['host'])),
+      )
       .filter((host) => host !== '');
   };
   const bad = containersOf(pod).filter((container) => hostsOf(container).length > 0);
@@ -237,9 +239,9 @@ function seLinuxOptions(pod: JudgedPod, minor: number): Violation | undefined {
     ...(options.some(({ user }) => textOf(user) !== '') ? ['user may not be set'] : []),
     ...(options.some(({ role }) => textOf(role) !== '') ? ['role may not be set'] : []),
   ];
-  const who = settersText(isBad(pod.spec), containers);
+  const subjects = settersText(isBad(pod.spec), containers);
   return {
     reason: 'seLinuxOptions',
-    detail: `${who} set forbidden securityContext.seLinuxOptions: ${problems.join('; ')}`,
+    detail: `${subjects} set forbidden securityContext.seLinuxOptions: ${problems.join('; ')}`,
   };
 }

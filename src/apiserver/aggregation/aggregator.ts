@@ -3,7 +3,7 @@ import type { GroupVersion } from '../../api/meta/discovery.ts';
 import { equalJson, mapOf, textOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import { apiServices, isLocal } from '../../api/kinds/apiservices.ts';
-import type { ForeignSchemas } from '../../api/openapi/extension-schemas.ts';
+import type { ExtensionSchemas } from '../../api/openapi/extension-schemas.ts';
 import { splitGroupVersion } from '../../api/meta/resource.ts';
 import type { ServedResource } from '../../api/meta/resource.ts';
 import { formatTime } from '../../api/formats/time.ts';
@@ -48,7 +48,7 @@ export class Aggregator {
   readonly #remotes = new Map<string, Remote>();
   #resources: readonly ServedResource[] = [];
   #stale: readonly GroupVersion[] = [];
-  #schemas: readonly ForeignSchemas[] = [];
+  #schemas: readonly ExtensionSchemas[] = [];
 
   /**
    * `certificate` is the front-proxy client certificate, which makes extension servers trust the identity
@@ -97,7 +97,7 @@ export class Aggregator {
    * Fetches the OpenAPI v2 documents of the extension servers. Returns the same array while they are
    * unchanged.
    */
-  async schemas(): Promise<readonly ForeignSchemas[]> {
+  async schemas(): Promise<readonly ExtensionSchemas[]> {
     const found = await Promise.all(
       Array.from(this.#remotes, async ([groupVersion, { service, availability }]) => {
         if (availability?.condition.status !== 'True') return [];

@@ -1,6 +1,6 @@
 import type { GroupVersion } from '../../api/meta/discovery.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
-import type { ForeignSchemas } from '../../api/openapi/extension-schemas.ts';
+import type { ExtensionSchemas } from '../../api/openapi/extension-schemas.ts';
 import type { ServedResource } from '../../api/meta/resource.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
@@ -20,7 +20,7 @@ import { OpenApiDocuments } from './openapi-documents.ts';
 export class DocumentHandler {
   readonly #served: () => readonly (readonly ServedResource[])[];
   readonly #stale: () => readonly GroupVersion[];
-  readonly #foreignSchemas: () => Promise<readonly ForeignSchemas[]>;
+  readonly #foreignSchemas: () => Promise<readonly ExtensionSchemas[]>;
   readonly #clock: Clock;
   readonly #advertise: Address;
   readonly #version: Document;
@@ -40,7 +40,7 @@ export class DocumentHandler {
      */
     readonly stale: () => readonly GroupVersion[];
     /** Fetches the OpenAPI documents of extension servers. The array is replaced when they change. */
-    readonly foreignSchemas: () => Promise<readonly ForeignSchemas[]>;
+    readonly foreignSchemas: () => Promise<readonly ExtensionSchemas[]>;
     /** The resources that have no storage and are always served. */
     readonly virtual: readonly ServedResource[];
     readonly clock: Clock;

@@ -1,5 +1,5 @@
 import type { JsonMap } from '../../api/formats/json.ts';
-import type { ForeignSchemas } from '../../api/openapi/extension-schemas.ts';
+import type { ExtensionSchemas } from '../../api/openapi/extension-schemas.ts';
 import { groupVersionPath } from '../../api/openapi/names.ts';
 import { openApiV2, openApiV3Document, openApiV3Paths } from '../../api/openapi/openapi.ts';
 import {
@@ -28,7 +28,7 @@ const yearMillis = 365 * 24 * 3_600_000;
 export class OpenApiDocuments {
   readonly #built = new Map<string, BuiltDocument>();
   #resources: readonly ServedResource[] = [];
-  #foreign: readonly ForeignSchemas[] = [];
+  #foreign: readonly ExtensionSchemas[] = [];
   #changedMillis = 0;
   #paths: readonly string[] = [];
   #index: Document | undefined;
@@ -48,7 +48,7 @@ export class OpenApiDocuments {
    * Serves GET /openapi/v2, one document for all resources. An extension server's schemas take precedence for
    * its group version.
    */
-  handleV2(request: HttpRequest, query: URLSearchParams, foreign: readonly ForeignSchemas[]): HttpResponse {
+  handleV2(request: HttpRequest, query: URLSearchParams, foreign: readonly ExtensionSchemas[]): HttpResponse {
     if (foreign !== this.#foreign) {
       this.#foreign = foreign;
       this.#forgetV2();
