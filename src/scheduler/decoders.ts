@@ -1,7 +1,7 @@
 import { fieldErrorText } from '../api/validation/field-error.ts';
 import { FieldErrors } from '../api/validation/field-errors.ts';
 import { isMap, type JsonMap } from '../api/formats/json.ts';
-import { findMistake } from '../api/schema/canonical.ts';
+import { findSchemaMismatch } from '../api/schema/canonical.ts';
 import { ConfigurationError } from './framework.ts';
 
 /**
@@ -73,7 +73,7 @@ export function struct<T>(
   check: (value: JsonMap, field: string, errors: FieldErrors) => void,
 ): Decoder<T> {
   return (value, field) => {
-    const mistake = isMap(value) ? findMistake(value, type) : { path: [], isUnknownField: false };
+    const mistake = isMap(value) ? findSchemaMismatch(value, type) : { path: [], isUnknownField: false };
     if (mistake !== undefined) {
       const path = [field, ...mistake.path].join('.');
       throw new ConfigurationError(path, mistake.isUnknownField ? 'unknown field' : 'of a wrong type');

@@ -4,7 +4,7 @@ import { fieldErrorBody, type FieldError } from '../validation/field-error.ts';
 import type { ManifestError } from './manifest.ts';
 import { apiVersionOf } from '../meta/resource.ts';
 import { builtinResources, findResource } from '../meta/resources.ts';
-import { canonicalize, findMistake, type Mistake } from '../schema/canonical.ts';
+import { canonicalize, findSchemaMismatch, type SchemaMismatch } from '../schema/canonical.ts';
 import { structNamed } from '../schema/library.ts';
 import { typeName, type FieldType, type Scalar } from '../schema/schema.ts';
 import type { ApiObject, NewObject } from '../types/meta.ts';
@@ -46,7 +46,7 @@ export function validateManifest(
     return reject(['apiVersion'], `there is no ${kind} in ${apiVersion}; write apiVersion: ${version}`);
   }
   const type = typeName(known.group, known.version, kind);
-  const invalidField = findMistake(object, type);
+  const invalidField = findSchemaMismatch(object, type);
   if (invalidField !== undefined) return reject(invalidField.path, fieldMessage(invalidField, object, type));
   const [error] = ruleErrors(object, known, type);
   if (error === undefined) return undefined;
@@ -73,7 +73,7 @@ function validationMessage(error: FieldError): string {
   return `${error.field}: ${withoutRegex(fieldErrorBody(error))}; correct it`;
 }
 
-function fieldMessage({ path, isUnknownField }: Mistake, object: unknown, root: string): string {
+function fieldMessage({ path, isUnknownField }: SchemaMismatch, object: unknown, root: string): string {
   const fieldPath = pathText(path);
   const type = typeAt(root, isUnknownField ? path.slice(0, -1) : path);
   if (!isUnknownField)

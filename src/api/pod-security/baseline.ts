@@ -1,6 +1,6 @@
 import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
-import type { JudgedPod, SecurityCheck, Violation } from './violations.ts';
+import type { CheckedPod, SecurityCheck, Violation } from './violations.ts';
 import {
   containersOf,
   named,
@@ -56,11 +56,11 @@ const appArmorAnnotation = 'container.apparmor.security.beta.kubernetes.io/';
 
 /** The checks of the baseline level, in the order in which kube-apiserver reports violations. */
 export const baselineChecks: readonly SecurityCheck[] = [
-  { since: 0, judge: appArmorProfile },
+  { since: 0, check: appArmorProfile },
   {
     since: 0,
     isBaselineOnly: true,
-    judge(pod) {
+    check(pod) {
       const added = (container: JsonMap): readonly string[] =>
         listOf(mapOf(securityOf(container, 'capabilities'))['add'])
           .map(textOf)
@@ -74,7 +74,7 @@ export const baselineChecks: readonly SecurityCheck[] = [
   },
   {
     since: 0,
-    judge({ spec }) {
+    check({ spec }) {
       const shared = ['hostNetwork', 'hostPID', 'hostIPC'].filter((field) => spec[field] === true);
       if (shared.length === 0) return undefined;
       return { reason: 'host namespaces', detail: shared.map((field) => `${field}=true`).join(', ') };
@@ -83,7 +83,7 @@ export const baselineChecks: readonly SecurityCheck[] = [
   {
     since: 0,
     isBaselineOnly: true,
-    judge({ spec }) {
+    check({ spec }) {
       const bad = listOf(spec['volumes'])
         .map(mapOf)
         .filter(({ hostPath }) => isMap(hostPath));
@@ -94,7 +94,7 @@ export const baselineChecks: readonly SecurityCheck[] = [
   },
   {
     since: 0,
-    judge(pod) {
+    check(pod) {
       const portsOf = (container: JsonMap): readonly string[] =>
         listOf(container['ports'])
           .map((port) => Number(mapOf(port)['hostPort'] ?? 0))
@@ -108,10 +108,10 @@ export const baselineChecks: readonly SecurityCheck[] = [
       return { reason: 'hostPort', detail };
     },
   },
-  { since: 34, judge: hostsOfHandlers },
+  { since: 34, check: hostsOfHandlers },
   {
     since: 0,
-    judge(pod) {
+    check(pod) {
       const bad = containersOf(pod).filter((container) => securityOf(container, 'privileged') === true);
       if (bad.length === 0) return undefined;
       const detail = `${named('container', namesOf(bad))} must not set securityContext.privileged=true`;
@@ -120,7 +120,7 @@ export const baselineChecks: readonly SecurityCheck[] = [
   },
   {
     since: 0,
-    judge(pod, minor, isRestricted) {
+    check(pod, minor, isRestricted) {
       // A pod in its own user namespace may unmask /proc, except at the restricted level.
       if (minor >= 35 && !isRestricted && pod.spec['hostUsers'] === false) return undefined;
       const mountOf = (container: JsonMap): string => textOf(securityOf(container, 'procMount')) || 'Default';
@@ -131,11 +131,11 @@ export const baselineChecks: readonly SecurityCheck[] = [
       return { reason: 'procMount', detail };
     },
   },
-  { since: 0, judge: seLinuxOptions },
+  { since: 0, check: seLinuxOptions },
   {
     since: 19,
     isBaselineOnly: true,
-    judge(pod) {
+    check(pod) {
       const typeOf = (holder: JsonMap): string => textOf(mapOf(securityOf(holder, 'seccompProfile'))['type']);
       const isBad = (holder: JsonMap): boolean => typeOf(holder) === 'Unconfined';
       const bad = containersOf(pod).filter(isBad);
@@ -147,7 +147,7 @@ export const baselineChecks: readonly SecurityCheck[] = [
   },
   {
     since: 0,
-    judge({ spec }, minor) {
+    check({ spec }, minor) {
       const allowed = new Set(safeSysctls.filter(([, since]) => since <= minor).map(([name]) => name));
       const names = listOf(securityOf(spec, 'sysctls')).map((one) => textOf(mapOf(one)['name']));
       const bad = names.filter((name) => !allowed.has(name));
@@ -156,7 +156,7 @@ export const baselineChecks: readonly SecurityCheck[] = [
   },
   {
     since: 0,
-    judge(pod) {
+    check(pod) {
       const isBad = (holder: JsonMap): boolean =>
         mapOf(securityOf(holder, 'windowsOptions'))['hostProcess'] === true;
       const bad = containersOf(pod).filter(isBad);
@@ -170,7 +170,7 @@ export const baselineChecks: readonly SecurityCheck[] = [
   },
 ];
 
-function appArmorProfile(pod: JudgedPod): Violation | undefined {
+function appArmorProfile(pod: CheckedPod): Violation | undefined {
   const typeOf = (holder: JsonMap): string | undefined => {
     const profile = securityOf(holder, 'appArmorProfile');
     return isMap(profile) ? textOf(profile['type']) : undefined;
@@ -202,7 +202,7 @@ function appArmorProfile(pod: JudgedPod): Violation | undefined {
 }
 
 /** A probe or hook with an explicit host would let the pod's author send requests from inside the cluster. */
-function hostsOfHandlers(pod: JudgedPod): Violation | undefined {
+function hostsOfHandlers(pod: CheckedPod): Violation | undefined {
   const hostsOf = (container: JsonMap): readonly string[] => {
     const { postStart, preStop } = mapOf(container['lifecycle']);
     const probes = ['livenessProbe', 'readinessProbe', 'startupProbe'].map((name) => container[name]);
@@ -223,7 +223,7 @@ function hostsOfHandlers(pod: JudgedPod): Violation | undefined {
   };
 }
 
-function seLinuxOptions(pod: JudgedPod, minor: number): Violation | undefined {
+function seLinuxOptions(pod: CheckedPod, minor: number): Violation | undefined {
   const allowed = new Set(seLinuxTypes.filter(([, since]) => since <= minor).map(([name]) => name));
   const optionsOf = (holder: JsonMap): JsonMap => mapOf(securityOf(holder, 'seLinuxOptions'));
   const isBad = (holder: JsonMap): boolean => {

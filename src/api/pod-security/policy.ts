@@ -5,7 +5,7 @@ import { textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { baselineChecks } from './baseline.ts';
 import { restrictedChecks } from './restricted.ts';
-import type { JudgedPod, Violation } from './violations.ts';
+import type { CheckedPod, Violation } from './violations.ts';
 
 /** The levels of the Kubernetes Pod Security Standards, from least to most restrictive. */
 const levels = ['privileged', 'baseline', 'restricted'] as const;
@@ -25,13 +25,13 @@ const modes: readonly Mode[] = ['enforce', 'audit', 'warn'];
 const prefix = 'pod-security.kubernetes.io/';
 
 /** Returns the violations of a standard by a pod. */
-export function violationsOf({ level, version }: Standard, pod: JudgedPod): readonly Violation[] {
+export function violationsOf({ level, version }: Standard, pod: CheckedPod): readonly Violation[] {
   if (level === 'privileged') return [];
   const minor = version === 'latest' ? Number.POSITIVE_INFINITY : Number(version.slice('v1.'.length));
   const isRestricted = level === 'restricted';
   return [...baselineChecks, ...(isRestricted ? restrictedChecks : [])]
     .filter(({ since, isBaselineOnly }) => since <= minor && !(isRestricted && isBaselineOnly === true))
-    .flatMap((check) => check.judge(pod, minor, isRestricted) ?? []);
+    .flatMap((check) => check.check(pod, minor, isRestricted) ?? []);
 }
 
 /** Formats violations, for example as `privileged (container "c" must not …), hostPort (…)`. */
@@ -50,20 +50,20 @@ export function isStricter(a: Level, b: Level): boolean {
   return levels.indexOf(a) > levels.indexOf(b);
 }
 
-const lax: Standard = { level: 'privileged', version: 'latest' };
+const privileged: Standard = { level: 'privileged', version: 'latest' };
 /** The default policy, which allows everything. */
-export const laxPolicy: Policy = { enforce: lax, audit: lax, warn: lax };
+export const privilegedPolicy: Policy = { enforce: privileged, audit: privileged, warn: privileged };
 
 /**
  * Returns the policy that a namespace's labels specify, with `defaults` for missing labels. An invalid level
  * is treated as restricted for `enforce`, and as privileged for the other modes.
  */
-export function policyOf(labels: JsonMap, defaults: Policy = laxPolicy): Policy {
+export function policyOf(labels: JsonMap, defaults: Policy = privilegedPolicy): Policy {
   const of = (mode: Mode): Standard => {
     const [level, version] = [labels[prefix + mode], labels[`${prefix}${mode}-version`]];
-    const unreadable = mode === 'enforce' ? 'restricted' : 'privileged';
+    const fallback = mode === 'enforce' ? 'restricted' : 'privileged';
     return {
-      level: level === undefined ? defaults[mode].level : (levelOf(level) ?? unreadable),
+      level: level === undefined ? defaults[mode].level : (levelOf(level) ?? fallback),
       version: version === undefined ? defaults[mode].version : versionOf(version),
     };
   };
@@ -94,7 +94,7 @@ export function defaultPolicyOf(defaults: JsonMap): Result<Policy, string> {
  * Formats the modes that the labels set above `privileged`: `enforce=baseline:latest, warn=…`. Returns '' if
  * there are none.
  */
-export function askedText(labels: JsonMap): string {
+export function requestedPolicyText(labels: JsonMap): string {
   const policy = policyOf(labels);
   return modes
     .filter((mode) => labels[prefix + mode] !== undefined && policy[mode].level !== 'privileged')

@@ -1,6 +1,6 @@
 import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
-import type { JudgedPod, SecurityCheck } from './violations.ts';
+import type { CheckedPod, SecurityCheck } from './violations.ts';
 import {
   containersOf,
   named,
@@ -31,7 +31,7 @@ const volumeTypes: readonly string[] = [
 export const restrictedChecks: readonly SecurityCheck[] = [
   {
     since: 8,
-    judge(pod, minor) {
+    check(pod, minor) {
       if (isForWindows(pod, minor)) return undefined;
       const bad = containersOf(pod).filter(
         (container) => securityOf(container, 'allowPrivilegeEscalation') !== false,
@@ -43,23 +43,25 @@ export const restrictedChecks: readonly SecurityCheck[] = [
   },
   {
     since: 22,
-    judge(pod, minor) {
+    check(pod, minor) {
       if (isForWindows(pod, minor)) return undefined;
       const listed = (container: JsonMap, list: 'add' | 'drop'): readonly string[] =>
         listOf(mapOf(securityOf(container, 'capabilities'))[list]).map(textOf);
       const added = (container: JsonMap): readonly string[] =>
         listed(container, 'add').filter((name) => name !== 'NET_BIND_SERVICE');
-      const keeping = containersOf(pod).filter((container) => !listed(container, 'drop').includes('ALL'));
+      const notDroppingAll = containersOf(pod).filter(
+        (container) => !listed(container, 'drop').includes('ALL'),
+      );
       const adding = containersOf(pod).filter((container) => added(container).length > 0);
       const details: string[] = [];
-      if (keeping.length > 0) {
-        const who = named('container', namesOf(keeping));
-        details.push(`${who} must set securityContext.capabilities.drop=["ALL"]`);
+      if (notDroppingAll.length > 0) {
+        const subjects = named('container', namesOf(notDroppingAll));
+        details.push(`${subjects} must set securityContext.capabilities.drop=["ALL"]`);
       }
       if (adding.length > 0) {
         const names = quoted(sortedSet(adding.flatMap(added)));
-        const who = named('container', namesOf(adding));
-        details.push(`${who} must not include ${names} in securityContext.capabilities.add`);
+        const subjects = named('container', namesOf(adding));
+        details.push(`${subjects} must not include ${names} in securityContext.capabilities.add`);
       }
       if (details.length === 0) return undefined;
       return { reason: 'unrestricted capabilities', detail: details.join('; ') };
@@ -67,7 +69,7 @@ export const restrictedChecks: readonly SecurityCheck[] = [
   },
   {
     since: 0,
-    judge({ spec }) {
+    check({ spec }) {
       const bad = listOf(spec['volumes'])
         .map(mapOf)
         .filter((volume) => !volumeTypes.some((type) => isMap(volume[type])));
@@ -85,26 +87,28 @@ export const restrictedChecks: readonly SecurityCheck[] = [
   },
   {
     since: 0,
-    judge(pod, minor) {
-      if (hasOwnUsers(pod, minor)) return undefined;
-      const ofPod = securityOf(pod.spec, 'runAsNonRoot');
+    check(pod, minor) {
+      if (usesUserNamespace(pod, minor)) return undefined;
+      const podValue = securityOf(pod.spec, 'runAsNonRoot');
       const containers = containersOf(pod);
-      const refusing = containers.filter((container) => securityOf(container, 'runAsNonRoot') === false);
+      const explicitlyFalse = containers.filter(
+        (container) => securityOf(container, 'runAsNonRoot') === false,
+      );
       const reason = 'runAsNonRoot != true';
-      if (ofPod === false || refusing.length > 0) {
-        const who = settersText(ofPod === false, refusing);
-        return { reason, detail: `${who} must not set securityContext.runAsNonRoot=false` };
+      if (podValue === false || explicitlyFalse.length > 0) {
+        const subjects = settersText(podValue === false, explicitlyFalse);
+        return { reason, detail: `${subjects} must not set securityContext.runAsNonRoot=false` };
       }
-      const silent = containers.filter((container) => securityOf(container, 'runAsNonRoot') === undefined);
-      if (ofPod === true || silent.length === 0) return undefined;
-      const who = named('container', namesOf(silent));
-      return { reason, detail: `pod or ${who} must set securityContext.runAsNonRoot=true` };
+      const unset = containers.filter((container) => securityOf(container, 'runAsNonRoot') === undefined);
+      if (podValue === true || unset.length === 0) return undefined;
+      const subjects = named('container', namesOf(unset));
+      return { reason, detail: `pod or ${subjects} must set securityContext.runAsNonRoot=true` };
     },
   },
   {
     since: 23,
-    judge(pod, minor) {
-      if (hasOwnUsers(pod, minor)) return undefined;
+    check(pod, minor) {
+      if (usesUserNamespace(pod, minor)) return undefined;
       const isRoot = (holder: JsonMap): boolean => securityOf(holder, 'runAsUser') === 0;
       const bad = containersOf(pod).filter(isRoot);
       if (bad.length === 0 && !isRoot(pod.spec)) return undefined;
@@ -116,7 +120,7 @@ export const restrictedChecks: readonly SecurityCheck[] = [
   },
   {
     since: 19,
-    judge(pod, minor) {
+    check(pod, minor) {
       if (isForWindows(pod, minor)) return undefined;
       const typeOf = (holder: JsonMap): string | undefined => {
         const profile = securityOf(holder, 'seccompProfile');
@@ -130,23 +134,23 @@ export const restrictedChecks: readonly SecurityCheck[] = [
       if (bad.length > 0 || isBad(pod.spec)) {
         const holders = [...(isBad(pod.spec) ? [pod.spec] : []), ...bad];
         const types = quoted(sortedSet(holders.map((holder) => typeOf(holder)!)));
-        const who = settersText(isBad(pod.spec), bad);
-        return { reason, detail: `${who} must not set securityContext.seccompProfile.type to ${types}` };
+        const subjects = settersText(isBad(pod.spec), bad);
+        return { reason, detail: `${subjects} must not set securityContext.seccompProfile.type to ${types}` };
       }
-      const silent = containers.filter((container) => typeOf(container) === undefined);
-      if (typeOf(pod.spec) !== undefined || silent.length === 0) return undefined;
-      const detail = `pod or ${named('container', namesOf(silent))} must set securityContext.seccompProfile.type to "RuntimeDefault" or "Localhost"`;
+      const unset = containers.filter((container) => typeOf(container) === undefined);
+      if (typeOf(pod.spec) !== undefined || unset.length === 0) return undefined;
+      const detail = `pod or ${named('container', namesOf(unset))} must set securityContext.seccompProfile.type to "RuntimeDefault" or "Localhost"`;
       return { reason, detail };
     },
   },
 ];
 
 /** Windows pods are exempt from Linux-only checks. */
-function isForWindows({ spec }: JudgedPod, minor: number): boolean {
+function isForWindows({ spec }: CheckedPod, minor: number): boolean {
   return minor >= 25 && mapOf(spec['os'])['name'] === 'windows';
 }
 
 /** Root in a pod with its own user namespace is unprivileged on the host. */
-function hasOwnUsers({ spec }: JudgedPod, minor: number): boolean {
+function usesUserNamespace({ spec }: CheckedPod, minor: number): boolean {
   return minor >= 35 && spec['hostUsers'] === false;
 }

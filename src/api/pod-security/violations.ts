@@ -2,7 +2,7 @@ import { listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 
 /** A pod or a pod template. */
-export interface JudgedPod {
+export interface CheckedPod {
   readonly annotations: JsonMap;
   readonly spec: JsonMap;
 }
@@ -22,11 +22,11 @@ export interface SecurityCheck {
   /** Skipped at the restricted level, which has a stricter version of the check. */
   readonly isBaselineOnly?: boolean;
   /** Returns the violation, or undefined if the pod passes. `minor` is the version of the policy to apply. */
-  judge(pod: JudgedPod, minor: number, isRestricted: boolean): Violation | undefined;
+  check(pod: CheckedPod, minor: number, isRestricted: boolean): Violation | undefined;
 }
 
 /** Returns all containers of a pod, with init containers first. */
-export function containersOf({ spec }: JudgedPod): readonly JsonMap[] {
+export function containersOf({ spec }: CheckedPod): readonly JsonMap[] {
   return [
     ...listOf(spec['initContainers']),
     ...listOf(spec['containers']),

@@ -199,13 +199,13 @@ const deviceEvaluator: Evaluator = {
     const counts = new Map([[deviceClaims, 1n]]);
     for (const request of listOf(mapOf(mapOf(claim['spec'])['devices'])['requests']).map(mapOf)) {
       // Any subrequest may be chosen, so count the maximum for each class.
-      const most = new Map<string, number>();
-      for (const way of [request['exactly'], ...listOf(request['firstAvailable'])].filter(isMap)) {
-        const name = textOf(way['deviceClassName']) + devicesSuffix;
-        const count = way['allocationMode'] === 'All' ? allocatedDevicesMax : Number(way['count'] ?? 1);
-        most.set(name, Math.max(count, most.get(name) ?? 0));
+      const maxByClass = new Map<string, number>();
+      for (const option of [request['exactly'], ...listOf(request['firstAvailable'])].filter(isMap)) {
+        const name = textOf(option['deviceClassName']) + devicesSuffix;
+        const count = option['allocationMode'] === 'All' ? allocatedDevicesMax : Number(option['count'] ?? 1);
+        maxByClass.set(name, Math.max(count, maxByClass.get(name) ?? 0));
       }
-      for (const [name, count] of most) counts.set(name, (counts.get(name) ?? 0n) + BigInt(count));
+      for (const [name, count] of maxByClass) counts.set(name, (counts.get(name) ?? 0n) + BigInt(count));
     }
     return new Map([...counts].map(([name, count]) => [name, mustParseQuantity(String(count))]));
   },

@@ -51,14 +51,14 @@ export function withoutEmptyLists(value: JsonMap, type: string): JsonMap {
 }
 
 /** The location of a value that does not match its schema. */
-export interface Mistake {
+export interface SchemaMismatch {
   readonly path: readonly (string | number)[];
   /** True for an unknown field, false for a value of the wrong type. */
   readonly isUnknownField: boolean;
 }
 
 /** Returns the first value of a wrong type or, if there is none, the first unknown field. */
-export function findMistake(value: unknown, type: string): Mistake | undefined {
+export function findSchemaMismatch(value: unknown, type: string): SchemaMismatch | undefined {
   const walk = new Walk();
   walk.root(structNamed(type), value);
   const path = (walk.problemPath ?? walk.unknownPath)?.map((step) =>
@@ -201,7 +201,7 @@ class Walk {
   #variant(type: VariantType, value: unknown): unknown {
     if (isMap(value)) return this.#struct(type.object.struct, value);
     if (type.form === 'object|bool') {
-      return typeof value === 'boolean' ? value : this.#say('boolean or JSON schema expected');
+      return typeof value === 'boolean' ? value : this.#report('boolean or JSON schema expected');
     }
     // Go's decoder ignores values of any other type here.
     if (!Array.isArray(value)) return null;
@@ -226,15 +226,15 @@ class Walk {
       case 'bytes': {
         if (typeof value !== 'string') return this.#fail(value, owner, '[]uint8');
         const problem = base64Problem(value);
-        return problem === -1 ? value : this.#say(`illegal base64 data at input byte ${problem}`);
+        return problem === -1 ? value : this.#report(`illegal base64 data at input byte ${problem}`);
       }
       case 'Quantity': {
         const text = isJsonNumber(value) ? String(value) : value;
-        if (typeof text !== 'string') return this.#say(quantityShapeMessage);
+        if (typeof text !== 'string') return this.#report(quantityShapeMessage);
         const canonical = canonicalQuantityText(text);
         if (canonical !== undefined) return canonical;
         const parsed = parseQuantity(text);
-        return parsed.ok ? undefined : this.#say(parsed.error);
+        return parsed.ok ? undefined : this.#report(parsed.error);
       }
       case 'IntOrString':
         return typeof value === 'string' || isInt32(value) ? value : this.#fail(value, owner, 'int32');
@@ -252,7 +252,7 @@ class Walk {
   #time(value: unknown, owner: string, canonical: (text: string) => Result<string | null, string>): unknown {
     if (typeof value !== 'string') return this.#fail(value, owner, 'string');
     const time = canonical(value);
-    return time.ok ? time.value : this.#say(time.error);
+    return time.ok ? time.value : this.#report(time.error);
   }
 
   #fail(value: unknown, owner: string, expected: string): undefined {
@@ -263,11 +263,11 @@ class Walk {
         : typeof value === 'boolean'
           ? 'bool'
           : isJsonNumber(value)
-            ? numberWords(value)
+            ? describeNumber(value)
             : typeof value;
     const fields = this.#path.filter((step) => typeof step === 'string' && !step.startsWith('\0'));
-    const place = fields.length === 0 ? 'value' : `struct field ${shortName(owner)}.${fields.join('.')}`;
-    return this.#say(`json: cannot unmarshal ${what} into Go ${place} of type ${expected}`);
+    const target = fields.length === 0 ? 'value' : `struct field ${shortName(owner)}.${fields.join('.')}`;
+    return this.#report(`json: cannot unmarshal ${what} into Go ${target} of type ${expected}`);
   }
 
   #element(type: FieldType, item: unknown, step: string | number, owner: string, known: unknown): unknown {
@@ -290,7 +290,7 @@ class Walk {
     return text;
   }
 
-  #say(problem: string): undefined {
+  #report(problem: string): undefined {
     this.problem ??= problem;
     this.problemPath ??= [...this.#path];
     return undefined;
@@ -305,7 +305,7 @@ function isInt32(value: unknown): boolean {
 }
 
 /** Go's error includes the text of a number that is fractional or out of range. */
-function numberWords(value: number | bigint): string {
+function describeNumber(value: number | bigint): string {
   return Number.isSafeInteger(value) && Math.abs(Number(value)) <= int32Max ? 'number' : `number ${value}`;
 }
 

@@ -43,7 +43,7 @@ function defaulted(type: FieldType, value: unknown, complete?: unknown): unknown
     case 'variant':
       return isMap(value) ? withDefaults(value, type.object.struct) : value;
     case 'list': {
-      if (!Array.isArray(value) || !leads(type.element)) return value;
+      if (!Array.isArray(value) || !canContainDefaults(type.element)) return value;
       const like: readonly unknown[] = Array.isArray(complete) ? complete : [];
       const list = value.map((item: unknown, index) =>
         item === like[index] ? item : defaulted(type.element, item, like[index]),
@@ -51,7 +51,7 @@ function defaulted(type: FieldType, value: unknown, complete?: unknown): unknown
       return list.some((item, index) => item !== value[index]) ? list : value;
     }
     case 'map': {
-      if (!isMap(value) || !leads(type)) return value;
+      if (!isMap(value) || !canContainDefaults(type)) return value;
       let result: Record<string, unknown> | undefined;
       for (const key of Object.keys(value)) {
         const item = value[key];
@@ -97,7 +97,7 @@ const visited = new WeakMap<Struct, readonly Field[]>();
 function fieldsToVisit(struct: Struct): readonly Field[] {
   let fields = visited.get(struct);
   if (fields === undefined) {
-    fields = struct.fields.filter((field) => field.default !== undefined || leads(field.type));
+    fields = struct.fields.filter((field) => field.default !== undefined || canContainDefaults(field.type));
     visited.set(struct, fields);
   }
   return fields;
@@ -117,7 +117,7 @@ function reachesDefault(struct: Struct): boolean {
   return reaches;
 }
 
-function leads(type: FieldType): boolean {
+function canContainDefaults(type: FieldType): boolean {
   switch (type.kind) {
     case 'struct':
       return reachesDefault(type.struct);
@@ -125,7 +125,7 @@ function leads(type: FieldType): boolean {
       return reachesDefault(type.object.struct);
     case 'list':
     case 'map':
-      return isResourceList(type) || leads(type.element);
+      return isResourceList(type) || canContainDefaults(type.element);
     case 'scalar':
       return false;
   }

@@ -28,7 +28,7 @@ function isShared(struct: Struct): boolean {
 function ofStruct(struct: Struct, object: JsonMap): unknown {
   if (isShared(struct)) return object;
   const result: Record<string, unknown> = {};
-  for (const field of fieldsInside(struct)) {
+  for (const field of internalFields(struct)) {
     const value = object[field.name];
     // ObjectMeta and TypeMeta are embedded structs.
     if (field.name === 'metadata') Object.assign(result, mapOf(value));
@@ -109,7 +109,7 @@ const orders: Readonly<Record<string, string>> = {
     'volumes initContainers containers ephemeralContainers restartPolicy terminationGracePeriodSeconds activeDeadlineSeconds dnsPolicy nodeSelector serviceAccountName automountServiceAccountToken nodeName securityContext imagePullSecrets hostname subdomain setHostnameAsFQDN affinity schedulerName tolerations hostAliases priorityClassName priority preemptionPolicy dnsConfig readinessGates runtimeClassName overhead enableServiceLinks topologySpreadConstraints os schedulingGates resourceClaims resources hostnameOverride schedulingGroup',
 };
 
-function fieldsInside(struct: Struct): readonly Field[] {
+function internalFields(struct: Struct): readonly Field[] {
   const order = orders[struct.name];
   return order === undefined ? struct.fields : order.split(' ').map((name) => struct.byName.get(name)!);
 }

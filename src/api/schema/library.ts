@@ -148,9 +148,9 @@ function readStruct(name: string, block: Block): Struct {
 }
 
 function readField(row: string, home: string, index: number): Field {
-  const words = row.trim().split(' ');
-  const [name = '', number = '-', type = ''] = words;
-  const flags = flagsOf(words.slice(3));
+  const tokens = row.trim().split(' ');
+  const [name = '', number = '-', type = ''] = tokens;
+  const flags = flagsOf(tokens.slice(3));
   const mergeKey = flags.get('key');
   const gate = flags.get('gate');
   const oneOf = flags.get('oneof');
@@ -175,13 +175,13 @@ function readField(row: string, home: string, index: number): Field {
     ...(gate === undefined ? {} : { gate }),
     discriminator: flags.has('discriminator'),
     ...(oneOf === undefined ? {} : { oneOf }),
-    rules: words.filter((word) => word.startsWith('@')).map((word) => word.slice(1)),
+    rules: tokens.filter((word) => word.startsWith('@')).map((word) => word.slice(1)),
   };
 }
 
-function flagsOf(words: readonly string[]): ReadonlyMap<string, string> {
+function flagsOf(tokens: readonly string[]): ReadonlyMap<string, string> {
   return new Map(
-    words.map((word) => {
+    tokens.map((word) => {
       const at = word.indexOf('=');
       return at < 0 ? [word, ''] : [word.slice(0, at), word.slice(at + 1)];
     }),
@@ -251,10 +251,10 @@ function readType(text: string, home: string): FieldType {
 function readNamed(name: string): FieldType {
   const block = must(blockNamed(name), () => `unknown schema type ${name}`);
   const { home } = split(name);
-  const words = block.header.split(' ');
-  if (words[1] === '=') {
-    const flags = flagsOf(words.slice(3));
-    const type = readType(words[2]!, home);
+  const tokens = block.header.split(' ');
+  if (tokens[1] === '=') {
+    const flags = flagsOf(tokens.slice(3));
+    const type = readType(tokens[2]!, home);
     if (type.kind === 'list') return { ...type, name, ...(flags.has('wrapped') ? { wrapped: true } : {}) };
     if (type.kind === 'map') return { ...type, name };
     assert(type.kind === 'scalar', () => `${name} names a struct`);
@@ -266,7 +266,7 @@ function readNamed(name: string): FieldType {
       ...(flags.has('closed') ? { closed: true } : {}),
     };
   }
-  const form = flagsOf(words).get('form');
+  const form = flagsOf(tokens).get('form');
   if (form === undefined) return structOf(name);
   // The object form of a variant is the type of its `Schema` field.
   const row = must(block.rows.find((one) => one.trim().startsWith('Schema ')));

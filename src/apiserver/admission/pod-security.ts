@@ -2,9 +2,9 @@ import { invalid } from '../../api/meta/errors.ts';
 import { equalJson, isMap, listOf, mapOf, textOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import {
-  askedText,
+  requestedPolicyText,
   isStricter,
-  laxPolicy,
+  privilegedPolicy,
   policyOf,
   policyProblems,
   standardText,
@@ -12,7 +12,7 @@ import {
   violationsText,
 } from '../../api/pod-security/policy.ts';
 import type { Standard } from '../../api/pod-security/policy.ts';
-import type { JudgedPod } from '../../api/pod-security/violations.ts';
+import type { CheckedPod } from '../../api/pod-security/violations.ts';
 import { templatePlace } from '../../api/pods/template-path.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
@@ -41,14 +41,14 @@ const ignoredSubresources: ReadonlySet<string> = new Set([
 const podsCheckedMax = 3_000;
 
 const byDefault: PodSecurityOptions = {
-  defaults: laxPolicy,
+  defaults: privilegedPolicy,
   exemptions: { usernames: [], runtimeClasses: [], namespaces: [] },
 };
 
 /** Enforces, audits or warns about the Pod Security Standard that the namespace's labels select. */
 export function podSecurity({ objects, podSecurity: options }: AdmissionContext): AdmissionPlugin {
   const { defaults, exemptions } = options ?? byDefault;
-  const isExemptPod = (pod: JudgedPod): boolean =>
+  const isExemptPod = (pod: CheckedPod): boolean =>
     exemptions.runtimeClasses.includes(textOf(pod.spec['runtimeClassName']));
   return {
     handles: ({ operation, resource, subresource }) =>
@@ -93,8 +93,8 @@ export function podSecurity({ objects, podSecurity: options }: AdmissionContext)
     if (problems.length > 0 && !equalJson(problems, policyProblems(before)))
       throw invalid(request.resource, request.name, problems);
     if (exemptions.namespaces.includes(request.name)) {
-      const requested = askedText(labels);
-      if (requested !== '' && requested !== askedText(before))
+      const requested = requestedPolicyText(labels);
+      if (requested !== '' && requested !== requestedPolicyText(before))
         request.warn(
           `namespace ${JSON.stringify(request.name)} is exempt from Pod Security, and the policy (${requested}) will be ignored`,
         );
@@ -137,7 +137,7 @@ export function podSecurity({ objects, podSecurity: options }: AdmissionContext)
 }
 
 /** Describes a pod's violations of an audit or warn standard. */
-function describeViolations(standard: Standard, pod: JudgedPod): string | undefined {
+function describeViolations(standard: Standard, pod: CheckedPod): string | undefined {
   const violations = violationsOf(standard, pod);
   if (violations.length === 0) return undefined;
   return `would violate PodSecurity "${standardText(standard)}": ${violationsText(violations)}`;
@@ -151,7 +151,7 @@ function labelsOf(object: ApiObject | undefined): JsonMap {
   return object?.metadata.labels ?? {};
 }
 
-function podToCheck(pod: JsonMap): JudgedPod {
+function podToCheck(pod: JsonMap): CheckedPod {
   return { annotations: mapOf(mapOf(pod['metadata'])['annotations']), spec: mapOf(pod['spec']) };
 }
 
