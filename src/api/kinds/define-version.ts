@@ -4,7 +4,7 @@ import type { JsonMap } from '../formats/json.ts';
 import { apiVersionOf } from '../meta/resource.ts';
 import type { Resource, Strategy, WriteContext } from '../meta/resource.ts';
 import { structNamed } from '../schema/library.ts';
-import { resourceFacts } from '../schema/resource-info.ts';
+import { resourceInfo } from '../schema/resource-info.ts';
 import { typeName } from '../schema/schema.ts';
 import type { ApiObject } from '../types/meta.ts';
 
@@ -19,7 +19,7 @@ export interface Conversion {
  * are converted, and what it would refuse or add is refused or added.
  */
 export function defineVersion(groupVersion: string, stored: Resource, conversion: Conversion): Resource {
-  const facts = resourceFacts(groupVersion, stored.resource);
+  const facts = resourceInfo(groupVersion, stored.resource);
   const schema = structNamed(typeName(facts.group, facts.version, facts.kind));
   const toStored = (object: ApiObject): ApiObject => converted(object, stored, conversion.toStored);
   const fromStored = (object: ApiObject): ApiObject =>

@@ -11,8 +11,8 @@ import type { Resource, Scaling, Strategy, WriteContext } from '../meta/resource
 import { canonicalize } from '../schema/canonical.ts';
 import { withDefaults } from '../schema/defaults.ts';
 import { structNamed } from '../schema/library.ts';
-import { resourceFacts } from '../schema/resource-info.ts';
-import type { ResourceFacts } from '../schema/resource-info.ts';
+import { resourceInfo } from '../schema/resource-info.ts';
+import type { ResourceInfo } from '../schema/resource-info.ts';
 import { typeName } from '../schema/schema.ts';
 import type { Struct } from '../schema/schema.ts';
 import type { ApiObject } from '../types/meta.ts';
@@ -81,19 +81,19 @@ export interface KindPart {
 /** How the objects of a kind are shown and selected, whether they are stored or not. */
 export interface View
   extends
-    ResourceFacts,
+    ResourceInfo,
     Pick<Resource, 'deprecation' | 'fieldReader' | 'cellsOf' | 'isCustom' | 'publishedSchema'> {}
 
 type ViewDefinition = Pick<KindDefinition, 'deprecation' | 'fields' | 'cells'>;
 
 /** The view of a kind that is read and never stored, and what `define` begins with. */
 export function defineView(groupVersion: string, resource: string, definition: ViewDefinition): View {
-  return viewOf(resourceFacts(groupVersion, resource), definition);
+  return viewOf(resourceInfo(groupVersion, resource), definition);
 }
 
 /** The same of a kind that Kubernetes' own server does not have. */
 export function viewOf(
-  facts: ResourceFacts & Pick<Resource, 'isCustom' | 'publishedSchema'>,
+  facts: ResourceInfo & Pick<Resource, 'isCustom' | 'publishedSchema'>,
   { deprecation, fields, cells }: ViewDefinition,
 ): View {
   return {

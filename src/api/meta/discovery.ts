@@ -7,7 +7,7 @@ import { compareVersions } from '../custom/version-order.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { apiVersionOf } from './resource.ts';
 import type { ServedResource, Subresource } from './resource.ts';
-import { allResourceFacts } from '../schema/resource-info.ts';
+import { allResourceInfos } from '../schema/resource-info.ts';
 
 export type Json = JsonMap;
 
@@ -165,7 +165,7 @@ function groupOf(resources: readonly GroupVersion[], name: string): Json {
 
 /** Returns the built-in groups in the order that Kubernetes uses, followed by all others sorted by name. */
 function groupsOf(resources: readonly GroupVersion[]): readonly string[] {
-  const own = [...new Set(allResourceFacts().map((one) => one.group))];
+  const own = [...new Set(allResourceInfos().map((one) => one.group))];
   const placeOf = (group: string): number => (own.includes(group) ? own.indexOf(group) : own.length);
   return [...new Set(resources.map((one) => one.group))]
     .filter((group) => group !== '')

@@ -10,7 +10,7 @@ import { canonicalQuantityText, parseQuantity, quantityShapeMessage } from '../f
 import { canonicalMicroTime, canonicalTime } from '../formats/time.ts';
 import { structNamed } from './library.ts';
 import type { FieldType, ListType, MapType, ScalarType, Struct, VariantType } from './schema.ts';
-import { absentValue, fromSlots, isLeftOut, isSortedMap, zeroOf } from './zero.ts';
+import { absentValue, fromSlots, isOmitted, isSortedMap, zeroOf } from './zero.ts';
 
 /**
  * An object in canonical form, as it looks after a round trip through its Go struct. Fields are in struct
@@ -130,7 +130,7 @@ class Walk {
         this.#path.push(key);
         value = this.#value(field.type, item, struct.name, like[key]);
         this.#path.pop();
-        if (!field.always && isLeftOut(field, value)) value = undefined;
+        if (!field.always && isOmitted(field, value)) value = undefined;
         else if (!this.#keepsEmptyLists && field.type.kind === 'list' && listOf(value).length === 0)
           value = absentValue(field);
       }

@@ -76,19 +76,19 @@ function decodeValue(
   strictErrorsOf: (unknownFields: readonly string[]) => readonly string[],
 ): Result<Decoded, ApiError> {
   if (value !== null && value !== undefined && !isMap(value)) {
-    const sentence =
+    const message =
       `couldn't get version/kind; json parse error: json: cannot unmarshal ${jsonTypeOf(value)} into Go value of type ` +
       'struct { APIVersion string "json:\\"apiVersion,omitempty\\""; Kind string "json:\\"kind,omitempty\\"" }';
-    return err(unrecognized(sentence, bytes, type));
+    return err(unrecognized(message, bytes, type));
   }
   const source = isMap(value) ? value : {};
   for (const field of ['apiVersion', 'kind'] as const) {
     const item = source[field];
     if (item === undefined || item === null || typeof item === 'string') continue;
-    const sentence =
+    const message =
       `couldn't get version/kind; json parse error: json: cannot unmarshal ${jsonTypeOf(item)} into Go struct field ` +
       `.${field} of type string`;
-    return err(unrecognized(sentence, bytes, type));
+    return err(unrecognized(message, bytes, type));
   }
   const wanted = kindOfType(type);
   if (typeof type !== 'string') {
@@ -108,12 +108,12 @@ function decodeValue(
     type,
   );
   if (!canonical.ok) return err(cannotBeHandled(withNumberAsSent(canonical.error, bytes), wanted));
-  const complaints = strictErrorsOf(canonical.value.unknownFields);
-  if (mode === 'Strict' && complaints.length > 0) {
-    const sentence = `strict decoding error: ${complaints.join(', ')}`;
-    return err(cannotBeHandled(sentence, wanted));
+  const strictErrors = strictErrorsOf(canonical.value.unknownFields);
+  if (mode === 'Strict' && strictErrors.length > 0) {
+    const message = `strict decoding error: ${strictErrors.join(', ')}`;
+    return err(cannotBeHandled(message, wanted));
   }
-  return ok({ object: canonical.value.value, warnings: mode === 'Warn' ? complaints : [] });
+  return ok({ object: canonical.value.value, warnings: mode === 'Warn' ? strictErrors : [] });
 }
 
 /**
@@ -128,8 +128,8 @@ function withNumberAsSent(problem: string, bytes: Uint8Array): string {
   return problem.replace(number, sent ?? number);
 }
 
-function textOr(value: unknown, otherwise: string): string {
-  return typeof value === 'string' && value !== '' ? value : otherwise;
+function textOr(value: unknown, fallback: string): string {
+  return typeof value === 'string' && value !== '' ? value : fallback;
 }
 
 function jsonTypeOf(value: unknown): string {

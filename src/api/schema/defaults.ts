@@ -3,7 +3,7 @@ import type { JsonMap } from '../formats/json.ts';
 import { roundToMilli } from '../formats/quantity.ts';
 import { reachableFrom } from './library.ts';
 import type { Field, FieldType, Struct } from './schema.ts';
-import { isLeftOut } from './zero.ts';
+import { isOmitted } from './zero.ts';
 
 /**
  * Applies the defaults that the schema declares to `object` and every nested object that is present. Values
@@ -31,7 +31,7 @@ function isAbsent(field: Field, value: unknown): boolean {
 /** For a non-pointer Go field, a default that equals the zero value has no effect. */
 function defaultOf(field: Field, value: unknown): unknown {
   if (field.default === undefined) return value;
-  if (!field.always && isLeftOut(field, field.default)) return value;
+  if (!field.always && isOmitted(field, field.default)) return value;
   // The default value can itself have fields with defaults.
   return defaulted(field.type, field.default);
 }

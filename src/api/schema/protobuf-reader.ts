@@ -10,7 +10,7 @@ import { readJson } from './json-reader.ts';
 import { isKnownType, structNamed } from './library.ts';
 import { readUnknown, startsWithMagic } from './protobuf-envelope.ts';
 import type { Field, FieldType, Inline, ListType, ScalarType, Struct, VariantType } from './schema.ts';
-import { fromSlots, isLeftOut, isSortedMap, zeroOf } from './zero.ts';
+import { fromSlots, isOmitted, isSortedMap, zeroOf } from './zero.ts';
 
 /**
  * Decodes protobuf messages to canonical objects in one pass. Absent fields get their Go zero values, and
@@ -43,7 +43,7 @@ function readStruct(struct: Struct, reader: ProtoReader, depth: number): Record<
     const value = slots[index];
     if (value === undefined) continue;
     if (field.type.kind === 'map') slots[index] = sortedMap(value as JsonMap);
-    if (!field.always && isLeftOut(field, value)) slots[index] = undefined;
+    if (!field.always && isOmitted(field, value)) slots[index] = undefined;
   }
   return fromSlots(struct, slots);
 }

@@ -55,7 +55,7 @@ function pruneStruct(object: JsonMap, struct: Struct, path: string, found: Findi
  * because the object may have been stored before the schema declared it embedded.
  */
 function pruneEmbedded(object: JsonMap, struct: Struct, path: string, found: Findings): JsonMap {
-  const refuse = (name: string, detail: string): void => {
+  const reject = (name: string, detail: string): void => {
     found.problem ??= fieldErrorText({
       type: 'Invalid',
       field: `${path}.${name}`,
@@ -64,7 +64,7 @@ function pruneEmbedded(object: JsonMap, struct: Struct, path: string, found: Fin
     });
   };
   for (const name of ['apiVersion', 'kind'])
-    if (typeof (object[name] ?? '') !== 'string') refuse(name, 'must be a string');
+    if (typeof (object[name] ?? '') !== 'string') reject(name, 'must be a string');
   const { metadata, ...rest } = object;
   const pruned = pruneStruct(rest, struct, path, found);
   if (metadata === undefined) return pruned;
@@ -73,7 +73,7 @@ function pruneEmbedded(object: JsonMap, struct: Struct, path: string, found: Fin
     for (const name of meta.value.unknownFields) found.unknownMetadata.add(`${path}.metadata.${name}`);
     return { ...pruned, metadata: meta.value.value };
   }
-  refuse('metadata', meta.error);
+  reject('metadata', meta.error);
   const readable = Object.entries(mapOf(metadata)).filter(
     ([name, value]) => canonicalize({ [name]: value }, objectMeta).ok,
   );

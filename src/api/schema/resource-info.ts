@@ -5,7 +5,7 @@ import type { Column, Resource, Subresource, Verb } from '../meta/resource.ts';
 import { text } from './generated/resources.ts';
 
 /** The generated description of a Kubernetes resource, independent of how drydock serves it. */
-export interface ResourceFacts extends Pick<
+export interface ResourceInfo extends Pick<
   Resource,
   | 'group'
   | 'version'
@@ -30,7 +30,7 @@ export interface ResourceFacts extends Pick<
  *
  * @throws AssertionError if the resource is unknown
  */
-export function resourceFacts(groupVersion: string, resource: string): ResourceFacts {
+export function resourceInfo(groupVersion: string, resource: string): ResourceInfo {
   const block = must(
     blocks().get(`${groupVersion} ${resource}`),
     () => `unknown resource ${resource} in ${groupVersion}`,
@@ -39,7 +39,7 @@ export function resourceFacts(groupVersion: string, resource: string): ResourceF
 }
 
 /** Returns the descriptions of all resources that a default kube-apiserver serves. */
-export function allResourceFacts(): readonly ResourceFacts[] {
+export function allResourceInfos(): readonly ResourceInfo[] {
   return [...blocks().values()].map(readBlock);
 }
 
@@ -65,7 +65,7 @@ const nameColumns: ReadonlySet<string> = new Set(['Name', 'Attacher']);
 /** The columns of a resource that defines none. */
 const fallbackColumns: readonly Column[] = [column('Name', 'string', 0), column('Created At', 'date', 0)];
 
-function readBlock([header = '', ...lines]: readonly string[]): ResourceFacts {
+function readBlock([header = '', ...lines]: readonly string[]): ResourceInfo {
   const [groupVersion = '', resource = '', singular = '', kind = '', scope, prefix = '-'] = header.split(' ');
   const rows = lines.map((line) => line.trim().split(' '));
   const of = (word: string): readonly (readonly string[])[] =>

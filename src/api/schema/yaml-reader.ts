@@ -67,11 +67,14 @@ export function readYaml(text: string): Result<YamlText, string> {
   const [first, second] = documentsOf(tokens.value, text.length);
   const document = must(first);
   const [problem] = document.errors;
-  if (problem !== undefined) return err(sentenceOf(problem, text, lines.linePos(problem.pos[0]).line - 1));
+  if (problem !== undefined)
+    return err(goErrorMessage(problem, text, lines.linePos(problem.pos[0]).line - 1));
   if (second !== undefined) return err('yaml: more than one document');
-  const half = surrogateEscape.test(text) ? loneSurrogateIn(document) : undefined;
-  if (half !== undefined)
-    return err(scannerSentence('found invalid Unicode character escape code', lines.linePos(half).line - 1));
+  const surrogateOffset = surrogateEscape.test(text) ? loneSurrogateIn(document) : undefined;
+  if (surrogateOffset !== undefined)
+    return err(
+      scannerMessage('found invalid Unicode character escape code', lines.linePos(surrogateOffset).line - 1),
+    );
   if (hasCollectionKey(document)) return err('yaml: invalid map key');
   restoreLargeIntegers(document);
   let value: unknown;
@@ -82,7 +85,7 @@ export function readYaml(text: string): Result<YamlText, string> {
     return err(`yaml: ${(error as Error).message}`);
   }
   if (isTooDeep(value)) return err(tooDeep);
-  if (text.includes('*') && roomAfter(value, expandedLengthMax + text.length) < 0)
+  if (text.includes('*') && remainingBudget(value, expandedLengthMax + text.length) < 0)
     return err(excessiveAliasing);
   return ok({ value, duplicates: repeatedKeys(document, lines) });
 }
@@ -146,12 +149,12 @@ function aliasesAllowedIn(text: string): number {
 }
 
 /** Subtracts the serialized size of `value` from `budget`. Stops once the result is negative. */
-function roomAfter(value: unknown, room: number): number {
-  if (typeof value !== 'object' || value === null) return room - String(value).length - 1;
-  let left = room - 1;
+function remainingBudget(value: unknown, budget: number): number {
+  if (typeof value !== 'object' || value === null) return budget - String(value).length - 1;
+  let left = budget - 1;
   for (const [key, inner] of Object.entries(value)) {
     if (left < 0) break;
-    left = roomAfter(inner, Array.isArray(value) ? left : left - key.length);
+    left = remainingBudget(inner, Array.isArray(value) ? left : left - key.length);
   }
   return left;
 }
@@ -160,8 +163,8 @@ function roomAfter(value: unknown, room: number): number {
  * Maps a parse error to Go's message. Go numbers lines from 0 in parser errors and from 1 in scanner errors,
  * and omits the number for the first line.
  */
-function sentenceOf({ code, message, pos }: YAMLError, text: string, line: number): string {
-  const scanner = (what: string): string => scannerSentence(what, line);
+function goErrorMessage({ code, message, pos }: YAMLError, text: string, line: number): string {
+  const scanner = (what: string): string => scannerMessage(what, line);
   const parser = (what: string): string => `yaml: ${line === 0 ? '' : `line ${line}: `}${what}`;
   switch (code) {
     case 'TAB_AS_INDENT':
@@ -182,7 +185,7 @@ function sentenceOf({ code, message, pos }: YAMLError, text: string, line: numbe
   }
 }
 
-function scannerSentence(what: string, line: number): string {
+function scannerMessage(what: string, line: number): string {
   return `yaml: ${line === 0 ? '' : `line ${line + 1}: `}${what}`;
 }
 

@@ -67,7 +67,7 @@ export function absentValue(field: Field): unknown {
 }
 
 /** Reports whether omitempty or omitzero omits this value, for a field that is not always serialized. */
-export function isLeftOut(field: Field, value: unknown): boolean {
+export function isOmitted(field: Field, value: unknown): boolean {
   if (field.pointer) return false;
   switch (field.type.kind) {
     case 'list':

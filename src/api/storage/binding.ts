@@ -29,7 +29,7 @@ export function isBound({ metadata, spec }: PersistentVolumeClaim): boolean {
 }
 
 /** Reports whether the volume is reserved for or bound to the claim. */
-export function isFor(
+export function isVolumeBoundToClaim(
   { spec: { claimRef } }: PersistentVolume,
   { metadata }: Pick<PersistentVolumeClaim, 'metadata'>,
 ): boolean {
@@ -44,7 +44,7 @@ export function isFor(
  * Returns the volume bound to the claim, or undefined if it already is. The annotations show whether a user
  * had reserved it.
  */
-export function claimedBy(
+export function bindVolumeToClaim(
   volume: PersistentVolume,
   { metadata: { name, namespace = '', uid } }: Pick<PersistentVolumeClaim, 'metadata'>,
 ): PersistentVolume | undefined {
@@ -65,13 +65,13 @@ export function claimedBy(
 }
 
 /** Reports whether the node satisfies the node affinity of the volume. */
-export function isReachedFrom(node: NodeIdentity, { spec: { nodeAffinity } }: PersistentVolume): boolean {
+export function isAccessibleFrom(node: NodeIdentity, { spec: { nodeAffinity } }: PersistentVolume): boolean {
   const terms = nodeAffinity?.required?.nodeSelectorTerms;
   return terms === undefined || terms.some((term) => matchesNodeTerm(term, node));
 }
 
 /** Reports whether a volume meets the requirements of a claim, regardless of whether it is bound. */
-export function suits(
+export function satisfiesClaim(
   { spec, metadata }: PersistentVolume,
   { spec: wanted }: PersistentVolumeClaim,
 ): boolean {
@@ -97,8 +97,8 @@ export function bestVolume(
 ): PersistentVolume | undefined {
   let best: PersistentVolume | undefined;
   for (const volume of volumes) {
-    if (!suits(volume, claim)) continue;
-    if (isFor(volume, claim)) return volume;
+    if (!satisfiesClaim(volume, claim)) continue;
+    if (isVolumeBoundToClaim(volume, claim)) return volume;
     if (volume.spec.claimRef !== undefined || volume.status?.phase !== 'Available' || !isFree(volume))
       continue;
     if (best === undefined || isSmaller(volume, best)) best = volume;

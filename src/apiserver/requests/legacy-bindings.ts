@@ -1,13 +1,13 @@
 import { methodNotAllowed } from '../../api/meta/errors.ts';
 import { mapOf, textOf } from '../../api/formats/json.ts';
 import type { ServedResource } from '../../api/meta/resource.ts';
-import { resourceFacts } from '../../api/schema/resource-info.ts';
+import { resourceInfo } from '../../api/schema/resource-info.ts';
 import type { HttpServerRequest } from '../../platform/http.ts';
 import { decodeBody, schemaTypeOf } from './body.ts';
 import type { ResourceRequest } from './request-info.ts';
 
 /** POST namespaces/NS/bindings: how pods were bound before `pods/binding`, and still can be. */
-export const legacyBindings: ServedResource = resourceFacts('v1', 'bindings');
+export const legacyBindings: ServedResource = resourceInfo('v1', 'bindings');
 
 /** The same request as it is sent today; undefined when it is about something else. @throws ApiError */
 export function asPodBinding(request: HttpServerRequest, info: ResourceRequest): ResourceRequest | undefined {

@@ -1,5 +1,5 @@
 import { unknownResource } from '../../api/meta/errors.ts';
-import { allResourceFacts } from '../../api/schema/resource-info.ts';
+import { allResourceInfos } from '../../api/schema/resource-info.ts';
 import type { HttpResponse } from '../../platform/http.ts';
 import { textResponse } from './responses.ts';
 
@@ -13,7 +13,7 @@ export function unknownPathResponse(path: string, switchedOff?: ReadonlySet<stri
   const [, root, group] = path.split('/');
   const isBuiltInGroup =
     root === 'apis' &&
-    allResourceFacts().some(
+    allResourceInfos().some(
       (one) => one.group === group && switchedOff?.has(`${group}/${one.version}`) !== true,
     );
   if (root === 'api' || root === 'version' || isBuiltInGroup) throw unknownResource();

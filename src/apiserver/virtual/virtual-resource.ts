@@ -1,7 +1,7 @@
 import type { JsonMap } from '../../api/formats/json.ts';
 import type { View } from '../../api/kinds/define.ts';
 import type { ServedResource } from '../../api/meta/resource.ts';
-import { resourceFacts } from '../../api/schema/resource-info.ts';
+import { resourceInfo } from '../../api/schema/resource-info.ts';
 import type { ApiError } from '../../api/meta/status.ts';
 import type { ObjectMeta } from '../../api/types/meta.ts';
 import type { User } from '../authentication/user.ts';
@@ -52,5 +52,5 @@ export function reviewResource(
   resource: string,
   create: ReviewResource['create'],
 ): ReviewResource {
-  return { served: resourceFacts(groupVersion, resource), create };
+  return { served: resourceInfo(groupVersion, resource), create };
 }

@@ -2,12 +2,12 @@ import {
   bestVolume,
   bindCompletedAnnotation,
   boundByControllerAnnotation,
-  claimedBy,
+  bindVolumeToClaim,
   isBound,
-  isFor,
+  isVolumeBoundToClaim,
   noProvisioner,
   selectedNodeAnnotation,
-  suits,
+  satisfiesClaim,
 } from '../../api/storage/binding.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import type {
@@ -80,7 +80,7 @@ class VolumeBinder {
       if (claimRef !== undefined) queue.add(`${claimRef.namespace}/${claimRef.name}`);
       else
         for (const claim of this.#claims.list())
-          if (!isBound(claim) && suits(volume, claim)) queue.add(keyOf(claim));
+          if (!isBound(claim) && satisfiesClaim(volume, claim)) queue.add(keyOf(claim));
     };
     volumes.addHandler({
       added: addVolume,
@@ -104,7 +104,7 @@ class VolumeBinder {
           'Bound claim has lost its PersistentVolume. Data on the volume is lost!',
         );
       }
-      if (volume.spec.claimRef !== undefined && !isFor(volume, claim)) {
+      if (volume.spec.claimRef !== undefined && !isVolumeBoundToClaim(volume, claim)) {
         const message = 'Two claims are bound to the same volume, this one is bound incorrectly';
         return this.#lose(claim, 'ClaimMisbound', message);
       }
@@ -112,8 +112,9 @@ class VolumeBinder {
     }
     if (claim.metadata.deletionTimestamp !== undefined) return;
     const chosen = volumeName === '' ? this.#findFor(claim) : volume;
-    const isFree = chosen !== undefined && (chosen.spec.claimRef === undefined || isFor(chosen, claim));
-    if (isFree && suits(chosen, claim)) return this.#bind(chosen, claim);
+    const isFree =
+      chosen !== undefined && (chosen.spec.claimRef === undefined || isVolumeBoundToClaim(chosen, claim));
+    if (isFree && satisfiesClaim(chosen, claim)) return this.#bind(chosen, claim);
     if (volumeName === '') await this.#askForVolume(claim);
     else if (chosen !== undefined) {
       const why = isFree ? 'requested volume does not suit the claim' : 'already bound to a different claim.';
@@ -162,7 +163,7 @@ class VolumeBinder {
   }
 
   async #bind(volume: PersistentVolume, claim: PersistentVolumeClaim): Promise<void> {
-    const claimed = claimedBy(volume, claim);
+    const claimed = bindVolumeToClaim(volume, claim);
     const owned = claimed === undefined ? volume : await this.#volumeClient.update(claimed);
     await this.#writeVolume(owned, 'Bound');
     const isNamed = (claim.spec.volumeName ?? '') !== '';
@@ -209,10 +210,10 @@ class VolumeBinder {
     const { name = '', namespace = '' } = volume.spec.claimRef ?? {};
     if (name === '') return undefined;
     const known = this.#claims.get(`${namespace}/${name}`);
-    if (known !== undefined && isFor(volume, known)) return known;
+    if (known !== undefined && isVolumeBoundToClaim(volume, known)) return known;
     try {
       const claim = await this.#claimClient.get(name, namespace);
-      return isFor(volume, claim) ? claim : undefined;
+      return isVolumeBoundToClaim(volume, claim) ? claim : undefined;
     } catch (error) {
       if (!isApiError(error, 'NotFound')) throw error;
       return undefined;

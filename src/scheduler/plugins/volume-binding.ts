@@ -1,10 +1,10 @@
 import { conflict, timeout } from '../../api/meta/errors.ts';
 import {
   bestVolume,
-  claimedBy,
+  bindVolumeToClaim,
   isBound,
-  isFor,
-  isReachedFrom,
+  isVolumeBoundToClaim,
+  isAccessibleFrom,
   noProvisioner,
   selectedNodeAnnotation,
 } from '../../api/storage/binding.ts';
@@ -129,15 +129,15 @@ function planFor(
     if (isBound(claim)) {
       const volume = objects.volumes.get(claim.spec.volumeName ?? '');
       if (volume === undefined) return goneVolume;
-      if (!isReachedFrom(node, volume)) return outOfReach;
+      if (!isAccessibleFrom(node, volume)) return outOfReach;
       continue;
     }
     const isFree = (volume: PersistentVolume): boolean =>
-      isReachedFrom(node, volume) &&
+      isAccessibleFrom(node, volume) &&
       !booked.has(volume.metadata.name) &&
       !toBind.some((other) => other.volume === volume);
     const volume = bestVolume(claim, objects.volumes.values(), isFree);
-    if (volume !== undefined && isReachedFrom(node, volume)) toBind.push({ claim, volume });
+    if (volume !== undefined && isAccessibleFrom(node, volume)) toBind.push({ claim, volume });
     else if (canBeMadeOn(node, claim, objects)) toProvision.push(claim);
     else return noVolume;
   }
@@ -178,9 +178,9 @@ async function keepFor(
 ): Promise<void> {
   const volumes = client.resource(persistentVolumes);
   const volume = await volumes.get(name);
-  if (volume.spec.claimRef !== undefined && !isFor(volume, claim))
+  if (volume.spec.claimRef !== undefined && !isVolumeBoundToClaim(volume, claim))
     throw conflict({ group: '', resource: 'persistentvolumes' }, name, 'another claim has it by now');
-  const claimed = claimedBy(volume, claim);
+  const claimed = bindVolumeToClaim(volume, claim);
   if (claimed !== undefined) await volumes.update(claimed);
 }
 

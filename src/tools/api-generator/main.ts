@@ -8,14 +8,14 @@ import type { Source } from './source.ts';
  * Generates src/api/schema/generated from a directory with types.json, resources.json, columns.json and
  * fieldselectors.json: `npm run generate:api -- DIRECTORY`.
  */
-const [folder, output = 'src/api/schema/generated'] = process.argv.slice(2);
-if (folder === undefined) {
+const [directory, output = 'src/api/schema/generated'] = process.argv.slice(2);
+if (directory === undefined) {
   process.stderr.write('usage: npm run generate:api -- DIRECTORY [OUTPUT]\n');
   process.exitCode = 2;
 } else {
   mkdirSync(output, { recursive: true });
   for (const name of readdirSync(output)) rmSync(join(output, name));
-  for (const [name, text] of generate(readSource(folder))) writeFileSync(join(output, name), text);
+  for (const [name, text] of generate(readSource(directory))) writeFileSync(join(output, name), text);
 }
 
 function readSource(from: string): Source {

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { expect, it } from 'vitest';
 
 import { allStructs, isKnownType, structNamed } from '../../../src/api/schema/library.ts';
-import { allResourceFacts, resourceFacts } from '../../../src/api/schema/resource-info.ts';
+import { allResourceInfos, resourceInfo } from '../../../src/api/schema/resource-info.ts';
 import { typeName } from '../../../src/api/schema/schema.ts';
 import { generate } from '../../../src/tools/api-generator/generate.ts';
 import type { Source } from '../../../src/tools/api-generator/source.ts';
@@ -56,13 +56,13 @@ it('knows lists, patches, defaults and values', () => {
 });
 
 it('knows every resource that a default server serves', () => {
-  const all = allResourceFacts();
+  const all = allResourceInfos();
   expect(all.length).toBeGreaterThanOrEqual(68);
   for (const { group, version, kind, columns } of all) {
     expect(isKnownType(typeName(group, version, kind)), kind).toBe(true);
     expect(columns[0]?.name).toBeDefined();
   }
-  expect(resourceFacts('v1', 'replicationcontrollers')).toMatchObject({
+  expect(resourceInfo('v1', 'replicationcontrollers')).toMatchObject({
     kind: 'ReplicationController',
     shortNames: ['rc'],
     storagePrefix: '/registry/controllers',
