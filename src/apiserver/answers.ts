@@ -1,4 +1,4 @@
-/** Ends a run that cannot go on without an answer. */
+/** Thrown to abort an evaluation that needs a result which has not been fetched yet. */
 class Unanswered {
   readonly answer: () => Promise<void>;
   constructor(answer: () => Promise<void>) {
@@ -7,19 +7,22 @@ class Unanswered {
 }
 
 /**
- * Lets synchronous code ask what takes time: a run that asks what is not known yet ends, and begins again when it is. So the code must
- * change nothing, and there should be few questions.
+ * Lets synchronous code use asynchronous lookups. When the code needs a result that is not cached, it is
+ * aborted, the result is fetched, and the code runs again. The code must therefore have no side effects, and
+ * should make few lookups.
  */
 export class Answers<Question, Answer> {
   readonly #find: (question: Question) => Promise<Answer>;
   readonly #known = new Map<string, Answer>();
 
-  /** `find` rejects with what `settled` is to reject with. */
+  /** If `find` rejects, `settled` rejects with the same error. */
   constructor(find: (question: Question) => Promise<Answer>) {
     this.#find = find;
   }
 
-  /** Questions are the same when their JSON is. Only within `settled`. */
+  /**
+   * Returns the result for a query. Queries with equal JSON share a result. Call it only within `settled`.
+   */
   readonly ask = (question: Question): Answer => {
     const key = JSON.stringify(question);
     if (!this.#known.has(key)) {
@@ -28,7 +31,7 @@ export class Answers<Question, Answer> {
     return this.#known.get(key) as Answer;
   };
 
-  /** What `evaluate` returns when all that it asks is known. */
+  /** Runs `evaluate` until all of its lookups are resolved, and returns its result. */
   async settled<T>(evaluate: () => T): Promise<T> {
     for (;;) {
       try {

@@ -2,10 +2,10 @@ import { decodeUtf8, gatherBytes } from '../base/bytes.ts';
 import type { HttpResponse } from '../platform/http.ts';
 import type { Address } from '../platform/network.ts';
 
-/** What the server is told by others: verdicts, and patches of one object. */
+/** The default size limit for responses of other servers, which hold a decision or a patch of one object. */
 const answerBytesMax = 3 * 1024 * 1024;
 
-/** Where an URL leads; undefined when it is none of https. */
+/** Splits an https URL into an address and a path. Returns undefined for any other URL. */
 export function httpsTarget(url: string): { readonly address: Address; readonly path: string } | undefined {
   const match = /^https:\/\/(\[[^\]]+\]|[^/:?#]+)(?::(\d+))?([^#]*)$/.exec(url);
   if (match === null) return undefined;
@@ -13,7 +13,7 @@ export function httpsTarget(url: string): { readonly address: Address; readonly 
   return { address: { host, port: Number(match[2] ?? 443) }, path: match[3] || '/' };
 }
 
-/** As much of a body as an answer may have. */
+/** Reads at most `bytesMax` of a response body as text. */
 export async function answerText(body: HttpResponse['body'], bytesMax = answerBytesMax): Promise<string> {
   return decodeUtf8(await gatherBytes(body, bytesMax));
 }

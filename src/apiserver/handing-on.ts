@@ -5,21 +5,24 @@ import { Tunnel } from '../streaming/tunnel.ts';
 
 type Headers = HttpRequest['headers'];
 
-/** Asks the other server with these headers. With `accept` it is an upgrade, and that takes the connection. */
+/** Sends the request to the backend with these headers. For an upgrade, `accept` receives the connection. */
 export type Send = (headers: Headers, accept?: (stream: ByteStream) => StreamEvents) => Promise<HttpResponse>;
 
-/** Of one connection, not of the request. */
+/** Hop-by-hop headers, which must not be forwarded. */
 const hops =
   /^(connection|content-length|host|keep-alive|proxy-connection|te|trailer|transfer-encoding|upgrade)$/;
-/** What the user proved himself with, or says he was. */
+/** Headers that carry the user's credentials or claimed identity. */
 const identity = /^(authorization$|x-remote-|impersonate-)/;
 
-/** The protocol that a request wants to go on in, if any. */
+/** Returns the protocol that a request asks to upgrade to, if any. */
 export function upgradeOf(headers: Headers): string | undefined {
   return /upgrade/i.test(headers['connection'] ?? '') ? headers['upgrade'] : undefined;
 }
 
-/** What another server answers to a user's request with these headers; upgraded connections are joined. Rejects with NetworkError. */
+/**
+ * Proxies a user's request with the `given` headers. After an upgrade, the two connections are joined.
+ * Rejects with NetworkError.
+ */
 export async function handOn(given: Headers, send: Send): Promise<HttpResponse> {
   const headers = without(without(given, hops), identity);
   const upgrade = upgradeOf(given);

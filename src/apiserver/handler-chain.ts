@@ -47,7 +47,10 @@ const timeoutMessage = 'request did not complete within the allotted timeout';
 const tooManyRequestsResponse = textResponse(429, 'Too many requests, please try again later.\n', {
   'retry-after': '1',
 });
-/** What lasts as long as the client wants; a watch has its seat until it has begun. */
+/**
+ * These subresources last as long as the client wants, so they bypass flow control. A watch holds its seat
+ * only until it has started.
+ */
 const endless: ReadonlySet<string> = new Set(['attach', 'exec', 'log', 'portforward', 'proxy']);
 
 function holdsSeatForever(info: RequestInfo): boolean {
@@ -94,7 +97,7 @@ export class HandlerChain {
     const ended = this.#parts.metrics.begin(info);
     const isReading = request.method === 'GET' || request.method === 'HEAD';
     const file = isReading ? this.#options.files?.get(info.path) : undefined;
-    // Everybody on its way adds to them.
+    // The filters add their own headers to this object.
     const headers = { 'audit-id': id, 'cache-control': 'no-cache, private', ...this.#options.headers };
     let response: HttpResponse;
     try {
@@ -103,7 +106,7 @@ export class HandlerChain {
         (await this.#withTimeout(this.#answer(request, info, id, headers))) ??
         errorResponse(timeout(timeoutMessage, 1), negotiateOrJson(request, info.query));
     } catch (error) {
-      // Here too, so that the request is counted and no longer in flight.
+      // Catch it here too, so that the request is counted and no longer in flight.
       response = this.#internalError(request, error);
     }
     ended(response.status);

@@ -9,35 +9,35 @@ import { textResponse } from './requests/responses.ts';
 
 interface Check {
   readonly name: string;
-  /** undefined when well, else what is wrong. */
+  /** Returns the problem, or undefined if the check passes. */
   run(): string | undefined | Promise<string | undefined>;
 }
 
 export interface HealthOptions {
   readonly etcd: EtcdClient;
   readonly logger: Logger;
-  /** What is done once at the start, by name, and whether it is done. */
+  /** The post-start hooks by name. Each reports whether it has finished. */
   readonly startHooks: Readonly<Record<string, () => boolean>>;
-  /** Whether the caches are filled. */
+  /** Reports whether the watch caches are filled. */
   readonly isSynced: () => boolean;
   readonly isStopping: () => boolean;
 }
 
 /**
- * /healthz, /livez and /readyz, as the real server has them: `ok`, or the list of checks when one fails or `?verbose` asks for it;
- * `?exclude=NAME` leaves one out, and `/readyz/NAME` asks for one alone.
+ * Serves /healthz, /livez and /readyz as kube-apiserver does. The response is `ok`, or the list of checks if
+ * one fails or `?verbose` is set. `?exclude=NAME` skips a check, and `/readyz/NAME` runs only that one.
  */
 export class HealthHandler {
   readonly #checks: Readonly<Record<string, readonly Check[]>>;
   readonly #logger: Logger;
-  /** What has come of the checks since the start: `/metrics/slis`. */
+  /** The results of the checks since startup, for `/metrics/slis`. */
   readonly metrics = new Metrics();
   readonly #results = this.metrics.counters(
     'kubernetes_healthchecks_total',
     'Results of all health checks.',
     ['name', 'status', 'type'],
   );
-  /** 1: well, by name and endpoint. */
+  /** The last result of each check and endpoint: 1 for success, 0 for failure. */
   readonly #last = new Map<string, readonly [labels: readonly string[], value: number]>();
 
   constructor({ etcd, logger, startHooks, isSynced, isStopping }: HealthOptions) {
@@ -65,7 +65,7 @@ export class HealthHandler {
     );
   }
 
-  /** All that can be asked for. */
+  /** All paths that this handler serves. */
   get paths(): readonly string[] {
     return Object.entries(this.#checks).flatMap(([endpoint, checks]) => [
       `/${endpoint}`,
@@ -73,7 +73,7 @@ export class HealthHandler {
     ]);
   }
 
-  /** undefined when the path is none of its own. */
+  /** Resolves with undefined if the path is not a health endpoint. */
   async handle(path: string, query: URLSearchParams): Promise<HttpResponse | undefined> {
     const [, endpoint = '', only = ''] = /^\/([^/]+)\/?(.*)$/.exec(path) ?? [];
     const checks = this.#checks[endpoint];
@@ -92,7 +92,7 @@ export class HealthHandler {
       this.#results.of(name, problem === undefined ? 'success' : 'error', endpoint).add();
       this.#last.set(`${name} ${endpoint}`, [[name, endpoint], problem === undefined ? 1 : 0]);
       if (problem !== undefined) failed.push(`${name}: ${problem}`);
-      // Anybody may ask; what is wrong is for the log.
+      // These endpoints are public, so the reason goes only to the log.
       lines.push(problem === undefined ? `[+]${name} ok` : `[-]${name} failed: reason withheld`);
     }
     if (excluded.size > 0) {
@@ -107,7 +107,7 @@ export class HealthHandler {
   }
 }
 
-/** What is wrong with the store; undefined when it is well. */
+/** Returns why the store is unhealthy, or undefined if it is reachable and has a leader. */
 export async function leaderProblem(etcd: EtcdClient): Promise<string | undefined> {
   try {
     const { leader } = await etcd.status();

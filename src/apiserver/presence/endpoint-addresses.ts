@@ -4,16 +4,22 @@ import { prefixEnd } from '../../etcd/client/client.ts';
 import type { EtcdClient } from '../../etcd/client/client.ts';
 
 const leasesPrefix = '/registry/masterleases/';
-/** A server that is silent for so long is no longer an endpoint. */
+/** A server that does not renew its lease for this long stops being an endpoint. */
 const ttlSeconds = 15;
 
-/** Who is an endpoint of the service `kubernetes`, this server among them. `known`: the endpoints as they are. Rejects with ApiError or EtcdError. */
+/**
+ * Returns the endpoint addresses of the `kubernetes` service, including `own`. `known` returns the current
+ * ones. Rejects with ApiError or EtcdError.
+ */
 export type EndpointAddresses = (
   own: string,
   known: () => Promise<readonly string[]>,
 ) => Promise<readonly string[]>;
 
-/** Each server has a key in the store whose lease it must keep alive, which writes nothing. */
+/**
+ * The lease reconciler. Each server has a key in the store whose etcd lease it keeps alive, which needs no
+ * write.
+ */
 export function leasedAddresses(etcd: EtcdClient): EndpointAddresses {
   return async (own) => {
     const key = leasesPrefix + own;
@@ -33,7 +39,10 @@ export function leasedAddresses(etcd: EtcdClient): EndpointAddresses {
   };
 }
 
-/** Nobody is asked whether he is still there. When there are more than `serversMax`, those behind the one that comes make room. */
+/**
+ * The master-count reconciler, which does not check liveness. Beyond `serversMax`, it drops the addresses
+ * that follow this server's in sort order.
+ */
 export function countedAddresses(serversMax: number): EndpointAddresses {
   return async (own, known) => {
     const addresses = [...new Set([...(await known()), own])].toSorted(compareStrings);

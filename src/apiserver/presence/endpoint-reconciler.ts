@@ -13,7 +13,7 @@ import type { EndpointAddresses } from './endpoint-addresses.ts';
 const namespace = 'default';
 const name = 'kubernetes';
 
-/** Keeps the endpoints of the service `kubernetes`: the addresses of all API servers that are there. */
+/** Maintains the endpoints of the `kubernetes` service, which are the addresses of all live API servers. */
 export class EndpointReconciler {
   readonly #addresses: EndpointAddresses;
   readonly #registries: Registries;
@@ -25,7 +25,7 @@ export class EndpointReconciler {
     this.#address = address;
   }
 
-  /** Rejects with ApiError or EtcdError: the next time will do. */
+  /** Rejects with ApiError or EtcdError. The caller retries at its next interval. */
   async reconcile(): Promise<void> {
     const { host, port } = this.#address;
     const addresses = await this.#addresses(host, () => this.#known());

@@ -13,7 +13,7 @@ const namespace = 'kube-system';
 const durationSeconds = 3_600;
 const digits = 'abcdefghijklmnopqrstuvwxyz234567';
 
-/** The name under which the others know the server of a host: its lease, and what it says it is. */
+/** Returns the identity of the API server on a host, which is also the name of its Lease. */
 export function identityOf(hostname: string): string {
   const bytes = sha256(encodeUtf8(hostname)).subarray(0, 16);
   const bits = [...bytes].map((byte) => byte.toString(2).padStart(8, '0')).join('');
@@ -21,7 +21,7 @@ export function identityOf(hostname: string): string {
   return `apiserver-${groups.map((group) => digits[Number.parseInt(group.padEnd(5, '0'), 2)]).join('')}`;
 }
 
-/** Tells the others that this server is there: a Lease that it renews. */
+/** The Lease that an API server renews to show that it is alive. */
 export class IdentityLease {
   readonly #platform: Platform;
   readonly #registries: Registries;
@@ -35,7 +35,7 @@ export class IdentityLease {
     this.#holder = `${this.#name}_${uuid(platform.random)}`;
   }
 
-  /** Rejects with ApiError or EtcdError: the next time will do. */
+  /** Rejects with ApiError or EtcdError. The caller retries at its next interval. */
   async renew(): Promise<void> {
     const leases = this.#registries.of(this.#registries.find('coordination.k8s.io', 'v1', 'leases')!);
     const spec = {

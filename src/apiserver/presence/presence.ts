@@ -23,16 +23,19 @@ export interface PresenceOptions {
 
 const intervalMillis = 10_000;
 
-/** Says again and again that this server is there: to the other servers, and to who reaches the API as a service. */
+/**
+ * Periodically renews this server's identity Lease and reconciles the `kubernetes` service and its endpoints,
+ * until `signal` aborts.
+ */
 export async function keepPresence(
   platform: Platform,
   options: {
     readonly registries: Registries;
     readonly advertise: Address;
-    /** Of the service `kubernetes`. */
+    /** The cluster IP of the `kubernetes` service. */
     readonly serviceAddress: string;
     readonly serviceNodePort: number | undefined;
-    /** Absent: somebody else keeps the service's endpoints. */
+    /** If undefined, the service's endpoints are managed externally. */
     readonly endpointAddresses: EndpointAddresses | undefined;
   },
   signal: AbortSignal,
@@ -57,7 +60,7 @@ export async function keepPresence(
   }
 }
 
-/** Endpoints are addresses that others can use: a loopback address or a name is none. */
+/** Reports whether `host` can be an endpoint. Loopback addresses and DNS names cannot. */
 function isReachable(host: string): boolean {
   return legacyIpProblems(host).length === 0 && !host.startsWith('127.') && host !== '::1';
 }

@@ -1,11 +1,14 @@
 import type { Change } from '../storage/claims.ts';
 
-/** What plugins want written together with an object, or not at all. One for each attempt to write it. */
+/**
+ * The changes that admission plugins want committed atomically with an object. Each write attempt has its own
+ * instance.
+ */
 export class Companions {
   readonly changes: Change[] = [];
   readonly #waiting: (() => void)[] = [];
 
-  /** Calls `then` when the attempt is over, however it ended. */
+  /** Calls `then` when the attempt ends, whether or not it succeeds. */
   whenOver(then: () => void): void {
     this.#waiting.push(then);
   }

@@ -6,10 +6,10 @@ import { canonicalize } from '../../api/schema/canonical.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import { Answers } from '../answers.ts';
 
-/** What is served, and what makes a version of a kind of another. */
+/** Finds served resources and converts objects between their versions. */
 export interface Kinds {
   find(group: string, version: string, resource: string): Resource | undefined;
-  /** Rejects with the ApiError of a webhook that converts. */
+  /** Rejects with ApiError if a conversion webhook fails. */
   convert(object: ApiObject, from: Resource, to: Resource): Promise<ApiObject>;
 }
 
@@ -19,7 +19,7 @@ interface Wish {
   readonly to: string;
 }
 
-/** How one write sees an object in the other versions of its kind. Some a webhook has to make. */
+/** Converts an object to other versions of its kind during one write. Some conversions call a webhook. */
 export class Conversions {
   readonly #kinds: Kinds;
   readonly #resource: Resource;
@@ -34,7 +34,7 @@ export class Conversions {
     });
   }
 
-  /** Only within `settled`. */
+  /** Call it only within `settled`. */
   readonly inVersion: InVersion = (versioned, apiVersion) => {
     if (versioned.apiVersion === apiVersion) return versioned;
     const [from, to] = [this.#find(versioned.apiVersion), this.#find(apiVersion)];
@@ -43,7 +43,10 @@ export class Conversions {
     return object && { object, struct: to.schema, apiVersion };
   };
 
-  /** What `evaluate` returns when all conversions are made. Rejects with the ApiError of a webhook, too. */
+  /**
+   * Returns the result of `evaluate` once all of its conversions are done. Also rejects with a webhook's
+   * ApiError.
+   */
   settled<T>(evaluate: () => T): Promise<T> {
     return this.#made.settled(evaluate);
   }
@@ -56,9 +59,10 @@ export class Conversions {
   ): JsonMap | undefined {
     const object = { ...given, apiVersion: version, kind: from.kind };
     if (to.conversion !== undefined) return this.#made.ask({ object, from: version, to: apiVersion });
-    // Without a webhook versions differ by their names alone, and none may lose what only another has.
+    // Without a webhook, versions differ only in name. Do not prune, because a field may exist only in
+    // another version.
     if (to.isCustom === true) return { ...object, apiVersion };
-    // What was merged may break its type, and is refused for that soon.
+    // The merged object may not match its schema. It is then rejected later.
     const canonical = canonicalize(object, from.schema);
     return canonical.ok ? inner(convertedByRule(outer(canonical.value.value), from, to)) : undefined;
   }
@@ -70,7 +74,7 @@ export class Conversions {
   }
 }
 
-/** An object in another version of its kind, where no webhook has a say. */
+/** Converts an object to another version without a webhook. */
 export function convertedByRule(object: ApiObject, from: Resource, to: Resource): ApiObject {
   const stored = from.storedAs?.toStored(object) ?? object;
   return to.storedAs?.fromStored(stored) ?? stored;

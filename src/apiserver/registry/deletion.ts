@@ -7,20 +7,23 @@ import { must } from '../../base/assert.ts';
 import type { DeleteOptions } from '../requests/delete-options.ts';
 import type { Decision } from '../storage/storage.ts';
 
-/** Namespaces that the cluster cannot be without (NamespaceLifecycle). */
+/** The namespaces that cannot be deleted (NamespaceLifecycle). */
 const immortalNamespaces: ReadonlySet<string> = new Set(['default', 'kube-system', 'kube-public']);
 
-/** The longest that Go can count, 292 years. Much more would end at a time that nobody can write or read. */
+/**
+ * Go's longest duration, 292 years. A much larger value would give a timestamp that cannot be formatted or
+ * parsed.
+ */
 const graceSecondsMax = 9_223_372_036;
 
-/** The finalizer of each propagation policy; none for the one that leaves all to the garbage collector. */
+/** The finalizer for each propagation policy. Background deletion needs none. */
 const cascades = { Orphan: 'orphan', Foreground: 'foregroundDeletion', Background: '' } as const;
 
 /**
- * What a DELETE does to an object: remove it, or mark it and let a grace period, a finalizer or the
- * namespace controller have the last word (rest.BeforeDelete).
+ * Decides whether a DELETE removes the object, or marks it and leaves the removal to a grace period, a
+ * finalizer or the namespace controller (rest.BeforeDelete).
  *
- * @throws ApiError Conflict when a precondition fails, Forbidden for immortal namespaces
+ * @throws ApiError Conflict if a precondition fails, or Forbidden for a namespace that cannot be deleted
  */
 export function decideDeletion(
   resource: Resource,
@@ -38,7 +41,7 @@ export function decideDeletion(
   }
   const { gracePeriodSeconds: asked } = options;
   const hadSeconds = isMarked(current) ? (current.metadata.deletionGracePeriodSeconds ?? 0) : 0;
-  // Within a grace period only a DELETE that hurries it counts.
+  // During a grace period, a DELETE has an effect only if it shortens the period.
   if (hadSeconds > 0 && (asked ?? Infinity) >= hadSeconds) return { type: 'keep' };
   const cascading = withCascade(resource, current, options.propagationPolicy);
   const wantedSeconds = resource.strategy.gracefulDeletion?.(current, asked) ?? 0;
@@ -53,7 +56,10 @@ export function decideDeletion(
   return marked === current ? { type: 'keep' } : { type: 'write', object: marked };
 }
 
-/** Whether nothing holds the object any more: it is marked, its grace is over and no finalizer is left. */
+/**
+ * Reports whether the object can be removed: it is marked for deletion, and has no grace period and no
+ * finalizers.
+ */
 export function isDoomed(object: ApiObject): boolean {
   if (!isMarked(object)) return false;
   const { finalizers, deletionGracePeriodSeconds } = object.metadata;
@@ -66,7 +72,7 @@ function isBeingEmptied(object: ApiObject): boolean {
   return object.kind === 'Namespace' && ((object as Namespace).spec?.finalizers ?? []).length > 0;
 }
 
-/** The first DELETE of a namespace only marks it, and reads `orphanDependents: false` in a way of its own. */
+/** Marks a namespace as terminating. For namespaces, `orphanDependents: false` means foreground deletion. */
 function terminating(
   resource: Resource,
   current: ApiObject,
@@ -83,8 +89,8 @@ function terminating(
 }
 
 /**
- * The object with the finalizer by which the garbage collector learns what becomes of the dependents, if it
- * is to do more than clear up after the object is gone (deletionFinalizersForGarbageCollection).
+ * Sets the finalizer that makes the garbage collector orphan the dependents or delete them in the foreground
+ * (deletionFinalizersForGarbageCollection).
  */
 function withCascade(
   resource: Resource,
@@ -121,7 +127,7 @@ function mark(before: ApiObject, resource: Resource, graceSeconds: number, nowMi
     ...current,
     metadata: {
       ...current.metadata,
-      // A deletion is a change of what is wanted.
+      // A deletion changes the desired state.
       ...(generation !== undefined && { generation: generation + 1 }),
       deletionTimestamp: formatTime(nowMillis + graceSeconds * 1000),
       deletionGracePeriodSeconds: graceSeconds,
@@ -129,7 +135,7 @@ function mark(before: ApiObject, resource: Resource, graceSeconds: number, nowMi
   };
 }
 
-/** A second DELETE may only hurry the first: with less grace than is left, or none. */
+/** Applies a second DELETE, which can only shorten the grace period. */
 function shortened(current: ApiObject, graceSeconds: number, nowMillis: number): ApiObject {
   const { deletionGracePeriodSeconds: had = 0 } = current.metadata;
   if (graceSeconds >= had) return current;
@@ -137,7 +143,7 @@ function shortened(current: ApiObject, graceSeconds: number, nowMillis: number):
     parseTime(must(current.metadata.deletionTimestamp)),
     'deletionTimestamp is a time',
   );
-  // The clock runs from the first request, but a deadline is never moved back in time.
+  // The period counts from the first request, but the deadline is never moved into the past.
   const startMillis = deadlineMillis - had * 1000;
   const deadline = Math.max(startMillis + graceSeconds * 1000, Math.min(nowMillis, deadlineMillis));
   return {
@@ -150,10 +156,10 @@ function shortened(current: ApiObject, graceSeconds: number, nowMillis: number):
   };
 }
 
-/** @throws ApiError Conflict */
+/** Throws ApiError Conflict if the UID or resourceVersion precondition fails. */
 export function checkPreconditions(resource: Resource, current: ApiObject, options: DeleteOptions): void {
   const { name, uid, resourceVersion } = current.metadata;
-  // The real server names the Kind here, and so do the messages people search for.
+  // kube-apiserver names the kind here, not the resource.
   const kind = { group: resource.group, resource: resource.kind };
   if (options.uid !== undefined && options.uid !== uid) {
     throw conflict(

@@ -2,7 +2,10 @@ import type { FieldError } from '../../api/validation/field-error.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 
-/** A kind in a cluster with a rule of its own: `judge` makes of what is wrong with an object what is wrong with it here. */
+/**
+ * Returns the resource with its validation errors passed through `adjust`, which applies a cluster-wide
+ * setting.
+ */
 export function judged(
   resource: Resource,
   judge: (errors: readonly FieldError[], object: ApiObject) => readonly FieldError[],

@@ -1,9 +1,15 @@
 import { requestEntityTooLargeBecause } from '../../api/meta/errors.ts';
 
-/** `{},` is three bytes in a body, and as a container 20 µs and 2 kB on its way to being refused. */
+/**
+ * Limits the cost of invalid input: `{},` is three bytes in a body, but validating it as a container takes 20
+ * µs and 2 kB.
+ */
 const listItemsMax = 50_000;
 
-/** Of an object of a built-in kind, all lists together. One that is stored with more may keep them. @throws ApiError RequestEntityTooLarge */
+/**
+ * Limits the total number of list items in an object of a built-in kind. A stored object that exceeds the
+ * limit may keep its size. Throws ApiError RequestEntityTooLarge.
+ */
 export function checkListItems(object: object, current?: object): void {
   const count = itemsIn(object);
   if (count > listItemsMax && count > itemsIn(current))
@@ -18,7 +24,7 @@ function itemsIn(value: unknown): number {
     return count;
   }
   for (const key in value) {
-    // Of who owns what there is much, and no list.
+    // Skip managed fields, which are large and contain no lists.
     if (key !== 'fieldsV1') count += itemsIn((value as Record<string, unknown>)[key]);
   }
   return count;

@@ -10,7 +10,7 @@ import type { ListOptions } from '../requests/list-options.ts';
 import type { Page, PageRequest, Storage } from '../storage/storage.ts';
 import type { WatchCache } from '../watch/watch-cache.ts';
 
-/** Objects read at once while selectors thin a page out. */
+/** The minimum number of objects to read at once when a selector filters the page. */
 const selectivePageMin = 200;
 
 export interface ListResult {
@@ -20,7 +20,10 @@ export interface ListResult {
   readonly remainingItemCount?: number;
 }
 
-/** Lists of one resource: from the cache where it has the state that is wanted, page by page from the store where not. */
+/**
+ * Lists one resource, from the watch cache if it has the requested state and otherwise from the store, page
+ * by page.
+ */
 export class Lister {
   readonly #storage: Storage;
   readonly #cache: WatchCache;
@@ -36,13 +39,16 @@ export class Lister {
     this.#cache = cache;
   }
 
-  /** Objects in key order, with kube's matrix of resourceVersion, match, limit and continue. */
+  /**
+   * Lists objects in key order, with Kubernetes' semantics for resourceVersion, resourceVersionMatch, limit
+   * and continue.
+   */
   async list(options: ListOptions): Promise<ListResult> {
     const { limit, continueToken, resourceVersion, resourceVersionMatch: match } = options;
     const cachedLimit = resourceVersion === 0 && this.#ignoresLimitAtZero ? 0 : limit;
     if (continueToken !== undefined)
       return this.#listContinued({ ...options, limit: cachedLimit }, continueToken);
-    // Without `match`, a limit turns "not older than N" into "exactly N", so that pages agree.
+    // Without `match`, a limit turns "not older than N" into "exactly N", so that the pages are consistent.
     const exact = match === 'Exact' || (match === undefined && limit > 0 && (resourceVersion ?? 0) > 0);
     if (exact) return this.#listPage(options, { revision: resourceVersion ?? 0, start: undefined });
     if (resourceVersion === 0 && this.#cache.ready) return this.#listCached(options, cachedLimit);
@@ -54,7 +60,7 @@ export class Lister {
     return this.#listPage(options, { revision: 0, start: undefined });
   }
 
-  /** The first page of what the cache has, or all of it when `limit` is 0. */
+  /** Returns the first page from the cache, or all objects if `limit` is 0. */
   #listCached(options: ListOptions, limit: number): ListResult {
     const { matches, namespace } = options;
     const prefix = this.#storage.prefixOf(namespace);
@@ -82,7 +88,7 @@ export class Lister {
     return this.#listPage(options, { ...token.value, revision: Math.max(0, token.value.revision) });
   }
 
-  /** One page at a revision, filled up while selectors leave it short. */
+  /** Returns one page at a revision. With a selector, it keeps reading until the page is full. */
   async #listPage(
     options: ListOptions,
     from: { readonly revision: number; readonly start: string | undefined },
@@ -116,7 +122,7 @@ export class Lister {
     try {
       const cached = request.revision > 0 ? this.#cache.page(prefix, request) : undefined;
       if (cached === undefined) return await this.#storage.list(prefix, request);
-      // A token expires with the store's history, whichever server is asked.
+      // A token must expire with the store's history, so that all servers agree on whether it is valid.
       await this.#storage.checkRevision(request.revision);
       return cached;
     } catch (error) {
@@ -136,7 +142,10 @@ export class Lister {
   }
 }
 
-/** A full page: the next one begins behind its last object. Objects that selectors may refuse are not counted. */
+/**
+ * Returns a full page, with a token that continues after its last object. The remaining count is omitted if
+ * there is a selector.
+ */
 function cutPage(
   { matches }: ListOptions,
   prefix: string,

@@ -4,8 +4,8 @@ import { judged } from './judged.ts';
 const endpointKinds: ReadonlySet<string> = new Set(['endpoints', 'endpointslices']);
 
 /**
- * The kinds of a cluster that is all on one machine: its pods have no addresses but loopback ones, which the real server
- * lets nobody name as endpoints.
+ * Allows loopback addresses as endpoints, which kube-apiserver rejects. Pods of a single-machine cluster have
+ * no other addresses.
  */
 export function withLoopbackEndpoints(resources: readonly Resource[]): readonly Resource[] {
   return resources.map((resource) =>

@@ -7,7 +7,7 @@ import { judged } from './judged.ts';
 
 const containerFields = ['initContainers', 'containers', 'ephemeralContainers'];
 
-/** The kinds of a cluster in which no container is privileged (`--allow-privileged=false`), nor described so in a template. */
+/** Rejects privileged containers in pods and pod templates (`--allow-privileged=false`). */
 export function withoutPrivilegedPods(resources: readonly Resource[]): readonly Resource[] {
   return resources.map((resource) => {
     const isPods = resource.group === '' && resource.resource === 'pods';

@@ -3,14 +3,17 @@ import { storageKey } from '../../api/meta/resource.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import type { ApiObject, ObjectMeta } from '../../api/types/meta.ts';
 
-/** The state that an object says it is from; '0' = none. @throws ApiError for what is no number */
+/**
+ * Returns an object's normalized resourceVersion, or '0' if it has none. Throws ApiError if it is not a
+ * number.
+ */
 export function objectVersionOf({ resourceVersion }: Partial<ObjectMeta>): string {
   if (resourceVersion === undefined || resourceVersion === '') return '0';
   if (/^\d+$/.test(resourceVersion)) return resourceVersion.replace(/^0+(?=\d)/, '');
   throw unclassified(`strconv.ParseUint: parsing ${JSON.stringify(resourceVersion)}: invalid syntax`);
 }
 
-/** Refuses to write what `next` names by its uid when that is gone, or another object has its name by now. @throws ApiError Conflict */
+/** Throws ApiError Conflict if `next` has a UID and the stored object is missing or has a different one. */
 export function refuseOtherUid(
   resource: Resource,
   next: Partial<ObjectMeta>,

@@ -1,7 +1,7 @@
 import type { ApiObject, NewObject, OwnerReference } from '../../api/types/meta.ts';
 
 /**
- * The object with each of its owners once. Clients that name one twice are warned; `moment` says when they did, if not in
+ * Removes duplicate owner references and warns the client. `phase` says when they appeared, if it was not in
  * the request itself.
  */
 export function withoutRepeatedOwners<T extends ApiObject | NewObject<ApiObject>>(

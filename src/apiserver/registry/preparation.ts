@@ -21,43 +21,50 @@ import type { DeleteOptions } from '../requests/delete-options.ts';
 import type { WriteOptions } from '../requests/write-options.ts';
 import { writerOf } from './writer.ts';
 
-/** How much of what was sent counts: all but the status, the status alone, what the subresource is about, or every field. */
+/**
+ * The part of the submitted object that an update applies: everything but the status, only the status, the
+ * part that a subresource covers, or every field.
+ */
 export type UpdateScope = 'object' | 'status' | 'part' | 'raw';
 
 export interface UpdateOptions extends WriteOptions {
-  /** Absent: nothing can be written with the object. */
+  /** If unset, plugins cannot add changes to the transaction. */
   readonly companions?: Companions;
   readonly scope?: UpdateScope;
-  /** As admission and managedFields know it; '' = the object itself. */
+  /** The subresource as admission and managedFields see it. Empty for the object itself. */
   readonly subresource?: string;
-  /** `given`: who owns what after the write is in the new object already; `forgotten`: nobody owns anything after it. */
+  /**
+   * How managedFields are updated: `tracked` computes them, `given` uses those of the new object, and
+   * `forgotten` clears them.
+   */
   readonly owners?: 'tracked' | 'given' | 'forgotten';
-  /** Default: admission sees the object itself. */
+  /** If unset, admission sees the object itself. */
   readonly view?: View;
 }
 
-/** An object as a subresource of another kind shows it: its Scale. */
+/** Presents an object as the kind of a subresource, such as Scale. */
 export interface View {
   of(object: ApiObject): ApiObject;
-  /** `object` with what its view says now. */
+  /** Applies a changed view to `object`. */
   into(object: ApiObject, shown: ApiObject): ApiObject;
 }
 
 const itself: View = { of: (object) => object, into: (_object, shown) => shown };
 
-/** What is sent to a subresource of an object, and is not that object. */
+/** The body of a subresource request that is not the parent object itself. */
 export interface SentObject {
   readonly operation: 'CREATE' | 'CONNECT';
   readonly subresource: string;
   readonly namespace: string | undefined;
-  /** Of the object that it is sent to. */
+  /** The name of the parent object. */
   readonly name: string;
   readonly object: ApiObject;
 }
 
 /**
- * Makes of what a client sent what will be stored (rest.BeforeCreate and BeforeUpdate): the server's metadata, defaults,
- * admission, the kind's strategy and its rules. Writes nothing. Rejects with ApiError.
+ * Turns a submitted object into the one to store (rest.BeforeCreate and BeforeUpdate). It applies system
+ * metadata, defaults, admission, the kind's strategy and validation. It writes nothing. Methods reject with
+ * ApiError.
  */
 export class Preparation {
   readonly #platform: Platform;
@@ -72,7 +79,7 @@ export class Preparation {
     this.#kinds = kinds;
   }
 
-  /** A new object by that name. */
+  /** Prepares a new object with the given name. */
   async create(
     body: NewObject<ApiObject>,
     name: string,
@@ -101,7 +108,7 @@ export class Preparation {
     return object;
   }
 
-  /** What `current` becomes when `next` is written. */
+  /** Prepares the update of `current` to `next`. */
   async update(next: ApiObject, current: ApiObject, options: UpdateOptions): Promise<ApiObject> {
     this.#checkResourceVersion(next, current);
     const { subresource = '', view = itself } = options;
@@ -125,20 +132,23 @@ export class Preparation {
     return object;
   }
 
-  /** What plugins make of an object that is not stored: the body of a POST to a subresource, or the options of a connection. */
+  /**
+   * Runs admission on an object that is not stored: the body of a POST to a subresource, or the options of a
+   * CONNECT.
+   */
   async admit(sent: SentObject, options: WriteOptions): Promise<ApiObject> {
     const mutated = await this.#admission.mutate(this.#requestOf(sent, options, sent.object));
     await this.#admission.validate(this.#requestOf(sent, options, mutated));
     return mutated;
   }
 
-  /** What admission made of `given`, in canonical form again. */
+  /** Restores the canonical form of an object after mutating admission. */
   #admitted(mutated: ApiObject, given: ApiObject, { warn }: WriteOptions): ApiObject {
     const object = withoutRepeatedOwners(mutated, warn, ' after mutating admission happens');
     return object === given ? given : this.#resource.strategy.applyDefaults(object, given);
   }
 
-  /** Whether the object may be deleted. */
+  /** Runs validating admission for a deletion. */
   async admitDeletion(current: ApiObject, deletion: DeleteOptions, options: WriteOptions): Promise<void> {
     if (options.isAdmitted === true) return;
     const { namespace, name } = current.metadata;
@@ -181,7 +191,7 @@ export class Preparation {
     };
   }
 
-  /** `next` with who owns what in it after the write. */
+  /** Returns `next` with updated managedFields. */
   async #withOwners(
     current: ApiObject | undefined,
     next: ApiObject,
@@ -222,7 +232,7 @@ export class Preparation {
     return prepared;
   }
 
-  /** What the client sent, with the metadata that only the server sets (rest.BeforeCreate). */
+  /** Adds the metadata that only the server sets (rest.BeforeCreate). */
   #asNew(body: NewObject<ApiObject>, name: string, namespace: string | undefined): ApiObject {
     const {
       name: _name,
@@ -239,18 +249,18 @@ export class Preparation {
       uid: uuid(this.#platform.random),
       creationTimestamp: formatTime(this.#platform.clock.wallMillis()),
     };
-    // No resourceVersion yet: the store gives it.
+    // The store assigns the resourceVersion later.
     return { ...body, metadata: metadata as ObjectMeta } as ApiObject;
   }
 
-  /** An update may be of any state only where its kind allows that. */
+  /** Requires the current resourceVersion, unless it is omitted and the kind allows unconditional updates. */
   #checkResourceVersion(next: ApiObject, current: ApiObject): void {
     const { name, resourceVersion } = current.metadata;
     const given = objectVersionOf(next.metadata);
     if (given === '0') {
       if (this.#resource.strategy.allowUnconditionalUpdate) return;
       const { group, resource: kind } = this.#resource;
-      // The real server names the resource here, where elsewhere it names the kind.
+      // kube-apiserver names the resource here, although it names the kind elsewhere.
       throw invalid({ group, kind }, name, [
         {
           type: 'Invalid',
@@ -263,7 +273,10 @@ export class Preparation {
     if (given !== resourceVersion) throw conflict(this.#resource, name);
   }
 
-  /** The rules for metadata are asked twice, by the registry and by the kind, and so are the causes told. */
+  /**
+   * kube-apiserver validates metadata twice, in the registry and in the kind, so those causes are reported
+   * twice.
+   */
   #refuseUpdate(object: ApiObject, current: ApiObject, errors: readonly FieldError[]): void {
     if (errors.length === 0) return;
     const { namespaced } = this.#resource;
@@ -281,7 +294,9 @@ export class Preparation {
   }
 }
 
-/** The metadata of an update: what identifies and ends the object is not the client's to change. */
+/**
+ * Returns the metadata for an update, preserving the identity and deletion fields that clients cannot change.
+ */
 function keepSystemMetadata(next: Partial<ObjectMeta>, current: ObjectMeta): ObjectMeta {
   const { generation: _, ...rest } = next;
   const { name, namespace, uid, creationTimestamp, resourceVersion } = current;

@@ -41,18 +41,18 @@ export interface StorageOptions {
 }
 
 interface RegistriesOptions extends StorageOptions {
-  /** The store as one resource sees it: who measures it stands in between. */
+  /** Wraps the etcd client of one resource to record metrics. */
   readonly measured?: (etcd: EtcdClient, resource: Resource) => EtcdClient;
-  /** What is served from the start. */
+  /** The resources to serve from the start. */
   readonly resources: readonly Resource[];
-  /** Where addresses of services come from: one block, or one of each family. */
+  /** The CIDRs that cluster IPs are allocated from: one, or one per IP family. */
   readonly serviceCidrs: readonly string[];
   readonly authorization: Authorization;
 }
 
 /**
- * What is served right now, each resource with its storage and cache: the built-in kinds, and those that clients
- * define while the server runs.
+ * The resources that are currently served, each with its storage and watch cache. They are the built-in kinds
+ * and the custom resources.
  */
 export class Registries implements RegistryLookup {
   readonly #platform: Platform;
@@ -62,7 +62,7 @@ export class Registries implements RegistryLookup {
   readonly #objects = new CachedObjects(this);
   readonly #revisions: RevisionReader;
   readonly #all = new Map<Resource, Registry>();
-  /** The same resources by their plural, which few share: every request looks for several. */
+  /** Indexes the resources by plural name, because every request looks up several. */
   readonly #byName = new Map<string, readonly Resource[]>();
   #resources: readonly Resource[] = [];
   #isRunning = false;
@@ -84,7 +84,10 @@ export class Registries implements RegistryLookup {
     for (const resource of options.resources) this.add(resource);
   }
 
-  /** In the order in which they came. Another array after every change: what is derived from it can be kept by it. */
+  /**
+   * The served resources, in the order in which they were added. The array is replaced on every change, so it
+   * can be a cache key.
+   */
   get resources(): readonly Resource[] {
     return this.#resources;
   }
@@ -97,17 +100,19 @@ export class Registries implements RegistryLookup {
     return must(this.#all.get(resource), () => `${resource.resource} has no registry`);
   }
 
-  /** The registry of a core/v1 resource that the server itself needs. */
+  /** Returns the registry of a core/v1 resource that is always served. */
   core(name: string): Registry {
     return this.of(must(this.find('', 'v1', name), () => `${name} is not served`));
   }
 
-  /** In the order in which they are served. */
+  /** Returns all registries, in the order in which they were added. */
   all(): readonly Registry[] {
     return [...this.#all.values()];
   }
 
-  /** An object in another version of its kind. Rejects with the ApiError of a webhook that converts. */
+  /**
+   * Converts an object to another version of its kind. Rejects with ApiError if a conversion webhook fails.
+   */
   async convert(object: ApiObject, from: Resource, to: Resource): Promise<ApiObject> {
     if (from === to) return object;
     const { conversion } = to;
@@ -122,7 +127,7 @@ export class Registries implements RegistryLookup {
     return convertedByRule(object, from, to);
   }
 
-  /** Serves another resource from now on. */
+  /** Starts serving a resource. */
   add(resource: Resource): void {
     const { group, version, resource: name } = resource;
     assert(this.find(group, version, name) === undefined, () => `${name} is served already`);
@@ -133,14 +138,17 @@ export class Registries implements RegistryLookup {
     if (this.#isRunning) void registry.cache.run();
   }
 
-  /** The verbs on a resource that no client reaches: each goes to the store. */
+  /**
+   * Returns a registry for a resource that is not served. It has no watch cache, so every call goes to the
+   * store.
+   */
   unserved(resource: Resource): Registry {
     const registry = this.#registryOf(resource);
     registry.cache.stop();
     return registry;
   }
 
-  /** Ends its watches and serves it no more. */
+  /** Stops serving a resource and ends its watches. */
   remove(resource: Resource): void {
     this.of(resource).cache.stop();
     this.#all.delete(resource);
@@ -166,14 +174,17 @@ export class Registries implements RegistryLookup {
     for (const { cache } of this.#all.values()) cache.stop();
   }
 
-  /** The store as the resource's objects see it. */
+  /** Wraps the store with the resource's conversion webhook, if it has one. */
   #converting(resource: Resource, etcd: ObjectStore): ObjectStore {
     if (resource.conversion === undefined) return etcd;
     const convert = converterOf(this.#platform, this.#objects, resource.conversion);
     return new ConvertingStore(etcd, resource, convert);
   }
 
-  /** Those that the server was started with first, then those of ServiceCIDRs, unless they are on their way out. */
+  /**
+   * Returns the configured service CIDRs, followed by those of ServiceCIDR objects that are not being
+   * deleted.
+   */
   async #serviceRanges(): Promise<readonly AddressRange[]> {
     const own = this.#options.serviceCidrs.map((cidr) => new AddressRange(cidr));
     const objects = await this.#objects.list(serviceCidrs);
@@ -212,7 +223,7 @@ export class Registries implements RegistryLookup {
   }
 }
 
-/** Blocks that somebody made an object for. Those without room for a service are of no use. */
+/** Returns the ranges of a ServiceCIDR, except those too small for a service. */
 function rangesOf(object: ApiObject): readonly AddressRange[] {
   const { spec } = object as ApiObject & { readonly spec?: { readonly cidrs?: readonly string[] } };
   return (spec?.cidrs ?? []).flatMap((cidr) => AddressRange.of(cidr) ?? []);
