@@ -31,7 +31,8 @@ export async function handOn(given: Headers, send: Send): Promise<HttpResponse> 
     ? send(headers)
     : send({ ...headers, connection: 'Upgrade', upgrade }, tunnel.first));
   if (response.status !== 101) return { ...response, headers: without(response.headers, hops) };
-  if (upgrade === undefined) throw new NetworkError('EOTHER', 'it switches protocols unasked');
+  if (upgrade === undefined)
+    throw new NetworkError('EOTHER', 'the backend switched protocols without an upgrade request');
   return { ...response, upgrade: tunnel.second };
 }
 

@@ -158,7 +158,7 @@ export class HandlerChain {
       if (error instanceof ApiError) return marked(errorResponse(error, serializer));
       if (!(error instanceof EtcdError)) return marked(this.#internalError(given, error));
       const { method, path } = info;
-      this.#platform.logger.warn('the store failed a request', { method, path, error: error.message });
+      this.#platform.logger.warn('etcd request failed', { method, path, error: error.message });
       return marked(errorResponse(fromEtcdError(error, method !== 'GET' && method !== 'HEAD'), serializer));
     } finally {
       const turn = admitted?.seat?.awaitTurn();

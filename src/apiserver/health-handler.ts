@@ -100,7 +100,7 @@ export class HealthHandler {
       lines.push(`warn: some health checks cannot be excluded: no matches for ${names}`);
     }
     if (failed.length > 0) {
-      this.#logger.info('a health check failed', { endpoint, failed: failed.join('; ') });
+      this.#logger.info('health check failed', { endpoint, failed: failed.join('; ') });
       return textResponse(500, `${lines.join('\n')}\n${endpoint} check failed\n`);
     }
     return textResponse(200, query.has('verbose') ? `${lines.join('\n')}\n${endpoint} check passed\n` : 'ok');

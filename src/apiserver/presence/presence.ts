@@ -54,7 +54,7 @@ export async function keepPresence(
       await endpoints?.reconcile();
     } catch (error) {
       if (!(error instanceof ApiError || error instanceof EtcdError)) throw error;
-      logger.warn('other servers do not hear of this one yet', { error: error.message });
+      logger.warn('failed to register API server, retrying', { error: error.message });
     }
     await clock.sleep(intervalMillis, signal);
   }

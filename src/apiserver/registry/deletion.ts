@@ -141,7 +141,7 @@ function shortened(current: ApiObject, graceSeconds: number, nowMillis: number):
   if (graceSeconds >= had) return current;
   const deadlineMillis = must(
     parseTime(must(current.metadata.deletionTimestamp)),
-    'deletionTimestamp is a time',
+    'deletionTimestamp must be a valid time',
   );
   // The period counts from the first request, but the deadline is never moved into the past.
   const startMillis = deadlineMillis - had * 1000;

@@ -13,7 +13,7 @@ const listItemsMax = 50_000;
 export function checkListItems(object: object, current?: object): void {
   const count = itemsIn(object);
   if (count > listItemsMax && count > itemsIn(current))
-    throw requestEntityTooLargeBecause(`the lists of one object may have ${listItemsMax} items`);
+    throw requestEntityTooLargeBecause(`an object may have at most ${listItemsMax} list items in total`);
 }
 
 function itemsIn(value: unknown): number {

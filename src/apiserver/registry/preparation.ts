@@ -216,13 +216,16 @@ export class Preparation {
     const { strategy } = this.#resource;
     if (scope === 'raw') return object;
     if (scope === 'part') {
-      assert(strategy.updatePart !== undefined, 'a kind with parts has a strategy for them');
+      assert(strategy.updatePart !== undefined, 'a kind with partial subresources must implement updatePart');
       const part = strategy.updatePart(subresource, object, current, this.#contextOf(options));
       this.#refuseUpdate(part.object, current, part.problems);
       return part.object;
     }
     if (scope === 'status') {
-      assert(strategy.prepareForStatusUpdate !== undefined, 'a kind with a status has a status strategy');
+      assert(
+        strategy.prepareForStatusUpdate !== undefined,
+        'a kind with a status must implement prepareForStatusUpdate',
+      );
       const prepared = strategy.prepareForStatusUpdate(object, current, this.#contextOf(options));
       this.#refuseUpdate(prepared, current, strategy.validateStatusUpdate?.(prepared, current, warn) ?? []);
       return prepared;

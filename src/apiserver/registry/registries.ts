@@ -122,7 +122,7 @@ export class Registries implements RegistryLookup {
         this.#objects,
         conversion,
       )([object], apiVersionOf(to));
-      return must(converted, 'as many objects as were given');
+      return must(converted, 'a conversion must return one object for each input');
     }
     return convertedByRule(object, from, to);
   }
@@ -130,7 +130,7 @@ export class Registries implements RegistryLookup {
   /** Starts serving a resource. */
   add(resource: Resource): void {
     const { group, version, resource: name } = resource;
-    assert(this.find(group, version, name) === undefined, () => `${name} is served already`);
+    assert(this.find(group, version, name) === undefined, () => `${name} is already served`);
     const registry = this.#registryOf(resource);
     this.#all.set(resource, registry);
     this.#resources = [...this.#resources, resource];
