@@ -4,7 +4,7 @@ import { encodeUtf8 } from '../base/bytes.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { ForeignTls } from '../platform/http.ts';
 import type { Platform } from '../platform/platform.ts';
-import { answerText, httpsTarget } from './foreign-server.ts';
+import { answerText, httpsTarget } from './outbound-http.ts';
 
 /** Somebody else who judges reviews or hears of events, as a kubeconfig says where he is. */
 export interface Webhook {

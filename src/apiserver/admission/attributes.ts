@@ -1,6 +1,6 @@
 import type { Resource } from '../../api/meta/resource.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
-import type { Companions } from '../registry/companions.ts';
+import type { Companions } from '../registry/companion-writes.ts';
 import type { DeleteOptions } from '../requests/delete-options.ts';
 import type { WriteOptions } from '../requests/write-options.ts';
 

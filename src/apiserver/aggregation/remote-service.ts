@@ -15,8 +15,8 @@ import type { Platform } from '../../platform/platform.ts';
 import { CachedObjects } from '../admission/cached-objects.ts';
 import { userOf } from '../authentication/user.ts';
 import type { User } from '../authentication/user.ts';
-import { answerText } from '../foreign-server.ts';
-import { handOn } from '../handing-on.ts';
+import { answerText } from '../outbound-http.ts';
+import { handOn } from '../forward-request.ts';
 import type { Registries } from '../registry/registries.ts';
 import { textResponse } from '../requests/responses.ts';
 

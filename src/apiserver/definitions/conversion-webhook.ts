@@ -14,7 +14,7 @@ import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { CachedObjects } from '../admission/cached-objects.ts';
 import { targetOf } from '../admission/dynamic/webhook-call.ts';
-import { answerText } from '../foreign-server.ts';
+import { answerText } from '../outbound-http.ts';
 import { uuid } from '../registry/uuid.ts';
 
 /**

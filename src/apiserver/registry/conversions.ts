@@ -4,7 +4,7 @@ import type { InVersion, Versioned } from '../../api/managed/versions.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import { canonicalize } from '../../api/schema/canonical.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
-import { Answers } from '../answers.ts';
+import { Answers } from '../deferred-lookups.ts';
 
 /** Finds served resources and converts objects between their versions. */
 export interface Kinds {

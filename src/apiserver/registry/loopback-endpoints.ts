@@ -1,5 +1,5 @@
 import type { Resource } from '../../api/meta/resource.ts';
-import { judged } from './judged.ts';
+import { judged } from './adjusted-validation.ts';
 
 const endpointKinds: ReadonlySet<string> = new Set(['endpoints', 'endpointslices']);
 

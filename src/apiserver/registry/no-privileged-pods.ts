@@ -3,7 +3,7 @@ import { listOf, mapOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import { templatePlace } from '../../api/pods/template-path.ts';
 import type { Resource } from '../../api/meta/resource.ts';
-import { judged } from './judged.ts';
+import { judged } from './adjusted-validation.ts';
 
 const containerFields = ['initContainers', 'containers', 'ephemeralContainers'];
 

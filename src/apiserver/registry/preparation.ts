@@ -12,7 +12,7 @@ import type { Platform } from '../../platform/platform.ts';
 import type { AdmissionChain, AdmissionRequest } from '../admission/attributes.ts';
 import { Conversions } from './conversions.ts';
 import type { Kinds } from './conversions.ts';
-import type { Companions } from './companions.ts';
+import type { Companions } from './companion-writes.ts';
 import { checkListItems } from './list-items.ts';
 import { objectVersionOf } from './object-version.ts';
 import { uuid } from './uuid.ts';

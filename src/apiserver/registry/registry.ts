@@ -26,7 +26,7 @@ import { decideDeletion, isDoomed } from './deletion.ts';
 import type { EncodedObject } from '../serialization/encoded-object.ts';
 import { isTooLarge } from '../storage/etcd-failure.ts';
 import type { ListOptions } from '../requests/list-options.ts';
-import { Companions } from './companions.ts';
+import { Companions } from './companion-writes.ts';
 import type { Kinds } from './conversions.ts';
 import { Lister } from './lister.ts';
 import type { ListResult } from './lister.ts';

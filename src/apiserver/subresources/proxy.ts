@@ -7,7 +7,7 @@ import { emptyBytes } from '../../base/bytes.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
-import { handOn, upgradeOf, type Send } from '../handing-on.ts';
+import { handOn, upgradeOf, type Send } from '../forward-request.ts';
 import type { ResourceRequest } from '../requests/request-info.ts';
 import type { ResourceCall } from '../requests/resource-call.ts';
 import { withProxiedLinks } from './proxied-links.ts';

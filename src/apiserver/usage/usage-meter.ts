@@ -4,7 +4,7 @@ import { emptyBytes } from '../../base/bytes.ts';
 import { inParallel } from '../../base/parallel.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { answerText } from '../foreign-server.ts';
+import { answerText } from '../outbound-http.ts';
 import type { KubeletClient } from '../kubelets/kubelet-client.ts';
 import { readKubeletMetrics } from './kubelet-metrics.ts';
 import { updateNodeSeries, windowMillisMax } from './usage.ts';

@@ -3,7 +3,7 @@ import { componentStatuses as served } from '../../api/kinds/componentstatuses.t
 import type { EtcdClient } from '../../etcd/client/client.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Http } from '../../platform/http.ts';
-import { answerText } from '../foreign-server.ts';
+import { answerText } from '../outbound-http.ts';
 import { leaderProblem } from '../health-handler.ts';
 import type { ReadOnlyResource } from './virtual-resource.ts';
 

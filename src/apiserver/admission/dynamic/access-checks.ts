@@ -1,6 +1,6 @@
 import type { AccessAnswer, AccessQuestion, AskAccess } from '../../../api/cel/library/authorization.ts';
 import { fieldRequirementsOf } from '../../../api/meta/selector.ts';
-import { Answers } from '../../answers.ts';
+import { Answers } from '../../deferred-lookups.ts';
 import type { User } from '../../authentication/user.ts';
 import { serviceAccountGroups, serviceAccountUser } from '../../authentication/well-known-users.ts';
 import type { Attributes, Authorizer } from '../../authorization/authorizer.ts';

@@ -13,7 +13,7 @@ import { err, ok } from '../../../base/result.ts';
 import type { Result } from '../../../base/result.ts';
 import { NetworkError } from '../../../platform/errors.ts';
 import type { Address } from '../../../platform/network.ts';
-import { answerText, httpsTarget } from '../../foreign-server.ts';
+import { answerText, httpsTarget } from '../../outbound-http.ts';
 import { uuid } from '../../registry/uuid.ts';
 import type { AdmissionContext } from '../plugin.ts';
 import type { AdmissionRequest } from '../attributes.ts';

@@ -2,7 +2,7 @@ import { listOf, mapOf, textOf } from '../../../api/formats/json.ts';
 import type { JsonMap } from '../../../api/formats/json.ts';
 import { NetworkError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import { answerText, httpsTarget } from '../../foreign-server.ts';
+import { answerText, httpsTarget } from '../../outbound-http.ts';
 import type { OpenIdIssuer } from './issuer.ts';
 
 /** Limits the rate of fetches, because anyone can trigger one with a token for an unknown key. */
