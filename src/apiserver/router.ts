@@ -147,7 +147,7 @@ export class Router {
     if (this.#resources.serves(info.group, info.version))
       return this.#resources.handle(request, info, user, annotate);
     if (this.#virtual.serves(info.group, info.version)) throw unknownResource();
-    // A resource of a group that is not served is not there, whatever the method.
+    // A group that is not served returns 404 for every method.
     return unknownPathResponse(info.path, this.#options.switchedOff);
   }
 

@@ -39,25 +39,25 @@ import type { WatchCache } from '../watch/watch-cache.ts';
 import type { WriteOptions } from '../requests/write-options.ts';
 import type { RegistryHooks } from '../storage/claims.ts';
 
-/** Names tried before the client hears that none was free. */
+/** The number of generated names to try before returning a conflict. */
 const generateNameAttemptsMax = 8;
-/** Claims tried before the client hears that none was free. */
+/** The number of attempts to claim unique values before returning an error. */
 const claimAttemptsMax = 16;
 type Owners = NonNullable<UpdateOptions['owners']>;
 
 const deleteCollectionPage = 500;
 
 /**
- * registry/: the verbs on objects, whatever kind they are of, and what becomes of an object on its way into the store. It knows
- * nothing of HTTP; everything that is written comes through here.
+ * Implements the API verbs for one resource on top of its storage and watch cache, like the Store of
+ * Kubernetes' generic registry. Every write goes through a Registry, and it knows nothing about HTTP.
  *
- * One resource's verbs over its storage and cache (registry/generic's Store). Takes decoded objects, returns
- * objects; rejects with ApiError for what the client did and EtcdError for what the store did.
+ * Methods take and return decoded objects. They reject with ApiError for client errors and EtcdError for
+ * store failures.
  */
 export class Registry {
   readonly resource: Resource;
   readonly cache: WatchCache;
-  /** Whether the last objects are on their way out, and none may come. */
+  /** Set while the resource's definition is being deleted. No new objects may be created. */
   isEnding = false;
   readonly #platform: Platform;
   readonly #storage: Storage;
@@ -88,17 +88,19 @@ export class Registry {
     this.#hooks = parts.hooks;
   }
 
-  /** `resourceVersion` 0 allows the cache's state; N asks for a state not older than N. */
+  /**
+   * Reads an object. A `resourceVersion` of 0 allows a cached state, and N requires a state not older than N.
+   */
   async get(namespace: string | undefined, name: string, resourceVersion?: number): Promise<ApiObject> {
     return (await this.read(namespace, name, resourceVersion)).object;
   }
 
-  /** What the cache has, at once; undefined also while it is not filled. */
+  /** Reads from the cache synchronously. Also returns undefined until the cache is filled. */
   peek(namespace: string | undefined, name: string): ApiObject | undefined {
     return this.cache.get(this.#storage.keyOf(namespace, name))?.object;
   }
 
-  /** The same as `get`, encoded. */
+  /** Like `get`, but returns the encoded object. */
   async read(namespace: string | undefined, name: string, resourceVersion?: number): Promise<EncodedObject> {
     const key = this.#storage.keyOf(namespace, name);
     if (resourceVersion === 0 && this.cache.ready) {
@@ -113,13 +115,16 @@ export class Registry {
     if (modRevision === 0) throw notFound(this.resource, name);
     const cached = this.cache.get(key);
     if (cached?.revision === modRevision) return cached;
-    // The cache has not heard of it yet.
+    // The cache is behind.
     const { object } = await this.#storage.get(key);
     if (object === undefined) throw notFound(this.resource, name);
     return object;
   }
 
-  /** Objects in key order, with kube's matrix of resourceVersion, match, limit and continue. */
+  /**
+   * Lists objects in key order, with Kubernetes' semantics for resourceVersion, resourceVersionMatch, limit
+   * and continue.
+   */
   list(options: ListOptions): Promise<ListResult> {
     return this.#lister.list(options);
   }
@@ -148,10 +153,10 @@ export class Registry {
   }
 
   /**
-   * Replaces the object by what `next` makes of the current state; `next` runs again when someone else wrote
-   * first. The resourceVersion and uid in its result, if any, must be the current ones: a Conflict otherwise.
+   * Replaces the object with the result of `next`, which runs again if another writer gets in first. A
+   * resourceVersion or UID in the result must match the current one, or the update fails with a Conflict.
    *
-   * `mayCreate` lets the object be made where there is none; `next` is then given undefined.
+   * With `mayCreate`, a missing object is created, and `next` then receives undefined.
    */
   async update(
     namespace: string | undefined,
@@ -190,13 +195,16 @@ export class Registry {
     }
   }
 
-  /** What makes `next` of `current` when another object is written. Rejects with ApiError. */
+  /** Prepares an update of `current` to `next` for another object's transaction. Rejects with ApiError. */
   async changeTo(next: ApiObject, current: ApiObject, options: UpdateOptions): Promise<Change> {
     const object = await this.#preparation.update(next, current, options);
     return this.#storage.changeTo(object, Number(current.metadata.resourceVersion));
   }
 
-  /** Asks plugins about what was sent to a subresource; the object as they want it. Rejects with ApiError. */
+  /**
+   * Runs admission on the body of a subresource request and returns the mutated object. Rejects with
+   * ApiError.
+   */
   admit(sent: SentObject, options: WriteOptions): Promise<ApiObject> {
     return this.#preparation.admit(sent, options);
   }
@@ -246,8 +254,8 @@ export class Registry {
   }
 
   /**
-   * Deletes what the list options select, page by page, or one page if they have a limit; objects that vanish meanwhile are no error.
-   * The result is what was listed, as it was before.
+   * Deletes the selected objects page by page, or only one page if there is a limit. Objects that disappear
+   * meanwhile are ignored. Returns the objects as they were listed.
    */
   async deleteCollection(
     selection: ListOptions,
@@ -274,22 +282,22 @@ export class Registry {
     return { ...page, objects: listed };
   }
 
-  /** What the keys of all objects, or of one namespace's, begin with. */
+  /** Returns the key prefix of all objects, or of those in one namespace. */
   keyPrefixOf(namespace: string | undefined): Key {
     return this.#storage.prefixOf(namespace);
   }
 
-  /** All objects as the cache has them, in key order. It must be ready. */
+  /** Returns all cached objects in key order. The cache must be ready. */
   cachedObjects(): readonly ApiObject[] {
     return this.cache.snapshot(this.keyPrefixOf(undefined)).objects.map(({ object }) => object);
   }
 
-  /** Waits until a watch can start. @throws ApiError TooManyRequests if the cache stays empty */
+  /** Waits until the cache is filled. Rejects with ApiError TooManyRequests on timeout. */
   async waitUntilReady(): Promise<void> {
     if (!(await this.cache.waitUntilFresh(0))) throw tooManyRequests('storage is (re)initializing', 1);
   }
 
-  /** Waits until the cache holds at least the store's state of now. */
+  /** Waits until the cache has caught up with the store's current revision. */
   async waitUntilConsistent(): Promise<void> {
     const current = await this.#storage.currentRevision();
     if (!(await this.cache.waitUntilFresh(current))) {
@@ -297,13 +305,16 @@ export class Registry {
     }
   }
 
-  /** What the store cannot see by comparing bytes: all that is new is a manager's time, or the order of a custom resource's keys. */
+  /**
+   * Detects no-op updates that a byte comparison misses: those that change only a field manager's timestamp
+   * or the key order of a custom resource.
+   */
   #isUnchanged(object: ApiObject, current: ApiObject, owners: Owners): boolean {
     const [now, live] = [object as unknown as JsonMap, current as unknown as JsonMap];
     const timeless = withTimesOf(now, live);
     if (this.resource.isCustom === true) return equalJson(timeless, live);
     if (timeless === now) return false;
-    // Most updates renew a time: they are not encoded twice for it.
+    // Most updates change a timestamp, so avoid encoding them twice.
     return owners === 'given'
       ? this.#storage.isSame(timeless as unknown as ApiObject, current)
       : equalJson(timeless, live);
@@ -362,7 +373,7 @@ export class Registry {
     const allocated = await this.#hooks.allocate(object, old);
     const claims = { ...allocated.claims, change: changes };
     if (allocated.object === object) return { object, claims };
-    // Back into canonical form: what was filled in stands where a client would have put it.
+    // Restore the canonical form, so that allocated fields are where a client would have put them.
     return { object: this.resource.strategy.applyDefaults(allocated.object), claims };
   }
 
@@ -374,7 +385,7 @@ export class Registry {
   }
 }
 
-/** Where an object is too large for the store only with its managedFields, it is written without them. */
+/** Runs a write, and retries it without managedFields if the object is too large for the store. */
 async function forgettingOwners<T>(
   { owners = 'tracked' }: UpdateOptions,
   write: (owners: Owners) => Promise<T>,

@@ -3,7 +3,7 @@ import { exponentialDelayMillis } from '../../base/exponential-delay.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 
-/** Others wrote, or a cache is not filled yet. */
+/** These errors are expected when there are concurrent writers or a cache is not filled yet. */
 const usual: ReadonlySet<string> = new Set(['Conflict', 'NotFound', 'TooManyRequests', 'Timeout']);
 
 /** The longest delay after repeated unexpected exceptions. */

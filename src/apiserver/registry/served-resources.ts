@@ -21,7 +21,7 @@ export interface ServedResourcesOptions {
   readonly allowPrivileged?: boolean;
 }
 
-/** Groups that only others use: a server does without them. */
+/** The groups that the server itself does not depend on, and that can be disabled. */
 export const optionalGroups: ReadonlySet<string> = new Set([
   'apps',
   'autoscaling',
@@ -32,7 +32,7 @@ export const optionalGroups: ReadonlySet<string> = new Set([
   'resource.k8s.io',
 ]);
 
-/** The built-in kinds as this cluster has them. */
+/** Returns the built-in resources, adapted to the cluster's configuration. */
 export function servedResources(options: ServedResourcesOptions): readonly Resource[] {
   const { serviceCidrs, checkCertificateRequest, isOnOneMachine, allowPrivileged, switchedOff } = options;
   const families = serviceCidrs.map((cidr) => new AddressRange(cidr).family);

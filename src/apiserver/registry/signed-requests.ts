@@ -8,7 +8,10 @@ import type { CheckCertificateRequest } from '../../platform/credentials.ts';
 
 const field = 'spec.request';
 
-/** Certificate requests count only with the signature of the key that they are for: nobody asks for a certificate of another's key. */
+/**
+ * Requires a CertificateSigningRequest to be signed by its own key, so that a client cannot request a
+ * certificate for a key that it does not hold.
+ */
 export function withSignedRequests(
   resources: readonly Resource[],
   check: CheckCertificateRequest,

@@ -2,12 +2,15 @@ import type { Random } from '../../platform/random.ts';
 
 const hexDigits = '0123456789abcdef';
 const dash = 0x2d;
-/** Where the two digits of each byte stand. */
+/** The position of each byte's two hex digits. */
 const places = [0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34];
-/** A text that is made at once is flat; one of twenty pieces is joined by whoever reads it first. */
+/**
+ * A reused buffer. A string built from it in one call is flat, whereas one concatenated from twenty pieces
+ * must be flattened on first read.
+ */
 const codes = Array.from({ length: 36 }, () => dash);
 
-/** RFC 9562 version 4: what tells objects of the same name apart over time. */
+/** Returns a random UUID (RFC 9562 version 4). */
 export function uuid(random: Random): string {
   const bytes = random.bytes(places.length);
   bytes[6] = (bytes[6]! & 0x0f) | 0x40;

@@ -4,7 +4,7 @@ import { apiVersionOf } from '../../api/meta/resource.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import { formatTime } from '../../api/formats/time.ts';
 
-/** As whom managedFields remember somebody who writes to the resource, or something of `kind` below it. */
+/** Returns the managedFields identity for a write to the resource, or to a subresource of another `kind`. */
 export function writerOf(
   resource: Resource,
   kind: Pick<Resource, 'group' | 'version'>,

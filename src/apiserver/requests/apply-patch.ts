@@ -20,16 +20,19 @@ import type { WriteParameters } from './write-options.ts';
 
 export const applyPatchType = 'application/apply-patch+yaml';
 
-/** What server-side apply is to. */
+/** The target of a server-side apply. */
 interface Target {
   readonly kind: Pick<Resource, 'group' | 'version' | 'kind'>;
   readonly type: TypeReference;
-  /** What refusals name. */
+  /** The resource named in errors. */
   readonly resource: ResourceName;
   readonly name: string;
 }
 
-/** What an apply makes of whatever is there, with who owns what after it. @throws ApiError */
+/**
+ * Parses an apply patch. Returns a function that applies it to the current object and updates managedFields.
+ * Throws ApiError.
+ */
 export function applyPatchOf(
   request: HttpRequest,
   { kind, type, resource, name }: Target,
@@ -76,7 +79,7 @@ export function applyPatchOf(
   };
 }
 
-/** `apps/v1, Kind=Deployment`; the core group is empty, but its slash stays. */
+/** Formats a kind as `apps/v1, Kind=Deployment`. The slash stays even for the empty core group. */
 function kindText(apiVersion: string, kind: string): string {
   const { group, version } = splitGroupVersion(apiVersion);
   return `${group}/${version}, Kind=${kind}`;

@@ -14,20 +14,22 @@ import { mediaTypeOf } from '../serialization/negotiation.ts';
 import { protobuf } from '../serialization/protobuf.ts';
 import { yaml } from '../serialization/yaml.ts';
 
-/** Reads a body as the schema type `type`, in whatever form it came. No Content-Type is JSON. @throws ApiError */
+/**
+ * Decodes a request body as `type`, according to its Content-Type, which defaults to JSON. Throws ApiError.
+ */
 export function decodeBody(request: HttpRequest, type: TypeReference, mode: FieldValidation): Decoded {
   const mediaType = mediaTypeOf(request.headers['content-type']);
   if (mediaType === '' || mediaType === json.contentType)
     return valueOf(decodeJson(request.body, type, mode));
   if (mediaType === yaml.contentType) return valueOf(decodeYaml(request.body, type, mode));
   const accepted = [json.contentType, yaml.contentType];
-  // Nothing says what fields of custom resources are in protobuf.
+  // Custom resources have no protobuf schema.
   if (typeof type !== 'string') throw unsupportedMediaType(accepted);
   if (mediaType === protobuf.contentType) return valueOf(decodeProtobuf(request.body, type));
   throw unsupportedMediaType([...accepted, protobuf.contentType]);
 }
 
-/** The schema type of a kind's objects: `v1.Pod`, or what a client has defined. */
+/** Returns a kind's schema type: a name such as `v1.Pod`, or the schema of a custom resource. */
 export function schemaTypeOf(
   kind: Pick<Resource, 'group' | 'version' | 'kind'> & Partial<Pick<Resource, 'isCustom' | 'schema'>>,
 ): TypeReference {
@@ -36,8 +38,8 @@ export function schemaTypeOf(
 }
 
 /**
- * A decoded body as an object of the resource, in the place the URL names: its kind must be the resource's
- * (or absent), its namespace and name those of the URL (or absent). @throws ApiError BadRequest
+ * Checks a decoded body against the request. Its kind and namespace must be absent or match, and its name
+ * must match the URL's, if there is one. Throws ApiError BadRequest.
  */
 export function asObjectOf(
   resource: Pick<Resource, 'group' | 'version' | 'kind'>,
@@ -53,7 +55,8 @@ export function asObjectOf(
     throw badRequest(`${textOf(givenKind)} in version "${apiVersion}" cannot be handled as a ${kind}`);
   }
   const metadata = { ...(givenMetadata as NewObject<ApiObject>['metadata'] | undefined) };
-  // Tools put one namespace on all that they apply: where there can be none, it is dropped (rest.EnsureObjectNamespaceMatchesRequestNamespace).
+  // Tools set a namespace on everything that they apply, so drop it for cluster-scoped kinds
+  // (rest.EnsureObjectNamespaceMatchesRequestNamespace).
   if (place.namespace === undefined) delete metadata.namespace;
   else if (isGiven(metadata.namespace) && metadata.namespace !== place.namespace) {
     throw badRequest('the namespace of the provided object does not match the namespace sent on the request');

@@ -12,7 +12,7 @@ export interface DeleteOptions {
   readonly uid: string | undefined;
   readonly resourceVersion: string | undefined;
   readonly propagationPolicy: PropagationPolicy | undefined;
-  /** The older way to say the policy. */
+  /** The deprecated form of `propagationPolicy`. */
   readonly orphanDependents?: boolean;
   readonly dryRun: boolean;
 }
@@ -20,10 +20,10 @@ export interface DeleteOptions {
 const propagationPolicies = ['Foreground', 'Background', 'Orphan'] as const;
 type PropagationPolicy = (typeof propagationPolicies)[number];
 
-/** A negative grace period is the shortest. */
+/** A negative grace period is treated as this one. */
 const shortestGraceSeconds = 1;
 
-/** `options` is a decoded DeleteOptions, of a body or of a query. @throws ApiError Invalid */
+/** Validates DeleteOptions that were decoded from a body or a query. Throws ApiError Invalid. */
 export function deleteOptionsOf(options: JsonMap): DeleteOptions {
   const { propagationPolicy: policy, orphanDependents: orphans, gracePeriodSeconds: grace } = options;
   const dryRun = listOf(options['dryRun']);
@@ -51,7 +51,7 @@ export function deleteOptionsOf(options: JsonMap): DeleteOptions {
   };
 }
 
-/** What a query says of a deletion, as a body would say it. @throws ApiError BadRequest */
+/** Converts query parameters to the JSON form of DeleteOptions. Throws ApiError BadRequest. */
 export function deleteOptionsIn(query: URLSearchParams): JsonMap {
   const grace = integerParameter(query, 'gracePeriodSeconds');
   const orphans = query.get('orphanDependents');

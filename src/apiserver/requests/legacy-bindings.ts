@@ -6,10 +6,13 @@ import type { HttpServerRequest } from '../../platform/http.ts';
 import { decodeBody, schemaTypeOf } from './body.ts';
 import type { ResourceRequest } from './request-info.ts';
 
-/** POST namespaces/NS/bindings: how pods were bound before `pods/binding`, and still can be. */
+/** POST namespaces/NS/bindings, the legacy form of `pods/binding`. */
 export const legacyBindings: ServedResource = resourceInfo('v1', 'bindings');
 
-/** The same request as it is sent today; undefined when it is about something else. @throws ApiError */
+/**
+ * Rewrites a legacy binding request as one for `pods/binding`. Returns undefined for any other request.
+ * Throws ApiError.
+ */
 export function asPodBinding(request: HttpServerRequest, info: ResourceRequest): ResourceRequest | undefined {
   if (info.group !== '' || info.resource !== legacyBindings.resource) return undefined;
   if (info.verb !== 'create' || info.name !== undefined || info.namespace === undefined)

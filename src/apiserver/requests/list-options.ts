@@ -8,17 +8,19 @@ import type { ApiObject } from '../../api/types/meta.ts';
 import { integerParameter } from './query-parameters.ts';
 import { isTrue } from './request-info.ts';
 
-/** meta/v1 ListOptions: what the query of a list or a watch asks for, checked. */
+/** The validated meta/v1 ListOptions of a list or a watch. */
 export interface ListOptions {
-  /** Name and selectors together; undefined = every object of the namespace is wanted, and none need be read for it. */
+  /**
+   * Combines the name and the selectors. Undefined if all objects match, so that none needs to be decoded.
+   */
   readonly matches: ((object: ApiObject) => boolean) | undefined;
-  /** What `matches` asks of one field, if it asks for one value of it. */
+  /** Set if `matches` requires one field to have one value. */
   readonly pin: FieldPin | undefined;
   readonly namespace: string | undefined;
-  /** 0 = all. */
+  /** 0 means no limit. */
   readonly limit: number;
   readonly continueToken: string | undefined;
-  /** undefined = the newest, 0 = any, N = see resourceVersionMatch. */
+  /** Undefined means the most recent state, and 0 means any. For other values, see `resourceVersionMatch`. */
   readonly resourceVersion: number | undefined;
   readonly resourceVersionMatch: 'NotOlderThan' | 'Exact' | undefined;
   readonly sendInitialEvents: boolean | undefined;
@@ -26,7 +28,10 @@ export interface ListOptions {
   readonly timeoutSeconds: number | undefined;
 }
 
-/** @throws ApiError BadRequest or Invalid, with the real server's sentences. */
+/**
+ * Parses the query of a list or a watch. Throws ApiError BadRequest or Invalid, with kube-apiserver's
+ * messages.
+ */
 export function parseListOptions(
   query: URLSearchParams,
   resource: Selectable & Pick<Resource, 'namespaced'>,
@@ -59,7 +64,7 @@ export function parseListOptions(
             fields.value(object),
     pin,
     namespace,
-    // Behind the only object of a name there is no other page.
+    // A name selects at most one object, so avoid returning a continue token for it.
     limit:
       limit === 1 && pinnedName !== undefined && (namespace !== undefined || !resource.namespaced)
         ? 2
@@ -73,7 +78,7 @@ export function parseListOptions(
   };
 }
 
-/** A resourceVersion as a client gives it. @throws ApiError BadRequest */
+/** Parses a client's resourceVersion. Throws ApiError BadRequest. */
 export function resourceVersionOf(text: string | null | undefined): number | undefined {
   if (text === null || text === undefined || text === '') return undefined;
   if (!/^\d+$/.test(text)) {
@@ -81,11 +86,11 @@ export function resourceVersionOf(text: string | null | undefined): number | und
       `invalid resource version: resourceVersion: Invalid value: "${text}": strconv.ParseUint: parsing "${text}": invalid syntax`,
     );
   }
-  // No store gets so far.
+  // No store ever reaches a larger revision.
   return Math.min(Number(text), Number.MAX_SAFE_INTEGER);
 }
 
-/** Negative values count as 0. */
+/** Negative values are treated as 0. */
 function integerOf(query: URLSearchParams, name: string): number | undefined {
   const value = integerParameter(query, name);
   return value === undefined ? undefined : Math.max(0, value);
@@ -93,7 +98,7 @@ function integerOf(query: URLSearchParams, name: string): number | undefined {
 
 const versionMatches = ['Exact', 'NotOlderThan'] as const;
 
-/** Where a list or a watch is to begin, as the client wrote it; '' = not said. */
+/** The raw parameters that select where a list or a watch starts. An empty string means unset. */
 interface Start {
   readonly version: string;
   readonly match: string;
@@ -108,14 +113,15 @@ function startOf(query: URLSearchParams, verb: 'list' | 'watch'): Start {
     continueToken: query.get('continue') ?? '',
     sendInitialEvents: query.has('sendInitialEvents') ? isTrue(query.get('sendInitialEvents')) : undefined,
   };
-  // A watch from nothing has always begun with what is there: it counts as one that asks for that (SetListOptionsDefaults).
+  // A plain watch without a resourceVersion starts with the current objects, as if it set sendInitialEvents
+  // (SetListOptionsDefaults).
   const isPlain = start.match === '' && start.sendInitialEvents === undefined;
   return verb === 'watch' && isPlain && /^0?$/.test(start.version)
     ? { ...start, match: 'NotOlderThan', sendInitialEvents: true }
     : start;
 }
 
-/** apimachinery's ValidateListOptions for a list. */
+/** Implements apimachinery's ValidateListOptions for a list. */
 function listProblems({ version, match, continueToken, sendInitialEvents }: Start): readonly FieldError[] {
   const errors = new FieldErrors();
   if (match !== '') {
@@ -132,7 +138,7 @@ function listProblems({ version, match, continueToken, sendInitialEvents }: Star
   return errors.list;
 }
 
-/** The same for a watch. */
+/** Implements apimachinery's ValidateListOptions for a watch. */
 function watchProblems({ match, continueToken, sendInitialEvents }: Start): readonly FieldError[] {
   const errors = new FieldErrors();
   if (sendInitialEvents !== undefined && match !== 'NotOlderThan')

@@ -30,32 +30,38 @@ import { decodeUtf8 } from '../../base/bytes.ts';
 import type { HttpRequest } from '../../platform/http.ts';
 import { mediaTypeOf } from '../serialization/negotiation.ts';
 
-/** More operations in one patch are an attack. */
+/** Limits the work that one JSON patch can cause. */
 const operationsMax = 10_000;
 
 type Kind = Pick<Resource, 'group' | 'version' | 'kind'>;
 
-/** A patch of one of the media types. Its functions throw ApiError. */
+/** A parsed patch of any media type. Its methods throw ApiError. */
 interface Patch {
-  /** What is wrong with the patch itself, where fields are validated: `duplicate field "data.a"`. */
+  /** Field validation errors of the patch itself, such as `duplicate field "data.a"`. */
   readonly complaints: readonly string[];
   apply(current: JsonMap): unknown;
-  /** Why the result is no object of its kind, where it is not what a decoder of JSON would say. */
+  /**
+   * Returns why the result is not a valid object of the kind, if that message differs from the JSON
+   * decoder's.
+   */
   problemOf(result: unknown): string | undefined;
-  /** How refusals show the patch. */
+  /** Formats the patch for error messages. */
   show(result: unknown): string;
 }
 
 export const strategicPatchType = 'application/strategic-merge-patch+json';
 
-/** Nothing says how lists of custom resources are merged. */
+/** Custom resources do not support strategic merge patches, because their lists have no patch strategies. */
 export const customPatchTypes = [
   'application/json-patch+json',
   'application/merge-patch+json',
   'application/apply-patch+yaml',
 ];
 
-/** What a PATCH makes of whatever is there, as decoded as if a client had sent all of it. @throws ApiError */
+/**
+ * Parses a PATCH body. Returns a function that applies it to the current object and decodes the result like a
+ * full body. Throws ApiError.
+ */
 export function patchOf(
   request: HttpRequest,
   kind: Kind,
@@ -162,7 +168,7 @@ function strategicPatch({ value, duplicates }: PatchText, kind: Kind, schema: St
         throw merged.error.isMalformed
           ? badRequest(merged.error.message)
           : unclassified(merged.error.message);
-      // What is merged by schema stays of its kind whatever the patch says.
+      // A strategic merge patch cannot change the kind.
       return { ...merged.value, kind: kind.kind, apiVersion: apiVersionOf(kind) };
     },
     problemOf: (result) => conversionProblem(result, schema),
@@ -175,7 +181,7 @@ function asMap(value: unknown, prefix: string): JsonMap {
   throw badRequest(`${prefix}${cannotUnmarshal(value, 'map[string]interface {}')}`);
 }
 
-/** Why JSON does not become a Go value of that type. */
+/** Returns Go's error for JSON that cannot be unmarshaled into `type`. */
 export function cannotUnmarshal(value: unknown, type: string): string {
   const what = Array.isArray(value)
     ? 'array'
@@ -189,7 +195,9 @@ export function cannotUnmarshal(value: unknown, type: string): string {
   return `json: cannot unmarshal ${what} into Go value of type ${type}`;
 }
 
-/** Custom resources are held to their kind by those who know its definition. */
+/**
+ * Checks that a patch did not change the kind. Custom resources are checked later, against their definition.
+ */
 function otherKindIn(result: unknown, kind: Kind | undefined): string | undefined {
   if (kind === undefined || !isMap(result)) return undefined;
   const { kind: given, apiVersion } = result;
@@ -197,12 +205,12 @@ function otherKindIn(result: unknown, kind: Kind | undefined): string | undefine
   return kindProblem(textOf(apiVersion ?? wanted.apiVersion), textOf(given ?? wanted.kind), wanted);
 }
 
-/** The containers that a JSON patch opens on its way along `path`. */
+/** Returns the path of the container in which a JSON patch operation acts. */
 function containersOf(path: unknown): readonly string[] {
   return typeof path === 'string' ? path.split('/').slice(1, -1) : [];
 }
 
-/** The paths of all maps in a merge patch. */
+/** Returns the paths of all maps in a merge patch. */
 function mapsIn(patch: JsonMap, path: readonly string[] = []): (readonly string[])[] {
   return [
     path,
@@ -210,7 +218,7 @@ function mapsIn(patch: JsonMap, path: readonly string[] = []): (readonly string[
   ];
 }
 
-/** JSON as Go writes it after a patch: the maps along the paths that were opened have their keys in order. */
+/** Formats JSON as Go does after a patch, with sorted keys in the maps along the `opened` paths. */
 function showJson(value: unknown, opened: readonly (readonly string[])[]): string {
   const sort = (part: unknown, paths: readonly (readonly string[])[]): unknown => {
     if (paths.length === 0 || typeof part !== 'object' || part === null) return part;

@@ -2,31 +2,31 @@ import { assert } from '../../base/assert.ts';
 import { percentDecoded } from '../../base/percent.ts';
 
 /**
- * requests/: HTTP in front of the registries: what a request line, its options and its body say, and how it is answered. Nothing here
- * decides what an object may be.
+ * This directory is the HTTP layer above the registries. It parses request lines, options and bodies, and
+ * builds responses. Validation of objects happens elsewhere.
  */
 
-/** What a request asks for, as its method, path and query say (kube's RequestInfo). */
+/** A request's target, parsed from its method, path and query, like Kubernetes' RequestInfo. */
 export type RequestInfo = ResourceRequest | NonResourceRequest;
 
 export type Verb = 'create' | 'get' | 'list' | 'watch' | 'update' | 'patch' | 'delete' | 'deletecollection';
 
 interface RequestLine {
   readonly method: string;
-  /** Without the query. */
+  /** The path without the query. */
   readonly path: string;
   readonly query: URLSearchParams;
 }
 
 export interface ResourceRequest extends RequestLine {
   readonly isResource: true;
-  /** undefined for a method that no resource has. */
+  /** Undefined if the method maps to no API verb. */
   readonly verb: Verb | undefined;
-  /** '' for the core group. */
+  /** Empty for the core group. */
   readonly group: string;
   readonly version: string;
   readonly namespace: string | undefined;
-  /** Plural. */
+  /** The plural resource name. */
   readonly resource: string;
   readonly name: string | undefined;
   readonly subresource: string | undefined;
@@ -37,8 +37,8 @@ interface NonResourceRequest extends RequestLine {
 }
 
 /**
- * Parses a request line; never fails. What has no place below `/api/v1/RESOURCE` or
- * `/apis/GROUP/VERSION/RESOURCE` is a NonResourceRequest.
+ * Parses a request line, and never fails. A path that is not of the form `/api/v1/RESOURCE` or
+ * `/apis/GROUP/VERSION/RESOURCE` gives a NonResourceRequest.
  */
 export function parseRequestInfo(method: string, pathAndQuery: string): RequestInfo {
   const mark = pathAndQuery.indexOf('?');
@@ -53,7 +53,7 @@ export function parseRequestInfo(method: string, pathAndQuery: string): RequestI
   let rest = place.rest;
   let watchPrefix = false;
   if (rest[0] === 'watch' && rest.length > 1) {
-    // `/api/v1/watch/pods`: the oldest way to ask for a watch, still served by the real one.
+    // `/api/v1/watch/pods` is the legacy form of a watch, which kube-apiserver still serves.
     watchPrefix = true;
     rest = rest.slice(1);
   }
@@ -64,7 +64,7 @@ export function parseRequestInfo(method: string, pathAndQuery: string): RequestI
   }
   const [resource, name] = rest;
   assert(resource !== undefined, 'a resource path has a resource');
-  // What comes behind a proxy is the affair of who is there.
+  // The rest of a proxy path belongs to the backend.
   const subresource = rest.length < 3 ? undefined : rest[2] === 'proxy' ? 'proxy' : rest.slice(2).join('/');
   const isHeadBehindProxy = method === 'HEAD' && subresource === 'proxy';
   const verb = verbOf(isHeadBehindProxy ? 'GET' : method, name, query, watchPrefix);
@@ -83,13 +83,16 @@ export function parseRequestInfo(method: string, pathAndQuery: string): RequestI
   };
 }
 
-/** Most requests ask for nothing more than their path says. Nobody writes to it. */
+/** Shared by the many requests that have no query. It must not be modified. */
 const emptyQuery = new URLSearchParams();
 
-/** `/namespaces/NAME/status` is the namespace's own; `/namespaces/NAME/pods` is pods in it. */
+/**
+ * `/namespaces/NAME/status` is a subresource of the namespace, whereas `/namespaces/NAME/pods` is a resource
+ * in it.
+ */
 const namespaceSubresources = new Set(['status', 'finalize']);
 
-/** What stands between the slashes. `split` calls into the engine's runtime, and costs three times as much. */
+/** Returns the non-empty path segments. `split` calls into the V8 runtime and costs three times as much. */
 function segmentsOf(path: string): readonly string[] {
   const segments: string[] = [];
   for (let from = 0; from < path.length;) {
@@ -136,13 +139,13 @@ function verbOf(
   }
 }
 
-/** A boolean parameter as Kubernetes reads it: whatever is there and does not say no. */
+/** Parses a boolean parameter as Kubernetes does: any value other than `0` or `false` is true. */
 export function isTrue(value: string | null): boolean {
   return value !== null && value !== '0' && value.toLowerCase() !== 'false';
 }
 
-/** Escapes are undone before the path is taken apart, as in the real server: `%2f` is a slash like any other. */
+/** The path is decoded before it is split, as in kube-apiserver, so `%2f` acts as a slash. */
 function decodePath(path: string): string {
-  // A malformed escape names nothing that exists; the raw text will simply not be found.
+  // A malformed escape is left as it is, which results in a 404.
   return path.includes('%') ? percentDecoded(path) : path;
 }

@@ -39,23 +39,26 @@ import type { Annotate, WriteOptions, WriteParameters } from './write-options.ts
 import { Conversions } from '../registry/conversions.ts';
 import { writerOf } from '../registry/writer.ts';
 
-/** What a write makes of the current state; undefined where a PUT creates. */
+/** Computes the new object from the current one, which is undefined if the write creates it. */
 export type Transform = (current: ApiObject | undefined) => ApiObject;
 
 type Kind = Pick<Resource, 'group' | 'version' | 'kind'>;
 
-/** What the server gives every request. */
+/** The server's dependencies that every request can use. */
 export interface ServerParts {
   readonly platform: Platform;
   readonly registries: Registries;
   readonly tokens: ServiceAccountTokens;
   readonly authorization: Authorization;
   readonly kubelets: KubeletClient;
-  /** How long a watch lasts at least whose client names no end. */
+  /** The minimum duration of a watch whose client sets no timeout. */
   readonly watchSecondsMin: number | undefined;
 }
 
-/** One request for a resource on its way: what was asked, by whom, and how it is answered. */
+/**
+ * One request for a resource: its parameters, its user, and helpers to decode the body and build the
+ * response.
+ */
 export class ResourceCall {
   readonly parts: ServerParts;
   readonly request: HttpServerRequest;
@@ -63,7 +66,7 @@ export class ResourceCall {
   readonly user: User;
   readonly registry: Registry;
   readonly presentation: Presentation;
-  /** Sentences for Warning headers, each once. */
+  /** The messages for the Warning header. */
   readonly warnings = new Set<string>();
   readonly #annotate: Annotate;
   #made: Conversions | undefined;
@@ -89,12 +92,12 @@ export class ResourceCall {
     this.presentation = call.presentation;
   }
 
-  /** Made for those who write: most requests read. */
+  /** Created lazily, because only writes need it. */
   get #conversions(): Conversions {
     return (this.#made ??= new Conversions(this.parts.registries, this.registry.resource));
   }
 
-  /** For answers of other kinds than the resource's. */
+  /** For responses whose kind is not the resource's. */
   get serializer(): Serializer {
     return this.presentation.serializer;
   }
@@ -103,25 +106,25 @@ export class ResourceCall {
     return must(this.info.name, 'the verb is of a named object');
   }
 
-  /** Whether the body is one of server-side apply. */
+  /** Whether the request is a server-side apply. */
   get isApply(): boolean {
     return this.info.verb === 'patch' && mediaTypeOf(this.request.headers['content-type']) === applyPatchType;
   }
 
-  /** What the query of a POST, PUT or PATCH says. @throws ApiError Invalid */
+  /** The query parameters of a POST, PUT or PATCH. Throws ApiError Invalid. */
   get parameters(): WriteParameters {
     const { query, verb } = this.info;
     const way = verb === 'update' || verb === 'patch' ? verb : 'create';
     return (this.#parameters ??= writeParametersOf(query, way, this.isApply));
   }
 
-  /** @throws ApiError Invalid */
+  /** The options of a POST, PUT or PATCH. Throws ApiError Invalid. */
   get writeOptions(): WriteOptions {
     const { dryRun, fieldManager } = this.parameters;
     return this.#optionsOf(dryRun, fieldManager);
   }
 
-  /** The same of a DELETE. */
+  /** Returns the write options of a DELETE. */
   deletionWrites({ dryRun }: DeleteOptions): WriteOptions {
     return this.#optionsOf(dryRun, '');
   }
@@ -140,7 +143,7 @@ export class ResourceCall {
     };
   }
 
-  /** The object in the body, in the place that the URL names. @throws ApiError */
+  /** Decodes the object in the body and checks it against the URL. Throws ApiError. */
   objectIn(kind: Kind, name?: string): NewObject<ApiObject> {
     const { fieldValidation } = this.parameters;
     const decoded = decodeBody(this.request, schemaTypeOf(kind), fieldValidation);
@@ -149,7 +152,7 @@ export class ResourceCall {
     return withoutRepeatedOwners(object, (sentence) => void this.warnings.add(sentence));
   }
 
-  /** The body of a PUT or PATCH as what it makes of an object of `kind`. @throws ApiError */
+  /** Returns the transform that a PUT or PATCH body applies to an object of `kind`. Throws ApiError. */
   changeOf(kind: Kind): Transform {
     if (this.info.verb !== 'patch') {
       const body = this.objectIn(kind, this.name);
@@ -185,7 +188,10 @@ export class ResourceCall {
     return { ...writer, inVersion: this.#conversions.inVersion };
   }
 
-  /** The same for a kind that is not stored as such, and whose owners the registry therefore cannot tell. @throws ApiError */
+  /**
+   * Like `changeOf`, but also updates managedFields. It is for kinds such as Scale, which the registry cannot
+   * track because they are not stored. Throws ApiError.
+   */
   ownedChangeOf(kind: Kind): Transform {
     const change = this.changeOf(kind);
     if (this.isApply) return change;
@@ -199,7 +205,7 @@ export class ResourceCall {
       ) as unknown as ApiObject;
   }
 
-  /** PUT or PATCH: replaces what is there by what `next` makes of it, and answers with that. */
+  /** Performs a PUT or PATCH with `next` and responds with the result. */
   async write(
     next: Transform,
     options: Pick<UpdateOptions, 'scope' | 'subresource'> = {},
@@ -224,21 +230,24 @@ export class ResourceCall {
     return this.answer(object, created ? 201 : 200);
   }
 
-  /** Who makes an object by a PUT or an apply must be allowed to create. Rejects with ApiError Forbidden. */
+  /**
+   * A PUT or an apply that creates an object requires the `create` permission. Rejects with ApiError
+   * Forbidden.
+   */
   async #requireCreation(): Promise<void> {
     const attributes = attributesOf(this.user, { ...this.info, verb: 'create' });
     const refusal = await this.parts.authorization.denialOf(attributes);
     if (refusal !== undefined) throw refusal;
   }
 
-  /** What plugins make of the object that was sent to the subresource, or of a connection's options. Rejects with ApiError. */
+  /** Runs admission on a subresource's body or on the options of a CONNECT. Rejects with ApiError. */
   admit(operation: SentObject['operation'], object: object): Promise<ApiObject> {
     const { namespace, subresource = '' } = this.info;
     const sent = { operation, subresource, namespace, name: this.name, object: object as ApiObject };
     return this.registry.admit(sent, this.writeOptions);
   }
 
-  /** Of the body or, where there is none, of the query. @throws ApiError */
+  /** Reads DeleteOptions from the body, or from the query if there is no body. Throws ApiError. */
   deleteOptions(): DeleteOptions {
     const { request, info } = this;
     const options = deleteOptionsOf(
@@ -252,7 +261,7 @@ export class ResourceCall {
     return options;
   }
 
-  /** Remembers what the kind has to say about an object that was written over `old`. */
+  /** Adds the kind's warnings for an object that replaced `old`. */
   warnOf(object: ApiObject, old?: ApiObject): void {
     for (const sentence of this.registry.resource.strategy.warningsOf?.(object, old) ?? []) {
       this.warnings.add(sentence);
@@ -264,13 +273,13 @@ export class ResourceCall {
     return { status, headers, body: this.presentation.object(object) };
   }
 
-  /** The same with an object that is not stored as it is shown. */
+  /** Responds with an object that is not a stored one. */
   answerWith(object: ApiObject, status = 200): HttpResponse {
     const headers = { 'content-type': this.serializer.contentType };
     return { status, headers, body: this.presentation.value(object) };
   }
 
-  /** What a DELETE says of an object that is gone. */
+  /** Responds with the Status for a completed deletion. */
   goneAnswer({ object }: EncodedObject): HttpResponse {
     const { resource } = this.registry;
     const { name, uid } = object.metadata;

@@ -16,7 +16,7 @@ import { subresourceHandlers } from '../subresources/subresources.ts';
 import { startWatch } from '../watch/watch-handler.ts';
 import { watchResponse } from '../watch/watch-response.ts';
 
-/** Kinds whose DELETE answers with the object even when it is gone at once (ReturnDeletedObject). */
+/** The resources whose DELETE returns the object even if it is removed at once (ReturnDeletedObject). */
 const returnsDeleted: ReadonlySet<string> = new Set([
   'csidrivers',
   'csinodes',
@@ -37,7 +37,7 @@ const returnsDeleted: ReadonlySet<string> = new Set([
   'volumeattributesclasses',
 ]);
 
-/** Verbs on resources and their subresources: HTTP in front of the registries. */
+/** Serves HTTP requests for stored resources and their subresources. */
 export class ResourceHandler {
   readonly #parts: ServerParts;
 
@@ -45,7 +45,7 @@ export class ResourceHandler {
     this.#parts = parts;
   }
 
-  /** Whether anything is served in that group and version. */
+  /** Reports whether any resource is served in the group version. */
   serves(group: string, version: string): boolean {
     return this.#parts.registries.resources.some((one) => one.group === group && one.version === version);
   }
@@ -69,7 +69,7 @@ export class ResourceHandler {
     ) {
       throw methodNotAllowed();
     }
-    // A namespaced object is reached through its namespace; only lists and watches may span all.
+    // A namespaced resource requires a namespace, except for lists and watches.
     const spansAll = info.verb === 'list' || info.verb === 'watch';
     const misplaced = resource.namespaced
       ? info.namespace === undefined && !spansAll
@@ -96,7 +96,7 @@ export class ResourceHandler {
       return withWarnings(await answer, call.warnings);
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      // Warnings go with refusals too.
+      // Error responses carry warnings too.
       return withWarnings(errorResponse(error, call.serializer), call.warnings);
     }
   }
@@ -163,13 +163,13 @@ export class ResourceHandler {
   }
 }
 
-/** Subresources that answer in a form of their own: only their refusals are negotiated. */
+/** Subresources with their own response format. Only their errors use content negotiation. */
 const streamed: ReadonlySet<string | undefined> = new Set(['attach', 'exec', 'log', 'portforward', 'proxy']);
 
 /** Subresources whose response is a Status or a token. */
 const withoutTable: ReadonlySet<string | undefined> = new Set(['binding', 'eviction', 'token']);
 
-/** Tables and metadata-only views are for reading objects. */
+/** Negotiates the representation of the response. Streams cannot be tables or metadata. */
 function shownAs(request: HttpServerRequest, info: ResourceRequest, { isCustom = false }: Resource) {
   if (streamed.has(info.subresource)) {
     return { form: 'object', serializer: negotiateOrJson(request, info.query) } as const;
@@ -178,7 +178,7 @@ function shownAs(request: HttpServerRequest, info: ResourceRequest, { isCustom =
   return negotiate(request, info.query, { shape, isCustom, hasTable: !withoutTable.has(info.subresource) });
 }
 
-/** It has no verb: only who may use all of them gets here. */
+/** OPTIONS maps to no verb, so only users who are allowed all verbs get this far. */
 function asksOptionsBehindProxy({ method, subresource }: ResourceRequest): boolean {
   return method === 'OPTIONS' && subresource === 'proxy';
 }
@@ -187,7 +187,7 @@ function requireVerb(verbs: readonly Verb[], verb: Verb | undefined): asserts ve
   if (verb === undefined || !verbs.includes(verb)) throw methodNotAllowed();
 }
 
-/** A name that could not be a path segment is refused before anything looks for it. */
+/** Rejects a name that is not a valid path segment, before any lookup. */
 function checkName(name: string | undefined): void {
   if (name === '.' || name === '..')
     throw badRequest(`invalid resource name "${name}": [may not be '${name}']`);

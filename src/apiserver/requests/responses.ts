@@ -6,13 +6,15 @@ import type { HttpResponse } from '../../platform/http.ts';
 import { json } from '../serialization/json.ts';
 import type { Serializer } from '../serialization/serializer.ts';
 
-/** A body longer than this is sent in chunks, so that no list is one giant write. */
+/** Longer bodies are sent in chunks, so that a list is never one huge write. */
 const chunkBytes = 64 * 1024;
 
-/** What a handler answers; the server adds what every response has. */
+/** A handler's own headers. The handler chain adds the common ones. */
 type Headers = Readonly<Record<string, string>>;
 
-/** Any API value: `kind` and `apiVersion` are in it, or the media type is JSON. */
+/**
+ * Encodes a value as a response. Unless the serializer is JSON, the value must have `kind` and `apiVersion`.
+ */
 export function valueResponse(
   status: number,
   value: object,
@@ -34,22 +36,22 @@ export function textResponse(status: number, text: string, headers: Headers = {}
   };
 }
 
-/** The response with a Warning header for each sentence. */
+/** Adds the warnings to the response's Warning header. */
 export function withWarnings(response: HttpResponse, sentences: ReadonlySet<string>): HttpResponse {
   if (sentences.size === 0) return response;
   const text = shortened([...sentences])
     .map((one) => `299 - ${JSON.stringify(one)}`)
     .join(', ');
-  // A header holds bytes, and no controls: JSON has escaped all but this one.
+  // A header value must not contain control characters. JSON has escaped all of them except DEL.
   const warning = byteStringOf(encodeUtf8(text.replaceAll('\x7f', '\\u007f')));
   return { ...response, headers: { ...response.headers, warning } };
 }
 
-/** The real server's bounds, in characters: clients refuse a head that is too long. */
+/** kube-apiserver's limits, in characters. Clients reject response headers that are too long. */
 const warningsLengthMax = 4096;
 const shortenedLength = 256;
 
-/** When they are too long together each is cut, and those beyond the bound are left out. */
+/** If the warnings exceed the total limit, truncates each one and drops those that still do not fit. */
 function shortened(sentences: readonly string[]): readonly string[] {
   if (sentences.join('').length <= warningsLengthMax) return sentences;
   const kept: string[] = [];
@@ -70,13 +72,13 @@ export function statusResponse(status: Status, serializer: Serializer): HttpResp
   return valueResponse(status.code, status, serializer, headers);
 }
 
-/** An answer of many pieces: at once when it is short, in chunks when it is long. */
+/** Builds a response from encoded pieces. A short body is sent at once and a long one in chunks. */
 export function piecesResponse(contentType: string, pieces: readonly Uint8Array[]): HttpResponse {
   let length = 0;
   for (const piece of pieces) length += piece.length;
   const headers = { 'content-type': contentType };
   if (length <= chunkBytes) return { status: 200, headers, body: concatBytes(pieces) };
-  // With its length said a body needs no frames around its chunks.
+  // With a Content-Length, the body needs no chunked transfer encoding.
   return { status: 200, headers: { ...headers, 'content-length': String(length) }, body: chunksOf(pieces) };
 }
 
@@ -94,7 +96,10 @@ async function* chunksOf(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Arr
   if (chunk.length > 0) yield concatBytes(chunk);
 }
 
-/** Such a piece is a chunk by itself: it is not copied, and what was made of it for an earlier answer can be found again. */
+/**
+ * A long piece is a chunk of its own. It is then not copied, and anything cached for it from an earlier
+ * response can be reused.
+ */
 function isLong(piece: Uint8Array | undefined): boolean {
   return piece !== undefined && piece.length >= chunkBytes / 4;
 }

@@ -7,30 +7,33 @@ import type { User } from '../authentication/user.ts';
 import type { Fence } from '../storage/fence.ts';
 import { isTrue } from './request-info.ts';
 
-/** On whose behalf something is written, and how. */
+/** The user and the options of a write. */
 export interface WriteOptions {
-  /** Everything but the writing. */
+  /** Runs every step except the write to the store. */
   readonly dryRun: boolean;
   readonly user: User;
-  /** By this name managedFields remember what he wrote. */
+  /** The name under which managedFields record the write. */
   readonly fieldManager: string;
-  /** Of the request, for those who are told what it said. */
+  /** The request's query, for admission webhooks and policies. */
   readonly query?: URLSearchParams | undefined;
-  /** The name in the request's path, by which it was authorized. A POST has none. */
+  /** The name in the request's path, which was used for authorization. A POST has none. */
   readonly pathName?: string | undefined;
-  /** Takes a sentence for a Warning header. */
+  /** Adds a message to the Warning header. */
   readonly warn: (sentence: string) => void;
   readonly annotate: Annotate;
-  /** Plugins have judged already what this comes of: the object that was sent to a subresource. */
+  /**
+   * Skips admission, for example because it has already run on the subresource request that causes this
+   * write.
+   */
   readonly isAdmitted?: true;
-  /** The turn of a leader that this write belongs to. */
+  /** The leadership term that this write is conditional on. */
   readonly fence?: Fence | undefined;
 }
 
-/** Takes what the audit log is to say of a request. */
+/** Adds an annotation to the request's audit events. */
 export type Annotate = (key: string, value: string) => void;
 
-/** What the server writes of its own accord. */
+/** The options for the server's own writes. */
 export const ownWrites: WriteOptions = {
   dryRun: false,
   user: superuser,
@@ -39,17 +42,17 @@ export const ownWrites: WriteOptions = {
   annotate: () => {},
 };
 
-/** What the query of a write may say: meta/v1 CreateOptions, UpdateOptions and PatchOptions. */
+/** The query parameters of a write: meta/v1 CreateOptions, UpdateOptions and PatchOptions. */
 export interface WriteParameters {
   readonly dryRun: boolean;
-  /** '' = nothing was said. */
+  /** Empty if not specified. */
   readonly fieldManager: string;
   readonly fieldValidation: FieldValidation;
-  /** Takes over what others own; applying only. */
+  /** Takes ownership of conflicting fields. Only for server-side apply. */
   readonly force: boolean;
 }
 
-/** Of a request by that verb; `isApply`: the patch is one of server-side apply. @throws ApiError Invalid */
+/** Parses the query of a write. `isApply` is set for a server-side apply. Throws ApiError Invalid. */
 export function writeParametersOf(
   query: URLSearchParams,
   verb: 'create' | 'update' | 'patch',
@@ -83,7 +86,7 @@ export function writeParametersOf(
   return {
     dryRun: dryRun.length > 0,
     fieldManager,
-    // Warn is what the real server does when nothing is said.
+    // Warn is kube-apiserver's default.
     fieldValidation: (fieldValidation || 'Warn') as FieldValidation,
     force: isTrue(force),
   };
@@ -108,13 +111,13 @@ function fieldManagerProblems(name: string): FieldError[] {
   return errors;
 }
 
-/** What is wrong with the values of `dryRun`. */
+/** Validates the values of `dryRun`. */
 export function dryRunProblems(values: readonly unknown[]): FieldError[] {
   if (values.every((value) => value === 'All')) return [];
   return [{ type: 'NotSupported', field: 'dryRun', value: values, detail: 'supported values: "All"' }];
 }
 
-/** Who writes when he does not say: the first word of his User-Agent, up to the slash (managerOrUserAgent). */
+/** Returns the default field manager, which is the User-Agent up to its first slash (managerOrUserAgent). */
 export function managerOf(userAgent: string | undefined): string {
   return firstWordOf(userAgent ?? '');
 }

@@ -7,14 +7,14 @@ import { storedJsonOf, withResourceVersion } from '../storage/stored-value.ts';
 import type { ValueCodec } from '../storage/stored-value.ts';
 
 /**
- * One state of an object as the store has it, and everything that is made of it: each encoding once, when
- * somebody first asks for it, and shared by all lists and watches that show it. Many are never even read.
+ * One revision of a stored object, with its decoded and encoded forms. Each form is computed on first use and
+ * shared by all lists and watches. Many objects are never decoded at all.
  */
 export class EncodedObject {
   readonly key: Key;
-  /** 0 = it was not written: a dry run. */
+  /** 0 for a dry run, which writes nothing. */
   readonly revision: number;
-  /** With those that came after it in a list. */
+  /** The cached run of list items that starts with this object. */
   jsonRun: ListRun | undefined;
   protobufRun: ListRun | undefined;
   readonly #value: Uint8Array;
@@ -25,7 +25,7 @@ export class EncodedObject {
   #message: Uint8Array | undefined;
   #metadataJson: Uint8Array | undefined;
 
-  /** `written`: what the value was made of, if that is known. */
+  /** `written` is the object that `value` was encoded from, if it is known. */
   constructor(codec: ValueCodec, key: Key, value: Uint8Array, revision: number, written?: ApiObject) {
     this.key = key;
     this.revision = revision;
@@ -41,12 +41,12 @@ export class EncodedObject {
         : withResourceVersion(this.#written, this.revision));
   }
 
-  /** The whole object, `kind` and `apiVersion` first, and a newline. */
+  /** The JSON of the object, with `kind` and `apiVersion` first and a trailing newline. */
   get json(): Uint8Array {
     return (this.#json ??= this.jsonForOnce);
   }
 
-  /** The same, not kept for whoever asks next. */
+  /** Like `json`, but the result is not cached. */
   get jsonForOnce(): Uint8Array {
     return (
       this.#json ??
@@ -55,17 +55,17 @@ export class EncodedObject {
     );
   }
 
-  /** The object as a protobuf message, without the envelope that says its kind. */
+  /** The protobuf message of the object, without the envelope that names its kind. */
   get message(): Uint8Array {
     return (this.#message ??= encodeProtobufMessage(this.object));
   }
 
-  /** The object as PartialObjectMetadata: most of its row in a Table. */
+  /** The object as PartialObjectMetadata, which is most of its row in a Table. */
   get metadataJson(): Uint8Array {
     return (this.#metadataJson ??= encodeUtf8(JSON.stringify(partialMetadata(this.object))));
   }
 
-  /** Forgets what was made of the stored bytes. */
+  /** Drops the cached forms. */
   shrink(): void {
     this.#object = undefined;
     this.#json = undefined;
@@ -73,18 +73,18 @@ export class EncodedObject {
     this.#metadataJson = undefined;
   }
 
-  /** Whether the store has these very bytes. */
+  /** Reports whether the stored value equals `value`. */
   isStoredAs(value: Uint8Array): boolean {
     return equalBytes(value, this.#value);
   }
 
-  /** The same state with a later revision: what a watch says of an object that is gone. */
+  /** Returns the same state with a later revision, for a DELETED event. */
   at(revision: number): EncodedObject {
     return new EncodedObject(this.#codec, this.key, this.#value, revision);
   }
 }
 
-/** Objects that follow each other in a list, encoded together. The first of them keeps it. */
+/** Consecutive list items, encoded together. The run is cached on its first object. */
 export interface ListRun {
   readonly objects: readonly EncodedObject[];
   readonly bytes: Uint8Array;

@@ -11,7 +11,7 @@ import type { ListHead, Serializer } from './serializer.ts';
 
 const contentType = 'application/json';
 
-/** Compact, a newline at the end. */
+/** Compact JSON with a trailing newline. */
 export const json: Serializer = {
   contentType,
   streamType: contentType,
@@ -23,7 +23,7 @@ export const json: Serializer = {
 
 const prettyLineWeight = 4;
 
-/** For people: lines, indented by two spaces, without a newline at the end. */
+/** JSON indented by two spaces, without a trailing newline. */
 export const prettyJson: Serializer = {
   contentType,
   streamType: contentType,
@@ -34,7 +34,7 @@ export const prettyJson: Serializer = {
   frame,
 };
 
-/** A list by way of its value, for media types that have no shorter way. */
+/** Encodes a list by decoding its compact JSON, for media types that have no faster method. */
 export function laidOutList(
   serializer: Serializer,
   head: ListHead,
@@ -48,7 +48,7 @@ export function laidOutList(
 const itemStart = encodeUtf8(',{');
 const listEnd = encodeUtf8(']}\n');
 
-/** Items of built-in kinds leave out what the list says for all. */
+/** Encodes a list. Items of built-in kinds omit `kind` and `apiVersion`. */
 function listPieces(head: ListHead, objects: readonly EncodedObject[]): readonly Uint8Array[] {
   const { kind, apiVersion, metadata } = head;
   const start = encodeUtf8(`${JSON.stringify({ kind, apiVersion, metadata }).slice(0, -1)},"items":[`);
@@ -58,13 +58,16 @@ function listPieces(head: ListHead, objects: readonly EncodedObject[]): readonly
     itemStart,
     object.jsonForOnce.subarray(skipped, -1),
   ]);
-  // There is no comma before the first.
+  // Drop the comma before the first item.
   return [start, ...items.map((item, index) => (index === 0 ? item.subarray(1) : item)), listEnd];
 }
 
 const rowEnd = encodeUtf8('}');
 
-/** `table`, which has no rows, with one for each object and its metadata in it. Cells tell ages, so they alone are written anew. */
+/**
+ * Encodes the empty `table` with one row per object, including its metadata. Only the cells are encoded each
+ * time, because they contain ages.
+ */
 export function tablePieces(
   table: JsonMap,
   objects: readonly EncodedObject[],
@@ -79,7 +82,7 @@ export function tablePieces(
   return pieces;
 }
 
-/** A document a line. */
+/** Encodes a watch event as one line. */
 function frame(type: string, encoded: Uint8Array): Uint8Array {
   const end = encoded.at(-1) === 10 ? encoded.length - 1 : encoded.length;
   return concatBytes([encodeUtf8(`{"type":"${type}","object":`), encoded.subarray(0, end), frameEnd]);

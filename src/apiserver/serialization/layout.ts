@@ -1,17 +1,17 @@
 import type { JsonMap } from '../../api/formats/json.ts';
 
 /**
- * Indented JSON and YAML are for people. Indents can make an answer hundreds of times as long, and YAML is slow to write: what is too
- * large for that goes out as compact JSON, which is both.
+ * The cost limit for indented JSON and YAML. Indentation can make a response hundreds of times longer, and
+ * YAML is slow to write. A larger response is sent as compact JSON, which is valid in both formats.
  */
 const weightMax = 32 * 1024 * 1024;
 
-/** Whether the compact JSON in these pieces may be read, to be laid out. */
+/** Reports whether the compact JSON in `pieces` is small enough to parse for reformatting. */
 export function isShortEnough(pieces: readonly Uint8Array[]): boolean {
   return pieces.reduce((sum, piece) => sum + piece.length, 0) <= weightMax;
 }
 
-/** `lineWeight`: how many characters could be written in the time that a line takes. */
+/** Reports whether a value is cheap enough to format. `lineWeight` is the cost of a line, in characters. */
 export function canLayOut(value: JsonMap, lineWeight: number): boolean {
   return weightOf(value, lineWeight) <= weightMax;
 }

@@ -2,16 +2,19 @@ import { concatBytes } from '../../base/bytes.ts';
 import type { EncodedObject } from './encoded-object.ts';
 import type { ListRun } from './encoded-object.ts';
 
-/** A run's bytes are written at once, and lost when one of its objects changes. It ends with the object that makes it so long. */
+/**
+ * A run is written in one piece and is invalidated when any of its objects changes. It ends with the object
+ * that reaches either limit.
+ */
 const runObjectsMax = 64;
 const runBytesMax = 256 * 1024;
 
-/** Where it keeps it: each encoding has runs of its own. */
+/** The field that caches the run. Each encoding has its own runs. */
 type RunPlace = 'jsonRun' | 'protobufRun';
 
 /**
- * The items of a list in as few pieces as there are runs. Of those that an earlier list has made, all are used again whose objects still
- * follow each other: then nothing is done for each object but to see that.
+ * Encodes the items of a list, one piece per run. A run from an earlier list is reused if its objects are
+ * still consecutive, which costs only one comparison per object.
  */
 export function itemsInRuns(
   objects: readonly EncodedObject[],
@@ -39,7 +42,9 @@ function followEachOther(run: ListRun, objects: readonly EncodedObject[], from: 
   return true;
 }
 
-/** It ends where the next one begins that is known, so that one change costs one run. */
+/**
+ * Encodes a new run. It ends where the next cached run starts, so that one change invalidates only one run.
+ */
 function makeRun(
   objects: readonly EncodedObject[],
   from: number,
