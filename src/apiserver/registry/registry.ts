@@ -334,7 +334,7 @@ export class Registry {
       if (outcome.type === 'contended') throw conflict(this.resource, name);
       if (outcome.type !== 'claimed') return outcome;
     }
-    throw internal('other objects took every value that was free');
+    throw internal('failed to allocate: concurrent writes claimed every value that was tried');
   }
 
   async #createOnce(
@@ -361,7 +361,7 @@ export class Registry {
         companions.over();
       }
     }
-    throw internal('other objects took every value that was free');
+    throw internal('failed to allocate: concurrent writes claimed every value that was tried');
   }
 
   async #allocate(

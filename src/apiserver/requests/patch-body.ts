@@ -71,7 +71,7 @@ export function patchOf(
   const patch = readPatch(request, kind, type);
   const complaints = mode === 'Ignore' ? [] : patch.complaints;
   return (current) => {
-    assert(current !== undefined, 'a patch starts from something');
+    assert(current !== undefined, 'a patch requires an existing object');
     const before = current as unknown as JsonMap;
     const result = patch.apply(before);
     const canonical = canonicalizeAs(normalizeManagedFieldsReset(result), type, before);

@@ -63,7 +63,7 @@ export function parseRequestInfo(method: string, pathAndQuery: string): RequestI
     rest = rest.slice(2);
   }
   const [resource, name] = rest;
-  assert(resource !== undefined, 'a resource path has a resource');
+  assert(resource !== undefined, 'a resource path must name a resource');
   // The rest of a proxy path belongs to the backend.
   const subresource = rest.length < 3 ? undefined : rest[2] === 'proxy' ? 'proxy' : rest.slice(2).join('/');
   const isHeadBehindProxy = method === 'HEAD' && subresource === 'proxy';

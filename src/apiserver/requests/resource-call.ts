@@ -103,7 +103,7 @@ export class ResourceCall {
   }
 
   get name(): string {
-    return must(this.info.name, 'the verb is of a named object');
+    return must(this.info.name, 'this verb requires an object name');
   }
 
   /** Whether the request is a server-side apply. */
