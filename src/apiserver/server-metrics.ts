@@ -9,7 +9,7 @@ import type { Clock } from '../platform/clock.ts';
 import type { AuditCounters } from './audit/audit.ts';
 import type { RequestInfo } from './requests/request-info.ts';
 
-/** In seconds, as Kubernetes has them. */
+/** Kubernetes' histogram buckets, in seconds. */
 const durationBounds = [
   0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 1.25, 1.5, 2, 3, 4, 5, 6, 8, 10, 15, 20, 30, 45, 60,
 ];
@@ -25,7 +25,7 @@ const requestLabels = [
 ];
 const storeLabels = ['group', 'operation', 'resource'];
 
-/** What /metrics says of one sort of request. */
+/** The metrics for one combination of request labels. */
 interface Series {
   readonly duration: Histogram;
   readonly byCode: Map<number, Counter>;
@@ -33,8 +33,8 @@ interface Series {
 }
 
 /**
- * GET /metrics, under Kubernetes' names. Labels have values of what is served only, so that no client can make the server
- * remember names of its own.
+ * Serves /metrics, with Kubernetes' metric names. Label values come only from served resources, so a client
+ * cannot create unbounded series.
  */
 export class ServerMetrics {
   readonly audit: AuditCounters;
@@ -108,7 +108,7 @@ export class ServerMetrics {
     return this.#metrics.text();
   }
 
-  /** A request has come; the returned function hears how it was answered. */
+  /** Records the start of a request. Call the returned function with the response's status code. */
   begin(info: RequestInfo): (code: number) => void {
     const kind = info.method === 'GET' || info.method === 'HEAD' ? 'readOnly' : 'mutating';
     const startedAt = this.#clock.monotonicMillis();
@@ -125,7 +125,7 @@ export class ServerMetrics {
     };
   }
 
-  /** The store as one resource uses it: how long it takes is seen. */
+  /** Wraps an etcd client to record the latency of one resource's requests. */
   measured(etcd: EtcdClient, { group, resource }: Resource): EtcdClient {
     const timed = async <T>(operation: string, answer: Promise<T>): Promise<T> => {
       const startedAt = this.#clock.monotonicMillis();
@@ -153,7 +153,7 @@ export class ServerMetrics {
     return series;
   }
 
-  /** In the order of `requestLabels`. */
+  /** Returns the label values in the order of `requestLabels`. */
   #labelsOf(info: RequestInfo): readonly string[] {
     const verb = verbLabels[info.isResource ? (info.verb ?? '') : info.method] ?? 'other';
     if (!info.isResource || !this.#served(info)) return ['apiserver', '', '', '', '', '', verb, ''];

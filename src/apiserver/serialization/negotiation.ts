@@ -8,45 +8,44 @@ import { protobuf } from './protobuf.ts';
 import type { Serializer } from './serializer.ts';
 import { yaml } from './yaml.ts';
 
-/** How the client wants objects shown: whole, as a Table for people, or their metadata alone. */
+/** How objects are presented: in full, as a Table, or as metadata only. */
 type Form = 'object' | 'table' | 'metadata';
 
 /** The result of content negotiation. */
 export interface Representation {
   readonly serializer: Serializer;
   readonly form: Form;
-  /** The version of a Table or of metadata. Default meta.k8s.io/v1. */
+  /** The API version of a Table or of partial metadata. Defaults to meta.k8s.io/v1. */
   readonly metaVersion?: MetaVersion;
 }
 
-/** What is asked for decides which forms there are. */
+/** The properties of an endpoint that determine which representations it offers. */
 export interface Endpoint {
   readonly shape: 'object' | 'list' | 'watch';
-  /** Of a custom resource: there is no protobuf of it. */
+  /** Custom resources cannot be encoded as protobuf. */
   readonly isCustom: boolean;
   /** False where the response is not an object with columns, such as a review or a token. Default true. */
   readonly hasTable?: boolean;
 }
 
-/** In the order in which the real server offers them. */
+/** In the order in which kube-apiserver offers them. */
 const serializers: readonly Serializer[] = [json, yaml, protobuf];
 
 interface Range {
-  /** `application/json`, or with stars. */
+  /** A media type such as `application/json`, possibly with wildcards. */
   readonly type: string;
   readonly parameters: ReadonlyMap<string, string>;
   readonly quality: number;
 }
 
-/**
- * The first range of the Accept header that can be served, best quality first. @throws ApiError NotAcceptable
- */
+/** Chooses the best range of the Accept header that can be served. Throws ApiError NotAcceptable. */
 export function negotiate(request: HttpRequest, query: URLSearchParams, endpoint: Endpoint): Representation {
   const { accept = '' } = request.headers;
   const { shape, isCustom, hasTable = true } = endpoint;
   const offered = isCustom ? serializers.filter((one) => one !== protobuf) : serializers;
   const ranges = rangesOf(accept);
-  // The real server has two gates, with two sentences: the first knows whole types only.
+  // kube-apiserver checks twice, with different messages. The first check understands only exact types and
+  // the full wildcard.
   const isKnown = ranges.some(
     ({ type }) => type === '*/*' || offered.some((one) => one.contentType === type),
   );
@@ -66,7 +65,7 @@ export function negotiate(request: HttpRequest, query: URLSearchParams, endpoint
       metaVersion: parameters.get('v') === 'v1beta1' ? 'meta.k8s.io/v1beta1' : 'meta.k8s.io/v1',
     };
   }
-  // All of them, even for custom resources, which have no protobuf.
+  // kube-apiserver lists all types here, even for custom resources, which have no protobuf.
   throw notAcceptable(serializers.map(({ contentType }) => contentType));
 }
 
@@ -108,7 +107,7 @@ export function negotiateMediaType(request: HttpRequest, offered: readonly strin
   throw noRepresentation(offered);
 }
 
-/** For what has one form only, refusals first of all: what was asked for if it can be had, else JSON. */
+/** Chooses the serializer for errors and other responses with only one form. Falls back to JSON. */
 export function negotiateOrJson(request: HttpRequest, query: URLSearchParams): Serializer {
   const wanted = rangesOf(request.headers['accept'] ?? '').find(
     ({ type, parameters }) =>
@@ -118,7 +117,7 @@ export function negotiateOrJson(request: HttpRequest, query: URLSearchParams): S
   return serializer === undefined || serializer === json ? jsonFor(request, query) : serializer;
 }
 
-/** The media type of a Content-Type header, without its parameters; '' when there is none. */
+/** Returns the media type of a Content-Type header without its parameters, or '' if there is none. */
 export function mediaTypeOf(contentType: string | undefined): string {
   return withoutParameters(contentType ?? '');
 }
@@ -127,7 +126,9 @@ const withoutParameters = memoized({ textsMax: 64, lengthMax: 256 }, (text) =>
   text.split(';', 1)[0]!.trim().toLowerCase(),
 );
 
-/** Few are remembered: anybody may send one, and each comma in it makes a range. */
+/**
+ * Parses an Accept header. The cache is small, because any client can send one and each comma adds a range.
+ */
 export const rangesOf = memoized({ textsMax: 64, lengthMax: 256 }, (accept): readonly Range[] => {
   if (accept.trim() === '') return [{ type: '*/*', parameters: new Map(), quality: 1 }];
   return accept
@@ -144,7 +145,7 @@ function matches(type: string, { contentType }: Pick<Serializer, 'contentType'>)
   return type === contentType || type === '*/*' || type === 'application/*';
 }
 
-/** undefined: a form that this endpoint does not have. */
+/** Returns undefined for a form that this endpoint does not offer. */
 function formOf(parameters: ReadonlyMap<string, string>, shape: Endpoint['shape']): Form | undefined {
   const as = parameters.get('as');
   if (as === undefined) return 'object';
@@ -162,10 +163,10 @@ function representationsOf(offered: readonly Serializer[], shape: Endpoint['shap
   return [...types, `${json.contentType};stream=watch`, protobuf.streamType!];
 }
 
-/** People read with these; programs do not (kube's isPrettyPrint). */
+/** User agents that get indented JSON by default (Kubernetes' isPrettyPrint). */
 const prettyAgents = ['curl', 'Wget', 'Mozilla/5.0'];
 
-/** JSON for a program, or for a person. */
+/** Chooses between compact and indented JSON. */
 export function jsonFor(request: HttpRequest, query: URLSearchParams): Serializer {
   return wantsPretty(request, query) ? prettyJson : json;
 }

@@ -11,23 +11,28 @@ import { json, tablePieces } from './json.ts';
 import type { Representation } from './negotiation.ts';
 import type { Serializer } from './serializer.ts';
 
-/** What one request's objects are shown as, in its media type: whole, as a Table, or as metadata alone. */
+/**
+ * Encodes the objects of one response in its media type and form: in full, as a Table, or as metadata only.
+ */
 export interface Presentation {
   readonly serializer: Serializer;
   object(object: EncodedObject): Uint8Array;
   value(object: ApiObject): Uint8Array;
-  /** Pieces of the body. */
+  /** Returns the pieces of a list body. */
   list(objects: readonly EncodedObject[], meta: Partial<ListMeta>): readonly Uint8Array[];
-  /** An event of a watch as a frame. */
+  /** Returns the frame of a watch event. */
   event(seen: SeenEvent): Uint8Array;
-  /** An event about nothing but a revision. */
+  /** Returns the frame of a bookmark event. */
   bookmark(object: ApiObject): Uint8Array;
 }
 
-/** What must be known of what is shown. */
+/** The properties of a kind that presentation needs. */
 type Kind = Tabular & Pick<Resource, 'isCustom' | 'listKind'>;
 
-/** @throws ApiError BadRequest for an unknown `includeObject` */
+/**
+ * Returns the presentation for a negotiated representation. Throws ApiError BadRequest for an invalid
+ * `includeObject`.
+ */
 export function presentationOf(
   { form, serializer, metaVersion = 'meta.k8s.io/v1' }: Representation,
   kind: Kind,
@@ -61,7 +66,7 @@ function wholeObjects(serializer: Serializer, kind: Kind): Presentation {
     value: (object) => serializer.encode(object as unknown as JsonMap),
     list: (objects, metadata) =>
       serializer.encodeList(
-        // Lists of custom resources always say how they go on.
+        // Lists of custom resources always have a `continue` field.
         { ...head, metadata: head.isCustom ? { continue: '', ...metadata } : metadata },
         objects,
       ),
@@ -95,7 +100,7 @@ function tables(
   shape: Pick<TableOptions, 'includeObject' | 'apiVersion'>,
   nowMillis: () => number,
 ): Presentation {
-  // The client of a watch keeps the columns of the first event.
+  // In a watch, only the first event carries the column definitions.
   let columnDefinitions = true;
   const tableOf = (
     objects: readonly ApiObject[],

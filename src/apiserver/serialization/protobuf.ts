@@ -11,7 +11,7 @@ import type { Serializer } from './serializer.ts';
 
 const contentType = 'application/vnd.kubernetes.protobuf';
 
-/** Kubernetes' envelope around the messages of built-in kinds. */
+/** Encodes built-in kinds as protobuf in Kubernetes' envelope. */
 export const protobuf: Serializer = {
   contentType,
   streamType: `${contentType};stream=watch`,
@@ -23,7 +23,7 @@ export const protobuf: Serializer = {
       itemsInRuns(objects, 'protobufRun', ({ message }) => protobufListItem(message)),
     ),
   frame(type, encoded) {
-    // The length in four bytes, then WatchEvent { 1: type, 2: RawExtension { 1: raw } }, bare.
+    // A four-byte length, then WatchEvent { 1: type, 2: RawExtension { 1: raw } } without an envelope.
     const writer = new ProtoWriter(encoded.length + 64);
     writer.literal(new Uint8Array(4));
     writer.elementString(1, type);

@@ -3,33 +3,31 @@ import type { ListMeta } from '../../api/types/meta.ts';
 import type { EncodedObject } from './encoded-object.ts';
 
 /**
- * serialization/: how answers are written. A media type is one file that implements Serializer and one line in
- * negotiation.ts; presentation.ts says what is shown of objects (all, a Table, metadata alone), in whichever media type.
- *
- * Boundary: bytes from values. What is answered, and to whom, is decided before.
+ * Encodes response values in one media type. Each media type is one file and one line in negotiation.ts.
+ * presentation.ts chooses what is encoded (full objects, a Table or metadata), whatever the media type.
  *
  * Invariants
- *   Z1  What many clients are told is encoded once (EncodedObject, CacheEvent).
- *   Z2  A refusal is written in the media type that was asked for, as far as that can be told.
+ *   Z1 Data that many clients receive is encoded once (EncodedObject, CacheEvent).
+ *   Z2 Errors are encoded in the requested media type whenever it can be determined.
  */
 export interface Serializer {
   readonly contentType: string;
-  /** The Content-Type of a watch; undefined where there is no way to tell one event from the next. */
+  /** The Content-Type of a watch. Undefined if the media type has no framing for events. */
   readonly streamType: string | undefined;
-  /** Any API value: its `kind` and `apiVersion` say which. */
+  /** Encodes any API value, according to its `kind` and `apiVersion`. */
   encode(value: JsonMap): Uint8Array;
   encodeObject(object: EncodedObject): Uint8Array;
-  /** Pieces of a list's body. */
+  /** Returns the pieces of a list body. */
   encodeList(head: ListHead, objects: readonly EncodedObject[]): readonly Uint8Array[];
-  /** An event of a watch around what `encode` or `encodeObject` made. */
+  /** Wraps the result of `encode` or `encodeObject` in a watch event. */
   frame(type: string, encoded: Uint8Array): Uint8Array;
 }
 
 export interface ListHead {
-  /** Of the list: `PodList`. */
+  /** The kind of the list, such as `PodList`. */
   readonly kind: string;
   readonly apiVersion: string;
   readonly metadata: Partial<ListMeta>;
-  /** Items of custom resources say their kind themselves. */
+  /** Items of custom resources include their own kind. */
   readonly isCustom?: boolean;
 }

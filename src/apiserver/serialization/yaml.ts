@@ -7,7 +7,10 @@ import { json, laidOutList } from './json.ts';
 import { canLayOut } from './layout.ts';
 import type { Serializer } from './serializer.ts';
 
-/** One document, keys in order, as Go writes it: for readers of YAML 1.1, to whom `y` is a boolean. What is there twice is written twice. */
+/**
+ * Matches Go's output: one document with sorted keys and no aliases, quoted for YAML 1.1 readers, which take
+ * `y` as a boolean.
+ */
 const options = {
   version: '1.1',
   sortMapEntries: true,
@@ -16,7 +19,7 @@ const options = {
   aliasDuplicateObjects: false,
 } as const;
 
-/** A line takes some ten microseconds. */
+/** A line takes about ten microseconds to write. */
 const lineWeight = 200;
 
 export const yaml: Serializer = {

@@ -3,8 +3,9 @@ import { mapOf } from '../../api/formats/json.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 
 /**
- * What kube-apiserver stores in a beta version although it serves v1, by group: definitions and API services always, the others in the
- * release in which a kind became stable. But for definitions the fields are those of v1.
+ * The beta versions in which kube-apiserver may store objects that it serves as v1, by group. It always does
+ * for CustomResourceDefinitions and APIServices, and otherwise in the release in which a kind became stable.
+ * Only definitions have different fields in the beta version.
  */
 const betas = {
   'admissionregistration.k8s.io': 'v1beta1',
@@ -27,7 +28,7 @@ export function stableVersionOf(apiVersion: string): string {
   return stableVersions.get(apiVersion) ?? apiVersion;
 }
 
-/** Any other object is returned as it is. */
+/** Converts an object stored in a beta version to v1. Any other object is returned unchanged. */
 export function inStableVersion(object: ApiObject): ApiObject {
   const apiVersion = stableVersions.get(object.apiVersion);
   if (apiVersion === undefined) return object;

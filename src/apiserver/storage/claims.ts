@@ -3,34 +3,43 @@ import type { ApiObject } from '../../api/types/meta.ts';
 
 export interface Claim {
   readonly key: Key;
-  /** JSON that tells what the key is for. */
+  /** The key's value, as JSON that describes its purpose. */
   readonly value: unknown;
 }
 
-/** Keys an object owns besides its own (a cluster IP): taken and freed in the transaction that writes it. */
+/**
+ * The other keys that an object owns, such as a cluster IP. They are claimed and freed in the transaction
+ * that writes the object.
+ */
 export interface Claims {
   readonly take?: readonly Claim[];
-  /** Written whoever had them. */
+  /** Keys to write unconditionally. */
   readonly set?: readonly Claim[];
   readonly free?: readonly Key[];
-  /** Other objects that change with this one, or it is not written. */
+  /** Updates of other objects that must commit together with this write. */
   readonly change?: readonly Change[];
 }
 
-/** A new state of an object, made of the one that had that revision. */
+/** The new value of an object, conditional on its still having `revision`. */
 export interface Change {
   readonly key: Key;
   readonly revision: number;
   readonly value: Uint8Array;
 }
 
-/** What a resource does beyond its strategy, where it takes the cluster and not only the object to know. */
+/**
+ * Behaviour of a resource that its strategy cannot provide, because it depends on cluster state and not only
+ * on the object.
+ */
 export interface RegistryHooks {
-  /** Completes a valid object with what must be unique in the cluster, and names the keys it owns. */
+  /**
+   * Fills in the values of a valid object that must be unique in the cluster, and returns the keys that it
+   * claims.
+   */
   allocate?(
     object: ApiObject,
     old: ApiObject | undefined,
   ): Promise<{ readonly object: ApiObject; readonly claims: Claims }>;
-  /** The keys a deleted object gives back. */
+  /** Returns the keys that a deleted object frees. */
   release?(object: ApiObject): Claims;
 }

@@ -3,16 +3,16 @@ import type { EtcdClient } from '../../etcd/client/client.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 
-/** How long superseded revisions are kept, at least; at most twice that. */
+/** Superseded revisions are retained for between one and two intervals. */
 const intervalMillisDefault = 300_000;
 
-/** The key over which the servers agree who compacts: the real server's own. */
+/** The key through which servers agree on who compacts. kube-apiserver uses the same key. */
 const compactRevisionKey = 'compact_rev_key';
 
 /**
- * Makes the store forget superseded revisions, or it would grow for ever. Every server tries once per
- * interval; the key's version lets one of them through, and what it compacts is what was current one
- * interval ago, so that pages and watches of that age still work (kube's etcd3 compactor).
+ * Compacts the store so that it does not grow without bound, like Kubernetes' etcd3 compactor. Every server
+ * tries once per interval, and a comparison of the key's version lets only one succeed. It compacts up to the
+ * revision that was current one interval ago, so continue tokens and watches of that age still work.
  */
 export class Compactor {
   readonly #platform: Platform;
@@ -27,7 +27,7 @@ export class Compactor {
     this.#etcd = etcd;
   }
 
-  /** Until `signal` aborts. Never rejects for what etcd does. */
+  /** Runs until `signal` aborts. Errors from etcd are logged. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#platform;
     while (await clock.sleep(this.#intervalMillis, signal)) {

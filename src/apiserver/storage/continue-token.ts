@@ -6,17 +6,19 @@ import { decodeBase64, encodeBase64Url } from '../../base/base64.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { byteStringOf, bytesOfByteString } from '../../base/protobuf.ts';
 
-/** Where the next page of a list starts: the real server's token, byte for byte. */
+/** The position of the next page of a list. Its encoding is identical to kube-apiserver's. */
 export interface ContinueToken {
-  /** The revision every page is read at; -1 = the newest, when the first one was compacted away. */
+  /**
+   * The revision at which every page is read, or -1 for the latest if the original revision was compacted.
+   */
   readonly revision: number;
-  /** The first key of the next page, without the list's own prefix: `/default/web\0`. */
+  /** The first key of the next page, without the list's prefix, such as `/default/web\0`. */
   readonly start: string;
 }
 
-/** Unpadded base64url of `{"v":"meta.k8s.io/v1","rv":N,"start":"/default/web\u0000"}`. */
+/** Returns the unpadded base64url of `{"v":"meta.k8s.io/v1","rv":N,"start":"/default/web\u0000"}`. */
 export function encodeContinueToken({ revision, start }: ContinueToken): string {
-  // A key has one unit for each byte, and so has this text.
+  // A key is a byte string, with one code unit per byte, and so is this JSON.
   return encodeBase64Url(bytesOfByteString(JSON.stringify({ v: 'meta.k8s.io/v1', rv: revision, start })));
 }
 
@@ -34,7 +36,7 @@ export function decodeContinueToken(text: string): Result<ContinueToken, string>
   if (typeof rv !== 'number' || !Number.isSafeInteger(rv) || rv === 0 || rv < -1) {
     return err('continue key is not valid: incorrect encoded start resourceVersion (version meta.k8s.io/v1)');
   }
-  // A start outside the list's own prefix would read other resources.
+  // A start outside the list's prefix could read other resources.
   if (typeof start !== 'string' || !start.startsWith('/') || start.includes('/../')) {
     return err('continue key is not valid: incorrect encoded start key');
   }

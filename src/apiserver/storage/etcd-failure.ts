@@ -8,7 +8,7 @@ import {
 import type { ApiError } from '../../api/meta/status.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 
-/** etcd's own limit on a request, which an object may reach before the body limit does. */
+/** etcd's request size limit, which an object can reach before the HTTP body limit. */
 const requestBytesMax = 1_572_864;
 
 export function isCompacted(error: EtcdError): boolean {
@@ -19,14 +19,17 @@ export function isFutureRevision(error: EtcdError): boolean {
   return error.code === 'out-of-range' && error.message.includes('future');
 }
 
-/** What is larger than that by half a MiB does not get as far as etcd: its gRPC refuses it. */
+/**
+ * Reports whether a write was too large. One that exceeds etcd's limit by half a MiB is rejected earlier, by
+ * gRPC.
+ */
 export function isTooLarge(error: unknown): boolean {
   return error instanceof EtcdError && /request is too large|message larger than max/.test(error.message);
 }
 
 /**
- * What a client hears when the store fails. A write that may have happened is a Timeout: its outcome is
- * unknown and must be read. A read that failed simply was not served.
+ * Converts a store failure to the client's error. A write whose outcome is unknown becomes a Timeout, and the
+ * client must read to find out what happened. A failed read is simply unavailable.
  */
 export function fromEtcdError(error: EtcdError, isWrite: boolean): ApiError {
   if (error.outcomeUnknown) {

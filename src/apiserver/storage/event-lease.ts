@@ -1,12 +1,12 @@
 import type { EtcdClient, LeaseId } from '../../etcd/client/client.ts';
 import type { Clock } from '../../platform/clock.ts';
 
-/** How long events are kept. */
+/** How long events are retained. */
 const eventTtlSecondsDefault = 3_600;
-/** One lease serves the events of this long: a lease per event would cost as much as the event. */
+/** Events share one lease for this long, because a lease per event would cost as much as the event. */
 const leaseReuseMillis = 60_000;
 
-/** The lease that new events are attached to; replaced now and then. */
+/** Provides the etcd lease that new events are attached to, and replaces it periodically. */
 export class EventLease {
   readonly #etcd: EtcdClient;
   readonly #clock: Clock;
@@ -35,7 +35,7 @@ export class EventLease {
       const { id } = await this.#etcd.leaseGrant(this.#ttlSeconds + leaseReuseMillis / 1000);
       return id;
     } catch (error) {
-      // The next event tries again.
+      // The next event retries the grant.
       this.#current = undefined;
       throw error;
     }

@@ -9,20 +9,22 @@ import type { RegistryHooks } from './claims.ts';
 import type { Claim } from './claims.ts';
 
 /**
- * Fencing. A leader may be replaced while a write of its is on the way, or waits in an API server that is paused: the Lease alone
- * keeps nobody from writing late. So whose turn it is stands in a key beside the lease, written by the same transaction, and the
- * transaction of a write that names its turn compares that key. A client that names none is asked nothing.
+ * A fencing token that a write is conditional on. A leader can be replaced while one of its writes is in
+ * flight or held in a paused API server, so a Lease alone does not prevent late writes.
+ *
+ * The current token is therefore stored in a key that is written in the same transaction as the Lease. The
+ * transaction of a write that carries a token compares that key. Writes without a token are not checked.
  */
 export interface Fence {
   readonly key: Key;
   readonly value: Uint8Array;
-  /** Of the lease. */
+  /** The name of the Lease. */
   readonly name: string;
 }
 
 const fencesPrefix = '/registry/leaseturns/';
 
-/** Of what a client said in the header `leaseTurnHeader`. @throws ApiError BadRequest */
+/** Parses the token that a client sent in `fencingTokenHeader`. Throws ApiError BadRequest. */
 export function fenceOf(turn: FencingToken): Fence {
   const [namespace, name, transitions, holder] = turn.split('/');
   if (!namespace || !name || !transitions || !holder) {
@@ -35,14 +37,19 @@ export function holds({ key, value }: Fence): Compare {
   return { key, target: 'value', result: 'equal', value };
 }
 
-/** After a transaction has failed. @throws ApiError Conflict when it is somebody else's turn */
+/**
+ * Throws ApiError Conflict if the stored token differs from the fence. Call it after a transaction has
+ * failed.
+ */
 export function checkTurn({ name, value }: Fence, found: KeyValue | undefined): void {
   if (found !== undefined && equalBytes(found.value, value)) return;
   const leases = { group: 'coordination.k8s.io', resource: 'leases' };
   throw conflict(leases, name, 'the write belongs to a turn of its leader that is over');
 }
 
-/** Elections count their transitions; the leases of nodes do not, and nobody writes in their name. */
+/**
+ * Maintains the fencing key of leader election Leases. Node Leases have no `leaseTransitions` and get no key.
+ */
 export const leaseHooks: RegistryHooks = {
   allocate: (object) => Promise.resolve({ object, claims: { set: turnsOf(object) } }),
   release: (object) => ({ free: turnsOf(object).map(({ key }) => key) }),
@@ -55,7 +62,7 @@ function turnsOf(object: ApiObject): readonly Claim[] {
   return [{ key: `${fencesPrefix}${namespace}/${name}`, value: fencingTokenOf(lease) }];
 }
 
-/** As claims are written. */
+/** Encodes a token in the same way as the value of a claim. */
 function encodeValue(turn: FencingToken): Uint8Array {
   return encodeUtf8(JSON.stringify(turn));
 }

@@ -4,12 +4,12 @@ import { deferred } from '../../base/deferred.ts';
 import type { EtcdClient, Key, KeyValue } from '../../etcd/client/client.ts';
 import type { Clock } from '../../platform/clock.ts';
 
-/** Operations that etcd takes in one transaction by default. */
+/** etcd's default limit on operations in one transaction. */
 const keysMax = 128;
 
-/** What a key was at the store's `revision`. */
+/** The state of a key at the store's `revision`. */
 export interface SeenKey {
-  /** Of its last change; 0 = there is no such key. */
+  /** The revision of its last change, or 0 if the key does not exist. */
   readonly modRevision: number;
   readonly revision: number;
 }
@@ -20,9 +20,9 @@ interface Question {
 }
 
 /**
- * Asks the store, linearizably, when keys were last changed, without reading what they hold: a cache that has that revision may then
- * answer for the store. Whoever asks at the same time, or while an answer is under way, shares one question, so that a flood of reads
- * costs the store no more than one reader.
+ * Reads the modification revisions of keys linearizably, without their values. A cache that has the same
+ * revision can then serve the read. Concurrent reads are batched into one request, so many readers cost the
+ * store no more than one.
  */
 export class RevisionReader {
   readonly #etcd: EtcdClient;
@@ -52,7 +52,7 @@ export class RevisionReader {
       try {
         await this.#ask(questions);
       } catch (error) {
-        // Also an unexpected exception: each waiting request contains it.
+        // This includes unexpected exceptions, which each waiting request contains.
         for (const { answer } of questions) answer.reject(error);
       }
     }

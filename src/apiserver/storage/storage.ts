@@ -12,16 +12,16 @@ import { EncodedObject } from '../serialization/encoded-object.ts';
 import type { ValueCodec } from './stored-value.ts';
 import type { Claims, Change } from './claims.ts';
 
-/** How often a read-modify-write is tried against concurrent writers before the client hears of it. */
+/** The number of attempts at a read-modify-write before the client gets a conflict. */
 export const updateAttemptsMax = 64;
 
-/** What a writer wants once it has seen the current state. */
+/** What a writer decides to do after seeing the current state. */
 export type Decision =
-  /** For a delete `object` is the last state, for the answer. */
+  /** For a delete, `object` is the final state to return to the client. */
   | { readonly type: 'write' | 'delete'; readonly object: ApiObject; readonly claims?: Claims }
   | { readonly type: 'keep' };
 
-/** A decision in the terms of the store. */
+/** A decision with its object encoded for the store. */
 type Wish =
   | {
       readonly type: 'write' | 'delete';
@@ -30,7 +30,7 @@ type Wish =
     }
   | { readonly type: 'unchanged'; readonly object: EncodedObject };
 
-/** How a read-modify-write ended well; `created` if there was nothing before. */
+/** The result of a successful read-modify-write. `created` is set if the object did not exist before. */
 export interface Settled {
   readonly type: 'written' | 'deleted' | 'unchanged';
   readonly object: EncodedObject;
@@ -39,17 +39,19 @@ export interface Settled {
 
 export type Outcome =
   | Settled
-  /** A key that the write claims belongs to another object, or what was to change with it is not as it was. */
+  /**
+   * A claimed key belongs to another object, or an object that was to change with this one has been modified.
+   */
   | { readonly type: 'claimed' }
   /** Other writers won `updateAttemptsMax` times in a row. */
   | { readonly type: 'contended' };
 
 export interface PageRequest {
-  /** 0 = all. */
+  /** 0 means no limit. */
   readonly limit: number;
-  /** 0 = the newest. */
+  /** 0 means the latest revision. */
   readonly revision: number;
-  /** Default: the first key. */
+  /** Defaults to the first key. */
   readonly start?: Key;
 }
 
@@ -60,26 +62,29 @@ export interface Page {
   /** The last key read, whether or not its object is in `objects`. */
   readonly lastKey: Key | undefined;
   readonly more: boolean;
-  /** Keys in the range after this page. */
+  /** The number of keys in the range after this page. */
   readonly remaining: number;
 }
 
-/** How something is written. */
 interface HowToWrite {
-  /** Writes nothing. */
+  /** Skips the write to the store. */
   readonly dryRun?: boolean;
-  /** Writes only while this stands. @throws ApiError Conflict when it does not */
+  /**
+   * Makes the write conditional on this fencing token. If the token is stale, the write fails with ApiError
+   * Conflict.
+   */
   readonly fence?: Fence | undefined;
 }
 
-/** What objects need of the store. */
+/** The part of the etcd client that object storage uses. */
 export type ObjectStore = Pick<EtcdClient, 'range' | 'txn' | 'watch'>;
 
 /**
- * storage/: the only part that speaks to etcd for objects: transactions, revisions, and what keeps the store small.
+ * Stores one resource's objects in etcd, with Kubernetes' layout: keys are
+ * `/registry/RESOURCE/[NAMESPACE/]NAME`, and values are encoded by stored-value.ts. Methods reject with
+ * EtcdError.
  *
- * One resource's objects in etcd, in Kubernetes' terms: keys `/registry/RESOURCE/[NAMESPACE/]NAME`, values as
- * stored-value.ts has them. Rejects with EtcdError.
+ * Only this directory reads and writes objects in etcd. It also handles revisions and compaction.
  */
 export class Storage {
   readonly #etcd: ObjectStore;
@@ -87,7 +92,7 @@ export class Storage {
   readonly #codec: ValueCodec;
   readonly #lease: (() => Promise<LeaseId>) | undefined;
 
-  /** `lease` gives the lease that a written key is attached to, for objects that expire. */
+  /** For objects that expire, `lease` returns the etcd lease to attach their keys to. */
   constructor(etcd: ObjectStore, storagePrefix: string, codec: ValueCodec, lease?: () => Promise<LeaseId>) {
     assert(!storagePrefix.endsWith('/'), 'a storage prefix has no slash at its end');
     this.#etcd = etcd;
@@ -96,7 +101,7 @@ export class Storage {
     this.#lease = lease;
   }
 
-  /** The prefix of all keys, or of one namespace's, without the slash at its end. */
+  /** Returns the prefix of all keys, or of one namespace's keys, without a trailing slash. */
   prefixOf(namespace: string | undefined): Key {
     return namespace === undefined ? this.#prefix : `${this.#prefix}/${byteString(namespace)}`;
   }
@@ -105,43 +110,43 @@ export class Storage {
     return `${this.prefixOf(namespace)}/${byteString(name)}`;
   }
 
-  /** What makes `object` of its state at `revision`, in another object's transaction. */
+  /** Returns a write of `object`, conditional on `revision`, for another object's transaction. */
   changeTo(object: ApiObject, revision: number): Change {
     const { namespace, name } = object.metadata;
     return { key: this.keyOf(namespace, name), revision, value: this.#codec.encode(object) };
   }
 
-  /** Whether both would be stored as the same value. */
+  /** Reports whether both objects would be stored as the same bytes. */
   isSame(a: ApiObject, b: ApiObject): boolean {
     return equalBytes(this.#codec.encode(a), this.#codec.encode(b));
   }
 
-  /** What a key holds. */
+  /** Wraps a stored value, which is decoded on first use. */
   decode({ key, value, modRevision }: KeyValue): EncodedObject {
     return new EncodedObject(this.#codec, key, value, modRevision);
   }
 
-  /** A linearizable read. `revision` is the store's at the time. */
+  /** Reads an object linearizably. `revision` is the store's revision at that time. */
   async get(key: Key): Promise<{ readonly object: EncodedObject | undefined; readonly revision: number }> {
     const { kvs, header } = await this.#etcd.range({ key });
     return { object: kvs[0] && this.decode(kvs[0]), revision: header.revision };
   }
 
-  /** The store's revision, linearizably; reads no objects. */
+  /** Reads the store's revision linearizably, without reading any object. */
   async currentRevision(): Promise<number> {
-    // One key that no object has: the header is what is asked for.
+    // Read a key that no object has, because only the response header is needed.
     const { header } = await this.#etcd.range({ key: `${this.#prefix}/` });
     return header.revision;
   }
 
-  /** Reads no objects; refused by etcd when `revision` is compacted or in the future. */
+  /** Rejects if `revision` is compacted or in the future. It reads no objects. */
   async checkRevision(revision: number): Promise<void> {
     await this.#etcd.range({ key: `${this.#prefix}/`, revision });
   }
 
   /**
-   * Objects in key order below `prefix` (see prefixOf). `revision` 0 reads the newest state; another one is
-   * refused by etcd when it is compacted or in the future.
+   * Lists the objects under `prefix` (see `prefixOf`) in key order. A `revision` of 0 reads the latest state.
+   * etcd rejects a revision that is compacted or in the future.
    */
   async list(prefix: Key, options: Partial<PageRequest> = {}): Promise<Page> {
     const { key, rangeEnd } = this.#rangeOf(prefix);
@@ -157,7 +162,10 @@ export class Storage {
     };
   }
 
-  /** Writes a new object; `exists` carries the one that has the key already. A dry run writes nothing. */
+  /**
+   * Writes a new object, unless it is a dry run. The result `exists` carries the object that already has the
+   * key.
+   */
   async create(
     key: Key,
     object: ApiObject,
@@ -186,14 +194,14 @@ export class Storage {
   }
 
   /**
-   * Reads, asks `decide`, and writes only if nobody wrote in between; else asks again with the newer state.
-   * What `decide` throws passes through. Writing back what is stored writes nothing, and so does `dryRun`,
-   * which answers with what would be written.
+   * Performs a read-modify-write: reads the object, calls `decide`, and writes only if the object is
+   * unchanged. Otherwise it calls `decide` again with the newer state. Exceptions from `decide` propagate. A
+   * no-op update writes nothing, and `dryRun` returns what would be written.
    *
-   * `known` is a state that may be old, from a cache. It saves a read: a write compares its revision, and whatever else is
-   * decided on it, a refusal too, is decided again if the present state is another.
+   * `known` is a possibly stale state from a cache, which saves a read. A write compares its revision. Any
+   * other outcome, including an error, is decided again if the current state differs.
    *
-   * A write whose outcome is unknown is never tried again: its EtcdError reaches the caller.
+   * A write whose outcome is unknown is never retried. Its EtcdError reaches the caller.
    */
   async modify(
     key: Key,
@@ -216,7 +224,7 @@ export class Storage {
       if (wish instanceof ApiError) throw wish;
       const created = current === undefined;
       if (wish.type === 'unchanged') {
-        // A deposed leader would take what its successor has written for its own.
+        // Check the fence even so, or a deposed leader would mistake its successor's write for its own.
         if (options.fence !== undefined)
           await this.#writeInTurn(options.fence, { compare: [], success: [], failure: [] });
         return { type: 'unchanged', object: wish.object, created };
@@ -245,7 +253,7 @@ export class Storage {
     return { type: 'contended' };
   }
 
-  /** A refusal is returned: it may hold only in an old state. */
+  /** Returns an ApiError instead of throwing it, because it may be the result of a stale state. */
   async #wishOf(
     decide: (current: ApiObject | undefined) => Decision | Promise<Decision>,
     current: EncodedObject | undefined,
@@ -329,7 +337,7 @@ function rangeOf(reply: ResponseOp | undefined): KeyValue | undefined {
   return reply.response.kvs[0];
 }
 
-/** A key of etcd holds bytes: names that are not ASCII become their UTF-8. */
+/** etcd keys are bytes, so names that are not ASCII are encoded as UTF-8. */
 function byteString(text: string): Key {
   // eslint-disable-next-line no-control-regex
   return /^[\x00-\x7f]*$/.test(text) ? text : byteStringOf(encodeUtf8(text));

@@ -10,17 +10,17 @@ import type { ApiObject, ObjectMeta } from '../../api/types/meta.ts';
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { hasStoredBeta, inStableVersion, stableVersionOf } from './beta-versions.ts';
 
-/** `--storage-media-type`: how values are written. Both are always read. */
+/** The encoding for writes (`--storage-media-type`). Both encodings can always be read. */
 export type StorageMediaType = 'application/json' | 'application/vnd.kubernetes.protobuf';
 
 /**
- * How one resource's objects are values in the store: JSON, or protobuf in Kubernetes' envelope, never with a
- * resourceVersion, which is always the key's revision.
+ * Encodes one resource's objects as store values: JSON, or protobuf in Kubernetes' envelope. A value never
+ * contains the resourceVersion, which is the key's revision.
  */
 export class ValueCodec {
   readonly #storedAs: Resource['storedAs'];
   readonly #strategy: Resource['strategy'] | undefined;
-  /** Whether stored JSON is what clients are shown. */
+  /** Whether stored JSON can be sent to clients without conversion. */
   readonly #isVerbatim: boolean;
   readonly #isCustom: boolean;
   readonly #isProtobuf: boolean;
@@ -30,7 +30,7 @@ export class ValueCodec {
     this.#strategy = strategy;
     this.#isVerbatim = storedAs === undefined && !hasStoredBeta(group);
     this.#isCustom = isCustom === true;
-    // Nothing says what fields of custom resources are in protobuf.
+    // Custom resources have no protobuf schema.
     this.#isProtobuf = mediaType !== 'application/json' && !this.#isCustom;
   }
 
@@ -38,14 +38,18 @@ export class ValueCodec {
     return this.write(object).value;
   }
 
-  /** The same, and what reading the value would give but for the resourceVersion, where that is known without reading it. */
+  /**
+   * Like `encode`, but also returns the object that decoding the value would give (without resourceVersion),
+   * if that is known without decoding.
+   */
   write(object: ApiObject): { readonly value: Uint8Array; readonly object?: ApiObject } {
     const stored = this.#storedAs?.toStored(object) ?? object;
     const bare = { ...stored, metadata: inOrder({ ...stored.metadata, resourceVersion: '' }) };
     const value = bare as unknown as JsonMap;
     if (this.#isProtobuf) return { value: encodeProtobuf(value, schemaTypeOfObject(stored)) };
     const text = storedJsonOf(value);
-    // The real server keeps protobuf. Few objects have such lists, and only those are looked through.
+    // Drop empty lists, as kube-apiserver's protobuf storage does. Few objects have any, so only those are
+    // traversed.
     if (!this.#isCustom && text.includes(':[]')) {
       const cleaned = withoutEmptyLists(value, schemaTypeOfObject(stored));
       return { value: encodeUtf8(storedJsonOf(cleaned)) };
@@ -53,12 +57,15 @@ export class ValueCodec {
     return { value: encodeUtf8(text), ...(this.#storedAs === undefined && { object: bare }) };
   }
 
-  /** The object at `revision`; 0 = it has none yet. @throws AssertionError for what no API server wrote */
+  /**
+   * Decodes the object at `revision`, which is 0 if it has not been written. Throws AssertionError for a
+   * value that no API server wrote.
+   */
   decode(value: Uint8Array, revision: number): ApiObject {
     const isProtobuf = startsWithMagic(value);
     const stored = isProtobuf ? decodeProtobufObject(value, stableVersionOf) : this.#parse(decodeUtf8(value));
     const object = this.#storedAs?.fromStored(stored) ?? stored;
-    // kube-apiserver fills in defaults as it reads, and counts on that when it writes.
+    // kube-apiserver applies defaults when it reads, and relies on that when it writes.
     return withResourceVersion(
       isProtobuf ? (this.#strategy?.applyDefaults(object) ?? object) : object,
       revision,
@@ -77,8 +84,8 @@ export class ValueCodec {
   }
 
   /**
-   * The JSON of the object at `revision` and a newline, made from the stored text without reading it; undefined when that
-   * cannot be done.
+   * Returns the object's JSON at `revision` with a trailing newline, by splicing the stored text without
+   * parsing it. Returns undefined if that is not possible.
    */
   textOf(value: Uint8Array, revision: number): Uint8Array | undefined {
     if (!this.#isVerbatim || startsWithMagic(value)) return undefined;
@@ -112,12 +119,15 @@ export function storedJsonOf(object: Partial<ApiObject>): string {
 const newline = 10;
 const newlineBytes = new Uint8Array([newline]);
 const uidStart = encodeUtf8('"uid":"');
-/** What stands before it is bounded by the lengths of names: a text without it here is no object of a server. */
+/** Only names of bounded length precede the UID, so a server always writes it within this many bytes. */
 const uidSearchMax = 2_048;
 const uidCharacters = 36;
 const quote = 34;
 
-/** Where `resourceVersion` stands in Kubernetes' order: after the uid. No value before it can hold a quote. */
+/**
+ * Returns the offset after the UID, where `resourceVersion` belongs in Kubernetes' field order. No earlier
+ * value can contain a quote.
+ */
 function afterUid(text: Uint8Array): number | undefined {
   const last = Math.min(text.length, uidSearchMax);
   for (let at = text.indexOf(quote); at >= 0 && at < last; at = text.indexOf(quote, at + 1)) {
@@ -133,7 +143,7 @@ function startsAt(text: Uint8Array, word: Uint8Array, at: number): boolean {
   return true;
 }
 
-/** `object` at that revision; 0 = none yet. */
+/** Returns `object` with `revision` as its resourceVersion, or with none if it is 0. */
 export function withResourceVersion(object: ApiObject, revision: number): ApiObject {
   const resourceVersion = revision === 0 ? '' : String(revision);
   return { ...object, metadata: inOrder({ ...object.metadata, resourceVersion }) };
@@ -157,8 +167,8 @@ const metadataOrder = [
 ] as const satisfies readonly (keyof ObjectMeta)[];
 
 /**
- * Metadata in the order in which Kubernetes writes it, without empty parts: equal objects are then equal
- * bytes, and writing one back is seen to change nothing.
+ * Puts metadata in Kubernetes' field order and drops empty fields. Equal objects then have equal bytes, which
+ * makes no-op updates detectable.
  */
 function inOrder(metadata: ObjectMeta): ObjectMeta {
   const ordered: Record<string, unknown> = {};

@@ -6,12 +6,12 @@ import { refuseOtherUid } from '../registry/object-version.ts';
 import { statusResponse } from '../requests/responses.ts';
 import type { SubresourceHandler } from './handler.ts';
 
-/** What refusals name: the subresource, not the pod. */
+/** Errors name the subresource, not the pod. */
 const refused = { group: '', resource: 'pods/binding' } as const;
 
 /**
- * POST pods/NAME/binding: gives the pod to a node, once. The answer to a race between schedulers: the
- * second one gets a Conflict, whoever it is.
+ * Handles POST pods/NAME/binding, which assigns a pod to a node once. If two schedulers race, the second gets
+ * a Conflict.
  */
 export const binding: SubresourceHandler = async (call, { group, version, kind }) => {
   const { info, name } = call;

@@ -17,13 +17,17 @@ import { statusResponse, valueResponse } from '../requests/responses.ts';
 import { ownWrites } from '../requests/write-options.ts';
 import type { SubresourceHandler } from './handler.ts';
 
-/** A budget notes so many pods that are on their way out at most; more wait for the disruption controller. */
+/**
+ * The maximum size of a budget's `disruptedPods`. Further evictions must wait for the disruption controller.
+ */
 const disruptedPodsMax = 2_000;
-/** A pod that changes all the time is tried so often. */
+/** The number of attempts if the pod keeps changing. */
 const attemptsMax = 10;
 const retrySeconds = 10;
 
-/** POST pods/NAME/eviction: deletes the pod, unless too few of its sort would be left (policy/v1 PodDisruptionBudget). */
+/**
+ * Handles POST pods/NAME/eviction, which deletes the pod unless that would violate its PodDisruptionBudget.
+ */
 export const eviction: SubresourceHandler = async (call, { group, version, kind }) => {
   const body = call.objectIn({ group, version, kind });
   if (body.metadata.name !== call.name) {
@@ -42,12 +46,12 @@ export const eviction: SubresourceHandler = async (call, { group, version, kind 
   }
 };
 
-/** Rejects with Conflict when the pod is not as it was when its budget was asked. */
+/** Rejects with Conflict if the pod changed after its budget was checked. */
 async function evict(call: ResourceCall, deletion: DeleteOptions): Promise<HttpResponse | undefined> {
   const { info, name, registry, parts } = call;
   const options = { ...call.writeOptions, dryRun: deletion.dryRun, isAdmitted: true } as const;
   const pod = (await registry.get(info.namespace, name)) as Pod;
-  // Before the budget is touched: each attempt would take from it.
+  // Check before updating the budget, because every attempt would consume a disruption.
   checkPreconditions(registry.resource, pod, deletion);
   const remove = async (isJudged: boolean): Promise<undefined> => {
     let { resourceVersion = isJudged ? pod.metadata.resourceVersion : undefined } = deletion;
@@ -85,7 +89,10 @@ const disruptionTarget = {
   message: 'Eviction API: evicting',
 } as const;
 
-/** Says in the pod's status that its end is not its fault (KEP-3329); nobody owns that. Resolves with its new resource version. */
+/**
+ * Adds the DisruptionTarget condition to the pod (KEP-3329), without a field manager. Returns the new
+ * resourceVersion.
+ */
 async function markAsTarget(call: ResourceCall, deletion: DeleteOptions): Promise<string> {
   const { info, name, registry, parts } = call;
   const now = formatTime(parts.platform.clock.wallMillis());
@@ -109,7 +116,7 @@ const tooManyBudgets = {
 } as const;
 
 async function budgetsOf(registry: Registry, pod: Pod): Promise<readonly ApiObject[]> {
-  // Consistently: a budget that was just made counts.
+  // Read consistently, so that a budget that was just created applies.
   await registry.waitUntilConsistent();
   const { objects } = registry.cache.snapshot(registry.keyPrefixOf(pod.metadata.namespace));
   return objects
@@ -120,7 +127,10 @@ async function budgetsOf(registry: Registry, pod: Pod): Promise<readonly ApiObje
     });
 }
 
-/** A pod that is not ready: if enough others are, or its budget says that such may always go. */
+/**
+ * Reports whether an unready pod may be evicted without using the budget: enough other pods are healthy, or
+ * the policy is AlwaysAllow.
+ */
 function isMissedByNobody(pod: Pod, budget: ApiObject): boolean {
   const { conditions = [] } = pod.status ?? {};
   if (conditions.some(({ type, status }) => type === 'Ready' && status === 'True')) return false;
@@ -131,7 +141,7 @@ function isMissedByNobody(pod: Pod, budget: ApiObject): boolean {
   return desired > 0 && Number(currentHealthy ?? 0) >= desired;
 }
 
-/** The budget with one disruption less, and the pod's name. @throws ApiError TooManyRequests */
+/** Records the pod's disruption in the budget. Throws ApiError TooManyRequests if the budget allows none. */
 function withDisruption(budget: ApiObject, podName: string, nowMillis: number): ApiObject {
   const { name, generation = 0 } = budget.metadata;
   const status = mapOf((budget as unknown as JsonMap)['status']);

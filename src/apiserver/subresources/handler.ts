@@ -3,9 +3,9 @@ import type { HttpResponse } from '../../platform/http.ts';
 import type { ResourceCall } from '../requests/resource-call.ts';
 
 /**
- * subresources/: what hangs below an object (`pods/log`). One file and one line here for each.
+ * Handles one subresource, such as `pods/log`. Each handler is one file and one line in subresources.ts.
  *
- * Boundary: a handler sees its call: the request, its object's registry, and how answers are written. The verb is one that the
- * subresource has.
+ * The call provides the request, the parent object's registry and the response helpers. The verb has already
+ * been checked against those that the subresource supports.
  */
 export type SubresourceHandler = (call: ResourceCall, subresource: Subresource) => Promise<HttpResponse>;

@@ -3,10 +3,13 @@ import { dictionary } from '../../base/dictionary.ts';
 import { byteStringOf } from '../../base/protobuf.ts';
 import type { HttpResponse } from '../../platform/http.ts';
 
-/** A page is held until it is whole. One that is longer, or that its links would make so much longer, passes as it is. */
+/**
+ * A page is buffered until it is complete. One that exceeds this size, or would grow by more than this, is
+ * passed through unchanged.
+ */
 const pageBytesMax = 1024 * 1024;
 
-/** The attributes that hold a link, and the elements in which they do. */
+/** The attributes that contain links, with the elements in which they do. */
 const elementsByAttribute = dictionary<readonly string[]>({
   action: ['form'],
   background: ['body'],
@@ -25,12 +28,14 @@ const elementsByAttribute = dictionary<readonly string[]>({
   usemap: ['img', 'input', 'object'],
 });
 
-/** What looks like a tag inside of these is text. */
+/** The content of these elements is raw text, even if it looks like tags. */
 const textElements = /^(?:iframe|noembed|noframes|noscript|script|style|textarea|title|xmp)$/;
 
 type Relink = (link: string) => string;
 
-/** A page of HTML with what `relink` makes of each of its links. All other bytes stay, whatever their encoding. */
+/**
+ * Rewrites the links of an HTML page with `relink`. All other bytes are preserved, whatever their encoding.
+ */
 export function relinkedPage(body: HttpResponse['body'], relink: Relink): HttpResponse['body'] {
   if (body instanceof Uint8Array) return relinked(body, relink);
   return {
@@ -39,7 +44,8 @@ export function relinkedPage(body: HttpResponse['body'], relink: Relink): HttpRe
       const pieces = relinkedPieces(source, relink);
       return {
         next: () => pieces.next(),
-        // Straight to the source: a generator would not hear that the client has left while it waits for more.
+        // Cancel the source directly, because a generator that is waiting for data would not see the client
+        // disconnect.
         return: async () => (await source.return?.()) ?? { done: true, value: undefined },
       };
     },
@@ -74,7 +80,10 @@ function relinked(page: Uint8Array, relink: Relink): Uint8Array {
   return new Uint8Array(result.length).map((_, at) => result.charCodeAt(at));
 }
 
-/** Each pattern takes whatever it has begun to read, closed or not: so no page is read twice. */
+/**
+ * Each pattern consumes what it has started to match, even if it is unterminated, so the scan takes linear
+ * time.
+ */
 function* linksIn(page: string): Iterable<readonly [at: number, link: string]> {
   const opening = /<!--[^]*?(?:-->|$)|<([a-z][^\s/>]*)/gi;
   const attribute = /[\s/]*([^\s/>][^\s/>=]*)(?:\s*=\s*(?:"([^"]*)"?|'([^']*)'?|([^\s>]*)))?/dy;

@@ -9,7 +9,9 @@ import type { SubresourceHandler } from './handler.ts';
 
 const base64Protocol = 'base64.binary.k8s.io';
 
-/** GET pods/NAME/log: the kubelet of the pod's node has the log; its answer is streamed through. @throws ApiError */
+/**
+ * Handles GET pods/NAME/log by streaming the log from the kubelet of the pod's node. Rejects with ApiError.
+ */
 export const log: SubresourceHandler = async (call) => {
   const { kubelets, registries } = call.parts;
   const { namespace, query } = call.info;

@@ -1,6 +1,6 @@
 import type { SubresourceHandler } from './handler.ts';
 
-/** Reads the object, and writes the part of it that the subresource is about. */
+/** Handles a subresource that reads the whole object and writes only one part of it. */
 export const part: SubresourceHandler = async (call, { name }) => {
   const { info, registry } = call;
   if (info.verb === 'get') return call.answer(await registry.read(info.namespace, call.name));

@@ -6,7 +6,7 @@ import type { Registries } from '../registry/registries.ts';
 
 const defaultContainerAnnotation = 'kubectl.kubernetes.io/default-container';
 
-/** The node that a pod is on. Rejects with ApiError BadRequest while it is on none. */
+/** Returns the pod's node. Rejects with ApiError BadRequest if the pod is not scheduled. */
 export async function nodeOfPod(registries: Registries, pod: Pod): Promise<Node> {
   const { nodeName } = pod.spec;
   if (nodeName === undefined || nodeName === '')
@@ -14,7 +14,7 @@ export async function nodeOfPod(registries: Registries, pod: Pod): Promise<Node>
   return (await registries.core('nodes').get(undefined, nodeName)) as Node;
 }
 
-/** The container that was asked for, or the one that is meant by nobody saying it. @throws ApiError BadRequest */
+/** Returns the requested container, or the pod's default container. Throws ApiError BadRequest. */
 export function containerOf(pod: Pod, asked: string): string {
   const names = pod.spec.containers.map(({ name }) => name);
   if (asked !== '') {

@@ -3,19 +3,19 @@ import type { Address } from '../../platform/network.ts';
 import { mediaTypeOf } from '../serialization/negotiation.ts';
 import { relinkedPage } from './html-links.ts';
 
-/** Where a server stands that knows nothing of the proxy before it. */
+/** The location of a backend that is unaware of the proxy in front of it. */
 export interface ProxiedPlace {
-  /** The path that leads to it: `/api/v1/namespaces/default/pods/web/proxy`. */
+  /** The proxy path of the backend, such as `/api/v1/namespaces/default/pods/web/proxy`. */
   readonly prefix: string;
   readonly address: Address;
-  /** What the client calls the API server. */
+  /** The Host header that the client sent to the API server. */
   readonly outerHost: string | undefined;
 }
 
-/** The answer with its `Location`, or else the links of its page, leading through the proxy again. */
+/** Rewrites a response's `Location`, or else the links of its HTML page, to go through the proxy. */
 export function withProxiedLinks(response: HttpResponse, place: ProxiedPlace): HttpResponse {
   const { headers, body } = response;
-  // The client wrote it, and it is put between the quotes of a page.
+  // Escape the prefix, because it comes from the client and is inserted into quoted HTML attributes.
   const prefix = place.prefix
     .replaceAll(/\/+/g, '/')
     .replaceAll(/["&'<>\\]/g, (sign) => `%${sign.charCodeAt(0).toString(16)}`);
@@ -26,7 +26,7 @@ export function withProxiedLinks(response: HttpResponse, place: ProxiedPlace): H
   return isPage ? { ...response, body: relinkedPage(body, relink) } : response;
 }
 
-/** Links to other hosts, and those relative to the page, are right as they are. */
+/** Relative links and links to other hosts are left unchanged. */
 function proxiedLink(link: string, { prefix, address, outerHost }: ProxiedPlace): string {
   const [origin = '', named] = /^(?:[a-z][-+.a-z\d]*:)?\/\/([^/?#]*)/i.exec(link) ?? [];
   const path = link.slice(origin.length);

@@ -19,18 +19,18 @@ interface Target {
   readonly tls: 'none' | 'foreign';
 }
 
-/** `nodes/proxy`, `pods/proxy` and `services/proxy`: HTTP, handed on to who is meant, and his answer back. */
+/** Handles `nodes/proxy`, `pods/proxy` and `services/proxy` by forwarding the HTTP request to the target. */
 export const proxy: SubresourceHandler = async (call, { kind }) => {
   const { request, info } = call;
   const rest = restOf(info);
   const query = request.path.slice(info.path.length);
   const isUpgrade = upgradeOf(request.headers) !== undefined;
-  // A kubelet's streams are shells.
+  // An upgraded connection to a kubelet can run commands.
   if (isUpgrade && info.resource === 'nodes') await requireCreate(call);
   await call.admit('CONNECT', { kind, apiVersion: 'v1', path: rest });
   const target = await targetOf(call);
   const { method, body } = request;
-  // A page's relative links are right only below the slash.
+  // Redirect to the trailing slash, so that the page's relative links resolve correctly.
   if (rest === '' && !isUpgrade && (method === 'GET' || method === 'HEAD'))
     return { status: 301, headers: { location: `${info.path}/${query}` }, body: emptyBytes };
   const forwarded = { 'x-forwarded-for': request.remoteHost, 'x-forwarded-uri': info.path };
@@ -57,7 +57,10 @@ export const proxy: SubresourceHandler = async (call, { kind }) => {
   }
 };
 
-/** What follows `proxy` in the path, as it was sent. Segments are counted: the namespace or the name may be `proxy`, too. */
+/**
+ * Returns the raw path after `proxy`. It counts segments, because the namespace or the name may also be
+ * `proxy`.
+ */
 function restOf({ path, namespace }: ResourceRequest): string {
   const segments = namespace === undefined ? 4 : 6;
   const rest = new RegExp(`^(?:/+[^/]+){${segments}}/+proxy(/.*)?$`).exec(path);
@@ -66,7 +69,7 @@ function restOf({ path, namespace }: ResourceRequest): string {
   return rest[1] ?? '';
 }
 
-/** `accept` takes the connection if it goes on in another protocol. */
+/** Sends the request to the target. After an upgrade, `accept` receives the connection. */
 function send(
   { parts }: ResourceCall,
   target: Target | Node,
@@ -75,14 +78,18 @@ function send(
 ): Promise<HttpResponse> {
   if ('metadata' in target) return parts.kubelets.request(target, request, accept && { accept });
   const { address, tls } = target;
-  // As kube-apiserver's proxy transport: nobody has a certificate for a pod's address. No credentials go that way.
+  // Skip verification as kube-apiserver does, because pods have no certificates for their IPs. No credentials
+  // are sent.
   const options = {
     tls: tls === 'foreign' ? { ca: '', serverName: address.host, isUnchecked: true } : tls,
   } as const;
   return parts.platform.network.http.request(address, request, options, accept);
 }
 
-/** Names may say how and where: `https:web:8443`, `web:http`. A node: its kubelet is meant. */
+/**
+ * Resolves a name that may include a scheme and a port, such as `https:web:8443` or `web:http`. A Node result
+ * means its kubelet.
+ */
 async function targetOf(call: ResourceCall): Promise<Target | Node> {
   const { namespace, resource } = call.info;
   const parts = call.name.split(':');
@@ -110,7 +117,7 @@ function firstPort(pod: Pod): number {
   return Number(mapOf(listOf(container?.['ports'])[0])['containerPort'] ?? 80);
 }
 
-/** One of the endpoints of a service that are ready, by chance. */
+/** Picks a random ready endpoint of the service. */
 async function endpointOf(call: ResourceCall, name: string, port: string): Promise<Address> {
   const { registries, platform } = call.parts;
   const slices = registries.of(registries.find('discovery.k8s.io', 'v1', 'endpointslices')!);

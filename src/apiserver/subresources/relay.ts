@@ -4,22 +4,22 @@ import { ChannelSocket } from '../../streaming/channel-socket.ts';
 import { SpdyConnection, type SpdyStream } from '../../streaming/spdy-connection.ts';
 import type { SpdyHeaders } from '../../streaming/spdy-headers.ts';
 
-/** A message that says of the channel in it: no more will come (v5). */
+/** A message on this channel closes the channel whose number it contains (protocol v5). */
 const closeChannel = 255;
 
-/** A channel of the client's, and the kubelet's stream behind it. */
+/** A client's WebSocket channel and the kubelet stream that it maps to. */
 export interface RelayedStream {
   readonly channel: number;
   readonly headers: SpdyHeaders;
-  /** Whether the kubelet sends on it. The relay lasts until all such have ended. */
+  /** Whether the kubelet writes to it. The relay ends when all outputs have ended. */
   readonly isOutput: boolean;
-  /** The client's first message on it. */
+  /** The first message to send to the client on the channel. */
   readonly greeting?: Uint8Array;
-  /** What the client gets of one write of the kubelet's. Default: the same. */
+  /** Converts each write of the kubelet for the client. If unset, data passes unchanged. */
   readonly convert?: (bytes: Uint8Array) => Uint8Array;
 }
 
-/** A client that has streams as channels of a WebSocket, and a kubelet that has them in SPDY. */
+/** Relays streams between a client's WebSocket channels and a kubelet's SPDY connection. */
 export class Relay {
   readonly #protocol: string;
   readonly #wanted: readonly RelayedStream[];
@@ -27,17 +27,17 @@ export class Relay {
   #kubelet: SpdyConnection | undefined;
   #client: ChannelSocket | undefined;
   #isKubeletGone = false;
-  /** Outputs that have not ended. */
+  /** The number of outputs that have not ended. */
   #open: number;
 
-  /** `protocol`: the client's. Streams are opened in the order of `wanted`. */
+  /** `protocol` is the client's subprotocol. Streams are opened in the order of `wanted`. */
   constructor(protocol: string, wanted: readonly RelayedStream[]) {
     this.#protocol = protocol;
     this.#wanted = wanted;
     this.#open = wanted.filter(({ isOutput }) => isOutput).length;
   }
 
-  /** Comes first, and waits for the client. */
+  /** Accepts the kubelet's connection. It is established first and paused until the client's is. */
   readonly kubelet = (stream: ByteStream): StreamEvents => {
     stream.pause();
     this.#kubelet = new SpdyConnection(stream, 'client', {

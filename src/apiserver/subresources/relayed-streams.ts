@@ -3,10 +3,10 @@ import { readJson } from '../../api/schema/json-reader.ts';
 import { decodeUtf8, emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
 import type { RelayedStream } from './relay.ts';
 
-/** By their numbers. */
+/** Indexed by channel number. */
 const commandChannels = ['stdin', 'stdout', 'stderr', 'error', 'resize'] as const;
 
-/** Of exec and attach. `asked`: the names of streams, and `tty`. */
+/** Returns the streams for exec and attach. `requested` lists stream names and possibly `tty`. */
 export function commandStreams(asked: readonly string[], protocol: string): readonly RelayedStream[] {
   const isTerminal = asked.includes('tty');
   const given = commandChannels.filter((name) => asked.includes(name) && !(isTerminal && name === 'stderr'));
@@ -14,19 +14,22 @@ export function commandStreams(asked: readonly string[], protocol: string): read
     channel: commandChannels.indexOf(name),
     headers: { streamtype: name },
     isOutput: name !== 'stdin' && name !== 'resize',
-    // Clients expect one message of each output, if only to know that it is there.
+    // Clients expect an initial message on each output, even an empty one.
     ...((name === 'stdout' || name === 'stderr') && { greeting: emptyBytes }),
     ...(name === 'error' && !protocol.startsWith('v') && { convert: sentenceOf }),
   }));
 }
 
-/** Before v4 a client is not told a Status but its message, and of success nothing. */
+/** Protocols before v4 send only the message of a Status, and nothing on success. */
 function sentenceOf(status: Uint8Array): Uint8Array {
   const read = readJson(decodeUtf8(status));
   return read.ok ? encodeUtf8(textOf(mapOf(read.value.value)['message'])) : status;
 }
 
-/** Of port-forward: one connection to each port, with a channel for its bytes and one for what went wrong. Both begin with the port. */
+/**
+ * Returns the streams for port-forward: a data channel and an error channel for each port. Both start with
+ * the port number.
+ */
 export function portStreams(ports: readonly number[]): readonly RelayedStream[] {
   return ports.flatMap((port, i) => {
     const stream = (streamtype: string, channel: number): RelayedStream => ({
