@@ -61,41 +61,45 @@ export class ServerMetrics {
     this.#clock = clock;
     this.#served = isServed;
     const metrics = this.#metrics;
-    this.#requests = metrics.counters('apiserver_request_total', 'Requests that were answered.', [
+    this.#requests = metrics.counters('apiserver_request_total', 'Number of completed requests.', [
       'code',
       ...requestLabels,
     ]);
     metrics.observed(
       'apiserver_request_duration_seconds',
-      'Time until an answer; watches not counted.',
+      'Response latency in seconds, excluding watches.',
       this.#durations,
     );
     metrics.labelled(
       'apiserver_current_inflight_requests',
-      'Requests that are being answered.',
+      'Number of requests in flight.',
       'gauge',
       ['request_kind'],
       () => Object.entries(this.#inflight).map(([kind, count]) => [[kind], count]),
     );
     this.audit = {
-      events: metrics.counter('apiserver_audit_event_total', 'Events that were written down or sent.'),
-      errors: metrics.counters('apiserver_audit_error_total', 'Events that did not get there.', ['plugin']),
+      events: metrics.counter('apiserver_audit_event_total', 'Number of audit events generated.'),
+      errors: metrics.counters(
+        'apiserver_audit_error_total',
+        'Number of audit events that a backend failed to deliver.',
+        ['plugin'],
+      ),
     };
     metrics.observed(
       'etcd_request_duration_seconds',
-      'Time that the store took to answer.',
+      'Latency of etcd requests in seconds.',
       this.#storeDurations,
     );
     metrics.labelled(
       'apiserver_resource_objects',
-      'Objects in the store.',
+      'Number of stored objects.',
       'gauge',
       ['group', 'resource'],
       () => Array.from(counts(), ([{ group, resource }, count]) => [[group, resource], count]),
     );
     metrics.labelled(
       'kubernetes_build_info',
-      'The version whose API this is.',
+      'The Kubernetes version whose API is served.',
       'gauge',
       ['git_version'],
       () => [[[version], 1]],

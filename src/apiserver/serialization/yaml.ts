@@ -30,6 +30,6 @@ export const yaml: Serializer = {
   encodeObject: (object) => yaml.encode(object.object as unknown as JsonMap),
   encodeList: (head, objects) => laidOutList(yaml, head, objects),
   frame() {
-    throw new AssertionError('YAML is not streamed');
+    throw new AssertionError('YAML does not support streaming');
   },
 };

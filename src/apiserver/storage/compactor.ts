@@ -35,7 +35,7 @@ export class Compactor {
         await this.#tryOnce();
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;
-        logger.warn('the store was not compacted', { error: error.message });
+        logger.warn('failed to compact etcd', { error: error.message });
       }
     }
   }

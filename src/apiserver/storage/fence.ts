@@ -28,7 +28,9 @@ const fencesPrefix = '/registry/leaseturns/';
 export function fenceOf(turn: FencingToken): Fence {
   const [namespace, name, transitions, holder] = turn.split('/');
   if (!namespace || !name || !transitions || !holder) {
-    throw badRequest(`no turn of a lease: ${JSON.stringify(turn)}; NAMESPACE/NAME/TRANSITIONS/HOLDER is one`);
+    throw badRequest(
+      `invalid fencing token ${JSON.stringify(turn)}: expected NAMESPACE/NAME/TRANSITIONS/HOLDER`,
+    );
   }
   return { key: `${fencesPrefix}${namespace}/${name}`, value: encodeValue(turn), name };
 }
@@ -44,7 +46,7 @@ export function holds({ key, value }: Fence): Compare {
 export function checkTurn({ name, value }: Fence, found: KeyValue | undefined): void {
   if (found !== undefined && equalBytes(found.value, value)) return;
   const leases = { group: 'coordination.k8s.io', resource: 'leases' };
-  throw conflict(leases, name, 'the write belongs to a turn of its leader that is over');
+  throw conflict(leases, name, 'the write belongs to a leadership term that has ended');
 }
 
 /**

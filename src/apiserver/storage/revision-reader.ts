@@ -73,7 +73,7 @@ export class RevisionReader {
     });
     for (const [index, { answer }] of questions.entries()) {
       const response = responses[index];
-      assert(response?.type === 'range', 'a question has its answer');
+      assert(response?.type === 'range', 'a txn must return one range response per key');
       answer.resolve(seen(response.response.kvs, header.revision));
     }
   }

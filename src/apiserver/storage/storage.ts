@@ -94,7 +94,7 @@ export class Storage {
 
   /** For objects that expire, `lease` returns the etcd lease to attach their keys to. */
   constructor(etcd: ObjectStore, storagePrefix: string, codec: ValueCodec, lease?: () => Promise<LeaseId>) {
-    assert(!storagePrefix.endsWith('/'), 'a storage prefix has no slash at its end');
+    assert(!storagePrefix.endsWith('/'), 'a storage prefix must not end with a slash');
     this.#etcd = etcd;
     this.#prefix = storagePrefix;
     this.#codec = codec;
@@ -151,7 +151,7 @@ export class Storage {
   async list(prefix: Key, options: Partial<PageRequest> = {}): Promise<Page> {
     const { key, rangeEnd } = this.#rangeOf(prefix);
     const { limit = 0, revision = 0, start = key } = options;
-    assert(start >= key, 'a page starts inside its list');
+    assert(start >= key, 'a page must start inside its list');
     const response = await this.#etcd.range({ key: start, rangeEnd, limit, revision });
     return {
       objects: response.kvs.map((kv) => this.decode(kv)),
@@ -266,10 +266,10 @@ export class Storage {
       throw error;
     }
     if (decision.type === 'keep') {
-      assert(current !== undefined, 'only what exists can be kept');
+      assert(current !== undefined, 'cannot keep an object that does not exist');
       return { type: 'unchanged', object: current };
     }
-    assert(current !== undefined || decision.type === 'write', 'only what exists can be deleted');
+    assert(current !== undefined || decision.type === 'write', 'cannot delete an object that does not exist');
     const written = this.#codec.write(decision.object);
     if (decision.type === 'write' && current?.isStoredAs(written.value) === true) {
       return { type: 'unchanged', object: current };
@@ -333,7 +333,7 @@ function rereadOf(response: TxnResponse): KeyValue | undefined {
 }
 
 function rangeOf(reply: ResponseOp | undefined): KeyValue | undefined {
-  assert(reply?.type === 'range', 'a failed txn answers with the current state');
+  assert(reply?.type === 'range', 'a failed txn must return the current state');
   return reply.response.kvs[0];
 }
 

@@ -65,7 +65,7 @@ function restOf({ path, namespace }: ResourceRequest): string {
   const segments = namespace === undefined ? 4 : 6;
   const rest = new RegExp(`^(?:/+[^/]+){${segments}}/+proxy(/.*)?$`).exec(path);
   if (rest === null)
-    throw badRequest('slashes and the word proxy must not be escaped in the path that leads to a proxy');
+    throw badRequest('invalid proxy path: the slashes and the segment "proxy" must not be percent-encoded');
   return rest[1] ?? '';
 }
 
@@ -144,6 +144,6 @@ async function endpointOf(call: ResourceCall, name: string, port: string): Promi
     });
   if (candidates.length === 0) throw serviceUnavailable(`no endpoints available for service "${name}"`);
   const chosen = candidates[platform.random.integer(candidates.length)];
-  if (chosen === undefined) throw internal('a choice among endpoints is one of them');
+  if (chosen === undefined) throw internal('endpoint index out of range');
   return chosen;
 }

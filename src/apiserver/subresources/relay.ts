@@ -52,7 +52,7 @@ export class Relay {
   };
 
   readonly client = (stream: ByteStream): StreamEvents => {
-    const kubelet = must(this.#kubelet, 'the kubelet was reached before the client was answered');
+    const kubelet = must(this.#kubelet, 'the kubelet must be connected before the client');
     const client = new ChannelSocket(stream, this.#protocol, {
       message: (channel, bytes) => {
         if (channel === closeChannel) this.#streams.get(bytes[0]!)?.end();
