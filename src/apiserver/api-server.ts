@@ -28,8 +28,8 @@ import { HealthHandler } from './health-handler.ts';
 import { KubeletClient } from './kubelets/kubelet-client.ts';
 import type { KubeletClientOptions } from './kubelets/kubelet-client.ts';
 import { countedAddresses, leasedAddresses } from './presence/endpoint-addresses.ts';
-import { keepPresence } from './presence/presence.ts';
-import type { PresenceOptions } from './presence/presence.ts';
+import { maintainRegistration } from './presence/presence.ts';
+import type { RegistrationOptions } from './presence/presence.ts';
 import { Registries } from './registry/registries.ts';
 import type { StorageOptions } from './registry/registries.ts';
 import { servedResources } from './registry/served-resources.ts';
@@ -69,7 +69,7 @@ export interface ApiServerOptions
     AuthorizationOptions,
     BootstrapOptions,
     HandlerChainOptions,
-    PresenceOptions,
+    RegistrationOptions,
     RouterOptions,
     ServedResourcesOptions,
     StorageOptions {
@@ -261,6 +261,6 @@ export class ApiServer {
           ? leasedAddresses(etcd)
           : countedAddresses(serviceEndpoints);
     const presence = { registries, advertise, serviceAddress, serviceNodePort, endpointAddresses };
-    this.#runInBackground('presence', (each) => keepPresence(this.#platform, presence, each));
+    this.#runInBackground('presence', (each) => maintainRegistration(this.#platform, presence, each));
   }
 }

@@ -1,8 +1,8 @@
 /** Thrown to abort an evaluation that needs a result which has not been fetched yet. */
-class Unanswered {
-  readonly answer: () => Promise<void>;
-  constructor(answer: () => Promise<void>) {
-    this.answer = answer;
+class MissingResult {
+  readonly fetch: () => Promise<void>;
+  constructor(fetch: () => Promise<void>) {
+    this.fetch = fetch;
   }
 }
 
@@ -11,24 +11,24 @@ class Unanswered {
  * aborted, the result is fetched, and the code runs again. The code must therefore have no side effects, and
  * should make few lookups.
  */
-export class Answers<Question, Answer> {
-  readonly #find: (question: Question) => Promise<Answer>;
-  readonly #known = new Map<string, Answer>();
+export class DeferredLookups<Query, Value> {
+  readonly #find: (query: Query) => Promise<Value>;
+  readonly #results = new Map<string, Value>();
 
   /** If `find` rejects, `settled` rejects with the same error. */
-  constructor(find: (question: Question) => Promise<Answer>) {
+  constructor(find: (query: Query) => Promise<Value>) {
     this.#find = find;
   }
 
   /**
    * Returns the result for a query. Queries with equal JSON share a result. Call it only within `settled`.
    */
-  readonly ask = (question: Question): Answer => {
-    const key = JSON.stringify(question);
-    if (!this.#known.has(key)) {
-      throw new Unanswered(async () => void this.#known.set(key, await this.#find(question)));
+  readonly lookUp = (query: Query): Value => {
+    const key = JSON.stringify(query);
+    if (!this.#results.has(key)) {
+      throw new MissingResult(async () => void this.#results.set(key, await this.#find(query)));
     }
-    return this.#known.get(key) as Answer;
+    return this.#results.get(key) as Value;
   };
 
   /** Runs `evaluate` until all of its lookups are resolved, and returns its result. */
@@ -37,8 +37,8 @@ export class Answers<Question, Answer> {
       try {
         return evaluate();
       } catch (error) {
-        if (!(error instanceof Unanswered)) throw error;
-        await error.answer();
+        if (!(error instanceof MissingResult)) throw error;
+        await error.fetch();
       }
     }
   }

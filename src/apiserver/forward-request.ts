@@ -9,10 +9,10 @@ type Headers = HttpRequest['headers'];
 export type Send = (headers: Headers, accept?: (stream: ByteStream) => StreamEvents) => Promise<HttpResponse>;
 
 /** Hop-by-hop headers, which must not be forwarded. */
-const hops =
+const hopByHopHeaders =
   /^(connection|content-length|host|keep-alive|proxy-connection|te|trailer|transfer-encoding|upgrade)$/;
 /** Headers that carry the user's credentials or claimed identity. */
-const identity = /^(authorization$|x-remote-|impersonate-)/;
+const identityHeaders = /^(authorization$|x-remote-|impersonate-)/;
 
 /** Returns the protocol that a request asks to upgrade to, if any. */
 export function upgradeOf(headers: Headers): string | undefined {
@@ -23,14 +23,14 @@ export function upgradeOf(headers: Headers): string | undefined {
  * Proxies a user's request with the `given` headers. After an upgrade, the two connections are joined.
  * Rejects with NetworkError.
  */
-export async function handOn(given: Headers, send: Send): Promise<HttpResponse> {
-  const headers = without(without(given, hops), identity);
+export async function forwardRequest(given: Headers, send: Send): Promise<HttpResponse> {
+  const headers = without(without(given, hopByHopHeaders), identityHeaders);
   const upgrade = upgradeOf(given);
   const tunnel = new Tunnel();
   const response = await (upgrade === undefined
     ? send(headers)
     : send({ ...headers, connection: 'Upgrade', upgrade }, tunnel.first));
-  if (response.status !== 101) return { ...response, headers: without(response.headers, hops) };
+  if (response.status !== 101) return { ...response, headers: without(response.headers, hopByHopHeaders) };
   if (upgrade === undefined)
     throw new NetworkError('EOTHER', 'the backend switched protocols without an upgrade request');
   return { ...response, upgrade: tunnel.second };

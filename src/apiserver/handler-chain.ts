@@ -51,10 +51,20 @@ const tooManyRequestsResponse = textResponse(429, 'Too many requests, please try
  * These subresources last as long as the client wants, so they bypass flow control. A watch holds its seat
  * only until it has started.
  */
-const endless: ReadonlySet<string> = new Set(['attach', 'exec', 'log', 'portforward', 'proxy']);
+const longRunningSubresources: ReadonlySet<string> = new Set([
+  'attach',
+  'exec',
+  'log',
+  'portforward',
+  'proxy',
+]);
 
-function holdsSeatForever(info: RequestInfo): boolean {
-  return info.isResource && info.subresource !== undefined && endless.has(info.subresource.split('/', 1)[0]!);
+function isLongRunning(info: RequestInfo): boolean {
+  return (
+    info.isResource &&
+    info.subresource !== undefined &&
+    longRunningSubresources.has(info.subresource.split('/', 1)[0]!)
+  );
 }
 
 /**
@@ -103,7 +113,7 @@ export class HandlerChain {
     try {
       response =
         file ??
-        (await this.#withTimeout(this.#answer(request, info, id, headers))) ??
+        (await this.#withTimeout(this.#runFilters(request, info, id, headers))) ??
         errorResponse(timeout(timeoutMessage, 1), negotiateOrJson(request, info.query));
     } catch (error) {
       // Catch it here too, so that the request is counted and no longer in flight.
@@ -116,7 +126,7 @@ export class HandlerChain {
     return this.#options.compress?.(request, whole) ?? whole;
   }
 
-  async #answer(
+  async #runFilters(
     given: HttpServerRequest,
     info: RequestInfo,
     id: string,
@@ -124,42 +134,43 @@ export class HandlerChain {
   ): Promise<HttpResponse> {
     let trail: AuditTrail | undefined;
     let admitted: Admitted | undefined;
-    let isKnown = false;
-    const marked = (response: HttpResponse): HttpResponse | Promise<HttpResponse> => {
+    let isAuthenticated = false;
+    const finish = (response: HttpResponse): HttpResponse | Promise<HttpResponse> => {
       Object.assign(headers, admitted?.headers);
       return trail?.responded(response) ?? response;
     };
     try {
       const request = withProtocolToken(given);
-      const asker = await this.#parts.authentication.authenticate(request);
-      isKnown = true;
-      const asked = attributesOf(asker, info);
-      trail = this.#parts.audit?.begin(request, asked, id);
+      const caller = await this.#parts.authentication.authenticate(request);
+      isAuthenticated = true;
+      const callerAttributes = attributesOf(caller, info);
+      trail = this.#parts.audit?.begin(request, callerAttributes, id);
       if (trail?.received !== undefined && !(await trail.received))
         throw internal('failed to store audit event');
-      const user = await this.#impersonation.userOf(request, asked);
-      if (user !== asker) trail?.impersonated(user);
-      const attributes = user === asker ? asked : attributesOf(user, info);
-      if (!holdsSeatForever(info)) admitted = await this.#parts.flowControl.admit(attributes);
-      if (admitted !== undefined && admitted.seat === undefined) return marked(tooManyRequestsResponse);
+      const user = await this.#impersonation.userOf(request, callerAttributes);
+      if (user !== caller) trail?.impersonated(user);
+      const attributes = user === caller ? callerAttributes : attributesOf(user, info);
+      if (!isLongRunning(info)) admitted = await this.#parts.flowControl.admit(attributes);
+      if (admitted !== undefined && admitted.seat === undefined) return finish(tooManyRequestsResponse);
       const verdict = await this.#parts.authorization.authorize(attributes);
       trail?.authorized(verdict);
       if (verdict.decision !== 'allow') throw forbiddenError(attributes, verdict.reason);
       // As in kube-apiserver, a client that may not make the request learns that first.
       if (request.isBodyTooLarge === true || request.body.length > requestBodyBytesMax)
         throw requestEntityTooLarge(requestBodyBytesMax);
-      const answer = this.#parts.router.route(request, info, user, (key, value) =>
+      const pending = this.#parts.router.route(request, info, user, (key, value) =>
         trail?.annotated(key, value),
       );
-      return marked(await answer);
+      return finish(await pending);
     } catch (error) {
       const serializer = negotiateOrJson(given, info.query);
-      if (!isKnown) trail = this.#parts.audit?.begin(given, attributesOf(userOf('', []), info), id, true);
-      if (error instanceof ApiError) return marked(errorResponse(error, serializer));
-      if (!(error instanceof EtcdError)) return marked(this.#internalError(given, error));
+      if (!isAuthenticated)
+        trail = this.#parts.audit?.begin(given, attributesOf(userOf('', []), info), id, true);
+      if (error instanceof ApiError) return finish(errorResponse(error, serializer));
+      if (!(error instanceof EtcdError)) return finish(this.#internalError(given, error));
       const { method, path } = info;
       this.#platform.logger.warn('etcd request failed', { method, path, error: error.message });
-      return marked(errorResponse(fromEtcdError(error, method !== 'GET' && method !== 'HEAD'), serializer));
+      return finish(errorResponse(fromEtcdError(error, method !== 'GET' && method !== 'HEAD'), serializer));
     } finally {
       const turn = admitted?.seat?.awaitTurn();
       if (turn !== undefined) await turn;
@@ -171,10 +182,10 @@ export class HandlerChain {
    * Resolves with undefined when the request timeout passes first. The timeout ends with the response head, so a
    * watch or a followed log lasts as long as the client wants.
    */
-  #withTimeout(answer: Promise<HttpResponse>): Promise<HttpResponse | undefined> {
+  #withTimeout(pending: Promise<HttpResponse>): Promise<HttpResponse | undefined> {
     return new Promise((resolve, reject) => {
       const timer = this.#platform.clock.setTimer(this.#requestTimeoutMillis, () => resolve(undefined));
-      answer.then(
+      pending.then(
         (response) => {
           timer.cancel();
           resolve(response);

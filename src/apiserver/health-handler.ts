@@ -41,9 +41,9 @@ export class HealthHandler {
   readonly #last = new Map<string, readonly [labels: readonly string[], value: number]>();
 
   constructor({ etcd, logger, startHooks, isSynced, isStopping }: HealthOptions) {
-    const check = (name: string, isWell: () => boolean, problem: string): Check => ({
+    const check = (name: string, isHealthy: () => boolean, problem: string): Check => ({
       name,
-      run: () => (isWell() ? undefined : problem),
+      run: () => (isHealthy() ? undefined : problem),
     });
     const always = [
       check('ping', () => true, ''),

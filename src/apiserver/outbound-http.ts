@@ -3,7 +3,7 @@ import type { HttpResponse } from '../platform/http.ts';
 import type { Address } from '../platform/network.ts';
 
 /** The default size limit for responses of other servers, which hold a decision or a patch of one object. */
-const answerBytesMax = 3 * 1024 * 1024;
+const responseBytesMax = 3 * 1024 * 1024;
 
 /** Splits an https URL into an address and a path. Returns undefined for any other URL. */
 export function httpsTarget(url: string): { readonly address: Address; readonly path: string } | undefined {
@@ -14,6 +14,9 @@ export function httpsTarget(url: string): { readonly address: Address; readonly 
 }
 
 /** Reads at most `bytesMax` of a response body as text. */
-export async function answerText(body: HttpResponse['body'], bytesMax = answerBytesMax): Promise<string> {
+export async function readResponseText(
+  body: HttpResponse['body'],
+  bytesMax = responseBytesMax,
+): Promise<string> {
   return decodeUtf8(await gatherBytes(body, bytesMax));
 }

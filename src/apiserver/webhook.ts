@@ -4,7 +4,7 @@ import { encodeUtf8 } from '../base/bytes.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { ForeignTls } from '../platform/http.ts';
 import type { Platform } from '../platform/platform.ts';
-import { answerText, httpsTarget } from './outbound-http.ts';
+import { readResponseText, httpsTarget } from './outbound-http.ts';
 
 /** Somebody else who judges reviews or hears of events, as a kubeconfig says where he is. */
 export interface Webhook {
@@ -53,7 +53,7 @@ export async function postToWebhook(
     { method: 'POST', path: target.path, headers, body: encodeUtf8(json) },
     { tls, timeoutMillis },
   );
-  const text = await answerText(response.body);
+  const text = await readResponseText(response.body);
   if (response.status < 200 || response.status >= 300) {
     throw new NetworkError('EOTHER', `${url} answered ${response.status}`);
   }

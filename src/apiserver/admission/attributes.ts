@@ -1,6 +1,6 @@
 import type { Resource } from '../../api/meta/resource.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
-import type { Companions } from '../registry/companion-writes.ts';
+import type { CompanionWrites } from '../registry/companion-writes.ts';
 import type { DeleteOptions } from '../requests/delete-options.ts';
 import type { WriteOptions } from '../requests/write-options.ts';
 
@@ -25,7 +25,7 @@ export interface AdmissionRequest extends WriteOptions {
   /** The options of a DELETE. */
   readonly deletion?: DeleteOptions;
   /** Collects changes to write in the same transaction as the object. Undefined if no object is written. */
-  readonly companions?: Companions | undefined;
+  readonly companions?: CompanionWrites | undefined;
 }
 
 export interface ObjectRequest extends AdmissionRequest {

@@ -42,7 +42,7 @@ export function resourceQuota({ objects, registries }: AdmissionContext): Admiss
       const isConcerned = (quota: ApiObject): boolean => isInScopes(specOf(quota), object, request.resource);
       const known = (await objects.list(quotas, namespace)).filter(isConcerned);
       if (known.length === 0) return;
-      companions?.whenOver(await locks.lock(namespace));
+      companions?.onFinish(await locks.lock(namespace));
       const registry = registries.core('resourcequotas');
       for (const { metadata } of known) {
         const quota = await objects.getFromStore(quotas, namespace, metadata.name);

@@ -15,8 +15,8 @@ import type { Platform } from '../../platform/platform.ts';
 import { CachedObjects } from '../admission/cached-objects.ts';
 import { userOf } from '../authentication/user.ts';
 import type { User } from '../authentication/user.ts';
-import { answerText } from '../outbound-http.ts';
-import { handOn } from '../forward-request.ts';
+import { readResponseText } from '../outbound-http.ts';
+import { forwardRequest } from '../forward-request.ts';
 import type { Registries } from '../registry/registries.ts';
 import { textResponse } from '../requests/responses.ts';
 
@@ -80,7 +80,7 @@ export class RemoteService {
     const url = `https://${address.value.host}:${address.value.port}${path}`;
     try {
       const response = await this.#get(address.value, path);
-      const text = await answerText(response.body);
+      const text = await readResponseText(response.body);
       if (response.status < 200 || response.status >= 300) {
         const cause = `bad status from ${url}: ${response.status}`;
         return unavailable('FailedDiscoveryCheck', `failing or missing response from ${url}: ${cause}`);
@@ -108,7 +108,7 @@ export class RemoteService {
       const headers = { ...(known !== undefined && { 'if-none-match': known }) };
       const response = await this.#get(address.value, schemas, headers);
       // Read error responses too, because the connection cannot be reused until the body is consumed.
-      const text = await answerText(response.body, schemasBytesMax);
+      const text = await readResponseText(response.body, schemasBytesMax);
       if (response.status === 304) return document;
       if (response.status !== 200) return undefined;
       const next = jsonIn(text);
@@ -132,7 +132,7 @@ export class RemoteService {
     const { http } = this.#platform.network;
     const options = { tls: this.#tls, ...(left !== undefined && { signal: left() }) };
     try {
-      const response = await handOn(request.headers, (kept, accept) => {
+      const response = await forwardRequest(request.headers, (kept, accept) => {
         const headers = { ...kept, ...identity.headers, host: this.#tls.serverName };
         const passed = { method, path, headers, repeated: identity.repeated, body };
         return http.request(address.value, passed, options, accept);

@@ -14,7 +14,7 @@ import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { CachedObjects } from '../admission/cached-objects.ts';
 import { targetOf } from '../admission/dynamic/webhook-call.ts';
-import { answerText } from '../outbound-http.ts';
+import { readResponseText } from '../outbound-http.ts';
 import { uuid } from '../registry/uuid.ts';
 
 /**
@@ -81,7 +81,7 @@ async function sendReview(
   const options = { tls: { ca, serverName }, timeoutMillis: timeoutSeconds * 1000 };
   try {
     const { status, body } = await platform.network.http.request(address, request, options);
-    const text = await answerText(body);
+    const text = await readResponseText(body);
     if (status === 200) return convertedIn(text, uid);
     const label = JSON.stringify(text.trim());
     return err(`an error on the server (${label}) has prevented the request from succeeding`);

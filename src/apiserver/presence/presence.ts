@@ -9,7 +9,7 @@ import type { EndpointAddresses } from './endpoint-addresses.ts';
 import { EndpointReconciler } from './endpoint-reconciler.ts';
 import { IdentityLease } from './identity-lease.ts';
 
-export interface PresenceOptions {
+export interface RegistrationOptions {
   /** Whether the server maintains its identity Lease and the `kubernetes` service. Defaults to true. */
   readonly announces?: boolean;
   /**
@@ -27,7 +27,7 @@ const intervalMillis = 10_000;
  * Periodically renews this server's identity Lease and reconciles the `kubernetes` service and its endpoints,
  * until `signal` aborts.
  */
-export async function keepPresence(
+export async function maintainRegistration(
   platform: Platform,
   options: {
     readonly registries: Registries;

@@ -6,17 +6,17 @@ import type { ApiObject } from '../../api/types/meta.ts';
  * Returns the resource with its validation errors passed through `adjust`, which applies a cluster-wide
  * setting.
  */
-export function judged(
+export function withAdjustedValidation(
   resource: Resource,
-  judge: (errors: readonly FieldError[], object: ApiObject) => readonly FieldError[],
+  adjust: (errors: readonly FieldError[], object: ApiObject) => readonly FieldError[],
 ): Resource {
   const { strategy } = resource;
   return {
     ...resource,
     strategy: {
       ...strategy,
-      validate: (object) => [...judge(strategy.validate(object), object)],
-      validateUpdate: (object, old) => [...judge(strategy.validateUpdate(object, old), object)],
+      validate: (object) => [...adjust(strategy.validate(object), object)],
+      validateUpdate: (object, old) => [...adjust(strategy.validateUpdate(object, old), object)],
     },
   };
 }

@@ -4,16 +4,16 @@ import type { Change } from '../storage/claims.ts';
  * The changes that admission plugins want committed atomically with an object. Each write attempt has its own
  * instance.
  */
-export class Companions {
+export class CompanionWrites {
   readonly changes: Change[] = [];
   readonly #waiting: (() => void)[] = [];
 
   /** Calls `then` when the attempt ends, whether or not it succeeds. */
-  whenOver(then: () => void): void {
+  onFinish(then: () => void): void {
     this.#waiting.push(then);
   }
 
-  over(): void {
+  finish(): void {
     for (const then of this.#waiting.splice(0)) then();
   }
 }

@@ -4,7 +4,7 @@ import type { InVersion, Versioned } from '../../api/managed/versions.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import { canonicalize } from '../../api/schema/canonical.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
-import { Answers } from '../deferred-lookups.ts';
+import { DeferredLookups } from '../deferred-lookups.ts';
 
 /** Finds served resources and converts objects between their versions. */
 export interface Kinds {
@@ -13,7 +13,7 @@ export interface Kinds {
   convert(object: ApiObject, from: Resource, to: Resource): Promise<ApiObject>;
 }
 
-interface Wish {
+interface ConversionRequest {
   readonly object: JsonMap;
   readonly from: string;
   readonly to: string;
@@ -23,12 +23,12 @@ interface Wish {
 export class Conversions {
   readonly #kinds: Kinds;
   readonly #resource: Resource;
-  readonly #made: Answers<Wish, JsonMap>;
+  readonly #lookups: DeferredLookups<ConversionRequest, JsonMap>;
 
   constructor(kinds: Kinds, resource: Resource) {
     this.#kinds = kinds;
     this.#resource = resource;
-    this.#made = new Answers(async ({ object, from, to }) => {
+    this.#lookups = new DeferredLookups(async ({ object, from, to }) => {
       const [seen, wanted] = [this.#find(from) ?? resource, this.#find(to) ?? resource];
       return inner(await kinds.convert(outer(object), seen, wanted));
     });
@@ -48,7 +48,7 @@ export class Conversions {
    * ApiError.
    */
   settled<T>(evaluate: () => T): Promise<T> {
-    return this.#made.settled(evaluate);
+    return this.#lookups.settled(evaluate);
   }
 
   #converted(
@@ -58,7 +58,7 @@ export class Conversions {
     apiVersion: string,
   ): JsonMap | undefined {
     const object = { ...given, apiVersion: version, kind: from.kind };
-    if (to.conversion !== undefined) return this.#made.ask({ object, from: version, to: apiVersion });
+    if (to.conversion !== undefined) return this.#lookups.lookUp({ object, from: version, to: apiVersion });
     // Without a webhook, versions differ only in name. Do not prune, because a field may exist only in
     // another version.
     if (to.isCustom === true) return { ...object, apiVersion };

@@ -39,20 +39,20 @@ export function decideDeletion(
       return { type: 'write', object: terminating(resource, current, options, nowMillis) };
     if (isBeingEmptied(current)) return { type: 'keep' };
   }
-  const { gracePeriodSeconds: asked } = options;
-  const hadSeconds = isMarked(current) ? (current.metadata.deletionGracePeriodSeconds ?? 0) : 0;
+  const { gracePeriodSeconds: requested } = options;
+  const previousSeconds = isMarked(current) ? (current.metadata.deletionGracePeriodSeconds ?? 0) : 0;
   // During a grace period, a DELETE has an effect only if it shortens the period.
-  if (hadSeconds > 0 && (asked ?? Infinity) >= hadSeconds) return { type: 'keep' };
+  if (previousSeconds > 0 && (requested ?? Infinity) >= previousSeconds) return { type: 'keep' };
   const cascading = withCascade(resource, current, options.propagationPolicy);
-  const wantedSeconds = resource.strategy.gracefulDeletion?.(current, asked) ?? 0;
+  const wantedSeconds = resource.strategy.gracefulDeletion?.(current, requested) ?? 0;
   const marked = isMarked(current)
-    ? shortened(cascading, asked ?? hadSeconds, nowMillis)
+    ? shortenGracePeriod(cascading, requested ?? previousSeconds, nowMillis)
     : mark(cascading, resource, Math.min(wantedSeconds, graceSecondsMax), nowMillis);
   // A grace period that becomes 0 is written before the object is removed, so that watchers receive the
   // deletionTimestamp in a MODIFIED event and again in the DELETED event.
   const losesGrace =
-    resource.strategy.gracefulDeletion !== undefined && (!isMarked(current) || hadSeconds > 0);
-  if (isDoomed(marked) && !losesGrace) return { type: 'delete', object: current };
+    resource.strategy.gracefulDeletion !== undefined && (!isMarked(current) || previousSeconds > 0);
+  if (isReadyForRemoval(marked) && !losesGrace) return { type: 'delete', object: current };
   return marked === current ? { type: 'keep' } : { type: 'write', object: marked };
 }
 
@@ -60,7 +60,7 @@ export function decideDeletion(
  * Reports whether the object can be removed: it is marked for deletion, and has no grace period and no
  * finalizers.
  */
-export function isDoomed(object: ApiObject): boolean {
+export function isReadyForRemoval(object: ApiObject): boolean {
   if (!isMarked(object)) return false;
   const { finalizers, deletionGracePeriodSeconds } = object.metadata;
   return (
@@ -100,11 +100,12 @@ function withCascade(
   const { dependents } = resource.strategy;
   if (dependents === 'none') return current;
   const { finalizers: before = [], ...metadata } = current.metadata;
-  const had = before.find(isCascadeFinalizer);
-  const asked = policy === undefined ? (had ?? (dependents === 'orphan' ? 'orphan' : '')) : cascades[policy];
-  if (asked === (had ?? '')) return current;
+  const previous = before.find(isCascadeFinalizer);
+  const requested =
+    policy === undefined ? (previous ?? (dependents === 'orphan' ? 'orphan' : '')) : cascades[policy];
+  if (requested === (previous ?? '')) return current;
   const others = before.filter((finalizer) => !isCascadeFinalizer(finalizer));
-  const finalizers = asked === '' ? others : [...others, asked];
+  const finalizers = requested === '' ? others : [...others, requested];
   return { ...current, metadata: { ...metadata, ...(finalizers.length > 0 && { finalizers }) } };
 }
 
@@ -136,15 +137,15 @@ function mark(before: ApiObject, resource: Resource, graceSeconds: number, nowMi
 }
 
 /** Applies a second DELETE, which can only shorten the grace period. */
-function shortened(current: ApiObject, graceSeconds: number, nowMillis: number): ApiObject {
-  const { deletionGracePeriodSeconds: had = 0 } = current.metadata;
-  if (graceSeconds >= had) return current;
+function shortenGracePeriod(current: ApiObject, graceSeconds: number, nowMillis: number): ApiObject {
+  const { deletionGracePeriodSeconds: previous = 0 } = current.metadata;
+  if (graceSeconds >= previous) return current;
   const deadlineMillis = must(
     parseTime(must(current.metadata.deletionTimestamp)),
     'deletionTimestamp must be a valid time',
   );
   // The period counts from the first request, but the deadline is never moved into the past.
-  const startMillis = deadlineMillis - had * 1000;
+  const startMillis = deadlineMillis - previous * 1000;
   const deadline = Math.max(startMillis + graceSeconds * 1000, Math.min(nowMillis, deadlineMillis));
   return {
     ...current,

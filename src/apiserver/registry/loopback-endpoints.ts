@@ -1,5 +1,5 @@
 import type { Resource } from '../../api/meta/resource.ts';
-import { judged } from './adjusted-validation.ts';
+import { withAdjustedValidation } from './adjusted-validation.ts';
 
 const endpointKinds: ReadonlySet<string> = new Set(['endpoints', 'endpointslices']);
 
@@ -10,7 +10,7 @@ const endpointKinds: ReadonlySet<string> = new Set(['endpoints', 'endpointslices
 export function withLoopbackEndpoints(resources: readonly Resource[]): readonly Resource[] {
   return resources.map((resource) =>
     endpointKinds.has(resource.resource)
-      ? judged(resource, (errors) =>
+      ? withAdjustedValidation(resource, (errors) =>
           errors.filter(({ detail }) => !detail.startsWith('may not be in the loopback range')),
         )
       : resource,

@@ -3,7 +3,7 @@ import { listOf, mapOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import { templatePlace } from '../../api/pods/template-path.ts';
 import type { Resource } from '../../api/meta/resource.ts';
-import { judged } from './adjusted-validation.ts';
+import { withAdjustedValidation } from './adjusted-validation.ts';
 
 const containerFields = ['initContainers', 'containers', 'ephemeralContainers'];
 
@@ -14,7 +14,7 @@ export function withoutPrivilegedPods(resources: readonly Resource[]): readonly 
     const place = isPods ? [] : templatePlace(resource);
     if (place === undefined) return resource;
     const path = [...place, 'spec'];
-    return judged(resource, (errors, object) => {
+    return withAdjustedValidation(resource, (errors, object) => {
       const spec = path.reduce((holder, field) => mapOf(holder[field]), object as unknown as JsonMap);
       return [...errors, ...privilegedIn(spec, path.join('.'))];
     });

@@ -14,7 +14,7 @@ export function objectVersionOf({ resourceVersion }: Partial<ObjectMeta>): strin
 }
 
 /** Throws ApiError Conflict if `next` has a UID and the stored object is missing or has a different one. */
-export function refuseOtherUid(
+export function checkUid(
   resource: Resource,
   next: Partial<ObjectMeta>,
   current: ApiObject | undefined,

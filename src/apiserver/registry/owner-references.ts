@@ -6,8 +6,8 @@ import type { ApiObject, NewObject, OwnerReference } from '../../api/types/meta.
  */
 export function withoutRepeatedOwners<T extends ApiObject | NewObject<ApiObject>>(
   object: T,
-  warn: (sentence: string) => void,
-  moment = '',
+  warn: (message: string) => void,
+  phase = '',
 ): T {
   const { ownerReferences = [] } = object.metadata;
   if (ownerReferences.length < 2) return object;
@@ -22,7 +22,7 @@ export function withoutRepeatedOwners<T extends ApiObject | NewObject<ApiObject>
   }
   if (repeated.length === 0) return object;
   warn(
-    `.metadata.ownerReferences contains duplicate entries${moment}; API server dedups owner references in 1.20+, and may reject such requests as early as 1.24; please fix your requests; duplicate UID(s) observed: [${repeated.join(' ')}]`,
+    `.metadata.ownerReferences contains duplicate entries${phase}; API server dedups owner references in 1.20+, and may reject such requests as early as 1.24; please fix your requests; duplicate UID(s) observed: [${repeated.join(' ')}]`,
   );
   return { ...object, metadata: { ...object.metadata, ownerReferences: owners } };
 }

@@ -12,7 +12,7 @@ import type { Platform } from '../../platform/platform.ts';
 import type { AdmissionChain, AdmissionRequest } from '../admission/attributes.ts';
 import { Conversions } from './conversions.ts';
 import type { Kinds } from './conversions.ts';
-import type { Companions } from './companion-writes.ts';
+import type { CompanionWrites } from './companion-writes.ts';
 import { checkListItems } from './list-items.ts';
 import { objectVersionOf } from './object-version.ts';
 import { uuid } from './uuid.ts';
@@ -29,7 +29,7 @@ export type UpdateScope = 'object' | 'status' | 'part' | 'raw';
 
 export interface UpdateOptions extends WriteOptions {
   /** If unset, plugins cannot add changes to the transaction. */
-  readonly companions?: Companions;
+  readonly companions?: CompanionWrites;
   readonly scope?: UpdateScope;
   /** The subresource as admission and managedFields see it. Empty for the object itself. */
   readonly subresource?: string;
@@ -46,10 +46,10 @@ export interface UpdateOptions extends WriteOptions {
 export interface View {
   of(object: ApiObject): ApiObject;
   /** Applies a changed view to `object`. */
-  into(object: ApiObject, shown: ApiObject): ApiObject;
+  into(object: ApiObject, view: ApiObject): ApiObject;
 }
 
-const itself: View = { of: (object) => object, into: (_object, shown) => shown };
+const identityView: View = { of: (object) => object, into: (_object, view) => view };
 
 /** The body of a subresource request that is not the parent object itself. */
 export interface SentObject {
@@ -88,22 +88,22 @@ export class Preparation {
   ): Promise<ApiObject> {
     const { strategy, isCustom } = this.#resource;
     if (isCustom !== true) checkListItems(body);
-    const given = await this.#withOwners(
+    const given = await this.#withManagedFields(
       undefined,
       strategy.applyDefaults(this.#asNew(body, name, namespace)),
       options,
     );
     const { name: givenName = '', generateName = '' } = body.metadata;
-    const shownName = givenName === '' ? generateName : givenName;
+    const displayName = givenName === '' ? generateName : givenName;
     const place = { operation: 'CREATE', subresource: '', namespace, name } as const;
     const mutated = await this.#admission.mutate(
-      this.#requestOf({ ...place, name: shownName || name }, options, given),
+      this.#requestOf({ ...place, name: displayName || name }, options, given),
     );
     const object = strategy.prepareForCreate(
       this.#admitted(mutated, given, options),
       this.#contextOf(options),
     );
-    this.#refuseInvalid(object, strategy.validate(object));
+    this.#throwIfInvalid(object, strategy.validate(object));
     await this.#admission.validate(this.#requestOf(place, options, object));
     return object;
   }
@@ -111,17 +111,17 @@ export class Preparation {
   /** Prepares the update of `current` to `next`. */
   async update(next: ApiObject, current: ApiObject, options: UpdateOptions): Promise<ApiObject> {
     this.#checkResourceVersion(next, current);
-    const { subresource = '', view = itself } = options;
+    const { subresource = '', view = identityView } = options;
     const { strategy, isCustom } = this.#resource;
     if (isCustom !== true) checkListItems(next, current);
     const { namespace, name } = current.metadata;
     const place = { operation: 'UPDATE', subresource, namespace, name } as const;
     const old = view.of(current);
     const defaulted = strategy.applyDefaults(
-      { ...next, metadata: keepSystemMetadata(next.metadata, current.metadata) },
+      { ...next, metadata: preserveSystemMetadata(next.metadata, current.metadata) },
       current,
     );
-    const given = await this.#withOwners(current, defaulted, options);
+    const given = await this.#withManagedFields(current, defaulted, options);
     if (options.isAdmitted === true) return this.#prepareUpdate(given, current, options);
     const mutated = view.into(
       given,
@@ -192,7 +192,7 @@ export class Preparation {
   }
 
   /** Returns `next` with updated managedFields. */
-  async #withOwners(
+  async #withManagedFields(
     current: ApiObject | undefined,
     next: ApiObject,
     options: UpdateOptions,
@@ -218,7 +218,7 @@ export class Preparation {
     if (scope === 'part') {
       assert(strategy.updatePart !== undefined, 'a kind with partial subresources must implement updatePart');
       const part = strategy.updatePart(subresource, object, current, this.#contextOf(options));
-      this.#refuseUpdate(part.object, current, part.problems);
+      this.#throwIfInvalidUpdate(part.object, current, part.problems);
       return part.object;
     }
     if (scope === 'status') {
@@ -227,11 +227,15 @@ export class Preparation {
         'a kind with a status must implement prepareForStatusUpdate',
       );
       const prepared = strategy.prepareForStatusUpdate(object, current, this.#contextOf(options));
-      this.#refuseUpdate(prepared, current, strategy.validateStatusUpdate?.(prepared, current, warn) ?? []);
+      this.#throwIfInvalidUpdate(
+        prepared,
+        current,
+        strategy.validateStatusUpdate?.(prepared, current, warn) ?? [],
+      );
       return prepared;
     }
     const prepared = strategy.prepareForUpdate(object, current);
-    this.#refuseUpdate(prepared, current, strategy.validateUpdate(prepared, current, warn));
+    this.#throwIfInvalidUpdate(prepared, current, strategy.validateUpdate(prepared, current, warn));
     return prepared;
   }
 
@@ -280,7 +284,7 @@ export class Preparation {
    * kube-apiserver validates metadata twice, in the registry and in the kind, so those causes are reported
    * twice.
    */
-  #refuseUpdate(object: ApiObject, current: ApiObject, errors: readonly FieldError[]): void {
+  #throwIfInvalidUpdate(object: ApiObject, current: ApiObject, errors: readonly FieldError[]): void {
     if (errors.length === 0) return;
     const { namespaced } = this.#resource;
     const common = validateObjectMetaUpdate(object as unknown as JsonMap, current as unknown as JsonMap, {
@@ -288,10 +292,10 @@ export class Preparation {
       namespaced,
       nameProblems: () => [],
     });
-    this.#refuseInvalid(object, [...common, ...errors]);
+    this.#throwIfInvalid(object, [...common, ...errors]);
   }
 
-  #refuseInvalid(object: ApiObject, errors: readonly FieldError[]): void {
+  #throwIfInvalid(object: ApiObject, errors: readonly FieldError[]): void {
     if (errors.length > 0)
       throw invalid(this.#resource, (object.metadata as Partial<ObjectMeta>).name ?? '', errors);
   }
@@ -300,7 +304,7 @@ export class Preparation {
 /**
  * Returns the metadata for an update, preserving the identity and deletion fields that clients cannot change.
  */
-function keepSystemMetadata(next: Partial<ObjectMeta>, current: ObjectMeta): ObjectMeta {
+function preserveSystemMetadata(next: Partial<ObjectMeta>, current: ObjectMeta): ObjectMeta {
   const { generation: _, ...rest } = next;
   const { name, namespace, uid, creationTimestamp, resourceVersion } = current;
   return {

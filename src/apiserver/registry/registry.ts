@@ -22,11 +22,11 @@ import type { Key } from '../../etcd/client/client.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { AdmissionChain } from '../admission/attributes.ts';
 import type { DeleteOptions } from '../requests/delete-options.ts';
-import { decideDeletion, isDoomed } from './deletion.ts';
+import { decideDeletion, isReadyForRemoval } from './deletion.ts';
 import type { EncodedObject } from '../serialization/encoded-object.ts';
 import { isTooLarge } from '../storage/etcd-failure.ts';
 import type { ListOptions } from '../requests/list-options.ts';
-import { Companions } from './companion-writes.ts';
+import { CompanionWrites } from './companion-writes.ts';
 import type { Kinds } from './conversions.ts';
 import { Lister } from './lister.ts';
 import type { ListResult } from './lister.ts';
@@ -165,10 +165,10 @@ export class Registry {
     options: UpdateOptions & { readonly mayCreate?: boolean },
   ): Promise<{ readonly object: EncodedObject; readonly created: boolean }> {
     const { scope = 'object', mayCreate = false } = options;
-    let companions = new Companions();
+    let companions = new CompanionWrites();
     const decide = async (current: ApiObject | undefined, owners: Owners): Promise<Decision> => {
-      companions.over();
-      companions = new Companions();
+      companions.finish();
+      companions = new CompanionWrites();
       const how = { ...options, owners, companions };
       if (current === undefined) {
         if (!mayCreate) throw notFound(this.resource, name);
@@ -178,7 +178,7 @@ export class Registry {
       }
       const prepared = await this.#preparation.update(await next(current), current, how);
       const object = this.#isUnchanged(prepared, current, owners) ? current : prepared;
-      if (isDoomed(object)) {
+      if (isReadyForRemoval(object)) {
         return { type: 'delete', object, claims: this.#hooks.release?.(current) ?? {} };
       }
       if (scope === 'object')
@@ -191,7 +191,7 @@ export class Registry {
       );
       return { object: outcome.object, created: outcome.created };
     } finally {
-      companions.over();
+      companions.finish();
     }
   }
 
@@ -225,7 +225,7 @@ export class Registry {
     };
     const { type, object } = await this.#modify(namespace, name, decide, options);
     const isGraceful = this.resource.strategy.gracefulDeletion !== undefined;
-    if (!isGraceful || type !== 'written' || !isDoomed(object.object))
+    if (!isGraceful || type !== 'written' || !isReadyForRemoval(object.object))
       return { object, removed: type === 'deleted' };
     return { object: options.dryRun ? object : await this.#removeMarked(object, options), removed: true };
   }
@@ -346,7 +346,7 @@ export class Registry {
   ): Promise<{ readonly type: 'created' | 'exists'; readonly object: EncodedObject }> {
     const { dryRun, fence } = options;
     for (let attempt = 0; attempt < claimAttemptsMax; attempt++) {
-      const companions = new Companions();
+      const companions = new CompanionWrites();
       try {
         const how = { ...options, owners, companions };
         const prepared = await this.#preparation.create(body, name, namespace, how);
@@ -358,7 +358,7 @@ export class Registry {
         const result = await this.#storage.create(key, object, { claims, dryRun, fence });
         if (result.type !== 'claimed') return result;
       } finally {
-        companions.over();
+        companions.finish();
       }
     }
     throw internal('failed to allocate: concurrent writes claimed every value that was tried');
@@ -367,7 +367,7 @@ export class Registry {
   async #allocate(
     object: ApiObject,
     old: ApiObject | undefined,
-    { changes }: Companions,
+    { changes }: CompanionWrites,
   ): Promise<{ readonly object: ApiObject; readonly claims: Claims }> {
     if (this.#hooks.allocate === undefined) return { object, claims: { change: changes } };
     const allocated = await this.#hooks.allocate(object, old);

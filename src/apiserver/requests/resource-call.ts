@@ -22,7 +22,7 @@ import type { DeleteOptions } from './delete-options.ts';
 import { deleteOptionsIn, deleteOptionsOf } from './delete-options.ts';
 import { fenceOf } from '../storage/fence.ts';
 import type { ListResult } from '../registry/lister.ts';
-import { refuseOtherUid } from '../registry/object-version.ts';
+import { checkUid } from '../registry/object-version.ts';
 import { withoutRepeatedOwners } from '../registry/owner-references.ts';
 import { patchOf } from './patch-body.ts';
 import type { SentObject, UpdateOptions } from '../registry/preparation.ts';
@@ -157,7 +157,7 @@ export class ResourceCall {
     if (this.info.verb !== 'patch') {
       const body = this.objectIn(kind, this.name);
       return (current) => {
-        refuseOtherUid(this.registry.resource, body.metadata, current);
+        checkUid(this.registry.resource, body.metadata, current);
         return body as ApiObject;
       };
     }

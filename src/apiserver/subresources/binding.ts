@@ -2,7 +2,7 @@ import { badRequest, conflict, success, unclassified } from '../../api/meta/erro
 import { formatTime } from '../../api/formats/time.ts';
 import type { Condition } from '../../api/types/meta.ts';
 import type { Binding, Pod } from '../../api/types/pod.ts';
-import { refuseOtherUid } from '../registry/object-version.ts';
+import { checkUid } from '../registry/object-version.ts';
 import { statusResponse } from '../requests/responses.ts';
 import type { SubresourceHandler } from './handler.ts';
 
@@ -34,7 +34,7 @@ export const binding: SubresourceHandler = async (call, { group, version, kind }
     name,
     (current) => {
       const pod = current as Pod;
-      refuseOtherUid(call.registry.resource, metadata, pod);
+      checkUid(call.registry.resource, metadata, pod);
       if (pod.metadata.deletionTimestamp !== undefined) {
         throw conflict(refused, name, `pod ${name} is being deleted, cannot be assigned to a host`);
       }

@@ -7,7 +7,7 @@ import { emptyBytes } from '../../base/bytes.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
-import { handOn, upgradeOf, type Send } from '../forward-request.ts';
+import { forwardRequest, upgradeOf, type Send } from '../forward-request.ts';
 import type { ResourceRequest } from '../requests/request-info.ts';
 import type { ResourceCall } from '../requests/resource-call.ts';
 import { withProxiedLinks } from './proxied-links.ts';
@@ -38,7 +38,7 @@ export const proxy: SubresourceHandler = async (call, { kind }) => {
   const { 'accept-encoding': _, ...plain } = request.headers;
   const wantsPage = request.headers['accept']?.includes('text/html') === true;
   try {
-    const response = await handOn(wantsPage ? plain : request.headers, (headers, accept) =>
+    const response = await forwardRequest(wantsPage ? plain : request.headers, (headers, accept) =>
       send(
         call,
         target,

@@ -4,7 +4,7 @@ import { emptyBytes } from '../../base/bytes.ts';
 import { inParallel } from '../../base/parallel.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { answerText } from '../outbound-http.ts';
+import { readResponseText } from '../outbound-http.ts';
 import type { KubeletClient } from '../kubelets/kubelet-client.ts';
 import { readKubeletMetrics } from './kubelet-metrics.ts';
 import { updateNodeSeries, windowMillisMax } from './usage.ts';
@@ -109,7 +109,7 @@ export class UsageMeter {
     try {
       const request = { method: 'GET', path, headers: {}, body: emptyBytes };
       const { body } = await this.#kubelets.requestExpecting(node, request, 200, { timeoutMillis });
-      const points = readKubeletMetrics(await answerText(body), clock.wallMillis());
+      const points = readKubeletMetrics(await readResponseText(body), clock.wallMillis());
       series = updateNodeSeries(this.#known.get(name)?.series, points);
     } catch (error) {
       if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;

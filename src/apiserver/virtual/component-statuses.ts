@@ -3,7 +3,7 @@ import { componentStatuses as served } from '../../api/kinds/componentstatuses.t
 import type { EtcdClient } from '../../etcd/client/client.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Http } from '../../platform/http.ts';
-import { answerText } from '../outbound-http.ts';
+import { readResponseText } from '../outbound-http.ts';
 import { leaderProblem } from '../health-handler.ts';
 import type { ReadOnlyResource } from './virtual-resource.ts';
 
@@ -51,7 +51,7 @@ async function healthOf(http: Http, port: number): Promise<Health> {
   try {
     const request = { method: 'GET', path, headers: {}, body: new Uint8Array(0) };
     const { status, body } = await http.request({ host, port }, request, { tls, timeoutMillis });
-    const text = await answerText(body);
+    const text = await readResponseText(body);
     const isHealthy = status >= 200 && status < 400;
     return isHealthy
       ? { status: 'True', message: text }

@@ -1,6 +1,6 @@
 import type { AccessAnswer, AccessQuestion, AskAccess } from '../../../api/cel/library/authorization.ts';
 import { fieldRequirementsOf } from '../../../api/meta/selector.ts';
-import { Answers } from '../../deferred-lookups.ts';
+import { DeferredLookups } from '../../deferred-lookups.ts';
 import type { User } from '../../authentication/user.ts';
 import { serviceAccountGroups, serviceAccountUser } from '../../authentication/well-known-users.ts';
 import type { Attributes, Authorizer } from '../../authorization/authorizer.ts';
@@ -8,19 +8,19 @@ import type { Attributes, Authorizer } from '../../authorization/authorizer.ts';
 /** Resolves the authorizer checks of CEL expressions. Each check has a high CEL cost, so there are few. */
 export class AccessChecks {
   readonly #user: User;
-  readonly #answers: Answers<AccessQuestion, AccessAnswer>;
+  readonly #answers: DeferredLookups<AccessQuestion, AccessAnswer>;
 
   /** `user` is the user who made the request. */
   constructor(authorizer: Authorizer, user: User) {
     this.#user = user;
-    this.#answers = new Answers(async (question) => {
+    this.#answers = new DeferredLookups(async (question) => {
       const { decision, reason } = await authorizer.authorize(this.#attributesOf(question));
       return { isAllowed: decision === 'allow', reason };
     });
   }
 
   get ask(): AskAccess {
-    return this.#answers.ask;
+    return this.#answers.lookUp;
   }
 
   /** Returns the result of `evaluate` once all of its checks are resolved. */

@@ -13,7 +13,7 @@ import { err, ok } from '../../../base/result.ts';
 import type { Result } from '../../../base/result.ts';
 import { NetworkError } from '../../../platform/errors.ts';
 import type { Address } from '../../../platform/network.ts';
-import { answerText, httpsTarget } from '../../outbound-http.ts';
+import { readResponseText, httpsTarget } from '../../outbound-http.ts';
 import { uuid } from '../../registry/uuid.ts';
 import type { AdmissionContext } from '../plugin.ts';
 import type { AdmissionRequest } from '../attributes.ts';
@@ -81,7 +81,7 @@ export async function callWebhook(
         signal: deadline.signal,
       },
     );
-    const text = await answerText(response.body);
+    const text = await readResponseText(response.body);
     if (response.status !== 200) {
       return err(
         `failed to call webhook: an error on the server (${JSON.stringify(text.trim())}) has prevented the request from succeeding`,

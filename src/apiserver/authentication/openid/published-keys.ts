@@ -2,7 +2,7 @@ import { listOf, mapOf, textOf } from '../../../api/formats/json.ts';
 import type { JsonMap } from '../../../api/formats/json.ts';
 import { NetworkError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import { answerText, httpsTarget } from '../../outbound-http.ts';
+import { readResponseText, httpsTarget } from '../../outbound-http.ts';
 import type { OpenIdIssuer } from './issuer.ts';
 
 /** Limits the rate of fetches, because anyone can trigger one with a token for an unknown key. */
@@ -77,7 +77,7 @@ export class PublishedKeys {
       },
       { tls: { ca: this.#issuer.ca, serverName: target.address.host } },
     );
-    const text = await answerText(response.body);
+    const text = await readResponseText(response.body);
     if (response.status !== 200)
       throw new NetworkError('EOTHER', `${url} returned status ${response.status}`);
     try {
