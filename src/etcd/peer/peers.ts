@@ -16,10 +16,12 @@ import {
   type Wire,
 } from './protocol.ts';
 
-/** More than this waiting in a link, and messages for it are dropped: Raft sends again what matters. */
+/**
+ * Messages are dropped while a link has more than this many bytes buffered. Raft retransmits what it needs.
+ */
 const bufferedBytesMax = 64 * 1024 * 1024;
 const reconnectMillis = 200;
-/** How long one who is refused has to read why. */
+/** How long a rejected link stays open, so that the peer can read the reason. */
 const refusedMillis = 1000;
 
 export interface PeersOptions {
@@ -27,35 +29,36 @@ export interface PeersOptions {
   readonly self: MemberId;
   readonly release: string;
   readonly listen: readonly Address[];
-  /** A member that may speak to this one, as of now. */
+  /** Returns the peer if it is currently allowed to connect. */
   readonly peer: (member: MemberId) => Peer | undefined;
   readonly isRemoved: (member: MemberId) => boolean;
   readonly receive: (from: MemberId, message: PeerMessage) => void;
-  /** A link on which a member brings a snapshot; the events of what follows the hello. */
+  /** Takes over a link that carries a snapshot. Returns the receiver of the messages after the hello. */
   readonly receiveSnapshot: (from: MemberId, link: Link) => LinkEvents;
   readonly answerMembers: () => unknown;
-  /** A message to this member was dropped. */
+  /** Called when a message to the member was dropped. */
   readonly unreachable: (member: MemberId) => void;
-  /** A link to a member has come to stand. */
+  /** Called when an outbound link has been established. */
   readonly reachable: () => void;
-  /** A member that is not known here wants a link. */
+  /** Called when an unknown member tries to connect. */
   readonly stranger: (member: MemberId) => void;
-  /** A member has said who it is, and which release. */
+  /** Called when a member has identified itself and its release on an inbound link. */
   readonly greeted: (member: MemberId) => void;
-  /** Another member says that this one was removed. */
+  /** Called when a peer reports that this member was removed. */
   readonly removed: (reason: string) => void;
 }
 
 /**
- * The links between members. Each member dials every other one and sends on the link it dialled; on the links
- * it accepted it only receives. So a link has one direction and one owner, and no two ever race.
+ * Manages the links between members (etcd's rafthttp). Each member dials every other one. It sends only on
+ * the links it dialled and receives only on those it accepted. Each link therefore has one direction and one
+ * owner, and simultaneous dials cannot conflict.
  */
 export class Peers {
   readonly meters = new AllPeerMetrics();
   readonly #platform: Platform;
   readonly #options: PeersOptions;
   readonly #dialled = new Map<MemberId, DialledPeer>();
-  /** The links that stand to this one, in the order in which they were accepted. */
+  /** The open inbound links, in the order in which they were accepted. */
   readonly #accepted = new Map<Link, { readonly memberId: MemberId; readonly release: string | undefined }>();
   #listeners: Listener[] = [];
   #stopped = false;
@@ -65,7 +68,7 @@ export class Peers {
     this.#options = options;
   }
 
-  /** @throws NetworkError when an address cannot be bound */
+  /** Listens on the peer addresses. @throws NetworkError if an address cannot be bound */
   async start(): Promise<void> {
     try {
       for (const address of this.#options.listen) {
@@ -79,7 +82,7 @@ export class Peers {
     }
   }
 
-  /** Dials these members and nobody else from now on. A member whose address changed is dialled anew. */
+  /** Connects to exactly these members from now on. Reconnects to a member whose address has changed. */
   setMembers(members: ReadonlyMap<MemberId, Peer>): void {
     if (this.#stopped) return;
     for (const [id, dialled] of this.#dialled) {
@@ -100,7 +103,9 @@ export class Peers {
     }
   }
 
-  /** What a member has said that it is, on the newest link from it that stands; undefined while there is none. */
+  /**
+   * Returns the release that a member reported on its newest open inbound link, or undefined if it has none.
+   */
   releaseOf(member: MemberId): string | undefined {
     let newest: string | undefined;
     for (const { memberId, release } of this.#accepted.values()) if (memberId === member) newest = release;
@@ -113,12 +118,14 @@ export class Peers {
     this.#options.unreachable(to);
   }
 
-  /** Whether a link to this member stands now. */
+  /** Reports whether the outbound link to the member is established. */
   isConnected(member: MemberId): boolean {
     return this.#dialled.get(member)?.connected ?? false;
   }
 
-  /** Since when a link to this member stands, on the monotonic clock; undefined while there is none. */
+  /**
+   * Returns when the outbound link was established, on the monotonic clock, or undefined if there is none.
+   */
   connectedSinceMillis(member: MemberId): number | undefined {
     return this.#dialled.get(member)?.sinceMillis;
   }
@@ -137,7 +144,7 @@ export class Peers {
       over = true;
       this.#platform.logger.warn('refused a link', { reason: refusal.reason });
       link.send(refusal);
-      // The asker closes when it has read why; one that does not is helped.
+      // The peer normally closes the link after reading the reason. The timer covers a peer that does not.
       this.#platform.clock.setTimer(refusedMillis, () => link.close());
     };
     return {
@@ -178,7 +185,7 @@ export class Peers {
   }
 
   #refusal(hello: Partial<Hello>, user: string | undefined): Refusal | undefined {
-    // A refusal repeats these, and not every object can be made a text.
+    // A rejection quotes these fields, and converting an arbitrary object to a string can throw.
     const isReadable = ![hello.protocol, hello.clusterId, hello.memberId].some(isObject);
     if (hello.type !== 'hello' || !isReadable) return refused('it does not say who it is');
     if (hello.protocol !== peerProtocol) {
@@ -204,7 +211,7 @@ export class Peers {
   }
 }
 
-/** A member that is dialled again and again until it is stopped. */
+/** The outbound link to one member. It reconnects until it is stopped. */
 class DialledPeer {
   readonly address: Address;
   readonly #platform: Platform;
@@ -240,7 +247,7 @@ class DialledPeer {
     return this.#sinceMillis;
   }
 
-  /** False when the message was dropped. */
+  /** Sends a message. Returns false if the message was dropped. */
   send(message: Wire): boolean {
     const link = this.#link;
     if (link === undefined || link.bufferedBytes() > bufferedBytesMax) return false;
@@ -249,7 +256,7 @@ class DialledPeer {
     return true;
   }
 
-  /** It has dialled this member, so it is back. */
+  /** Retries the connection immediately, because the peer has just dialled this member and so is up. */
   dialBack(): void {
     if (!this.connected) this.#wakeup.notify();
   }
@@ -279,7 +286,7 @@ class DialledPeer {
     }
   }
 
-  /** Resolves with the reason when the link has ended. */
+  /** Connects, and resolves with the reason once the link has closed. */
   async #dial(): Promise<string> {
     const { clock, network } = this.#platform;
     let ended: (reason: string) => void = () => {};

@@ -6,19 +6,19 @@ import type { MemberId } from '../../raft/types.ts';
 import type { ClusterMember } from '../membership/membership.ts';
 import type { PackedMessage } from './codec.ts';
 
-/** What members say to each other once they know each other. */
+/** The messages that members exchange after the handshake. */
 export type PeerMessage =
   | { readonly type: 'raft'; readonly message: Message }
-  /** A follower passes to the leader, who alone keeps lease time, what its clients ask of a lease. */
+  /** A follower forwards a lease renewal or TTL query to the leader, which alone tracks expiry. */
   | {
       readonly type: 'lease-ask';
       readonly requestId: string;
       readonly ask: 'renew' | 'remaining';
       readonly leaseId: bigint;
     }
-  /** `seconds`: the new time to live, or what remains of it; -1: no such lease. */
+  /** `seconds` is the new or remaining TTL. For a TTL query, -1 means that there is no such lease. */
   | { readonly type: 'lease-answer'; readonly requestId: string; readonly seconds: number }
-  /** What others hash at the same revision, for the corruption check. */
+  /** Requests a peer's hash at a revision, for the corruption check. */
   | { readonly type: 'hash-ask'; readonly requestId: string; readonly revision: number }
   | {
       readonly type: 'hash-answer';
@@ -37,40 +37,49 @@ export type Wire =
   | Exclude<PeerMessage, { type: 'raft' }>
   | { readonly type: 'raft'; readonly packed: PackedMessage };
 
-/** The first message on a link. `purpose` is what the rest of it is for. */
+/** The first message on a link. `purpose` determines what follows. */
 export interface Hello {
   readonly type: 'hello';
   readonly protocol: string;
   readonly clusterId: string;
   readonly memberId: MemberId;
-  /** Which release it is: all together decide the version of the cluster. The first ones did not say it. */
+  /**
+   * The sender's release, from which the leader derives the cluster version. The earliest builds did not send
+   * it.
+   */
   readonly release?: string;
   readonly purpose: 'messages' | 'snapshot';
 }
 
-/** Why a link is not wanted; the last message on it. `removed`: this member was removed from the cluster for good. */
+/**
+ * The last message on a rejected link. `removed` means that its recipient was permanently removed from the
+ * cluster.
+ */
 export interface Refusal {
   readonly type: 'refused';
   readonly removed: boolean;
   readonly reason: string;
 }
 
-/** One who does not know the cluster yet asks who is in it (etcd's GET /members on a peer URL). */
+/** Requests the membership without a handshake (etcd's GET /members on a peer URL). */
 export interface MembersQuestion {
   readonly type: 'members';
   readonly protocol: string;
 }
 
-/** Both versions are in the name, so that a newer member can still speak to an older one, or be refused with a reason. */
+/**
+ * The protocol name includes its version, so that a member can adapt to another version or reject it with a
+ * reason.
+ */
 export const peerProtocol = 'drydock-peer/2';
 
 export interface Peer {
   readonly address: Address;
-  /** Whom its certificate must name; absent: nobody is asked. */
+  /** The user that the peer's certificate must name. If undefined, the peer is not authenticated. */
   readonly user: string | undefined;
 }
 
-/** What a member tells one who does not know the cluster yet. */
+/** The response to a MembersRequest. */
 export interface ClusterIntroduction {
   readonly type: 'cluster';
   readonly clusterId: string;
@@ -78,16 +87,16 @@ export interface ClusterIntroduction {
 }
 
 /**
- * A snapshot on its way from the leader to a member whose log is too far behind: the whole backend, on a link of its own, so
- * that neither heartbeats nor entries wait behind it.
+ * The parts of a snapshot that the leader sends to a member whose log is too far behind. A snapshot is the
+ * whole backend. It has a link of its own, so that heartbeats and entries do not queue behind it.
  */
 export type TransferMessage =
   | { readonly type: 'begin'; readonly message: MsgSnap }
   | {
       readonly type: 'records';
-      /** main, sub, record; again and again, ascending. */
+      /** A flat list of (main, sub, record) triples, in ascending order. */
       readonly records: readonly (number | Uint8Array)[];
     }
   | { readonly type: 'values'; readonly values: readonly (readonly [string, Uint8Array])[] }
-  /** `crc` is over all records in order. */
+  /** `crc` is the CRC-32C of all records in order. */
   | { readonly type: 'end'; readonly count: number; readonly crc: number };

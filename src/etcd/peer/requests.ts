@@ -7,17 +7,17 @@ import type { HashResponse } from '../member/corruption-check.ts';
 import { EtcdError, timeoutError, tooManyRequestsError } from '../errors.ts';
 import type { PeerMessage } from './protocol.ts';
 
-/** What members say to each other besides Raft's own messages. */
+/** The peer messages other than Raft's: requests and their responses. */
 export type Conversation = Exclude<PeerMessage, { readonly type: 'raft' }>;
 
 export interface PeerQuestionsOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly timeoutMillis: number;
-  /** Begins the ids of this life's questions; no other life has used it. */
+  /** A prefix for request IDs that is unique to this incarnation. */
   readonly idPrefix: string;
   readonly send: (to: MemberId, message: Conversation) => void;
-  /** What this member answers when it is asked. All reject with an EtcdError when it cannot. */
+  /** Serves the requests of other members. Each handler rejects with an EtcdError on failure. */
   readonly answers: {
     readonly lease: (id: LeaseId, ask: LeaseAsk) => Promise<number>;
     readonly hash: (revision: number) => Promise<Required<HashResponse>>;
@@ -32,12 +32,12 @@ interface Open {
   readonly timer: Timer;
 }
 
-/** Most questions without an answer. */
+/** The maximum number of requests in flight. */
 const openMax = 10_000;
 
 /**
- * Questions to other members, their answers, and what this one answers. A link between members has one direction, so the answer
- * comes on another one, and finds its question by its id.
+ * Sends requests to other members and serves theirs. A link has one direction, so a response arrives on
+ * another link and is matched to its request by ID.
  */
 export class PeerQuestions {
   readonly #open = new Map<string, Open>();
@@ -48,19 +48,23 @@ export class PeerQuestions {
     this.#options = options;
   }
 
-  /** Only the leader knows the time of leases. In seconds; as LeaseKeeper. @throws EtcdError when no answer comes in time */
+  /**
+   * Forwards a lease renewal or TTL query to the leader. Resolves with seconds, as LeaseTracker does.
+   *
+   * @throws EtcdError on timeout
+   */
   lease(leader: MemberId, leaseId: LeaseId, ask: LeaseAsk): Promise<number> {
     return this.#ask<number>((requestId) =>
       this.#options.send(leader, { type: 'lease-ask', requestId, ask, leaseId }),
     );
   }
 
-  /** What another member hashes at a revision. @throws EtcdError when no answer comes in time */
+  /** Requests a member's hash at a revision. @throws EtcdError on timeout */
   hash(member: MemberId, revision: number): Promise<HashResponse> {
     return this.#ask((requestId) => this.#options.send(member, { type: 'hash-ask', requestId, revision }));
   }
 
-  /** The leader knows how far the learner is. @throws EtcdError with its refusal, or when no answer comes in time */
+  /** Forwards a learner promotion to the leader. @throws EtcdError if the leader rejects it, or on timeout */
   async promote(leader: MemberId, memberId: MemberId): Promise<void> {
     const refusal = await this.#ask<{ readonly code: string; readonly message: string } | undefined>(
       (requestId) => this.#options.send(leader, { type: 'promote-ask', requestId, memberId }),
@@ -68,7 +72,7 @@ export class PeerQuestions {
     if (refusal !== undefined) throw new EtcdError(refusal.code as EtcdError['code'], refusal.message);
   }
 
-  /** Takes another member's question, or its answer to one of ours. */
+  /** Handles another member's request, or its response to a request of this member. */
   receive(from: MemberId, message: Conversation): void {
     const { answers, logger, send } = this.#options;
     const { requestId } = message;
@@ -76,7 +80,7 @@ export class PeerQuestions {
       case 'lease-ask':
         answers.lease(message.leaseId as LeaseId, message.ask).then(
           (seconds) => send(from, { type: 'lease-answer', requestId, seconds }),
-          // Not leading (any more): the asker's own timeout tells its client.
+          // This member is not the leader, or no longer. The requester fails its client's call on timeout.
           (error: unknown) => logger.debug('cannot answer for a lease', { error: String(error) }),
         );
         return;

@@ -13,7 +13,7 @@ import { peerProtocol, type Hello, type Peer, type Refusal, type TransferMessage
 type Answer = { readonly type: 'received' } | Refusal;
 
 const chunkBytes = 1024 * 1024;
-/** The sender waits while more than this is under way. */
+/** The sender waits while more than this many bytes are buffered. */
 const bufferedBytesMax = 8 * 1024 * 1024;
 const fullMillis = 5;
 
@@ -23,11 +23,11 @@ export interface SnapshotSending {
   readonly release: string;
   readonly peer: Peer;
   readonly message: MsgSnap;
-  /** The state as of `message`'s index. Closed by the sender of it. */
+  /** The state as of the index in `message`. `sendSnapshot` closes it. */
   readonly view: BackendView;
 }
 
-/** Sends a snapshot; resolves true when the other side has it durably. Never rejects. */
+/** Sends a snapshot. Resolves with true once the receiver has stored it durably. Never rejects. */
 export async function sendSnapshot(
   platform: Platform,
   { clusterId, self, release, peer, message, view }: SnapshotSending,
@@ -72,7 +72,7 @@ export async function sendSnapshot(
       count += chunk.records.length / 3;
       for (let i = 2; i < chunk.records.length; i += 3) crc = crc32c(chunk.records[i] as Uint8Array, crc);
       await send({ type: 'records', records: chunk.records });
-      // A turn of the loop between chunks: the leader has other work.
+      // Yields between chunks, so that the leader can do other work.
       await platform.clock.sleep(0);
       platform.faults.reach('snapshot.send.between-chunks');
       next = chunk.next;
@@ -99,7 +99,7 @@ interface Chunk {
   readonly next: Position | undefined;
 }
 
-/** The records behind `after`, about `bytesMax` of them, and one at least. */
+/** Reads about `bytesMax` bytes of the records that follow `after`, and at least one record if any remain. */
 function readChunk(view: BackendView, after: Position, bytesMax: number): Chunk {
   const records: (number | Uint8Array)[] = [];
   let bytes = 0;
@@ -116,24 +116,26 @@ function readChunk(view: BackendView, after: Position, bytesMax: number): Chunk 
 }
 
 export interface SnapshotReceiving {
-  /** Opens an empty backend for the state at `index`; undefined while another snapshot is on its way. */
+  /**
+   * Opens an empty backend for the state at `index`. Returns undefined while another snapshot is in progress.
+   */
   readonly open: (index: number) => Promise<Backend> | undefined;
-  /** Everything is there and durable. */
+  /** Called when the snapshot is complete and durable. */
   readonly received: (message: MsgSnap, backend: Backend) => void;
-  /** What was opened will not be whole. */
+  /** Called when the transfer is abandoned after a backend was opened. */
   readonly abandoned: () => void;
-  /** The disk failed. */
+  /** Called when the disk has failed. */
   readonly failed: (error: Error) => void;
 }
 
-/** The other end: writes what comes into a backend of its own, and hands it over when it is whole. */
+/** Receives a snapshot into a new backend, and passes the backend on once it is complete. */
 export function receiveSnapshot(platform: Platform, link: Link, options: SnapshotReceiving): LinkEvents {
   let message: MsgSnap | undefined;
   let backend: Backend | undefined;
   let count = 0;
   let crc = 0;
   let over = false;
-  /** Parts are worked off one after another: opening and flushing take time. */
+  /** Parts are processed in sequence, because opening and flushing the backend are asynchronous. */
   let work: Promise<void> = Promise.resolve();
 
   function refuse(reason: string): void {
@@ -152,7 +154,7 @@ export function receiveSnapshot(platform: Platform, link: Link, options: Snapsho
 
   async function take(part: unknown): Promise<void> {
     if (over) return;
-    // What is no part, or comes before the beginning or after a second one, is from no member.
+    // Rejects a malformed part, any part before `begin`, and a second `begin`.
     if (!isTransferMessage(part) || (part.type === 'begin') !== (message === undefined)) {
       refuse('it sends what no member says');
       return;
@@ -197,7 +199,7 @@ export function receiveSnapshot(platform: Platform, link: Link, options: Snapsho
       work = work
         .then(() => take(part))
         .catch((error: unknown) => {
-          // Only the disk may fail here.
+          // Only disk errors are expected here. Anything else is a bug.
           if (!(error instanceof DiskError || error instanceof WalError)) throw error;
           over = true;
           options.failed(error);

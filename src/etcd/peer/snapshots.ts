@@ -13,32 +13,38 @@ export interface SnapshotsOptions {
   readonly self: MemberId;
   readonly release: string;
   readonly peer: (member: MemberId) => Peer | undefined;
-  /** The state as it is applied here, and a view of it. */
+  /** Returns the applied state's metadata and a view of it. */
   readonly present: () => { readonly applied: SnapshotMetadata; readonly view: BackendView };
-  /** Whether a snapshot reached its member. */
+  /** Called when a transfer has ended, with whether the member received the snapshot. */
   readonly sent: (to: MemberId, received: boolean) => void;
   /** Opens an empty backend for the state at an index. */
   readonly open: (index: number) => Promise<Backend>;
-  /** A snapshot is here, whole and durable; `take` gives its backend when Raft has decided to install it. */
+  /**
+   * Called when a snapshot is complete and durable. If Raft decides to install it, `take` returns its
+   * backend.
+   */
   readonly received: (message: MsgSnap) => void;
-  /** Whether one that was received waits for its turn to be installed, or is being installed. */
+  /** Reports whether a received snapshot is queued for installation or being installed. */
   readonly installing: () => boolean;
   readonly failed: (error: Error) => void;
 }
 
-/** The snapshots on their way from and to this member: one to each other member, and one in all from them. */
+/**
+ * Tracks a member's snapshot transfers: at most one outbound transfer per peer, and one inbound transfer in
+ * total.
+ */
 export class Snapshots {
   readonly #options: SnapshotsOptions;
   readonly #sendingTo = new Set<MemberId>();
   #receiving = false;
-  /** Here and durable, on its way through Raft. */
+  /** The snapshot that has been received and is waiting for Raft to install it. */
   #received: { readonly index: number; readonly backend: Backend } | undefined;
 
   constructor(options: SnapshotsOptions) {
     this.#options = options;
   }
 
-  /** Sends what is here now, which is at least as new as what Raft asked for. */
+  /** Sends the current state, which is at least as new as the snapshot that Raft requested. */
   async send(message: MsgSnap): Promise<void> {
     const { platform, clusterId, self, release, peer, present, sent } = this.#options;
     const { to, snapshot } = message;
@@ -62,12 +68,13 @@ export class Snapshots {
     sent(to, received);
   }
 
-  /** The receiver of a link on which a member brings a snapshot. */
+  /** Returns the receiver for a link that carries a snapshot. */
   receive(link: Link): LinkEvents {
     return receiveSnapshot(this.#options.platform, link, {
       open: (index) => {
         const { installing, platform } = this.#options;
-        // One that waits behind a slow disk is still to be taken, and its folder must not be another's.
+        // A snapshot that is queued behind a slow disk will still be installed, so its directory must not be
+        // reused.
         if (this.#receiving || installing() || platform.faults.rare('snapshot.refuse')) return undefined;
         this.#receiving = true;
         return this.#open(index);
@@ -85,13 +92,13 @@ export class Snapshots {
   }
 
   async #open(index: number): Promise<Backend> {
-    // One that Raft did not want is still open.
+    // The backend of a snapshot that Raft ignored is still open.
     await this.#received?.backend.close();
     this.#received = undefined;
     return await this.#options.open(index);
   }
 
-  /** Raft has decided to install the snapshot at `index`: its backend. */
+  /** Returns the backend of the snapshot at `index`, which Raft has decided to install. */
   take(index: number): Backend {
     const { index: received, backend } = must(this.#received, 'a snapshot comes with its backend');
     assert(received === index, 'the snapshot is the one that was received');
