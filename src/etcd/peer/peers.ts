@@ -142,7 +142,7 @@ export class Peers {
     let over = false;
     const turnAway = (refusal: Refusal): void => {
       over = true;
-      this.#platform.logger.warn('refused a link', { reason: refusal.reason });
+      this.#platform.logger.warn('rejected peer connection', { reason: refusal.reason });
       link.send(refusal);
       // The peer normally closes the link after reading the reason. The timer covers a peer that does not.
       this.#platform.clock.setTimer(refusedMillis, () => link.close());
@@ -280,7 +280,7 @@ class DialledPeer {
       this.#link = undefined;
       this.#sinceMillis = undefined;
       if (this.#stop.signal.aborted) return;
-      if (reason !== told) logger.info('no link to a member', { member, reason });
+      if (reason !== told) logger.info('failed to connect to peer, retrying', { member, reason });
       told = reason;
       await this.#wakeup.wait(reconnectMillis, this.#stop.signal);
     }
@@ -327,7 +327,7 @@ class DialledPeer {
     this.#meter.disconnections.add();
     if (refusal === undefined) return reason;
     if (refusal.removed) this.#options.removed(refusal.reason);
-    return `it refused: ${refusal.reason}`;
+    return `rejected by peer: ${refusal.reason}`;
   }
 }
 

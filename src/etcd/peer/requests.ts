@@ -81,7 +81,8 @@ export class PeerQuestions {
         answers.lease(message.leaseId as LeaseId, message.ask).then(
           (seconds) => send(from, { type: 'lease-answer', requestId, seconds }),
           // This member is not the leader, or no longer. The requester fails its client's call on timeout.
-          (error: unknown) => logger.debug('cannot answer for a lease', { error: String(error) }),
+          (error: unknown) =>
+            logger.debug('failed to serve forwarded lease request', { error: String(error) }),
         );
         return;
       case 'hash-ask':

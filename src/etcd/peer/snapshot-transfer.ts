@@ -81,7 +81,7 @@ export async function sendSnapshot(
     await send({ type: 'end', count, crc });
     return await received;
   } catch (error) {
-    platform.logger.info('cannot send a snapshot', { to: message.to, error: String(error) });
+    platform.logger.info('failed to send snapshot', { to: message.to, error: String(error) });
     return false;
   } finally {
     view.close();
@@ -139,7 +139,7 @@ export function receiveSnapshot(platform: Platform, link: Link, options: Snapsho
   let work: Promise<void> = Promise.resolve();
 
   function refuse(reason: string): void {
-    platform.logger.warn('refused a snapshot', { reason });
+    platform.logger.warn('rejected snapshot', { reason });
     link.send({ type: 'refused', removed: false, reason } satisfies Answer);
     abandon();
   }

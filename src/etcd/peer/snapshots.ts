@@ -55,7 +55,10 @@ export class Snapshots {
     }
     this.#sendingTo.add(to);
     const { applied, view } = present();
-    assert(applied.index >= snapshot.metadata.index, 'Raft asks for what is applied');
+    assert(
+      applied.index >= snapshot.metadata.index,
+      'snapshot requested by Raft must not be ahead of the applied index',
+    );
     const received = await sendSnapshot(platform, {
       clusterId,
       self,
@@ -100,8 +103,8 @@ export class Snapshots {
 
   /** Returns the backend of the snapshot at `index`, which Raft has decided to install. */
   take(index: number): Backend {
-    const { index: received, backend } = must(this.#received, 'a snapshot comes with its backend');
-    assert(received === index, 'the snapshot is the one that was received');
+    const { index: received, backend } = must(this.#received, 'no received snapshot to install');
+    assert(received === index, 'snapshot to install must be the one that was received');
     this.#received = undefined;
     return backend;
   }
