@@ -152,7 +152,7 @@ export class DefinitionController {
       // Also after an exception, so that the definition that caused it can be deleted.
       if (isTerminating(object)) {
         for (const resource of this.#served.get(object.metadata.name)?.resources ?? [])
-          this.#registries.of(resource).isEnding = true;
+          this.#registries.of(resource).isTerminating = true;
         this.#cleanUp(object, signal);
       }
     }

@@ -58,7 +58,7 @@ export class Registry {
   readonly resource: Resource;
   readonly cache: WatchCache;
   /** Set while the resource's definition is being deleted. No new objects may be created. */
-  isEnding = false;
+  isTerminating = false;
   readonly #platform: Platform;
   readonly #storage: Storage;
   readonly #revisions: RevisionReader;
@@ -134,7 +134,7 @@ export class Registry {
     namespace: string | undefined,
     options: WriteOptions,
   ): Promise<EncodedObject> {
-    if (this.isEnding) throw definitionTerminating(this.resource, body.metadata.name ?? '');
+    if (this.isTerminating) throw definitionTerminating(this.resource, body.metadata.name ?? '');
     const { generateName: base } = body.metadata;
     const generated = (body.metadata.name ?? '') === '' && base !== undefined && base !== '';
     const attempts = generated ? generateNameAttemptsMax : 1;
@@ -143,7 +143,7 @@ export class Registry {
       const name = generated
         ? generateName(base, (below) => random.integer(below))
         : (body.metadata.name ?? '');
-      const result = await forgettingOwners(options, (owners) =>
+      const result = await retryWithoutManagedFields(options, (owners) =>
         this.#createOnce(body, name, namespace, options, owners),
       );
       if (result.type === 'created') return result.object;
@@ -169,14 +169,14 @@ export class Registry {
     const decide = async (current: ApiObject | undefined, owners: Owners): Promise<Decision> => {
       companions.finish();
       companions = new CompanionWrites();
-      const how = { ...options, owners, companions };
+      const attemptOptions = { ...options, owners, companions };
       if (current === undefined) {
         if (!mayCreate) throw notFound(this.resource, name);
-        if (this.isEnding) throw definitionTerminating(this.resource, name);
-        const object = await this.#preparation.create(await next(undefined), name, namespace, how);
+        if (this.isTerminating) throw definitionTerminating(this.resource, name);
+        const object = await this.#preparation.create(await next(undefined), name, namespace, attemptOptions);
         return { type: 'write', ...(await this.#allocate(object, undefined, companions)) };
       }
-      const prepared = await this.#preparation.update(await next(current), current, how);
+      const prepared = await this.#preparation.update(await next(current), current, attemptOptions);
       const object = this.#isUnchanged(prepared, current, owners) ? current : prepared;
       if (isReadyForRemoval(object)) {
         return { type: 'delete', object, claims: this.#hooks.release?.(current) ?? {} };
@@ -186,7 +186,7 @@ export class Registry {
       return { type: 'write', object, claims: { change: companions.changes } };
     };
     try {
-      const outcome = await forgettingOwners(options, (owners) =>
+      const outcome = await retryWithoutManagedFields(options, (owners) =>
         this.#modify(namespace, name, (current) => decide(current, owners), options),
       );
       return { object: outcome.object, created: outcome.created };
@@ -348,8 +348,8 @@ export class Registry {
     for (let attempt = 0; attempt < claimAttemptsMax; attempt++) {
       const companions = new CompanionWrites();
       try {
-        const how = { ...options, owners, companions };
-        const prepared = await this.#preparation.create(body, name, namespace, how);
+        const attemptOptions = { ...options, owners, companions };
+        const prepared = await this.#preparation.create(body, name, namespace, attemptOptions);
         if (!dryRun && Number(body.metadata.resourceVersion ?? 0) > 0) {
           throw unclassified('resourceVersion should not be set on objects to be created');
         }
@@ -386,7 +386,7 @@ export class Registry {
 }
 
 /** Runs a write, and retries it without managedFields if the object is too large for the store. */
-async function forgettingOwners<T>(
+async function retryWithoutManagedFields<T>(
   { owners = 'tracked' }: UpdateOptions,
   write: (owners: Owners) => Promise<T>,
 ): Promise<T> {

@@ -4,7 +4,7 @@ import { EtcdError } from '../../etcd/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 
 /** These errors are expected when there are concurrent writers or a cache is not filled yet. */
-const usual: ReadonlySet<string> = new Set(['Conflict', 'NotFound', 'TooManyRequests', 'Timeout']);
+const expectedReasons: ReadonlySet<string> = new Set(['Conflict', 'NotFound', 'TooManyRequests', 'Timeout']);
 
 /** The longest delay after repeated unexpected exceptions. */
 const delayMillisMax = 60_000;
@@ -27,8 +27,8 @@ export class Retries {
   failed(message: string, error: unknown): number {
     const { logger, containment } = this.#platform;
     if (error instanceof ApiError || error instanceof EtcdError) {
-      const isUsual = error instanceof EtcdError || usual.has(error.reason);
-      logger[isUsual ? 'debug' : 'warn'](message, { error: error.message });
+      const isExpected = error instanceof EtcdError || expectedReasons.has(error.reason);
+      logger[isExpected ? 'debug' : 'warn'](message, { error: error.message });
       return this.#delayMillis;
     }
     containment.contain('reconcile', error, { task: message });

@@ -45,8 +45,8 @@ export function applyPatchOf(
   const { duplicates } = read.value;
   const applied = read.value.value ?? {};
   if (!isMap(applied)) {
-    const why = cannotUnmarshal(applied, 'map[string]interface {}');
-    throw badRequest(`error decoding YAML: error unmarshaling JSON: while decoding JSON: ${why}`);
+    const cause = cannotUnmarshal(applied, 'map[string]interface {}');
+    throw badRequest(`error decoding YAML: error unmarshaling JSON: while decoding JSON: ${cause}`);
   }
   const given = kindText(textOf(applied['apiVersion']), textOf(applied['kind']));
   if (given !== kindText(apiVersionOf(kind), kind.kind)) throw badRequest(`invalid object type: ${given}`);
@@ -68,8 +68,8 @@ export function applyPatchOf(
     }
     const uid = textOf(metadata['uid']);
     if (current === undefined && uid !== '') {
-      const why = `uid mismatch: the provided object specified uid ${uid}, and no existing object was found`;
-      throw conflict(resource, name, why);
+      const cause = `uid mismatch: the provided object specified uid ${uid}, and no existing object was found`;
+      throw conflict(resource, name, cause);
     }
     const object = canonicalizeAs(result.value, type);
     if (!object.ok) {

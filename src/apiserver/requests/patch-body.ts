@@ -38,7 +38,7 @@ type Kind = Pick<Resource, 'group' | 'version' | 'kind'>;
 /** A parsed patch of any media type. Its methods throw ApiError. */
 interface Patch {
   /** Field validation errors of the patch itself, such as `duplicate field "data.a"`. */
-  readonly complaints: readonly string[];
+  readonly problems: readonly string[];
   apply(current: JsonMap): unknown;
   /**
    * Returns why the result is not a valid object of the kind, if that message differs from the JSON
@@ -46,7 +46,7 @@ interface Patch {
    */
   problemOf(result: unknown): string | undefined;
   /** Formats the patch for error messages. */
-  show(result: unknown): string;
+  format(result: unknown): string;
 }
 
 export const strategicPatchType = 'application/strategic-merge-patch+json';
@@ -69,18 +69,18 @@ export function patchOf(
   mode: FieldValidation,
 ): (current: ApiObject | undefined) => Decoded {
   const patch = readPatch(request, kind, type);
-  const complaints = mode === 'Ignore' ? [] : patch.complaints;
+  const problems = mode === 'Ignore' ? [] : patch.problems;
   return (current) => {
     assert(current !== undefined, 'a patch requires an existing object');
     const before = current as unknown as JsonMap;
     const result = patch.apply(before);
     const canonical = canonicalizeAs(normalizeManagedFieldsReset(result), type, before);
     const problem = patch.problemOf(result) ?? (canonical.ok ? undefined : canonical.error);
-    if (problem !== undefined || !canonical.ok) throw invalidPatch(patch.show(result), problem ?? '');
+    if (problem !== undefined || !canonical.ok) throw invalidPatch(patch.format(result), problem ?? '');
     const { value, unknownFields } = canonical.value;
-    const warnings = mode === 'Ignore' ? [] : [...complaints, ...unknownFields.map(unknownFieldError)];
+    const warnings = mode === 'Ignore' ? [] : [...problems, ...unknownFields.map(unknownFieldError)];
     if (mode === 'Strict' && warnings.length > 0) {
-      throw invalidPatch(patch.show(result), `strict decoding error: ${warnings.join(', ')}`);
+      throw invalidPatch(patch.format(result), `strict decoding error: ${warnings.join(', ')}`);
     }
     return { object: value, warnings };
   };
@@ -121,8 +121,8 @@ function jsonPatch({ value, duplicates }: PatchText, wanted: Kind | undefined): 
   }
   const operations = value as readonly unknown[];
   if (operations.length > operationsMax) {
-    const why = `The allowed maximum operations in a JSON patch is ${operationsMax}, got ${operations.length}`;
-    throw requestEntityTooLargeBecause(why);
+    const message = `The allowed maximum operations in a JSON patch is ${operationsMax}, got ${operations.length}`;
+    throw requestEntityTooLargeBecause(message);
   }
   const unknown = operations.flatMap((operation, index) =>
     Object.keys(isMap(operation) ? operation : {})
@@ -130,15 +130,15 @@ function jsonPatch({ value, duplicates }: PatchText, wanted: Kind | undefined): 
       .map((name) => `json patch unknown field "[${index}].${name}"`),
   );
   return {
-    complaints: [...duplicates.map((path) => `json patch duplicate field "${path}"`), ...unknown],
+    problems: [...duplicates.map((path) => `json patch duplicate field "${path}"`), ...unknown],
     apply(current) {
       const result = applyOperations(current, operations);
       if (result === undefined) throw rejectedPatch();
       return result.value;
     },
     problemOf: (result) => otherKindIn(result, wanted),
-    show: (result) =>
-      showJson(
+    format: (result) =>
+      formatJson(
         result,
         operations.flatMap((operation) =>
           isMap(operation) ? [operation['path'], operation['from']].map(containersOf) : [],
@@ -151,17 +151,17 @@ function mergePatch({ value, duplicates }: PatchText, wanted: Kind | undefined):
   if (value === null) throw badRequest('Invalid JSON Patch');
   const patch = asMap(value, 'error decoding patch: ');
   return {
-    complaints: duplicates.map(duplicateFieldError),
+    problems: duplicates.map(duplicateFieldError),
     apply: (current) => applyMergePatch(current, patch),
     problemOf: (result) => otherKindIn(result, wanted),
-    show: (result) => showJson(result, mapsIn(patch)),
+    format: (result) => formatJson(result, mapsIn(patch)),
   };
 }
 
 function strategicPatch({ value, duplicates }: PatchText, kind: Kind, schema: Struct): Patch {
   const patch = asMap(value ?? {}, '');
   return {
-    complaints: duplicates.map(duplicateFieldError),
+    problems: duplicates.map(duplicateFieldError),
     apply(current) {
       const merged = strategicMerge(current, patch, schema);
       if (!merged.ok)
@@ -172,7 +172,7 @@ function strategicPatch({ value, duplicates }: PatchText, kind: Kind, schema: St
       return { ...merged.value, kind: kind.kind, apiVersion: apiVersionOf(kind) };
     },
     problemOf: (result) => conversionProblem(result, schema),
-    show: () => goText(patch),
+    format: () => goText(patch),
   };
 }
 
@@ -219,7 +219,7 @@ function mapsIn(patch: JsonMap, path: readonly string[] = []): (readonly string[
 }
 
 /** Formats JSON as Go does after a patch, with sorted keys in the maps along the `opened` paths. */
-function showJson(value: unknown, opened: readonly (readonly string[])[]): string {
+function formatJson(value: unknown, opened: readonly (readonly string[])[]): string {
   const sort = (part: unknown, paths: readonly (readonly string[])[]): unknown => {
     if (paths.length === 0 || typeof part !== 'object' || part === null) return part;
     const byFirst = new Map<string | undefined, (readonly string[])[]>();

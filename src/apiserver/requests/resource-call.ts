@@ -69,7 +69,7 @@ export class ResourceCall {
   /** The messages for the Warning header. */
   readonly warnings = new Set<string>();
   readonly #annotate: Annotate;
-  #made: Conversions | undefined;
+  #cachedConversions: Conversions | undefined;
   #parameters: WriteParameters | undefined;
 
   constructor(
@@ -94,7 +94,7 @@ export class ResourceCall {
 
   /** Created lazily, because only writes need it. */
   get #conversions(): Conversions {
-    return (this.#made ??= new Conversions(this.parts.registries, this.registry.resource));
+    return (this.#cachedConversions ??= new Conversions(this.parts.registries, this.registry.resource));
   }
 
   /** For responses whose kind is not the resource's. */
@@ -114,8 +114,8 @@ export class ResourceCall {
   /** The query parameters of a POST, PUT or PATCH. Throws ApiError Invalid. */
   get parameters(): WriteParameters {
     const { query, verb } = this.info;
-    const way = verb === 'update' || verb === 'patch' ? verb : 'create';
-    return (this.#parameters ??= writeParametersOf(query, way, this.isApply));
+    const writeVerb = verb === 'update' || verb === 'patch' ? verb : 'create';
+    return (this.#parameters ??= writeParametersOf(query, writeVerb, this.isApply));
   }
 
   /** The options of a POST, PUT or PATCH. Throws ApiError Invalid. */
@@ -125,21 +125,21 @@ export class ResourceCall {
   }
 
   /** Returns the write options of a DELETE. */
-  deletionWrites({ dryRun }: DeleteOptions): WriteOptions {
+  writeOptionsForDelete({ dryRun }: DeleteOptions): WriteOptions {
     return this.#optionsOf(dryRun, '');
   }
 
   #optionsOf(dryRun: boolean, fieldManager: string): WriteOptions {
-    const turn = this.request.headers[fencingTokenHeader];
+    const token = this.request.headers[fencingTokenHeader];
     return {
       dryRun,
       user: this.user,
       fieldManager: fieldManager || managerOf(this.request.headers['user-agent']),
       query: this.info.query,
       pathName: this.info.name,
-      warn: (sentence) => void this.warnings.add(sentence),
+      warn: (message) => void this.warnings.add(message),
       annotate: this.#annotate,
-      fence: turn === undefined ? undefined : fenceOf(turn),
+      fence: token === undefined ? undefined : fenceOf(token),
     };
   }
 
@@ -149,7 +149,7 @@ export class ResourceCall {
     const decoded = decodeBody(this.request, schemaTypeOf(kind), fieldValidation);
     this.#noteWarnings(decoded);
     const object = asObjectOf(kind, decoded.object, { namespace: this.info.namespace, name });
-    return withoutRepeatedOwners(object, (sentence) => void this.warnings.add(sentence));
+    return withoutRepeatedOwners(object, (message) => void this.warnings.add(message));
   }
 
   /** Returns the transform that a PUT or PATCH body applies to an object of `kind`. Throws ApiError. */
@@ -226,8 +226,8 @@ export class ResourceCall {
         (this.isApply || (info.verb === 'update' && registry.resource.strategy.allowCreateOnUpdate)),
       owners: this.isApply ? 'given' : 'tracked',
     });
-    if (isWhole) this.warnOf(object.object, old);
-    return this.answer(object, created ? 201 : 200);
+    if (isWhole) this.addWarningsFor(object.object, old);
+    return this.respond(object, created ? 201 : 200);
   }
 
   /**
@@ -236,8 +236,8 @@ export class ResourceCall {
    */
   async #requireCreation(): Promise<void> {
     const attributes = attributesOf(this.user, { ...this.info, verb: 'create' });
-    const refusal = await this.parts.authorization.denialOf(attributes);
-    if (refusal !== undefined) throw refusal;
+    const denial = await this.parts.authorization.denialOf(attributes);
+    if (denial !== undefined) throw denial;
   }
 
   /** Runs admission on a subresource's body or on the options of a CONNECT. Rejects with ApiError. */
@@ -262,25 +262,25 @@ export class ResourceCall {
   }
 
   /** Adds the kind's warnings for an object that replaced `old`. */
-  warnOf(object: ApiObject, old?: ApiObject): void {
-    for (const sentence of this.registry.resource.strategy.warningsOf?.(object, old) ?? []) {
-      this.warnings.add(sentence);
+  addWarningsFor(object: ApiObject, old?: ApiObject): void {
+    for (const message of this.registry.resource.strategy.warningsOf?.(object, old) ?? []) {
+      this.warnings.add(message);
     }
   }
 
-  answer(object: EncodedObject, status = 200): HttpResponse {
+  respond(object: EncodedObject, status = 200): HttpResponse {
     const headers = { 'content-type': this.serializer.contentType };
     return { status, headers, body: this.presentation.object(object) };
   }
 
   /** Responds with an object that is not a stored one. */
-  answerWith(object: ApiObject, status = 200): HttpResponse {
+  respondWith(object: ApiObject, status = 200): HttpResponse {
     const headers = { 'content-type': this.serializer.contentType };
     return { status, headers, body: this.presentation.value(object) };
   }
 
   /** Responds with the Status for a completed deletion. */
-  goneAnswer({ object }: EncodedObject): HttpResponse {
+  respondDeleted({ object }: EncodedObject): HttpResponse {
     const { resource } = this.registry;
     const { name, uid } = object.metadata;
     const group = resource.group === '' ? {} : { group: resource.group };
@@ -288,7 +288,7 @@ export class ResourceCall {
     return valueResponse(code, status, this.serializer);
   }
 
-  listAnswer(result: ListResult): HttpResponse {
+  respondWithList(result: ListResult): HttpResponse {
     const pieces = this.presentation.list(result.objects, {
       resourceVersion: String(result.revision),
       ...(result.continueToken !== undefined && { continue: result.continueToken }),

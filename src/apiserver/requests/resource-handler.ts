@@ -63,7 +63,7 @@ export class ResourceHandler {
     const isCreation = info.verb === 'create' && info.subresource === undefined;
     const isChange = info.verb === 'update' || info.verb === 'patch';
     if (
-      (info.verb === undefined && !asksOptionsBehindProxy(info)) ||
+      (info.verb === undefined && !isProxiedOptionsRequest(info)) ||
       (isCreation && info.name !== undefined) ||
       (isChange && info.name === undefined)
     ) {
@@ -82,7 +82,7 @@ export class ResourceHandler {
       annotate,
       registry: registries.of(resource),
       presentation: presentationOf(
-        shownAs(request, info, resource),
+        negotiateRepresentation(request, info, resource),
         info.subresource === 'scale' ? scaleTable : resource,
         info.query,
         () => platform.clock.wallMillis(),
@@ -91,9 +91,9 @@ export class ResourceHandler {
     if (resource.deprecation !== undefined) call.warnings.add(resource.deprecation);
     const { subresource } = info;
     try {
-      const answer =
+      const response =
         subresource === undefined ? this.#handleObject(call) : this.#handleSubresource(call, subresource);
-      return withWarnings(await answer, call.warnings);
+      return withWarnings(await response, call.warnings);
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       // Error responses carry warnings too.
@@ -109,10 +109,12 @@ export class ResourceHandler {
     switch (info.verb) {
       case 'get': {
         const version = resourceVersionOf(info.query.get('resourceVersion'));
-        return call.answer(await registry.read(info.namespace, call.name, version));
+        return call.respond(await registry.read(info.namespace, call.name, version));
       }
       case 'list':
-        return call.listAnswer(await registry.list(parseListOptions(info.query, resource, info, 'list')));
+        return call.respondWithList(
+          await registry.list(parseListOptions(info.query, resource, info, 'list')),
+        );
       case 'watch': {
         const options = parseListOptions(info.query, resource, info, 'watch');
         const { platform, watchSecondsMin } = this.#parts;
@@ -121,8 +123,8 @@ export class ResourceHandler {
       }
       case 'create': {
         const object = await registry.create(call.objectIn(resource), info.namespace, call.writeOptions);
-        call.warnOf(object.object);
-        return call.answer(object, 201);
+        call.addWarningsFor(object.object);
+        return call.respond(object, 201);
       }
       case 'update':
       case 'patch':
@@ -133,18 +135,18 @@ export class ResourceHandler {
           info.namespace,
           call.name,
           deletion,
-          call.deletionWrites(deletion),
+          call.writeOptionsForDelete(deletion),
         );
-        if (!removed) return call.answer(object, deletion.orphanDependents === false ? 202 : 200);
+        if (!removed) return call.respond(object, deletion.orphanDependents === false ? 202 : 200);
         return resource.isCustom !== true && returnsDeleted.has(resource.resource)
-          ? call.answer(object)
-          : call.goneAnswer(object);
+          ? call.respond(object)
+          : call.respondDeleted(object);
       }
       case 'deletecollection': {
         const selection = parseListOptions(info.query, resource, info, 'list');
         const deletion = call.deleteOptions();
-        return call.listAnswer(
-          await registry.deleteCollection(selection, deletion, call.deletionWrites(deletion)),
+        return call.respondWithList(
+          await registry.deleteCollection(selection, deletion, call.writeOptionsForDelete(deletion)),
         );
       }
     }
@@ -155,7 +157,7 @@ export class ResourceHandler {
     const { resource, subresources } = registry.resource;
     const subresource = subresources.find((one) => one.name === name);
     if (subresource === undefined || info.name === undefined) throw unknownResource();
-    if (!asksOptionsBehindProxy(info)) requireVerb(subresource.verbs, info.verb);
+    if (!isProxiedOptionsRequest(info)) requireVerb(subresource.verbs, info.verb);
     checkName(info.name);
     const handle = subresourceHandlers[`${resource}/${name}`] ?? subresourceHandlers[name];
     if (handle === undefined) throw unknownResource();
@@ -170,7 +172,11 @@ const streamed: ReadonlySet<string | undefined> = new Set(['attach', 'exec', 'lo
 const withoutTable: ReadonlySet<string | undefined> = new Set(['binding', 'eviction', 'token']);
 
 /** Negotiates the representation of the response. Streams cannot be tables or metadata. */
-function shownAs(request: HttpServerRequest, info: ResourceRequest, { isCustom = false }: Resource) {
+function negotiateRepresentation(
+  request: HttpServerRequest,
+  info: ResourceRequest,
+  { isCustom = false }: Resource,
+) {
   if (streamed.has(info.subresource)) {
     return { form: 'object', serializer: negotiateOrJson(request, info.query) } as const;
   }
@@ -179,7 +185,7 @@ function shownAs(request: HttpServerRequest, info: ResourceRequest, { isCustom =
 }
 
 /** OPTIONS maps to no verb, so only users who are allowed all verbs get this far. */
-function asksOptionsBehindProxy({ method, subresource }: ResourceRequest): boolean {
+function isProxiedOptionsRequest({ method, subresource }: ResourceRequest): boolean {
   return method === 'OPTIONS' && subresource === 'proxy';
 }
 

@@ -37,9 +37,9 @@ export function textResponse(status: number, text: string, headers: Headers = {}
 }
 
 /** Adds the warnings to the response's Warning header. */
-export function withWarnings(response: HttpResponse, sentences: ReadonlySet<string>): HttpResponse {
-  if (sentences.size === 0) return response;
-  const text = shortened([...sentences])
+export function withWarnings(response: HttpResponse, warnings: ReadonlySet<string>): HttpResponse {
+  if (warnings.size === 0) return response;
+  const text = truncateWarnings([...warnings])
     .map((one) => `299 - ${JSON.stringify(one)}`)
     .join(', ');
   // A header value must not contain control characters. JSON has escaped all of them except DEL.
@@ -49,15 +49,15 @@ export function withWarnings(response: HttpResponse, sentences: ReadonlySet<stri
 
 /** kube-apiserver's limits, in characters. Clients reject response headers that are too long. */
 const warningsLengthMax = 4096;
-const shortenedLength = 256;
+const truncatedLength = 256;
 
 /** If the warnings exceed the total limit, truncates each one and drops those that still do not fit. */
-function shortened(sentences: readonly string[]): readonly string[] {
-  if (sentences.join('').length <= warningsLengthMax) return sentences;
+function truncateWarnings(warnings: readonly string[]): readonly string[] {
+  if (warnings.join('').length <= warningsLengthMax) return warnings;
   const kept: string[] = [];
-  for (const sentence of sentences) {
+  for (const warning of warnings) {
     if (kept.join('').length >= warningsLengthMax) break;
-    kept.push(sentence.slice(0, shortenedLength));
+    kept.push(warning.slice(0, truncatedLength));
   }
   return kept;
 }

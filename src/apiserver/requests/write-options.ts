@@ -19,7 +19,7 @@ export interface WriteOptions {
   /** The name in the request's path, which was used for authorization. A POST has none. */
   readonly pathName?: string | undefined;
   /** Adds a message to the Warning header. */
-  readonly warn: (sentence: string) => void;
+  readonly warn: (message: string) => void;
   readonly annotate: Annotate;
   /**
    * Skips admission, for example because it has already run on the subresource request that causes this

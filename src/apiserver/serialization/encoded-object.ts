@@ -43,11 +43,11 @@ export class EncodedObject {
 
   /** The JSON of the object, with `kind` and `apiVersion` first and a trailing newline. */
   get json(): Uint8Array {
-    return (this.#json ??= this.jsonForOnce);
+    return (this.#json ??= this.uncachedJson);
   }
 
   /** Like `json`, but the result is not cached. */
-  get jsonForOnce(): Uint8Array {
+  get uncachedJson(): Uint8Array {
     return (
       this.#json ??
       this.#codec.textOf(this.#value, this.revision) ??

@@ -52,11 +52,11 @@ const listEnd = encodeUtf8(']}\n');
 function listPieces(head: ListHead, objects: readonly EncodedObject[]): readonly Uint8Array[] {
   const { kind, apiVersion, metadata } = head;
   const start = encodeUtf8(`${JSON.stringify({ kind, apiVersion, metadata }).slice(0, -1)},"items":[`);
-  const saidByList = `{"kind":"${kind.slice(0, -'List'.length)}","apiVersion":"${apiVersion}",`.length;
-  const skipped = head.isCustom === true ? 1 : saidByList;
+  const kindPrefixLength = `{"kind":"${kind.slice(0, -'List'.length)}","apiVersion":"${apiVersion}",`.length;
+  const skipped = head.isCustom === true ? 1 : kindPrefixLength;
   const items = itemsInRuns(objects, 'jsonRun', (object) => [
     itemStart,
-    object.jsonForOnce.subarray(skipped, -1),
+    object.uncachedJson.subarray(skipped, -1),
   ]);
   // Drop the comma before the first item.
   return [start, ...items.map((item, index) => (index === 0 ? item.subarray(1) : item)), listEnd];

@@ -10,7 +10,7 @@ const runObjectsMax = 64;
 const runBytesMax = 256 * 1024;
 
 /** The field that caches the run. Each encoding has its own runs. */
-type RunPlace = 'jsonRun' | 'protobufRun';
+type RunField = 'jsonRun' | 'protobufRun';
 
 /**
  * Encodes the items of a list, one piece per run. A run from an earlier list is reused if its objects are
@@ -18,16 +18,16 @@ type RunPlace = 'jsonRun' | 'protobufRun';
  */
 export function itemsInRuns(
   objects: readonly EncodedObject[],
-  kept: RunPlace,
+  cacheField: RunField,
   encode: (object: EncodedObject) => readonly Uint8Array[],
 ): readonly Uint8Array[] {
   const pieces: Uint8Array[] = [];
   for (let from = 0; from < objects.length;) {
     const first = objects[from]!;
-    let run = first[kept];
-    if (run === undefined || !followEachOther(run, objects, from)) {
-      run = makeRun(objects, from, kept, encode);
-      first[kept] = run;
+    let run = first[cacheField];
+    if (run === undefined || !isStillConsecutive(run, objects, from)) {
+      run = makeRun(objects, from, cacheField, encode);
+      first[cacheField] = run;
     }
     pieces.push(run.bytes);
     from += run.objects.length;
@@ -35,7 +35,7 @@ export function itemsInRuns(
   return pieces;
 }
 
-function followEachOther(run: ListRun, objects: readonly EncodedObject[], from: number): boolean {
+function isStillConsecutive(run: ListRun, objects: readonly EncodedObject[], from: number): boolean {
   const { length } = run.objects;
   if (from + length > objects.length) return false;
   for (let i = 1; i < length; i++) if (run.objects[i] !== objects[from + i]) return false;
@@ -48,14 +48,14 @@ function followEachOther(run: ListRun, objects: readonly EncodedObject[], from: 
 function makeRun(
   objects: readonly EncodedObject[],
   from: number,
-  kept: RunPlace,
+  cacheField: RunField,
   encode: (object: EncodedObject) => readonly Uint8Array[],
 ): ListRun {
   const pieces: Uint8Array[] = [];
   const end = Math.min(from + runObjectsMax, objects.length);
   let to = from;
   for (let length = 0; to < end && length < runBytesMax; to++) {
-    if (to > from && objects[to]![kept] !== undefined) break;
+    if (to > from && objects[to]![cacheField] !== undefined) break;
     for (const piece of encode(objects[to]!)) {
       pieces.push(piece);
       length += piece.length;

@@ -35,7 +35,7 @@ export const scale: SubresourceHandler = async (call, kind) => {
   if (info.verb === 'get') {
     const object = await registry.get(info.namespace, call.name);
     if (lacksReplicas(object)) throw internal(`${field} does not exist`);
-    return call.answerWith(scaleOf(object, scaling));
+    return call.respondWith(scaleOf(object, scaling));
   }
   if (
     isCustom &&
@@ -88,7 +88,7 @@ export const scale: SubresourceHandler = async (call, kind) => {
     },
     { ...call.writeOptions, subresource: 'scale', owners: 'given', view: viewOf(scaling) },
   );
-  return call.answerWith(scaleOf(object.object, scaling));
+  return call.respondWith(scaleOf(object.object, scaling));
 };
 
 /** Nothing of the metadata is kept, but Kubernetes' own kinds check it all the same. */
