@@ -1,6 +1,6 @@
 import { bytes, enumeration, message } from '../../grpc/message-type.ts';
 
-/** authpb (api/authpb/auth.proto), what of it goes over the wire. */
+/** The part of authpb (api/authpb/auth.proto) that is used on the wire. */
 
 const permissionType = {
   name: 'authpb.Permission.Type',

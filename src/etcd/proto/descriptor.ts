@@ -16,7 +16,10 @@ import {
   string,
 } from '../../grpc/message-type.ts';
 
-/** google.protobuf.FileDescriptorProto and what is in it (descriptor.proto), made from the tables for reflection. */
+/**
+ * google.protobuf.FileDescriptorProto and its parts (descriptor.proto). Reflection builds them from the
+ * tables.
+ */
 
 const EnumValueDescriptorProto = message('google.protobuf.EnumValueDescriptorProto', {
   name: string(1),
@@ -32,7 +35,7 @@ const FieldDescriptorProto = message('google.protobuf.FieldDescriptorProto', {
   label: int32(4),
   type: int32(5),
   type_name: string(6),
-  // Index 0 is one, too: a member of a oneof of its own is written also for zero.
+  // Declared as a oneof member, so that index 0 is encoded too.
   oneof_index: oneof('_oneof_index', int32(9)),
   json_name: string(10),
 });
@@ -64,14 +67,14 @@ export const FileDescriptorProto = message('google.protobuf.FileDescriptorProto'
   syntax: string(12),
 });
 
-/** A file of descriptors: all that the services need of one package. */
+/** The descriptor file of one package, with everything in it that the services use. */
 export interface DescriptorFile {
   readonly name: string;
-  /** FileDescriptorProto */
+  /** The encoded FileDescriptorProto. */
   readonly encoded: Uint8Array;
-  /** Names of files. */
+  /** The names of the files that it imports. */
   readonly dependencies: readonly string[];
-  /** Full names of what is declared here: services, methods, messages, fields, enums. */
+  /** The full names of the services, methods, messages, fields and enums that it declares. */
   readonly symbols: readonly string[];
 }
 
@@ -92,7 +95,7 @@ const typeNumbers = {
 const optional = 1;
 const repeatedLabel = 3;
 
-/** The descriptors of these services and of all that they refer to, a file for each package. */
+/** Builds the descriptors of `services` and of every type that they use, one file per package. */
 export function describe(services: readonly ServiceType[]): readonly DescriptorFile[] {
   const packages = new Map<string, PackageContents>();
   const of = (name: string): PackageContents => {
@@ -131,7 +134,10 @@ interface PackageContents {
   readonly services: ServiceType[];
 }
 
-/** `etcdserverpb.Compare.CompareResult` → `etcdserverpb`: names of packages begin in lower case, those of types do not. */
+/**
+ * Returns the package of a full name: `etcdserverpb` for `etcdserverpb.Compare.CompareResult`. Package names
+ * start in lower case, and type names in upper case.
+ */
 function packageOf(name: string): string {
   const parts = name.split('.');
   return parts

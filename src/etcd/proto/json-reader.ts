@@ -1,10 +1,12 @@
 import { decodeUtf8 } from '../../base/bytes.ts';
 
-/** A JSON value with where it stands. Numbers stay text: 64 bits of them do not fit into a JavaScript number. */
+/**
+ * A JSON value and its position. Numbers stay text, because a JavaScript number cannot hold 64-bit integers.
+ */
 export type JsonNode = {
-  /** As it was written. */
+  /** The value's source text. */
   readonly text: string;
-  /** 1-based line and column, `1:8`. */
+  /** The 1-based line and column, such as `1:8`. */
   readonly place: string;
 } & (
   | { readonly type: 'object'; readonly members: readonly (readonly [name: JsonString, value: JsonNode])[] }
@@ -17,19 +19,25 @@ export type JsonNode = {
 interface StringValue {
   readonly type: 'string';
   readonly string: string;
-  /** What is wrong with half a surrogate pair. JSON has it, a message has not: who reads the node throws it. */
+  /**
+   * Creates the error for an unpaired surrogate, which JSON allows and protobuf does not. The node's reader
+   * throws it.
+   */
   readonly flaw: (() => JsonError) | undefined;
 }
 
 export type JsonString = Pick<JsonNode, 'text' | 'place'> & StringValue;
 
-/** Text that is no JSON, or not the JSON of a message. `message` is in the words of Go, which the gateway's clients see. */
+/**
+ * Reports invalid JSON, or JSON that does not match the message. `message` is Go's text, which gateway
+ * clients see.
+ */
 export class JsonError extends Error {
   override readonly name = 'JsonError';
 }
 
 const nestingMax = 1000;
-/** `\udc00` */
+/** The length of an escape such as `\udc00`. */
 const otherHalfLength = 6;
 const numberPattern = /-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?/y;
 const escapes: Readonly<Record<string, string>> = {
@@ -43,20 +51,23 @@ const escapes: Readonly<Record<string, string>> = {
   t: '\t',
 };
 
-/** Reads JSON values that stand one after the other. */
+/** Reads a sequence of JSON values. */
 export class JsonReader {
   readonly #text: string;
   #at = 0;
-  /** Where the current value begins: places count from there, as the gateway cuts the values apart. */
+  /**
+   * The start of the current value. Positions are relative to it, because etcd's gateway parses each value
+   * separately.
+   */
   #start = 0;
-  /** Where in the text the half of a surrogate pair ends that the string read last has first. */
+  /** The offset just after the first unpaired surrogate in the string that was read last. */
   #halfAt: number | undefined;
 
   constructor(bytes: Uint8Array) {
     this.#text = decodeUtf8(bytes);
   }
 
-  /** The next value; undefined at the end. @throws JsonError */
+  /** Returns the next value, or undefined at the end. @throws JsonError */
   next(): JsonNode | undefined {
     this.#skipSpace();
     if (this.#at >= this.#text.length) return undefined;
@@ -117,7 +128,9 @@ export class JsonReader {
     };
   }
 
-  /** In the words of Go's protojson, which wants the other half at once, in six bytes of this value. */
+  /**
+   * Returns the error of Go's protojson, which expects the low surrogate in the next six bytes of the value.
+   */
   #halfError(at: number, place: string): JsonError {
     if (this.#at - at < otherHalfLength) return new JsonError('proto: unexpected EOF');
     const other = JSON.stringify(this.#text.slice(at, at + otherHalfLength));
@@ -170,7 +183,7 @@ export class JsonReader {
     let string = '';
     this.#at++;
     for (;;) {
-      // By runs of what stands for itself: values are long.
+      // Copies unescaped characters in runs, because values can be long.
       const from = this.#at;
       while (isPlain(this.#text.charCodeAt(this.#at))) this.#at++;
       string += this.#text.slice(from, this.#at);
@@ -229,7 +242,7 @@ export class JsonReader {
     while (' \t\r\n'.includes(this.#text[this.#at] ?? '.')) this.#at++;
   }
 
-  /** The next unit. @throws JsonError at the end, where none of the callers may be */
+  /** Returns the next code unit. @throws JsonError at the end of the text, which no caller expects */
   #peek(): string {
     const letter = this.#text[this.#at];
     if (letter === undefined) throw new JsonError('unexpected EOF');
@@ -253,7 +266,10 @@ function isSurrogate(unit: number): boolean {
   return unit >= 0xd800 && unit < 0xe000;
 }
 
-/** Whether a unit stands for itself in a string: not its end, no escape, no control character; NaN is the end of the text. */
+/**
+ * Reports whether a code unit is literal in a string: not a quote, a backslash or a control character.
+ * Returns false for NaN, which marks the end of the text.
+ */
 function isPlain(unit: number): boolean {
   return unit >= 0x20 && unit !== 0x22 && unit !== 0x5c;
 }

@@ -4,14 +4,15 @@ import { enumOf, type Field, messageOf, type MessageType, propertyOf } from '../
 import { JsonError, type JsonNode } from './json-reader.ts';
 
 /**
- * Messages as JSON, by the rules of protobuf's JSON mapping as etcd's gateway sets them: out come the names of the .proto file, 64-bit
- * integers as strings, enums by name, bytes in base64, and nothing for what is zero; in go these and `camelCase` names, numbers for
- * strings, URL-safe base64; unknown names are passed over.
+ * Converts messages to and from JSON by protobuf's JSON mapping, as etcd's gateway configures it. Output uses
+ * the field names of the .proto file, strings for 64-bit integers, names for enums and base64 for bytes, and
+ * omits zero values. Input may also use `camelCase` names, numbers instead of strings, and URL-safe base64.
+ * Unknown fields are ignored.
  */
 
 type TableField = MessageType<object>['fields'][number];
 
-/** The JSON value of a message, for JSON.stringify. */
+/** Converts a message to a value for JSON.stringify. */
 export function toJson<T extends object>(type: MessageType<T>, value: T): Record<string, unknown> {
   const json: Record<string, unknown> = {};
   for (const field of type.fields) {
@@ -52,7 +53,7 @@ function oneToJson(field: Field, value: unknown): unknown {
   }
 }
 
-/** The message of a JSON value. @throws JsonError in the words of Go's protojson */
+/** Converts a JSON value to a message. @throws JsonError with the text of Go's protojson */
 export function fromJson<T extends object>(type: MessageType<T>, node: JsonNode): Partial<T> {
   if (node.type !== 'object') throw unexpected(node);
   const value: Record<string, unknown> = {};
@@ -90,7 +91,7 @@ export function fromJson<T extends object>(type: MessageType<T>, node: JsonNode)
   return value as Partial<T>;
 }
 
-/** What no message has must be well-formed all the same. */
+/** Validates the value of an unknown field, which must be well-formed even though it is ignored. */
 function passOver(node: JsonNode): void {
   if (node.type === 'string' && node.flaw !== undefined) throw node.flaw();
   if (node.type === 'array') node.items.forEach(passOver);
@@ -101,7 +102,7 @@ function passOver(node: JsonNode): void {
   }
 }
 
-/** undefined: a name that the enum does not have, which is passed over. */
+/** Converts one field value. Returns undefined for an unknown enum name, which is ignored. */
 function oneFromJson(field: TableField, node: JsonNode): unknown {
   if (node.type === 'string' && node.flaw !== undefined) throw node.flaw();
   const message = messageOf(field);
@@ -139,7 +140,9 @@ function oneFromJson(field: TableField, node: JsonNode): unknown {
   }
 }
 
-/** Digits behind the point and in front of the exponent that a number may have at most: longer ones are no integers of 64 bits. */
+/**
+ * The limit on a number's exponent and on its digit count. Numbers beyond it are rejected as 64-bit integers.
+ */
 const exponentMax = 40;
 
 function integer(field: TableField, node: JsonNode, type: string, min: bigint, max: bigint): bigint {
@@ -149,7 +152,7 @@ function integer(field: TableField, node: JsonNode, type: string, min: bigint, m
   return value;
 }
 
-/** `12`, but also `1.2e1`, which is the same number. */
+/** Parses an integer, which may be written as `12` or as `1.2e1`. */
 function integerOf(text: string): bigint | undefined {
   const parts = /^(-?)(0|[1-9][0-9]*)(?:\.([0-9]+))?(?:[eE]([+-]?[0-9]+))?$/.exec(text);
   if (parts === null) return undefined;
@@ -176,7 +179,7 @@ function unexpected(node: JsonNode): JsonError {
   return new JsonError(`proto: syntax error (line ${node.place}): unexpected token ${tokenOf(node)}`);
 }
 
-/** How far Go has read when it sees that the value does not fit. */
+/** Returns the token that Go has read when it detects a type mismatch. */
 function tokenOf({ type, text }: JsonNode): string {
   return type === 'object' || type === 'array' ? text[0]! : text;
 }

@@ -10,7 +10,7 @@ import {
   string,
 } from '../../grpc/message-type.ts';
 
-/** grpc.reflection.v1 and v1alpha: the same messages under two names (grpc/src/proto/grpc/reflection). */
+/** grpc.reflection.v1 and v1alpha, which have the same messages (grpc/src/proto/grpc/reflection). */
 
 const tables = (prefix: string) => {
   const ExtensionRequest = googleMessage(`${prefix}.ExtensionRequest`, {

@@ -64,7 +64,7 @@ export const RangeResponse = message('etcdserverpb.RangeResponse', {
   count: int64(4),
 });
 
-/** Merged in their order these make up the RangeResponse. */
+/** Merging these messages in order gives the RangeResponse. */
 export const RangeStreamResponse = message('etcdserverpb.RangeStreamResponse', {
   range_response: nested(1, () => RangeResponse),
 });
@@ -116,7 +116,7 @@ export const Compare = message('etcdserverpb.Compare', {
   range_end: bytes(64),
 });
 
-/** Transactions nest: TypeScript does not follow types in a circle. */
+/** The type is explicit because transactions nest, and TypeScript cannot infer recursive types. */
 export const RequestOp: MessageType<object> = message('etcdserverpb.RequestOp', {
   request_range: oneof(
     'request',

@@ -1,8 +1,9 @@
 /**
- * proto/: etcd's messages and services as tables (api/etcdserverpb/*.proto and their neighbours): types, codecs, the JSON of the gateway
- * and the descriptors of reflection.
+ * This directory describes etcd's messages and services as tables (api/etcdserverpb/*.proto and related
+ * files). Types, codecs, the gateway's JSON and the reflection descriptors are derived from them.
  *
- * Boundary: knows no meaning. Hot messages have codecs of their own in etcd/wire/, tested to agree with these.
+ * It contains no semantics. Frequent messages have hand-written codecs in etcd/wire/, which tests compare
+ * with these.
  */
 
 import type { ServiceType } from '../../grpc/message-type.ts';
@@ -12,7 +13,7 @@ import { health } from './health.ts';
 import { reflectionV1, reflectionV1Alpha } from './reflection.ts';
 import { auth, cluster, kv, lease, maintenance, watch } from './rpc.ts';
 
-/** All that a member serves over gRPC. */
+/** Every gRPC service of a member. */
 export const services: readonly ServiceType[] = [
   kv,
   watch,

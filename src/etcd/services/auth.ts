@@ -11,7 +11,9 @@ import * as pb from '../proto/rpc.ts';
 import { type Answer, byTable } from './unary-method.ts';
 import type { ServiceContext } from './service.ts';
 
-/** Attempts of one Authenticate; only changes of users and roles in between make another one necessary. */
+/**
+ * The maximum number of attempts per Authenticate. Only a concurrent change to users or roles causes a retry.
+ */
 const authenticateAttemptsMax = 10;
 
 export interface AuthServiceOptions {
@@ -57,7 +59,7 @@ function userMethods(context: ServiceContext, passwords: Passwords): MethodsByNa
       pb.AuthUserAddResponse,
       async ({ name, password, options }) => {
         const noPassword = options?.noPassword ?? false;
-        // A hash that a client sends is not trusted: etcd makes its own as well.
+        // As in etcd, a hash sent by the client is ignored.
         return {
           type: 'user-add',
           name,
@@ -87,7 +89,7 @@ function userMethods(context: ServiceContext, passwords: Passwords): MethodsByNa
       async ({ name, password }) => ({
         type: 'user-change-password',
         name,
-        // As in etcd an empty password closes the door: nothing fits afterwards.
+        // As in etcd, an empty password disables password login: no password matches afterwards.
         passwordHash: password === '' ? '' : await passwords.hash(password),
       }),
     ),

@@ -24,7 +24,7 @@ import {
 import { memberIdOfBig, bigOfId } from '../wire/ids.ts';
 import { unary, type ServiceContext } from './service.ts';
 
-/** etcdserverpb.Cluster. Its headers carry no revision. */
+/** Returns the methods of etcdserverpb.Cluster. Their response headers have no revision. */
 export function clusterService(context: ServiceContext): GrpcMethods {
   const { member } = context;
   const header = () => ({
@@ -89,7 +89,8 @@ export function clusterService(context: ServiceContext): GrpcMethods {
           if (member.learner) throw notSupportedForLearnerError();
           await member.linearizableRead();
         }
-        // Any user may look, nobody may not (GHSA-q8m4-xhhv-38mg, as 3.6.10 has it).
+        // Any authenticated user may list members, but anonymous callers may not (GHSA-q8m4-xhhv-38mg, as in
+        // etcd 3.6.10).
         const denied = member.auth.checkNamed(context.authenticate(call));
         if (denied !== undefined) throw fromAuthError(denied);
         return MemberListResponse.encode({ header: header(), members: members() });
@@ -107,7 +108,10 @@ export function clusterService(context: ServiceContext): GrpcMethods {
   ]);
 }
 
-/** @throws EtcdError unless they are URLs of hosts and ports, one at least, and none twice */
+/**
+ * Returns the URLs sorted. @throws EtcdError unless there is at least one, each has a host and port, and all
+ * differ
+ */
 function checkedUrls(urls: readonly string[]): readonly string[] {
   const sorted = urls.toSorted(compareStrings);
   const valid = urls.length > 0 && urls.every((url) => addressOf(url) !== undefined);

@@ -9,10 +9,13 @@ import { encodeAnswer, presentFacts, requireServing } from './unary-method.ts';
 import { asClient, enterQueue, firstOf, placeIn, type Place, PrefixQueue, signalOf } from './prefix-queue.ts';
 import { type ServiceContext, streamStatusOf } from './service.ts';
 
-/** Leaders that an observer has not taken yet; then only the newest is kept. */
+/** The maximum number of updates queued for a slow observer. Beyond it, only the newest is retained. */
 const observedWaitingMax = 1000;
 
-/** v3electionpb.Election: a queue of leases under the election's name; who stands at its head leads. */
+/**
+ * Returns the methods of v3electionpb.Election. Candidates queue under the election's name, and the first is
+ * the leader.
+ */
 export function electionService(context: ServiceContext): GrpcMethods {
   const campaign = asClient(
     context,
@@ -35,7 +38,7 @@ export function electionService(context: ServiceContext): GrpcMethods {
       try {
         await queue.waitFor(place, signalOf(call));
       } catch (error) {
-        // Whose client has gone shall not lead.
+        // A candidate whose client has disconnected must not become the leader.
         if (call.cancelled) resign(queue, place).catch(ignoreEtcdError);
         throw error;
       }
@@ -82,7 +85,7 @@ interface Claim {
   readonly lease: LeaseId;
 }
 
-/** What a client says it holds. */
+/** Parses the leadership that a client claims. @throws EtcdError if `leader` is missing */
 function claim(context: ServiceContext, call: ServerCall, leader: LeaderKey | undefined): Claim {
   if (leader === undefined) throw new EtcdError('unknown', '"leader" field must be provided');
   return {
@@ -92,7 +95,7 @@ function claim(context: ServiceContext, call: ServerCall, leader: LeaderKey | un
   };
 }
 
-/** Sets a leader's value, if it still leads. */
+/** Sets the leader's value, provided that it is still the leader. */
 async function proclaim(
   queue: PrefixQueue,
   { key, revision }: Place,
@@ -108,7 +111,7 @@ async function proclaim(
   return facts;
 }
 
-/** Leaves the queue; nothing if the place is another's by now. */
+/** Leaves the queue. Does nothing if the key has since been deleted or recreated. */
 async function resign(queue: PrefixQueue, { key, revision }: Place): Promise<HeaderFacts> {
   const { facts } = await queue.txn({
     compare: [{ key, target: 'create', createRevision: revision, result: 'equal' }],
@@ -124,8 +127,9 @@ interface Observed {
 }
 
 /**
- * One Observe call: tells of each leader and each value it proclaims, in order; of what comes fast perhaps not all, of the newest
- * always. As in etcd it ends without an error, whatever ends it.
+ * One Observe call. Streams each leader and each value that it proclaims, in order. Rapid updates may be
+ * skipped, but the newest is always sent. As in etcd, a failure while observing ends the stream without an
+ * error.
  */
 class Observation implements CallEvents {
   readonly #context: ServiceContext;
@@ -181,7 +185,9 @@ class Observation implements CallEvents {
     }
   }
 
-  /** Who leads now, or the first to enter an empty queue; undefined: look again. */
+  /**
+   * Returns the current leader, or waits for the first candidate if there is none. Undefined means try again.
+   */
   async #leader(queue: PrefixQueue): Promise<Observed | undefined> {
     const { kv, facts } = await queue.head();
     if (kv !== undefined) return { kv, facts };
@@ -193,7 +199,7 @@ class Observation implements CallEvents {
     return entered && { kv: entered, facts: { ...facts, revision: entered.modRevision } };
   }
 
-  /** Resolves when the leader's key is gone; tells of its values till then. */
+  /** Streams the leader's values, and resolves when its key is deleted. */
   #reign(queue: PrefixQueue, leader: Observed): Promise<void> {
     return queue.until({ key: leader.kv.key }, leader.facts.revision, this.#gone.signal, ({ type, kv }) => {
       if (type === 'put') this.#tell({ kv, facts: presentFacts(this.#context.member) });

@@ -5,10 +5,13 @@ import { statusOf, streamStatusOf } from './service.ts';
 
 const { SERVING, SERVICE_UNKNOWN } = servingStatus.values;
 
-/** The only name with a status, as etcd has it: the server as a whole. */
+/** As in etcd, only the empty service name, which means the whole server, has a status. */
 const wholeServer = '';
 
-/** grpc.health.v1.Health: a member that answers serves. Whether its cluster does, /readyz says. Anybody may ask. */
+/**
+ * Returns the methods of grpc.health.v1.Health, which need no authentication. A member that responds is
+ * SERVING. /readyz reports on the cluster.
+ */
 export function healthService(): GrpcMethods {
   return new Map<string, GrpcMethod>([
     [
@@ -29,12 +32,12 @@ export function healthService(): GrpcMethods {
   ]);
 }
 
-/** Tells the status at once, and would tell every change: there is none until the connection ends. */
+/** Sends the status once. It does not change while the connection lasts. */
 function watchHealth(call: ServerCall): CallEvents {
   let asked = false;
   return {
     message(bytes) {
-      // A client asks once; what else it sends is answered by nothing that could pile up.
+      // Only the first request is answered, so that a client cannot make responses pile up.
       if (asked) return;
       asked = true;
       try {

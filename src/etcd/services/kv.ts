@@ -17,7 +17,7 @@ import { RangeStream } from './range-stream.ts';
 import { answerRange, decodeCheckedRange } from './range.ts';
 import { statusOf, unary, type ServiceContext } from './service.ts';
 
-/** etcdserverpb.KV */
+/** Returns the methods of etcdserverpb.KV. */
 export function kvService(context: ServiceContext): GrpcMethods {
   const { member, header, options } = context;
   const facts = (): { revision: number; raftTerm: number } => ({
@@ -25,7 +25,7 @@ export function kvService(context: ServiceContext): GrpcMethods {
     raftTerm: member.term,
   });
 
-  /** Runs `then` when a linearizable read may be served, at once when none is asked for. */
+  /** Runs `then` once a linearizable read can be served, or immediately for a serializable read. */
   function whenReadable(call: ServerCall, serializable: boolean, then: () => void): void {
     const run = (): void => {
       try {
@@ -38,7 +38,7 @@ export function kvService(context: ServiceContext): GrpcMethods {
     else member.whenReadable({ ok: run, failed: (error) => call.fail(statusOf(error)) });
   }
 
-  /** Puts a write into the log and answers with what `encode` makes of it. */
+  /** Proposes a write, and replies with the result as encoded by `encode`. */
   function write<R extends Request>(
     call: ServerCall,
     request: R,
@@ -111,7 +111,7 @@ export function kvService(context: ServiceContext): GrpcMethods {
     whenReadable(call, serializable, () => {
       const denied = member.auth.checkRequest({ type: 'txn', request }, auth, member.store);
       if (denied !== undefined) throw fromAuthError(denied);
-      // Without a write, applying changes nothing: a read-only txn runs on this member's store alone.
+      // A read-only txn changes nothing, so it runs on the local store without a log entry.
       const result = member.store.txn(request);
       if (!result.ok) throw fromMvccError(result.error.code);
       call.reply(encodeTxnResponse(header, facts(), result.value));

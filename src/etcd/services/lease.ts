@@ -10,17 +10,21 @@ import { type Answer, byTable, encodeAnswer, presentFacts, requireServing } from
 import { refusalForSpace } from './quota.ts';
 import { type ServiceContext, streamStatusOf } from './service.ts';
 
-/** Renewals of one stream that wait for their turn. */
+/** The maximum number of queued renewals per stream. */
 const keepAlivesWaitingMax = 10_000;
 
 /**
- * The least time to live: one and a half election timeouts, so that a lease outlives a change of leader that goes well.
+ * Returns the minimum lease TTL. It is 1.5 election timeouts, so that a lease survives a normal leader
+ * change.
  */
 export function ttlSecondsMin(member: Pick<EtcdServer, 'electionTimeoutMillis'>): number {
   return Math.ceil((1.5 * member.electionTimeoutMillis) / 1000);
 }
 
-/** Grants a lease; `asked` 0n lets the member choose its id. Who may write a key may not yet grant: they must be somebody. */
+/**
+ * Grants a lease. An ID of 0n lets the member choose one. With auth enabled, the caller must be
+ * authenticated.
+ */
 export async function grantLease(
   { member }: ServiceContext,
   asked: { readonly id: LeaseId; readonly ttlSeconds: number },
@@ -36,7 +40,10 @@ export async function grantLease(
   return { body: { ID: id, TTL: ttlSeconds }, facts };
 }
 
-/** etcdserverpb.Lease. While auth is on its callers must be somebody (GHSA-q8m4-xhhv-38mg). */
+/**
+ * Returns the methods of etcdserverpb.Lease. With auth enabled, they reject anonymous callers
+ * (GHSA-q8m4-xhhv-38mg).
+ */
 export function leaseService(context: ServiceContext): GrpcMethods {
   const { member } = context;
 
@@ -62,12 +69,12 @@ export function leaseService(context: ServiceContext): GrpcMethods {
       requireNamed(call);
       const id = ID as LeaseId;
       const found = await member.leaseTimeToLive(id);
-      // Not an error, and the time it was granted is unknown, too.
+      // An unknown lease is not an error. The response has a TTL of -1 and no granted TTL.
       if (found === undefined) return { body: { ID, TTL: -1 } };
       const { grantedTtl, remainingTtl } = found;
       const body = { ID, TTL: Math.trunc(remainingTtl), grantedTTL: grantedTtl };
       if (!keys) return { body };
-      // Whoever may see the keys may see them now, as they are now.
+      // Permissions are checked after the wait, against the keys that are attached now.
       refuse(member.auth.checkLeaseKeys(id, requireNamed(call), member.store));
       const held = member.store.leaseKeys(id) ?? [];
       return { body: { ...body, keys: held.map(bytesOfByteString) } };
@@ -91,13 +98,13 @@ export function leaseService(context: ServiceContext): GrpcMethods {
   ]);
 }
 
-/** One LeaseKeepAlive call: renewals, one after the other, answered in their order. */
+/** One LeaseKeepAlive call. Renewals are processed and answered in order, one at a time. */
 class KeepAliveStream implements CallEvents {
   readonly #context: ServiceContext;
   readonly #call: ServerCall;
   readonly #waiting: Uint8Array[] = [];
   #working = false;
-  /** The client does not read: answers wait for it to go on, and its next renewals with them. */
+  /** Set while the client is not reading responses. Further renewals wait until it does. */
   #blocked = false;
   #halfClosed = false;
   #over = false;
@@ -161,7 +168,8 @@ class KeepAliveStream implements CallEvents {
     const { member } = this.#context;
     const { ID } = pb.LeaseKeepAliveRequest.decode(bytes);
     refuse(member.auth.checkNamed(this.#context.authenticate(this.#call)));
-    // Before the renewal, so that a client never sees a lease alive at a revision at which it was revoked.
+    // The header is read before the renewal, so that a client never sees a lease alive at a revision where it
+    // was revoked.
     const facts = presentFacts(member);
     const TTL = await member.leaseKeepAlive(ID as LeaseId);
     return encodeAnswer(this.#context, pb.LeaseKeepAliveResponse, { body: { ID, TTL }, facts });

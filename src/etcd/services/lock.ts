@@ -7,7 +7,10 @@ import * as pb from '../proto/concurrency.ts';
 import { asClient, enterQueue, firstOf, placeIn, PrefixQueue, signalOf } from './prefix-queue.ts';
 import type { ServiceContext } from './service.ts';
 
-/** v3lockpb.Lock: a queue of leases under the lock's name; who stands at its head has the lock until the key is gone. */
+/**
+ * Returns the methods of v3lockpb.Lock. Callers queue under the lock's name, and the first holds the lock
+ * until its key is deleted.
+ */
 export function lockService(context: ServiceContext): GrpcMethods {
   const { member } = context;
 
@@ -29,7 +32,7 @@ export function lockService(context: ServiceContext): GrpcMethods {
       leave(call, key);
       throw error;
     }
-    // The lease may have ended while this waited, and with it the place (Jepsen's finding of 2020).
+    // The lease may have expired during the wait, which deletes the key (found by Jepsen in 2020).
     const own = await queue.get(key);
     if (own.kv === undefined) throw new EtcdError('unknown', 'mutex: session is expired');
     return { body: answer, facts: own.facts };
@@ -44,7 +47,10 @@ export function lockService(context: ServiceContext): GrpcMethods {
     return member.propose({ type: 'delete-range', request: { key } }, { auth: context.authenticate(call) });
   }
 
-  /** Whoever waited in vain does not stay in the queue; if this fails the lease's end does it. */
+  /**
+   * Removes the key of a caller that gave up waiting. If this fails, the key is deleted when its lease
+   * expires.
+   */
   function leave(call: ServerCall, key: Key): void {
     const ignore = (): void => {};
     try {

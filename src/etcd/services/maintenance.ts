@@ -40,7 +40,7 @@ const alarmNames = ['NONE', 'NOSPACE', 'CORRUPT'];
 const actions = { get: 0, activate: 1, deactivate: 2 } as const;
 const downgradeActions = { validate: 0, enable: 1, cancel: 2 } as const;
 
-/** etcdserverpb.Maintenance */
+/** Returns the methods of etcdserverpb.Maintenance. */
 export function maintenanceService(context: ServiceContext): GrpcMethods {
   const { member } = context;
   const header = () => ({
@@ -61,7 +61,8 @@ export function maintenanceService(context: ServiceContext): GrpcMethods {
   const alarm = unary(async (bytes, call) => {
     const { action, memberID, alarm: number } = AlarmRequest.decode(bytes);
     if (member.learner) throw notSupportedForLearnerError();
-    // Any user may look (etcd 3.5.29): `etcdctl endpoint health` does, and took a member for unhealthy that would not say.
+    // Any authenticated user may list alarms (etcd 3.5.29). `etcdctl endpoint health` does so, and would
+    // otherwise report the member as unhealthy.
     if (action === actions.get) refuse(member.auth.checkNamed(context.authenticate(call)));
     else checkAdmin(call);
     const answer = (alarms: readonly Alarm[]): Uint8Array =>
@@ -70,10 +71,10 @@ export function maintenanceService(context: ServiceContext): GrpcMethods {
       return answer(member.alarms().filter((one) => number === 0 || alarmNumbers[one.alarm] === number));
     }
     const type = alarmTypes.find((one) => alarmNumbers[one] === number);
-    // "None" changes nothing; neither does a type or an action that nobody knows, of which etcd dies.
+    // NONE changes nothing. Neither does an unknown type or action, which crashes etcd.
     if (type === undefined || (action !== actions.activate && action !== actions.deactivate))
       return answer([]);
-    // Whoever names no member raises nobody's alarm, and lowers that one only.
+    // A request without a member ID activates or deactivates only the alarm of `noMember`.
     const named: Alarm = { memberId: memberIdOfBig(memberID) ?? noMember, alarm: type };
     if (action === actions.activate) {
       await member.propose({ type: 'alarm', action: 'activate', ...named });
@@ -88,12 +89,12 @@ export function maintenanceService(context: ServiceContext): GrpcMethods {
 
   const status = unary((bytes, call) => {
     StatusRequest.decode(bytes);
-    // As any user may ask for alarms (etcd#21666).
+    // As with alarms, any authenticated user may request the status (etcd#21666).
     refuse(member.auth.checkNamed(context.authenticate(call)));
     const errors: string[] = [];
     if (member.leader === noMember) errors.push('etcdserver: no leader');
     for (const { memberId, alarm: type } of member.alarms()) {
-      // etcd prints the message, and nobody's id is no field of it.
+      // etcd prints the protobuf message as text, which omits a member ID of 0.
       const whose = memberId === noMember ? '' : `memberID:${bigOfId(memberId)} `;
       errors.push(`${whose}alarm:${alarmNames[alarmNumbers[type]]} `);
     }
@@ -132,7 +133,8 @@ export function maintenanceService(context: ServiceContext): GrpcMethods {
   const hashKv = unary(async (bytes, call) => {
     const { revision } = HashKVRequest.decode(bytes);
     checkAdmin(call);
-    // What a compaction has hashed is answered first, as etcd does; a compaction at 0 leaves the hash of nothing for "the newest".
+    // As in etcd, a hash computed by a compaction takes precedence. After a compaction at revision 0, a
+    // request for the latest revision therefore returns the hash of nothing.
     const known = member.store.compactionHash(revision);
     const {
       hash: value,
@@ -195,7 +197,12 @@ function encodeAlarm({ memberId, alarm }: Alarm): { memberID: bigint; alarm: num
   return { memberID: bigOfId(memberId), alarm: alarmNumbers[alarm] };
 }
 
-/** One minor version back is what etcd allows. @throws EtcdError */
+/**
+ * Validates a downgrade target and returns it as a cluster version. etcd allows only the previous minor
+ * version.
+ *
+ * @throws EtcdError
+ */
 function checkDowngrade(version: string, current: string, inProgress: boolean): string {
   const found = /^(\d+)\.(\d+)(?:\.\d+)?$/.exec(version);
   if (found === null) throw badDowngradeVersionFormatError();
