@@ -8,7 +8,10 @@ import type { PolicyExample } from './policy-check.ts';
 
 export const policyNames = policies.map(({ name }) => name).join(', ');
 
-/** The policies of a comma-separated list. @throws UserError, exit code 2, for one that nobody knows */
+/**
+ * Returns the built-in policies in a comma-separated list. @throws UserError (exit code 2) for an unknown
+ * name
+ */
 export function policiesNamed(names: string): readonly Profile[] {
   return names.split(',').map((each) => policyNamed(each.trim()));
 }
@@ -22,7 +25,10 @@ function policyNamed(name: string): Profile {
   );
 }
 
-/** One that has a name here, or that somebody wrote: `./mine.ts`. @throws UserError, exit code 2 */
+/**
+ * Returns a built-in policy by name, or loads a policy file such as `./mine.ts`. @throws UserError (exit code
+ * 2)
+ */
 export async function loadPolicy(name: string): Promise<Profile> {
   return isPath(name) ? scoredBy(nameOf(name), (await readPolicy(name)).policy) : policyNamed(name);
 }
@@ -35,13 +41,17 @@ function nameOf(path: string): string {
   return path.replace(/^.*\//, '').replace(/\.m?[jt]s$/, '');
 }
 
-/** What a file of one's own exports. */
+/** The exports of a policy file. */
 export interface OwnPolicy {
   readonly policy: Plugin;
   readonly examples: readonly PolicyExample[];
 }
 
-/** Reads a policy. Types are taken out; it is one file, without imports. @throws UserError, exit code 2 */
+/**
+ * Loads a policy file, stripping its TypeScript types. The file must be self-contained: it cannot import
+ * other files or packages.
+ * @throws UserError (exit code 2)
+ */
 export async function readPolicy(path: string): Promise<OwnPolicy> {
   const refuse = (why: string): never => {
     throw new UserError(`cannot use the policy ${path}: ${why}`, { exitCode: 2 });

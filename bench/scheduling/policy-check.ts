@@ -9,7 +9,10 @@ import type { Plugin } from '../../src/scheduler/framework.ts';
 import { PodViews } from '../../src/scheduler/pod-view.ts';
 import { scoredBy } from '../../src/scheduler/policies/policy.ts';
 
-/** A pod of so many cores, and nodes that have so many and gave so many away. */
+/**
+ * A test case in a policy file: the pod's request in cores, each node's capacity and allocated cores, and the
+ * node that must be chosen.
+ */
 export interface PolicyExample {
   readonly pod: number;
   readonly nodes: Readonly<Record<string, readonly [cores: number, given: number]>>;
@@ -20,7 +23,10 @@ const situations = 200;
 const nodesEach = 12;
 const podsEach = 40;
 
-/** What speaks against a policy, as sentences: it must be pure, in range, and not look at the order of nodes. */
+/**
+ * Returns a message for each problem of a policy. A policy must be pure, score within range, be independent
+ * of node order, and pass its examples.
+ */
 export function checkPolicy(plugin: Plugin, examples: readonly PolicyExample[] = []): readonly string[] {
   const problems = new Set<string>();
   const trace = syntheticTrace(
@@ -49,7 +55,10 @@ export function checkPolicy(plugin: Plugin, examples: readonly PolicyExample[] =
   return [...problems];
 }
 
-/** What becomes of the last pod when the others are there already. What plugins are given is frozen. */
+/**
+ * Schedules the last pod after placing all the others, and returns the outcome as a comparable string. The
+ * pod that the plugin receives is frozen.
+ */
 function decide(plugin: Plugin, nodes: readonly Node[], pods: readonly Pod[]): string {
   const names = nodes.map(({ metadata }) => metadata.name).toSorted();
   const decision = decisionOf(plugin, nodes, pods, (i) => must(names[i % names.length]));
@@ -82,7 +91,7 @@ function choiceOf(plugin: Plugin, { pod, nodes }: PolicyExample): string | undef
   const podOf = (name: string, cores: number): Pod =>
     tracePod(name, { milliCpu: cores * 1000, memoryMib: 1 });
   const given = entries.map(([name, [, cores]]) => podOf(`on-${name}`, cores));
-  // They are handed out from the last on.
+  // decisionOf places the pods in reverse order.
   const names = entries.map(([name]) => name).toReversed();
   const decision = decisionOf(plugin, made, [...given, podOf('pod', pod)], (i) => must(names[i]));
   return decision.type === 'scheduled' ? decision.node : undefined;

@@ -1,21 +1,21 @@
 import { createHash } from 'node:crypto';
 
-/** What was decided about one pod; `node` null: it has to wait. */
+/** One scheduling decision. `node` is null if the pod is unschedulable. */
 export interface LoggedDecision {
-  /** Counts whatever the run counts: milliseconds, arrivals. */
+  /** The position in the run: milliseconds in a replay, or the arrival's index in an experiment. */
   readonly at: number;
   readonly pod: string;
   readonly node: string | null;
-  /** Of the node's GPUs, by index, those that it gets. */
+  /** The indices of the node's GPUs that the pod was assigned. */
   readonly devices: readonly number[];
 }
 
-/** Every decision of a run, in order. Two runs decided the same when their hashes are the same. */
+/** Hashes every decision of a run in order. Two runs with equal hashes made the same decisions. */
 export class DecisionLog {
   readonly #hash = createHash('sha256');
   readonly #write: (line: string) => void;
 
-  /** `write` gets each line, with its end. */
+  /** `write` receives each line, including its line break. */
   constructor(write: (line: string) => void = () => {}) {
     this.#write = write;
   }
@@ -26,7 +26,7 @@ export class DecisionLog {
     this.#write(line);
   }
 
-  /** SHA-256 in hexadecimal digits. No more can be added. */
+  /** Returns the SHA-256 hash in hexadecimal. No decision can be added afterwards. */
   end(): string {
     return this.#hash.digest('hex');
   }

@@ -1,18 +1,21 @@
 import { Draw } from '../statistics/draw.ts';
 
-/** What goes wrong while a trace is replayed. */
+/** The faults that are injected during a replay. */
 export interface Faults {
-  /** Each node fails about so often a day, with all that runs on it, and comes back empty. */
+  /** The mean number of failures per node and day. A failed node loses its pods and returns empty. */
   readonly nodeFailuresPerDay: number;
   readonly nodeDownMillis: number;
-  /** So often a day nobody schedules, until another leads. */
+  /** The mean number of scheduler failovers per day. No pod is scheduled during a failover. */
   readonly leaderLossesPerDay: number;
   readonly leaderLossMillis: number;
-  /** The scheduler hears of everything so late. */
+  /** The delay with which the scheduler observes every change. */
   readonly watchLagMillis: number;
 }
 
-/** Bad days, but not the worst: what a cluster of a thousand nodes sees in a year comes within weeks. */
+/**
+ * The faults of `--faults`. The rates are elevated: a thousand-node cluster sees a typical year's failures
+ * within weeks.
+ */
 export const usualFaults: Faults = {
   nodeFailuresPerDay: 0.1,
   nodeDownMillis: 600_000,
@@ -28,7 +31,7 @@ export interface Outage {
   readonly toMillis: number;
 }
 
-/** Outages of one thing, by chance, in order and never two at once. `stream` names the draws. */
+/** Generates random, ordered, non-overlapping outages of one component. `stream` seeds the generator. */
 export function outagesOf(
   stream: string,
   perDay: number,

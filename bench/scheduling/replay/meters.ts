@@ -5,17 +5,19 @@ import type { PodShape } from '../../../src/scheduler/pod-view.ts';
 import type { TypicalPod } from '../../../src/scheduler/typical-pods.ts';
 import { TimeWeighted } from './time-weighted.ts';
 
-/** Watts of a node with pods that do nothing, and with all of its CPU in use; a node without pods is off. */
+/**
+ * The power of a node that has pods, at zero and at full CPU allocation. A node without pods counts as off.
+ */
 const idleWatts = 200;
 const busyWatts = 400;
 
-/** How the cluster was at one moment, in per cent of what it has. */
+/** The state of the cluster at one time. Percentages are of its capacity. */
 export interface Sample {
   readonly atMillis: number;
   readonly cpuPercent: number;
   readonly memoryPercent: number;
   readonly gpuPercent: number;
-  /** Of all GPUs: free, but expected to be of no use to the next pod. */
+  /** The GPUs that are free but that the next pod is not expected to be able to use. */
   readonly fragmentedPercent: number;
   readonly pendingPods: number;
 }
@@ -25,7 +27,10 @@ export interface Means extends Omit<Sample, 'atMillis'> {
   readonly energyKwh: number;
 }
 
-/** Reads the cluster's state after every change, exactly: what pods ask for counts, not what they use. */
+/**
+ * Tracks the cluster's utilization exactly, by updating after every change. It counts requests, not actual
+ * usage.
+ */
 export class Meters {
   readonly cpu: TimeWeighted;
   readonly memory: TimeWeighted;
@@ -53,7 +58,7 @@ export class Meters {
     for (const node of snapshot.nodes) this.#look(node, fromMillis);
   }
 
-  /** A pod came to the node, or left it. */
+  /** Records that a pod was added to a node (`by` is 1) or removed from it (`by` is -1). */
   moved(
     { requests, gpu }: PodShape,
     node: NodeView | undefined,
@@ -82,7 +87,7 @@ export class Meters {
     };
   }
 
-  /** The same as means over time. */
+  /** Returns the time-weighted means up to `atMillis`. */
   means(atMillis: number): Means {
     const percent = (meter: TimeWeighted, of: number): number =>
       of === 0 ? 0 : (100 * meter.mean(atMillis)) / of;

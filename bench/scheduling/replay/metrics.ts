@@ -1,46 +1,48 @@
 import { meanOf } from '../statistics/paired-difference.ts';
 import type { Means } from './meters.ts';
 
-/** One job, as it went. Times in milliseconds of the replay. */
+/** The outcome of one job. Times are in milliseconds of simulated time. */
 export interface JobRecord {
   readonly name: string;
   readonly tenant: string;
   readonly podCount: number;
   readonly submitMillis: number;
-  /** Of the start that it ended from; null: it never started. */
+  /** The start of the last attempt, or null if the job never started. */
   readonly startMillis: number | null;
-  /** null: it left before it was done, or the replay ended first. */
+  /** Null if the job left before completing or the replay ended first. */
   readonly endMillis: number | null;
-  /** Times that it was thrown out and began anew. */
+  /** The number of times that the job was evicted or lost a node, and restarted. */
   readonly restarts: number;
 }
 
-/** What a replay comes to, to look metrics up in. */
+/** The raw results of a replay, from which metrics are computed. */
 export interface Played {
   readonly jobs: readonly JobRecord[];
-  /** From the first submission to the last. */
+  /** The means from the first job submission to the last. */
   readonly means: Means;
   readonly preemptions: number;
-  /** Pods times milliseconds that were run for nothing. */
+  /** The pod-milliseconds of work that restarts discarded. */
   readonly wastedPodMillis: number;
-  /** A job that waits longer is late. */
+  /** A job that waits longer than this is late. */
   readonly patienceMillis: number;
 }
 
 export interface Metric {
-  /** A word for tables and files. */
+  /** The name in tables and output files. */
   readonly name: string;
   readonly unit: string;
   readonly about: string;
   readonly better: 'more' | 'less';
-  /** undefined: there is nothing to tell. */
+  /** Returns undefined if the metric does not apply, such as a mean over no jobs. */
   of(played: Played): number | undefined;
 }
 
-/** Runs shorter than this would make any wait look endless (Feitelson's bounded slowdown). */
+/**
+ * The lower bound on run time in Feitelson's bounded slowdown. Without it, very short jobs would dominate.
+ */
 const shortRunMillis = 10_000;
 
-/** What scheduling researchers ask for. A metric is one entry here. */
+/** The metrics of a replay. To add one, add an entry here. */
 export const metrics: readonly Metric[] = [
   mean('cpu', '%', 'CPU that pods have, of all, over time', 'more', 'cpuPercent'),
   mean('memory', '%', 'memory that pods have', 'more', 'memoryPercent'),
@@ -186,7 +188,9 @@ function largest(values: readonly number[]): number {
   return values.reduce((most, value) => Math.max(most, value), -Infinity);
 }
 
-/** The smallest value that so much of all do not exceed. */
+/**
+ * Returns the nearest-rank quantile: the smallest value that at least `share` of the values do not exceed.
+ */
 export function quantile(values: readonly number[], share: number): number {
   const sorted = values.toSorted((a, b) => a - b);
   return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)]!;

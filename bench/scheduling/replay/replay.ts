@@ -17,57 +17,59 @@ import type { Job, Trace } from './trace.ts';
 
 export interface ReplayOptions {
   readonly profile: Profile;
-  /** For ties that are broken at random, and for faults. */
+  /** Seeds random tie-breaks and faults. */
   readonly seed: number;
   readonly faults?: Faults | undefined;
-  /** What becomes of the cluster or its scheduler before that decision, counted from 0. */
+  /** A change to the cluster or the policy, applied before the decision with index `atDecision`. */
   readonly change?: {
     readonly atDecision: number;
     readonly news?: readonly News[];
     readonly profile?: Profile;
   };
-  /** A job that waits longer is late. Default five minutes. */
+  /** A job that waits longer than this is late. Defaults to five minutes. */
   readonly patienceMillis?: number;
-  /** Gets the decision log, line by line. */
+  /** Receives the decision log, one line at a time. */
   readonly write?: (line: string) => void;
-  /** Gets why; costs time. */
+  /** Receives an explanation of each decision, which slows the replay down. */
   readonly onDecision?: (record: DecisionRecord) => void;
-  /** Told now and then how many jobs have come, of all. */
+  /** Called periodically with the number of submitted jobs and the total. */
   readonly onProgress?: (done: number, total: number) => void;
 }
 
-/** What one policy made of a trace. All but `decisionsPerSecond` is the same on every run. */
+/**
+ * The result of replaying a trace with one policy. Every field except `decisionsPerSecond` is deterministic.
+ */
 export interface ReplayReport {
   readonly policy: string;
   readonly seed: number;
-  /** By their names (metrics.ts); what there is nothing to tell of is left out. */
+  /** By name (see metrics.ts). Metrics that do not apply are absent. */
   readonly metrics: Readonly<Record<string, number>>;
   readonly jobs: readonly JobRecord[];
   readonly samples: readonly Sample[];
   readonly decisions: number;
-  /** By this host's clock: the scheduler alone, its queue and cache included. */
+  /** The wall-clock throughput of the scheduler core, including its queue and cache. */
   readonly decisionsPerSecond: number;
-  /** SHA-256 of every decision in order: which pod, when, and where. */
+  /** The SHA-256 hash of every decision in order: the pod, the time and the node. */
   readonly decisionHash: string;
 }
 
 const samplesMax = 400;
 const jobsPerProgress = 100;
 const patienceMillisDefault = 300_000;
-/** Who has not found a place so long after the last change will find none. */
+/** Pods that are still pending this long after the last change are considered unschedulable. */
 const quietMillisMax = 600_000;
 
-/** Plays a trace with the scheduler's own core in virtual time; only the API is left out. */
+/** Replays a trace through the real scheduler core in simulated time, without an API server. */
 export function replay(trace: Trace, options: ReplayOptions): ReplayReport {
   return new Replay(trace, options).play();
 }
 
-/** A job between its submission and its end. */
+/** The state of a job between its submission and its end. */
 interface Run {
   readonly job: Job;
   attempt: number;
   restarts: number;
-  /** Of this attempt, by uid. */
+  /** The pods of the current attempt, by UID. */
   pods: Map<string, { readonly pod: Pod; view: PodView | undefined; node: string | undefined }>;
   placedCount: number;
   startMillis: number | null;
@@ -97,7 +99,7 @@ class Replay {
   #sequence = 0;
   #nowMillis: number;
   #submitted = 0;
-  /** Of the time in which jobs came. */
+  /** The means over the period in which jobs were submitted. */
   #means: Means | undefined;
   #nextSampleMillis: number;
   #isLeaderless = false;
@@ -253,7 +255,7 @@ class Replay {
     if (leavesAtMillis !== undefined) this.#at(leavesAtMillis, () => this.#end(run, false));
   }
 
-  /** Its pods are there, and wait. */
+  /** Starts a new attempt by creating the job's pods as pending. */
   #begin(run: Run): void {
     const { job } = run;
     const { name, podCount, pod } = job;
@@ -275,7 +277,7 @@ class Replay {
     }
   }
 
-  /** All its pods go. */
+  /** Deletes all pods of the job. */
   #clear(run: Run): void {
     for (const [uid, { pod, view, node }] of run.pods) {
       this.#byPod.delete(uid);
@@ -294,7 +296,7 @@ class Replay {
     this.#clear(run);
   }
 
-  /** It was thrown out, and has to begin anew. */
+  /** Restarts a job after an eviction or a node failure. */
   #restart(run: Run): void {
     if (run.startMillis !== null)
       this.#wastedPodMillis += run.job.podCount * (this.#nowMillis - run.startMillis);
@@ -364,7 +366,7 @@ class Replay {
 
   #bind(uid: string, view: PodView, node: string): void {
     const run = this.#byPod.get(uid);
-    // The scheduler is behind: the pod or the node is gone.
+    // The scheduler decided on stale state: the pod or the node no longer exists.
     if (run === undefined || this.#downNodes.has(node)) {
       this.#tell({ type: 'binding-failed', uid });
       return;

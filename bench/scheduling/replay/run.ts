@@ -5,10 +5,10 @@ import { usualFaults } from './faults.ts';
 import { replay, type ReplayOptions, type ReplayReport } from './replay.ts';
 import type { Trace } from './trace.ts';
 
-/** One replay, as it can be told to another thread: everything that follows follows from it. */
+/** The complete input of one replay. It is plain data, so that it can be sent to a worker thread. */
 export interface RunPlan {
   readonly trace: TraceSource;
-  /** A policy's name, or the path of one's own. */
+  /** The name of a built-in policy, or the path of a policy file. */
   readonly policy: string;
   readonly tieBreak?: Profile['tieBreak'] | undefined;
   readonly seed: number;
@@ -21,10 +21,10 @@ export interface RunHooks extends Pick<ReplayOptions, 'write' | 'onProgress' | '
   readonly warn: (line: string) => void;
 }
 
-/** A log is read once for all that are played of it. */
+/** The most recently read trace, cached for consecutive replays with the same source and seed. */
 let last: { readonly key: string; readonly trace: Trace } | undefined;
 
-/** Plays it. @throws UserError for a trace that cannot be had */
+/** Runs the replay that the plan describes. @throws UserError if the trace or the policy cannot be loaded */
 export async function perform(
   { trace: source, policy, tieBreak, seed, withFaults, patienceMillis }: RunPlan,
   loadPolicy: (name: string) => Promise<Profile>,

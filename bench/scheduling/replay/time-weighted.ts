@@ -1,4 +1,4 @@
-/** The mean of a step function of time, from `fromMillis` on. */
+/** Computes the time-weighted mean of a step function, starting at `fromMillis`. */
 export class TimeWeighted {
   #value = 0;
   #area = 0;
@@ -23,7 +23,7 @@ export class TimeWeighted {
     this.set(this.#value + amount, atMillis);
   }
 
-  /** Value times milliseconds so far. */
+  /** Returns the integral up to `atMillis`, in value-milliseconds. */
   area(atMillis: number): number {
     this.#cover(atMillis);
     return this.#area;

@@ -2,30 +2,30 @@ import type { Node } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 
 /**
- * What comes to a cluster, and when: read from the log of a real one (bench/traces), or made. Every policy gets the same, so that
- * they are compared on common random numbers.
+ * A cluster's nodes and the jobs submitted to it, either read from a recorded trace (see ../traces) or
+ * generated. Every policy gets the same trace, so that they are compared on common random numbers.
  */
 export interface Trace {
-  /** As its source was named. */
+  /** The source, as the user specified it. */
   readonly name: string;
   readonly nodes: readonly Node[];
-  /** In the order in which they are submitted. */
+  /** In order of submission. */
   readonly jobs: readonly Job[];
-  /** SHA-256 of what it was read from; absent: it was made. */
+  /** The SHA-256 hash of the trace's files. Absent for a generated trace. */
   readonly sha256?: string;
 }
 
-/** Pods of one kind that begin together: all of them have a node, or none. */
+/** A gang of identical pods: either all of them are scheduled or none is. */
 export interface Job {
   readonly name: string;
-  /** Whose it is, for fairness. */
+  /** The owner, for the fairness metric. */
   readonly tenant: string;
   readonly submitMillis: number;
   readonly podCount: number;
-  /** What each pod is like. */
+  /** The template of the job's pods. */
   readonly pod: Pod;
-  /** How long it runs from its start on. Infinity: until it leaves. */
+  /** The run time after the start. Infinity means that the job runs until `leavesAtMillis`. */
   readonly runMillis: number;
-  /** When it leaves, started or not: who asked for a service does not wait for ever. */
+  /** The time at which the job is deleted, whether or not it has started. */
   readonly leavesAtMillis?: number;
 }

@@ -6,13 +6,13 @@ import { parquetWriteBuffer } from 'hyparquet-writer';
 import type { ReplayReport } from '../replay/replay.ts';
 import { pageOf } from './page.ts';
 
-/** What a folder of results was made of. */
+/** The inputs that produced a results directory. */
 export interface Manifest {
   readonly command: string;
   readonly drydock: string;
   readonly node: string;
   readonly trace: string;
-  /** Of the trace's files; absent: it was made of the seed. */
+  /** The hash of the trace's files. Absent for a generated trace. */
   readonly traceSha256?: string | undefined;
   readonly nodes: number;
   readonly jobs: number;
@@ -22,8 +22,8 @@ export interface Manifest {
 }
 
 /**
- * Writes what came out of some replays: `manifest.json`, `metrics.csv`, `jobs.csv` and `.parquet`, `samples.csv` and `.parquet`, and
- * `report.html`. Decision logs are written while they are made.
+ * Writes the results of replays: `manifest.json`, `metrics.csv`, `report.html`, and `jobs` and `samples` as
+ * both CSV and Parquet. Decision logs are written during the replays instead.
  */
 export function writeResults(folder: string, manifest: Manifest, reports: readonly ReplayReport[]): void {
   mkdirSync(folder, { recursive: true });

@@ -12,7 +12,7 @@ const style = `
   th:first-child, td:first-child { text-align: left } tr { border-bottom: 1px solid #ddd } h2 { margin-top: 2.5rem }
   small { color: #666 } svg { max-width: 100%; height: auto }`;
 
-/** One page with tables and pictures that needs nothing else. The same runs make the same page. */
+/** Renders a self-contained HTML report with tables and charts. The same runs always give the same page. */
 export function pageOf(manifest: Manifest, reports: readonly ReplayReport[]): string {
   const policies = [...new Set(reports.map(({ policy }) => policy))];
   const told = metrics.filter(({ name }) => reports.some((report) => report.metrics[name] !== undefined));

@@ -2,7 +2,7 @@ import seedrandom from 'seedrandom';
 
 import { assert, must } from '../../../src/base/assert.ts';
 
-/** Draws from one seeded stream, named after its use. */
+/** A random number generator that is seeded by the name of its use. */
 export class Draw {
   readonly #random: () => number;
 
@@ -11,7 +11,7 @@ export class Draw {
     this.#random = () => generator();
   }
 
-  /** From 0 to below `bound`. */
+  /** Returns an integer in [0, bound). */
   integer(bound: number): number {
     return Math.floor(this.#random() * bound);
   }
@@ -24,7 +24,7 @@ export class Draw {
     return must(values[this.integer(values.length)]);
   }
 
-  /** One of `values`, each as likely as its share; shares sum to 1. */
+  /** Picks one of `values` with a probability equal to its share. The shares must sum to 1. */
   byShare<T extends { readonly share: number }>(values: readonly T[]): T {
     let left = this.#random();
     for (const value of values) {
@@ -35,7 +35,10 @@ export class Draw {
     return must(values.at(-1));
   }
 
-  /** Von Neumann's method: only comparisons, so that every engine draws the same, to the last bit. */
+  /**
+   * Samples an exponential distribution by von Neumann's method. It uses only comparisons, so the result is
+   * bit-identical on every JavaScript engine.
+   */
   exponential(mean: number): number {
     for (let whole = 0; ; whole++) {
       const fraction = this.#random();
@@ -49,16 +52,19 @@ export class Draw {
     }
   }
 
-  /** Pareto's distribution of shape 1.5: many small values and few very large ones, cut off at `meansMax` means. */
+  /** Samples a Pareto distribution with shape 1.5, capped at `meansMax` times the mean. */
   pareto(mean: number, meansMax: number): number {
     const least = mean / 3;
-    // u^(-1/1.5) by roots that every engine rounds alike.
+    // Computes u^(-1/1.5) from a cube root, because Math.pow rounds differently across engines.
     const root = cubeRoot(1 - this.#random());
     return Math.min(least / (root * root), mean * meansMax);
   }
 }
 
-/** Newton's method: IEEE operations only, so that every engine has the same bits. `value` from above 0 to 1. */
+/**
+ * Returns the cube root of a value in (0, 1] by Newton's method. It uses only basic IEEE operations, so the
+ * result is bit-identical on every engine.
+ */
 function cubeRoot(value: number): number {
   let root = 1;
   for (let i = 0; i < 60; i++) root = (2 * root + value / (root * root)) / 3;

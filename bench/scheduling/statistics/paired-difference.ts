@@ -1,21 +1,24 @@
 import { Draw } from './draw.ts';
 
-/** How one set of values differs from another, value by value: those of one seed belong together. */
+/** The difference between two samples whose values are paired by seed. */
 export interface PairedDifference {
   readonly mean: number;
-  /** 95 % of resampled means lie between these. */
+  /** `from` and `to` bound the 95% bootstrap confidence interval of the mean. */
   readonly from: number;
   readonly to: number;
-  /** How often chance alone makes a difference as large, if there is none (sign-flip test). */
+  /** The two-sided p-value of a paired permutation (sign-flip) test. */
   readonly p: number;
 }
 
 const resamples = 10_000;
 const inside = 0.95;
-/** With so few pairs all flips of signs are tried. */
+/** Up to this many pairs, the test enumerates all sign flips instead of sampling them. */
 const exactPairsMax = 13;
 
-/** `a[i]` and `b[i]` came of the same seed; at least one pair. The same values give the same answer. */
+/**
+ * Compares `a` with `b`, where `a[i]` and `b[i]` come from the same seed. It requires at least one pair, and
+ * is deterministic.
+ */
 export function pairedDifference(a: readonly number[], b: readonly number[]): PairedDifference {
   const differences = a.map((value, i) => value - b[i]!);
   const mean = meanOf(differences);
@@ -27,7 +30,7 @@ export function pairedDifference(a: readonly number[], b: readonly number[]): Pa
   return { mean, from: at((1 - inside) / 2), to: at((1 + inside) / 2), p: signFlip(differences, mean, draw) };
 }
 
-/** Of all ways to exchange the members of pairs, how many give a mean as far from zero. */
+/** Returns the fraction of sign assignments whose mean is at least as far from zero as the observed one. */
 function signFlip(differences: readonly number[], mean: number, draw: Draw): number {
   const sizes = differences.map(Math.abs);
   const isAsFar = (sum: number): boolean => Math.abs(sum / sizes.length) >= Math.abs(mean) - 1e-12;
@@ -42,11 +45,11 @@ function signFlip(differences: readonly number[], mean: number, draw: Draw): num
     }
     if (isAsFar(sum)) asFar++;
   }
-  // Of drawn ways the one that was observed is another.
+  // When sampling, the observed assignment counts as one more sample.
   return isExact ? asFar / tries : (asFar + 1) / (tries + 1);
 }
 
-/** Holm's correction: with many comparisons some look significant by chance. In the order of `ps`. */
+/** Applies the Holm-Bonferroni correction for multiple comparisons. The result is in the order of `ps`. */
 export function holm(ps: readonly number[]): readonly number[] {
   const order = [...ps.keys()].toSorted((a, b) => ps[a]! - ps[b]!);
   const corrected = ps.slice();
@@ -62,7 +65,7 @@ export function meanOf(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value, 0) / values.length;
 }
 
-/** Of a sample; 0 for one value. */
+/** Returns the sample standard deviation, or 0 for a single value. */
 export function deviationOf(values: readonly number[]): number {
   if (values.length < 2) return 0;
   const mean = meanOf(values);

@@ -2,7 +2,9 @@ import type { Job } from '../replay/trace.ts';
 import { tracePod } from './objects.ts';
 import { readCsv, RowError, type Rows } from './rows.ts';
 
-/** Alibaba's cluster trace gpu-v2020 (PAI): `pai_task_table.csv`, a line for each task of a job, without a header. */
+/**
+ * Alibaba's cluster trace gpu-v2020 (PAI): `pai_task_table.csv` has one row per task of a job, and no header.
+ */
 const columns = [
   'job_name',
   'task_name',
@@ -21,7 +23,8 @@ export function readAlibaba2020(path: string): Rows<Job> {
     path,
     columns,
     (row) => {
-      // Plans are in per cent: 600 is six cores. Tasks that never started have no times.
+      // The plan_* columns for CPU and GPU are percentages: 600 is six cores. Tasks that never started have
+      // no times.
       const number = (column: string, otherwise: number): number =>
         row.text(column) === '' ? otherwise : row.number(column);
       const [start, end] = [number('start_time', 0), number('end_time', 0)];

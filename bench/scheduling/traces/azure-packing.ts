@@ -5,8 +5,9 @@ import { tracePod } from './objects.ts';
 import { readCsv, RowError, type Rows } from './rows.ts';
 
 /**
- * Azure's packing trace of 2020 (Protean, OSDI'20): the tables `vm` and `vmType` of its database, exported as CSV with headers. Sizes are
- * shares of a machine, of which there are several kinds; the smallest share that a type has anywhere counts, of one with these:
+ * Azure's 2020 packing trace (Protean, OSDI'20): the database tables `vm` and `vmType`, exported as CSV with
+ * headers. A VM type's size is a fraction of a machine, and differs by machine type. The smallest fraction is
+ * used, of a machine with this capacity.
  */
 const machine = { milliCpu: 64_000, memoryMib: 524_288 };
 const dayMillis = 86_400_000;
@@ -27,7 +28,7 @@ export function readAzurePacking(folder: string): Rows<Job> {
       const type = types.get(row.text('vmTypeId'));
       if (type === undefined) throw new RowError(`there is no type ${row.text('vmTypeId')} in vmType.csv`);
       const submitMillis = row.number('starttime') * dayMillis;
-      // Those without an end were there when the trace ended.
+      // A VM without an end time was still running when the trace ended.
       const leaves = row.text('endtime') === '' ? {} : { leavesAtMillis: row.number('endtime') * dayMillis };
       return {
         name: `vm-${row.text('vmId')}`,

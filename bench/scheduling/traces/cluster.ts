@@ -2,7 +2,11 @@ import { UserError } from '../../../src/base/user-error.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import { traceNode } from './objects.ts';
 
-/** Equal nodes: `300x32c256g8gpu` is 300 of 32 cores, 256 GiB and 8 GPUs; several kinds with a plus between them. @throws UserError */
+/**
+ * Parses a cluster specification. `300x32c256g8gpu` is 300 nodes with 32 cores, 256 GiB and 8 GPUs each. A
+ * plus sign separates node types.
+ * @throws UserError
+ */
 export function clusterOf(text: string): readonly Node[] {
   return text.split('+').flatMap((part, kind) => {
     const match = /^([1-9]\d*)x(\d+)c(\d+)g(?:(\d+)gpu)?$/.exec(part);

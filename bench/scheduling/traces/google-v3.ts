@@ -3,14 +3,15 @@ import { tracePod } from './objects.ts';
 import { readCsv, type Rows } from './rows.ts';
 
 /**
- * Google's cluster data of 2019 (version 3): `instance_events`, exported as CSV with a header. A job here is an instance between its
- * SUBMIT and its end; sizes are shares of the largest machine, which is taken to have these:
+ * Google's 2019 cluster data (version 3): `instance_events`, exported as CSV with a header. Each instance,
+ * from its SUBMIT to its end, becomes a job. Sizes are fractions of the largest machine, which is assumed to
+ * have this capacity.
  */
 const largest = { milliCpu: 96_000, memoryMib: 786_432 };
 
 const submit = 0;
 const schedule = 3;
-/** EVICT, FAIL, FINISH, KILL, LOST. */
+/** The event types that end an instance: EVICT, FAIL, FINISH, KILL and LOST. */
 const ends: ReadonlySet<number> = new Set([4, 5, 6, 7, 8]);
 
 export function readGoogleV3(path: string): Rows<Job> {

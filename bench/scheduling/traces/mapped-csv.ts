@@ -3,13 +3,14 @@ import type { Job } from '../replay/trace.ts';
 import { tracePod } from './objects.ts';
 import { readCsv, RowError, type Rows } from './rows.ts';
 
-/** What a table of jobs may tell; each is a column of any name. */
+/** The job fields that can be mapped to columns. */
 const meanings = ['submit', 'run', 'end', 'cpu', 'memory', 'gpus', 'pods', 'tenant'] as const;
 type Meaning = (typeof meanings)[number];
 
 /**
- * Any table with a header, by a mapping: `submit=arrival_time,run=duration,cpu=cores`. Times in seconds, `cpu` in cores, `memory` in GiB;
- * `end` in the place of `run` is when it leaves, whatever came of it.
+ * Reads any CSV file with a header through a mapping such as `submit=arrival_time,run=duration,cpu=cores`.
+ * Times are in seconds, `cpu` in cores and `memory` in GiB. `end`, the alternative to `run`, is the time at
+ * which the job is deleted, whether or not it has started.
  */
 export function readMappedCsv(path: string, mapping: Readonly<Record<string, string>>): Rows<Job> {
   const known = mapping as Readonly<Partial<Record<Meaning, string>>>;

@@ -2,9 +2,12 @@ import type { Node } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { gpuAnnotations, nodeWithGpus, type GpuRequest } from '../../../src/scheduler/gpus.ts';
 
-/** API objects with only what a trace says, so that a replay reads them as the scheduler reads a live cluster's. */
+/**
+ * Builds minimal API objects from a trace, so that the scheduler reads them as it reads those of a real
+ * cluster.
+ */
 
-/** No trace says how many pods a node takes; this many none of them comes to. */
+/** Traces do not specify a node's pod capacity. No trace reaches this limit. */
 const podsPerNode = 1000;
 
 export interface NodeSize {

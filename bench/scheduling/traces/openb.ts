@@ -10,13 +10,16 @@ import { traceNode, tracePod } from './objects.ts';
 import { readCsv, RowError, type CsvRow, type Rows } from './rows.ts';
 
 /**
- * The tables of Alibaba's cluster trace gpu-v2023 (openb): nodes, and 23 lists of pods, the original one and
- * others made of it with more or fewer pods of some kind.
+ * Alibaba's cluster trace gpu-v2023 (openb) has node tables and 23 pod lists: the original one, and variants
+ * with a different share of some kind of pod.
  */
 
 const podListName = /^openb_pod_list_(.+)\.csv$/;
 
-/** The names of the lists in a folder: `default`, `cpu050`. @throws UserError if it has none */
+/**
+ * Returns the names of the pod lists in a directory, such as `default` and `cpu050`. @throws UserError if
+ * there are none
+ */
 export function openbPodLists(folder: string): readonly string[] {
   const names = existsSync(folder) ? readdirSync(folder) : [];
   const lists = names.flatMap((name) => podListName.exec(name)?.[1] ?? []).toSorted();
@@ -46,12 +49,12 @@ export function readOpenbNodes(path: string): Rows<Node> {
 
 const podColumns = ['name', 'cpu_milli', 'memory_mib', 'num_gpu', 'gpu_milli'];
 
-/** Not all lists say when pods came, or which models of GPU they want. */
+/** Reads a pod list. Arrival times and GPU models are optional, because not all lists have them. */
 export function readOpenbPods(path: string): Rows<Pod> {
   return readCsv(path, podColumns, podOf);
 }
 
-/** The pods of a list as jobs that come and leave when they did. */
+/** Reads a pod list as jobs that arrive and leave at the recorded times. */
 export function readOpenbJobs(path: string): Rows<Job> {
   const read = readCsv(path, [...podColumns, 'creation_time', 'deletion_time'], (row): Job => {
     const pod = podOf(row);

@@ -1,7 +1,7 @@
 import { assert } from '../../../../src/base/assert.ts';
 import { GoRandom } from './go-random.ts';
 
-/** What a pod asks of GPUs, in thousandths: of each, and of all. */
+/** A pod's GPU request in thousandths of a GPU: per device, and in total. */
 export interface GpuDemand {
   readonly eachMilli: number;
   readonly totalMilli: number;
@@ -9,16 +9,17 @@ export interface GpuDemand {
 
 /** The random part of one run. */
 export interface Arrivals {
-  /** Pods in the order in which they come, as indices into those of the trace; one may come again. */
+  /** The pods in order of arrival, as indices into the trace's pods. An index may repeat. */
   readonly order: readonly number[];
-  /** For each node its rank: of equally good nodes the one with the lowest is taken. */
+  /** The rank of each node. Among nodes with equal scores, the lowest rank wins. */
   readonly nodeRanks: readonly number[];
 }
 
 /**
- * Monte-Carlo workload inflation (ATC'23, section 6.1): pods come in random order, and then more of them, drawn
- * anew, until they have asked for `demandRatio` of the GPUs; of a trace that asks for more some are left out. The
- * same seed gives what it gave the authors, draw by draw. Pods and nodes are in name order.
+ * Generates arrivals by Monte Carlo workload inflation (ATC'23, section 6.1). The pods arrive in random
+ * order, followed by randomly sampled ones until they request `demandMilli` in total. If the trace already
+ * requests more, random pods are removed. A seed gives exactly the sequence that it gave the authors. Pods
+ * and nodes must be sorted by name.
  */
 export function drawArrivals(
   seed: number,
@@ -27,7 +28,7 @@ export function drawArrivals(
   demandMilli: number,
 ): Arrivals {
   const random = new GoRandom(seed);
-  // Their program names its run first.
+  // The authors' program uses the first random number to name its run.
   random.int63();
   const order = [...pods.keys()];
   random.shuffle(order);
@@ -43,13 +44,13 @@ export function drawArrivals(
     for (;;) {
       const index = random.intn(pods.length);
       const { eachMilli, totalMilli } = pods[index]!;
-      // They look at one GPU here, whatever the pod's number of GPUs.
+      // The authors' program counts only one GPU here, regardless of how many the pod requests.
       if (asked + eachMilli > demandMilli) break;
       asked += totalMilli;
       order.push(index);
     }
   }
-  // The scheduler's informers start in between and spread their first requests at random.
+  // In the authors' program, the scheduler's informers start here and consume random numbers for jitter.
   for (let i = 0; i < 10; i++) random.int63();
   return { order, nodeRanks: random.perm(nodeCount) };
 }

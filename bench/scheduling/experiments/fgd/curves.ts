@@ -1,21 +1,24 @@
-/** What the paper's figures show at one moment, in per cent; GPUs count in thousandths, of all that the cluster has. */
+/**
+ * One data point of the paper's figures. Percentages are of the cluster's GPU capacity unless noted
+ * otherwise.
+ */
 export interface Sample {
-  /** Asked for so far, by pods that were placed or not. */
+  /** The GPUs requested so far, whether or not the pods were placed. */
   readonly arrivedPercent: number;
-  /** Figure 9a: given to pods. */
+  /** Figure 9a: the GPUs allocated to pods. */
   readonly allocatedPercent: number;
-  /** Figure 7a: free, but expected to be of no use to the next pod. */
+  /** Figure 7a: the GPUs that are free but that the next pod is not expected to be able to use. */
   readonly fragmentedPercent: number;
-  /** Figure 7b: the same, of what is free. */
+  /** Figure 7b: the fragmented GPUs as a percentage of the free ones. */
   readonly fragmentedOfFreePercent: number;
 }
 
-/** One column of a figure: the mean of all samples whose arrived per cent round to `arrivedPercent`. */
+/** One column of a figure: the mean of all samples whose arrived percentage rounds to `arrivedPercent`. */
 export type Column = Sample;
 
 type Sums = { -readonly [K in keyof Sample]: number } & { count: number };
 
-/** Sums up samples as they come: thousands of them make a hundred columns. */
+/** Aggregates thousands of samples into about a hundred columns as they arrive. */
 export class Curve {
   readonly #bins: (Sums | undefined)[] = [];
 
@@ -25,7 +28,10 @@ export class Curve {
     addTo(bin, sample, 1);
   }
 
-  /** From 0 on. One without samples is the mean of its neighbours', and left out if they have none. */
+  /**
+   * Returns the columns from 0% upwards. A column without samples is the mean of its neighbours, and is
+   * omitted if they have none either.
+   */
   columns(): readonly Column[] {
     const columns: Column[] = [];
     for (let percent = 0; percent < this.#bins.length; percent++) {
@@ -65,7 +71,7 @@ function meanOf({ count, ...sums }: Sums): Column {
   };
 }
 
-/** As Python rounds, with which the authors made their columns. */
+/** Rounds like Python, which the authors used to compute their columns. */
 function roundHalfEven(value: number): number {
   const below = Math.floor(value);
   const rest = value - below;

@@ -16,12 +16,12 @@ import { DecisionLog } from '../../replay/decision-log.ts';
 import { drawArrivals } from './arrivals.ts';
 import { Curve, type Column } from './curves.ts';
 
-/** Pods ask for so much of the cluster's GPUs. */
+/** The pods' total GPU request as a multiple of the cluster's capacity. */
 const demandRatio = 1.3;
 
 /** A cluster and the pods of its trace, prepared once for many runs. */
 export interface FgdTrace {
-  /** In name order, as are the pods. */
+  /** Sorted by name, as are the pods. */
   readonly nodes: readonly Node[];
   readonly pods: readonly PodView[];
   readonly typicalPods: readonly TypicalPod[];
@@ -32,7 +32,7 @@ export interface FgdRun {
   readonly columns: readonly Column[];
   readonly podsArrived: number;
   readonly podsPlaced: number;
-  /** At the end, of all GPUs. */
+  /** The percentage of all GPUs that is allocated at the end. */
   readonly allocatedPercent: number;
   /** SHA-256 of the decision log. */
   readonly decisionHash: string;
@@ -52,8 +52,8 @@ export function prepareTrace(nodes: readonly Node[], pods: readonly Pod[]): FgdT
 }
 
 /**
- * The experiment of "Beware of Fragmentation" (ATC'23, section 6): pods come one by one and stay; one that does not
- * fit is dropped. `policy` decides by the scheduler's own cycle.
+ * Runs the experiment of "Beware of Fragmentation" (ATC'23, section 6). Pods arrive one at a time and never
+ * leave, and a pod that does not fit is dropped. `policy` runs in the scheduler's real scheduling cycle.
  */
 export function runFgd(trace: FgdTrace, policy: Profile, seed: number): FgdRun {
   const { nodes, pods, typicalPods, gpuMilli } = trace;
@@ -112,7 +112,7 @@ export function runFgd(trace: FgdTrace, policy: Profile, seed: number): FgdRun {
   };
 }
 
-/** Names begin with the rank, so that the first by name is the one of the lowest rank. */
+/** Prefixes the node's name with its rank, so that name order is rank order. */
 function withRank(node: Node, rank: number): Node {
   const name = `${String(rank).padStart(6, '0')}-${node.metadata.name}`;
   return { ...node, metadata: { ...node.metadata, name } };

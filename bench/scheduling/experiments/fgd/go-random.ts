@@ -1,20 +1,20 @@
 /**
- * Go's math/rand, for experiments whose authors drew from it. A lagged Fibonacci generator: each number is the sum
- * of those 607 and 273 before it, modulo 2^64.
+ * A port of Go's math/rand, for reproducing experiments that used it. It is a lagged Fibonacci generator:
+ * each number is the sum of the 607th and the 273rd previous numbers, modulo 2^64.
  */
 const length = 607;
 const tap = 273;
-/** Go mixes seeds with the state that seed 1 comes to after so many steps. */
+/** Go XORs the seeded state with the state that seed 1 reaches after this many steps (rngCooked). */
 const cookedSteps = 7_800_000_000_000;
 const lehmerModulus = 2_147_483_647;
 
 export class GoRandom {
-  /** The last 607 numbers, a ring. */
+  /** A ring buffer of the last 607 numbers. */
   readonly #state: BigUint64Array;
-  /** Where the oldest of them is. */
+  /** The index of the oldest number. */
   #oldest = 0;
 
-  /** `seed`: a whole number; those that are the same modulo 2^31 - 1 give the same numbers. */
+  /** `seed` is an integer. Seeds that are equal modulo 2^31 - 1 give the same sequence. */
   constructor(seed: number) {
     const lehmerSeed = mod(seed, lehmerModulus);
     cooked ??= stateAfter(seededState(1, [20n, 10n]), cookedSteps);
@@ -22,7 +22,7 @@ export class GoRandom {
     for (let i = 0; i < length; i++) this.#state[i]! ^= cooked[i]!;
   }
 
-  /** 0 to 2^63 - 1. */
+  /** Returns an integer in [0, 2^63). */
   int63(): bigint {
     const at = this.#oldest;
     const other = at + length - tap;
@@ -31,7 +31,7 @@ export class GoRandom {
     return this.#state[at]! & 0x7fff_ffff_ffff_ffffn;
   }
 
-  /** 0 to below `bound`, at most 2^31 - 1. */
+  /** Returns an integer in [0, bound). `bound` must be at most 2^31 - 1. */
   intn(bound: number): number {
     const draw = (): number => Number(this.int63() >> 32n);
     if ((bound & (bound - 1)) === 0) return draw() & (bound - 1);
@@ -41,7 +41,7 @@ export class GoRandom {
     return value % bound;
   }
 
-  /** 0 to below `count`, in random order. */
+  /** Returns a random permutation of the integers in [0, count). */
   perm(count: number): number[] {
     const order: number[] = [];
     for (let i = 0; i < count; i++) {
@@ -52,7 +52,7 @@ export class GoRandom {
     return order;
   }
 
-  /** In place. Draws otherwise than `perm` does. */
+  /** Shuffles in place. It consumes random numbers differently from `perm`. */
   shuffle<T>(items: T[]): void {
     for (let i = items.length - 1; i > 0; i--) {
       const j = this.#multiplied(i + 1);
@@ -60,7 +60,7 @@ export class GoRandom {
     }
   }
 
-  /** Lemire's method: 0 to below `bound` by a multiplication. */
+  /** Returns an integer in [0, bound) by Lemire's multiplication method. */
   #multiplied(bound: number): number {
     const draw = (): bigint => (this.int63() >> 31n) * BigInt(bound);
     const least = 2 ** 32 % bound;
@@ -72,7 +72,7 @@ export class GoRandom {
 
 let cooked: readonly bigint[] | undefined;
 
-/** 607 numbers, the oldest first, each made of three of Lehmer's generator. */
+/** Returns 607 numbers, oldest first. Each combines three outputs of a Lehmer generator. */
 function seededState(seed: number, [first, second]: readonly [bigint, bigint]): bigint[] {
   let x = seed;
   const next = (): bigint => {
@@ -86,14 +86,17 @@ function seededState(seed: number, [first, second]: readonly [bigint, bigint]): 
   return byAge(numbers);
 }
 
-/** Go goes through its array backwards, and begins in the middle. Doing it twice changes nothing. */
+/**
+ * Converts between age order and the order of Go's array, which Go traverses backwards from the middle. The
+ * function is its own inverse.
+ */
 function byAge(numbers: readonly bigint[]): bigint[] {
   return numbers.map((_, i) => numbers[(2 * length - tap - 1 - i) % length]!);
 }
 
 /**
- * The state `steps` later, without taking them: x^steps modulo the generator's polynomial, x^607 = x^334 + 1, says
- * of which old numbers each new one is the sum.
+ * Returns the state after `steps` steps without iterating. x^steps modulo the generator's polynomial, x^607 =
+ * x^334 + 1, gives each new number as a linear combination of the old ones.
  */
 function stateAfter(state: readonly bigint[], steps: number): readonly bigint[] {
   let power = 1n;
@@ -103,18 +106,21 @@ function stateAfter(state: readonly bigint[], steps: number): readonly bigint[] 
   }
   const numbers = [...state];
   for (let i = length; i < 2 * length; i++) numbers.push(numbers[i - length]! + numbers[i - tap]!);
-  // The coefficients of a product are sums of products: with one factor backwards, those that are wanted.
+  // Multiplying by the reversed polynomial computes all the required dot products as coefficients.
   const sums = coefficients(
     polynomial(coefficients(power, length).toReversed()) * polynomial(numbers),
     2 * length,
   );
   const after = sums.slice(length - 1);
-  // As Go wrote it down: by places in its array, which it had gone round many times.
+  // Go's table is in the order of its array, whose indices have wrapped around many times by then.
   const inArray = state.map((_, i) => after[mod(length - tap - 1 - i - steps, length)]!);
   return byAge(inArray);
 }
 
-/** A polynomial is one integer with a coefficient in each slot, wide enough for 607 products of 64-bit numbers. */
+/**
+ * A polynomial is stored as one integer with a slot per coefficient. A slot holds a sum of 607 products of
+ * 64-bit numbers.
+ */
 const slotBits = 144n;
 
 function polynomial(numbers: readonly bigint[]): bigint {
@@ -123,7 +129,7 @@ function polynomial(numbers: readonly bigint[]): bigint {
   return BigInt(`0x${texts.toReversed().join('')}`);
 }
 
-/** The first `count`, modulo 2^64. */
+/** Returns the first `count` coefficients, modulo 2^64. */
 function coefficients(polynomial: bigint, count: number): bigint[] {
   return Array.from({ length: count }, (_, i) => BigInt.asUintN(64, polynomial >> (BigInt(i) * slotBits)));
 }

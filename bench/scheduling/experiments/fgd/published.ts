@@ -3,9 +3,12 @@ import { join } from 'node:path';
 import { readCsv, RowError, type CsvRow } from '../../traces/rows.ts';
 import type { Column } from './curves.ts';
 
-/** The authors' own runs: a row for each trace, policy and seed, a column for each per cent of the GPUs that pods had asked for. */
+/**
+ * Reads the authors' published results: one row per trace, policy and seed, and one column per percent of GPU
+ * capacity requested.
+ */
 
-/** The registry's names for the policies that the authors call otherwise. */
+/** Maps the authors' policy names to those of the registry. */
 const namesOfPolicies: Readonly<Record<string, string>> = {
   '01-Random': 'random',
   '02-DotProd': 'dot-product',
@@ -24,17 +27,17 @@ const figures = [
 export type Figure = (typeof figures)[number]['field'];
 
 export interface PublishedRun {
-  /** `default`, `cpu050` … */
+  /** The pod list, such as `default` or `cpu050`. */
   readonly list: string;
   readonly policy: string;
   readonly seed: number;
-  /** By the arrived per cent; some tables begin with 1. */
+  /** Keyed by the arrived percentage. Some tables start at 1 instead of 0. */
   readonly curves: Readonly<Record<Figure, ReadonlyMap<number, number>>>;
 }
 
 type Curves = Record<Figure, ReadonlyMap<number, number>>;
 
-/** @throws UserError when a table is missing or is another */
+/** @throws UserError if a table is missing or has the wrong format */
 export function readPublishedRuns(folder: string): readonly PublishedRun[] {
   const runs = new Map<string, PublishedRun & { readonly curves: Curves }>();
   for (const { file, field } of figures) {
@@ -68,7 +71,7 @@ function noCurves(): Curves {
   return { allocatedPercent: new Map(), fragmentedPercent: new Map(), fragmentedOfFreePercent: new Map() };
 }
 
-/** The largest distance of a run's curve to the published one, in percentage points. */
+/** Returns the largest distance between a run's curve and the published one, in percentage points. */
 export function distance(columns: readonly Column[], { curves }: PublishedRun, figure: Figure): number {
   const own = new Map(columns.map((column) => [column.arrivedPercent, column[figure]]));
   return Math.max(

@@ -8,13 +8,16 @@ import type { Platform } from '../../../../src/platform/platform.ts';
 import { throughputOf, type Throughput } from './throughput.ts';
 import type { PerfWorkload } from './workloads.ts';
 
-/** Requests that are on their way at a time: enough to keep an API server busy. */
+/** The number of concurrent requests, which is enough to saturate an API server. */
 const inFlightMax = 64;
 const sampleMillis = 1000;
-/** Nobody got a node for so long: those who have none will get none. */
+/** If no pod is bound for this long, the remaining pods are considered unschedulable. */
 const quietMillis = 10_000;
 
-/** The same through an API server, before which a scheduler runs: pods are created as fast as it takes them. */
+/**
+ * Measures scheduling throughput through an API server to which a scheduler is connected. Pods are created as
+ * fast as the API server accepts them. `scale` multiplies all counts.
+ */
 export async function measureCluster(
   platform: Platform,
   client: ApiClient,
@@ -43,7 +46,7 @@ export async function measureCluster(
       await client.resource(pods).create(asSent(pod(i)));
       if (workload.churnEvery !== undefined && i % workload.churnEvery === 0) await churn(i);
     });
-  /** Until so many have a node, or nobody gets one any more. */
+  /** Waits until `wanted` pods are bound or binding stops making progress. */
   const settle = async (wanted: number, everySample: () => void): Promise<void> => {
     let [last, lastAt] = [bound.size, clock.monotonicMillis()];
     while (bound.size < wanted && clock.monotonicMillis() - lastAt < quietMillis) {
@@ -95,7 +98,7 @@ async function makeNamespace(client: ApiClient, name: string): Promise<void> {
   }
 }
 
-/** What the server fills in is left out. */
+/** Removes the metadata that the API server sets. */
 function asSent<T extends ApiObject>({ metadata, ...object }: T): NewObject<T> {
   const { uid: _uid, resourceVersion: _version, creationTimestamp: _time, ...said } = metadata;
   return { ...object, metadata: said } as unknown as NewObject<T>;

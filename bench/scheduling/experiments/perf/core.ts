@@ -6,10 +6,13 @@ import { kubeDefault } from '../../../../src/scheduler/policies/kube-default.ts'
 import { throughputOf, type Throughput } from './throughput.ts';
 import type { PerfWorkload } from './workloads.ts';
 
-/** After so many bound pods the rate is read. */
+/** The number of bound pods per throughput sample. */
 const samplePods = 250;
 
-/** The scheduler alone, with all default plugins: news in, decisions out. `scale` makes everything smaller. */
+/**
+ * Measures the throughput of the scheduler core alone, with all default plugins. `scale` multiplies all
+ * counts.
+ */
 export function measureCore(workload: PerfWorkload, sampling: Sampling, scale: number): Throughput {
   const profile = { ...kubeDefault, sampling, tieBreak: 'kube' as const };
   const core = new SchedulerCore({ profiles: new Map([['default-scheduler', profile]]), seed: 1 });
@@ -17,7 +20,7 @@ export function measureCore(workload: PerfWorkload, sampling: Sampling, scale: n
   let nowMillis = 0;
   const tell = (news: News) => core.step({ ...news, atMillis: nowMillis });
   const pods = new Map<string, Pod>();
-  /** Decides until nobody can be placed any more; how many were. */
+  /** Schedules until no more pods can be placed, and returns the number that were bound. */
   const settle = (): number => {
     for (let bound = 0; ;) {
       const actions = tell({ type: 'decide' });
@@ -30,7 +33,7 @@ export function measureCore(workload: PerfWorkload, sampling: Sampling, scale: n
           tell({ type: 'pod', pod: { ...pod, spec: { ...pod.spec, nodeName: action.node } } });
         } else if (action.type === 'evict') {
           for (const { uid } of action.victims) tell({ type: 'pod-gone', pod: must(pods.get(uid)) });
-          // Whose room was made is tried again when its back-off is over.
+          // Advance past the preemptor's backoff, so that it is retried.
           nowMillis += 10_000;
         }
       }

@@ -1,6 +1,6 @@
 import { quantile } from '../../replay/metrics.ts';
 
-/** Pods that got a node each second, by this host's clock, as scheduler_perf takes them. */
+/** Pods bound per wall-clock second, with the statistics that scheduler_perf reports. */
 export interface Throughput {
   readonly average: number;
   readonly p50: number;
@@ -9,7 +9,7 @@ export interface Throughput {
   readonly p99: number;
 }
 
-/** `rates` of short times, or none when all was over sooner. */
+/** `rates` are samples over short intervals. It is empty if the run ended before the first sample. */
 export function throughputOf(rates: readonly number[], average: number): Throughput {
   const at = (share: number): number => quantile(rates.length === 0 ? [average] : [...rates], share);
   return { average, p50: at(0.5), p90: at(0.9), p95: at(0.95), p99: at(0.99) };

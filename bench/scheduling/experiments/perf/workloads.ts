@@ -1,21 +1,23 @@
 import type { Node } from '../../../../src/api/types/node.ts';
 import type { Pod, PodSpec } from '../../../../src/api/types/pod.ts';
 
-/** Workloads of kube-scheduler's own benchmark (test/integration/scheduler_perf), by its names. */
+/** A workload of kube-scheduler's benchmark (test/integration/scheduler_perf), under its upstream name. */
 export interface PerfWorkload {
   readonly name: string;
   readonly nodeCount: number;
   readonly node: (index: number) => Node;
-  /** There before, each on a node that the scheduler chose. */
+  /** The number of pods that are scheduled before the measurement starts. */
   readonly firstCount: number;
   readonly first: (index: number) => Pod;
   readonly podCount: number;
   readonly pod: (index: number) => Pod;
-  /** Pods a second below which kube-scheduler's CI fails, with a real API server and etcd. */
+  /**
+   * The throughput in pods per second below which kube-scheduler's CI fails, with a real API server and etcd.
+   */
   readonly floor: number;
-  /** Pods are evicted, and somebody has to end them. */
+  /** Set if the workload evicts pods, which requires kubelets to terminate them. */
   readonly needsKubelets?: true;
-  /** Every so many pods a node comes and another goes. */
+  /** One node is added and removed after every this many pods. */
   readonly churnEvery?: number;
 }
 
@@ -73,7 +75,7 @@ function metadata(name: string): Node['metadata'] {
   return { name, uid: name, resourceVersion: '1', creationTimestamp: '2026-01-01T00:00:00Z' };
 }
 
-/** Pods of a colour, in both namespaces that the benchmark uses. */
+/** Returns an affinity term for the pods with a colour label, in both of the benchmark's namespaces. */
 function term(color: string, topologyKey: string) {
   return { labelSelector: { matchLabels: { color } }, topologyKey, namespaces: ['sched-1', 'sched-0'] };
 }
@@ -196,7 +198,7 @@ export const perfWorkloads: readonly PerfWorkload[] = [
     nodeCount: 15_000,
     firstCount: 0,
     podCount: 30_000,
-    // A DaemonSet's controller names the node; the scheduler only checks it.
+    // The DaemonSet controller selects the node, and the scheduler only verifies that the pod fits.
     pod: (index) => podsOf({ spec: pinnedTo(nodeIn([])(index % 15_000).metadata.name) })(index),
     floor: 390,
   },

@@ -10,13 +10,16 @@ import type { Platform } from '../../../../src/platform/platform.ts';
 const waitMillisMax = 300_000;
 
 export interface PodStartOptions {
-  /** How many are asked for at once. */
+  /** The number of pods that are created concurrently. */
   readonly atOnce: number;
   readonly image: string;
   readonly command: readonly string[];
 }
 
-/** Milliseconds from the request that makes a pod to the news that it is Running, ascending; the pods are removed again. */
+/**
+ * Creates pods and returns, in ascending order, the milliseconds from each create request until the pod is
+ * observed Running. The pods are deleted afterwards.
+ */
 export async function measurePodStart(
   platform: Platform,
   client: ApiClient,
@@ -55,7 +58,7 @@ export async function measurePodStart(
     while (durations.size < atOnce && clock.monotonicMillis() < deadline) await clock.sleep(20);
   } finally {
     await Promise.all(names.map(remove));
-    // A request that went unanswered may make its pod only now.
+    // A create request that timed out may still take effect, so delete until no pod is left.
     for (let left = informer.lister.list(); left.length > 0; left = informer.lister.list()) {
       const late = left.find((pod) => !isPodTerminating(pod));
       if (late !== undefined) await remove(late.metadata.name);
@@ -67,7 +70,7 @@ export async function measurePodStart(
   return [...durations.values()].sort((a, b) => a - b);
 }
 
-/** A request that was sent again may find its work done. */
+/** Ignores NotFound, because a retried delete may find that the first attempt succeeded. */
 function unlessGone(error: unknown): void {
   if (!isApiError(error, 'NotFound')) throw error;
 }
