@@ -20,7 +20,7 @@ function policyNamed(name: string): Profile {
   const profile = policies.find((policy) => policy.name === name);
   if (profile !== undefined) return profile;
   throw new UserError(
-    `there is no scheduling policy ${JSON.stringify(name)}: choose from ${policyNames}, or write the path of your own, ./mine.ts`,
+    `unknown scheduling policy ${JSON.stringify(name)}: expected one of ${policyNames}, or the path of a policy file such as ./mine.ts`,
     { exitCode: 2 },
   );
 }
@@ -54,7 +54,7 @@ export interface OwnPolicy {
  */
 export async function readPolicy(path: string): Promise<OwnPolicy> {
   const refuse = (why: string): never => {
-    throw new UserError(`cannot use the policy ${path}: ${why}`, { exitCode: 2 });
+    throw new UserError(`cannot load policy ${path}: ${why}`, { exitCode: 2 });
   };
   let code: string;
   try {
@@ -77,7 +77,7 @@ export async function readPolicy(path: string): Promise<OwnPolicy> {
   const { policy, examples = [] } = exported;
   if (policy?.score === undefined && policy?.preScore === undefined)
     return refuse(
-      'it exports no `policy` that has `score`; `drydock policy new NAME` writes one to begin with',
+      'it must export a `policy` with a `score` function; `drydock policy new NAME` writes a template',
     );
   return { policy: { ...policy, name: policy.name ?? nameOf(path) }, examples };
 }

@@ -41,8 +41,8 @@ export function checkPolicy(plugin: Plugin, examples: readonly PolicyExample[] =
         decide(plugin, each, pods),
       );
       if (once !== again)
-        problems.add('it decides otherwise when it is asked again: no clock, no chance, no memory');
-      if (once !== backwards) problems.add('it decides otherwise when nodes come in another order');
+        problems.add('the policy is not deterministic: it must not use clocks, randomness or mutable state');
+      if (once !== backwards) problems.add("the policy's decisions depend on the order of the nodes");
     } catch (error) {
       problems.add((error as Error).message);
     }
@@ -50,7 +50,7 @@ export function checkPolicy(plugin: Plugin, examples: readonly PolicyExample[] =
   for (const [i, example] of examples.entries()) {
     const chosen = choiceOf(plugin, example);
     if (chosen !== example.best)
-      problems.add(`example ${i + 1}: it chooses ${chosen ?? 'no node'}, not ${example.best}`);
+      problems.add(`example ${i + 1}: the policy chose ${chosen ?? 'no node'}, expected ${example.best}`);
   }
   return [...problems];
 }

@@ -44,34 +44,38 @@ const shortRunMillis = 10_000;
 
 /** The metrics of a replay. To add one, add an entry here. */
 export const metrics: readonly Metric[] = [
-  mean('cpu', '%', 'CPU that pods have, of all, over time', 'more', 'cpuPercent'),
-  mean('memory', '%', 'memory that pods have', 'more', 'memoryPercent'),
-  mean('gpu', '%', 'GPUs that pods have', 'more', 'gpuPercent'),
-  mean('fragmented', '%', 'GPUs that are free and of no use to the next pod', 'less', 'fragmentedPercent'),
-  mean('pending', 'pods', 'pods that wait, over time', 'less', 'pendingPods'),
-  mean('nodes-on', 'nodes', 'nodes that have pods', 'less', 'nodesOn'),
+  mean('cpu', '%', 'time-weighted mean of allocated CPU', 'more', 'cpuPercent'),
+  mean('memory', '%', 'time-weighted mean of allocated memory', 'more', 'memoryPercent'),
+  mean('gpu', '%', 'time-weighted mean of allocated GPUs', 'more', 'gpuPercent'),
+  mean('fragmented', '%', 'GPUs that are free but unusable by the next pod', 'less', 'fragmentedPercent'),
+  mean('pending', 'pods', 'time-weighted mean of pending pods', 'less', 'pendingPods'),
+  mean('nodes-on', 'nodes', 'nodes that run at least one pod', 'less', 'nodesOn'),
   mean(
     'energy',
     'kWh',
-    'with 200 W for a node that has pods, and 400 W when its CPU is all asked for',
+    'energy use, at 200 W for a node with pods, rising to 400 W at full CPU allocation',
     'less',
     'energyKwh',
   ),
-  ofStarted('wait', 's', 'from submission to start, mean', waitOf, meanOf),
-  ofStarted('wait-p99', 's', 'the same, 99th percentile', waitOf, (values) => quantile(values, 0.99)),
-  ofEnded('jct', 's', 'from submission to end, mean', completionOf, meanOf),
-  ofEnded('jct-p99', 's', 'the same, 99th percentile', completionOf, (values) => quantile(values, 0.99)),
+  ofStarted('wait', 's', 'mean time from submission to start', waitOf, meanOf),
+  ofStarted('wait-p99', 's', '99th percentile of the time from submission to start', waitOf, (values) =>
+    quantile(values, 0.99),
+  ),
+  ofEnded('jct', 's', 'mean job completion time, from submission to end', completionOf, meanOf),
+  ofEnded('jct-p99', 's', '99th percentile of the job completion time', completionOf, (values) =>
+    quantile(values, 0.99),
+  ),
   ofEnded(
     'slowdown',
     '×',
-    'time in the system over time of running, of at least 10 s, mean',
+    'mean bounded slowdown: completion time divided by run time (at least 10 s)',
     slowdownOf,
     meanOf,
   ),
   {
     name: 'makespan',
     unit: 'h',
-    about: 'from the first submission to the last end',
+    about: 'time from the first submission to the last completion',
     better: 'less',
     of: ({ jobs }) => {
       const ends = jobs.flatMap(({ endMillis }) => endMillis ?? []);
@@ -81,7 +85,7 @@ export const metrics: readonly Metric[] = [
   {
     name: 'fairness',
     unit: '0 to 1',
-    about: 'Jain’s index of how well tenants are served: 1 over their mean slowdown',
+    about: 'Jain’s fairness index over each tenant’s reciprocal mean slowdown',
     better: 'more',
     of: ({ jobs }) => {
       const byTenant = new Map<string, number[]>();
@@ -99,7 +103,7 @@ export const metrics: readonly Metric[] = [
   {
     name: 'late',
     unit: '% of jobs',
-    about: 'started after more than --patience, or never',
+    about: 'jobs that waited longer than --late-after or never started',
     better: 'less',
     of: ({ jobs, patienceMillis }) =>
       (100 * jobs.filter((job) => !hasStarted(job) || waitOf(job) * 1000 > patienceMillis).length) /
@@ -108,21 +112,21 @@ export const metrics: readonly Metric[] = [
   {
     name: 'not-started',
     unit: 'jobs',
-    about: 'left, or were still there in the end',
+    about: 'jobs that left before starting or were still pending at the end',
     better: 'less',
     of: ({ jobs }) => jobs.filter((job) => !hasStarted(job)).length,
   },
   {
     name: 'preemptions',
     unit: 'pods',
-    about: 'thrown out for others',
+    about: 'pods evicted by preemption',
     better: 'less',
     of: ({ preemptions }) => preemptions,
   },
   {
     name: 'wasted',
     unit: 'pod hours',
-    about: 'run by pods that had to begin anew',
+    about: 'work discarded by restarts',
     better: 'less',
     of: ({ wastedPodMillis }) => wastedPodMillis / 3.6e6,
   },

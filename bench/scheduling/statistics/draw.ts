@@ -31,7 +31,7 @@ export class Draw {
       left -= value.share;
       if (left < 0) return value;
     }
-    assert(left < 1e-9, 'shares sum to 1');
+    assert(left < 1e-9, 'the shares must sum to 1');
     return must(values.at(-1));
   }
 

@@ -26,7 +26,7 @@ export function readAzurePacking(folder: string): Rows<Job> {
     ['vmId', 'tenantId', 'vmTypeId', 'starttime', 'endtime'],
     (row): Job => {
       const type = types.get(row.text('vmTypeId'));
-      if (type === undefined) throw new RowError(`there is no type ${row.text('vmTypeId')} in vmType.csv`);
+      if (type === undefined) throw new RowError(`type ${row.text('vmTypeId')} is not in vmType.csv`);
       const submitMillis = row.number('starttime') * dayMillis;
       // A VM without an end time was still running when the trace ended.
       const leaves = row.text('endtime') === '' ? {} : { leavesAtMillis: row.number('endtime') * dayMillis };

@@ -12,7 +12,7 @@ export function clusterOf(text: string): readonly Node[] {
     const match = /^([1-9]\d*)x(\d+)c(\d+)g(?:(\d+)gpu)?$/.exec(part);
     if (match === null) {
       throw new UserError(
-        `${part} is no cluster: write COUNTxCORESc GIBg GPUSgpu without spaces, such as 300x32c256g8gpu`,
+        `invalid cluster ${JSON.stringify(part)}: expected <nodes>x<cores>c<GiB>g[<GPUs>gpu], such as 300x32c256g8gpu`,
         {
           exitCode: 2,
         },

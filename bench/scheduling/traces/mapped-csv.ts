@@ -16,10 +16,14 @@ export function readMappedCsv(path: string, mapping: Readonly<Record<string, str
   const known = mapping as Readonly<Partial<Record<Meaning, string>>>;
   const strange = Object.keys(mapping).find((name) => !meanings.includes(name as Meaning));
   if (strange !== undefined || known.submit === undefined || (known.run ?? known.end) === undefined) {
-    const problem = strange === undefined ? 'it needs submit, and run or end' : `there is no ${strange}`;
-    throw new UserError(`the mapping of ${path}: ${problem}; of ${meanings.join(', ')} write NAME=COLUMN`, {
-      exitCode: 2,
-    });
+    const problem =
+      strange === undefined ? 'submit, and either run or end, are required' : `unknown field ${strange}`;
+    throw new UserError(
+      `invalid column mapping for ${path}: ${problem}; expected FIELD=COLUMN with the fields ${meanings.join(', ')}`,
+      {
+        exitCode: 2,
+      },
+    );
   }
   const read = readCsv(path, Object.values(mapping), (row) => {
     const number = (meaning: Meaning, otherwise: number): number =>
@@ -27,7 +31,8 @@ export function readMappedCsv(path: string, mapping: Readonly<Record<string, str
     const submitMillis = number('submit', 0) * 1000;
     const gpus = number('gpus', 0);
     const podCount = number('pods', 1);
-    if (!(Number.isInteger(podCount) && podCount > 0)) throw new RowError(`${podCount} is no number of pods`);
+    if (!(Number.isInteger(podCount) && podCount > 0))
+      throw new RowError(`${podCount} is not a valid pod count`);
     const pod = tracePod('job', {
       milliCpu: Math.round(number('cpu', 1) * 1000),
       memoryMib: Math.round(number('memory', 1) * 1024),

@@ -25,7 +25,7 @@ export function openbPodLists(folder: string): readonly string[] {
   const lists = names.flatMap((name) => podListName.exec(name)?.[1] ?? []).toSorted();
   if (lists.length > 0) return lists;
   throw new UserError(
-    `${folder} has no openb_pod_list_*.csv: get the folder csv of cluster-trace-gpu-v2023 from github.com/alibaba/clusterdata`,
+    `no openb_pod_list_*.csv in ${folder}: download the csv directory of cluster-trace-gpu-v2023 from github.com/alibaba/clusterdata`,
   );
 }
 

@@ -34,7 +34,7 @@ export function drawArrivals(
   random.shuffle(order);
   let asked = 0;
   for (const { totalMilli } of pods) asked += totalMilli;
-  assert(asked > 0, 'some pod asks for a GPU');
+  assert(asked > 0, 'at least one pod must request a GPU');
   if (asked > demandMilli) {
     while (asked > demandMilli) {
       const [left] = order.splice(random.intn(order.length), 1);

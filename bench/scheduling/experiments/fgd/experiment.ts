@@ -89,7 +89,7 @@ export function runFgd(trace: FgdTrace, policy: Profile, seed: number): FgdRun {
     arrived += totalMilli;
     if (decision.type === 'scheduled') {
       const node = snapshot.node(decision.node);
-      assert(node !== undefined, 'pods are placed on nodes that exist');
+      assert(node !== undefined, 'a pod must be placed on an existing node');
       const before = nodeFragmentation(node, typicalPods);
       cache.assume(pod, decision.node, decision.devices);
       fragmented += nodeFragmentation(node, typicalPods) - before;

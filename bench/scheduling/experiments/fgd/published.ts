@@ -57,7 +57,7 @@ function readRun(
 ): Omit<PublishedRun, 'curves'> & { readonly curve: ReadonlyMap<number, number> } {
   const name = row.text('sc_policy');
   const policy = namesOfPolicies[name];
-  if (policy === undefined) throw new RowError(`nobody knows the policy ${name}`);
+  if (policy === undefined) throw new RowError(`unknown policy ${name}`);
   const percents = row.columns.filter((column) => /^\d+$/.test(column));
   return {
     list: row.text('workload').replace('openb_pod_list_', ''),
