@@ -5,7 +5,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 
 import { usualFaults } from '../../bench/scheduling/replay/faults.ts';
 import { replay, type ReplayOptions, type ReplayReport } from '../../bench/scheduling/replay/replay.ts';
-import { writeResults } from '../../bench/scheduling/report/folder.ts';
+import { writeResults } from '../../bench/scheduling/report/results-directory.ts';
 import { holm, pairedDifference } from '../../bench/scheduling/statistics/paired-difference.ts';
 import { readTraceSource } from '../../bench/scheduling/traces/registry.ts';
 import { syntheticDefaults, syntheticTrace } from '../../bench/scheduling/traces/synthetic.ts';

@@ -1,4 +1,4 @@
-import { Draw } from '../statistics/draw.ts';
+import { Draw } from '../statistics/random-stream.ts';
 
 /** The faults that are injected during a replay. */
 export interface Faults {

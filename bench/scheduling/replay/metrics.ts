@@ -1,5 +1,5 @@
 import { meanOf } from '../statistics/paired-difference.ts';
-import type { Means } from './meters.ts';
+import type { Means } from './utilization.ts';
 
 /** The outcome of one job. Times are in milliseconds of simulated time. */
 export interface JobRecord {

@@ -11,7 +11,7 @@ import { expecting } from '../../../src/scheduler/policies/policy.ts';
 import { typicalPodsOf } from '../../../src/scheduler/typical-pods.ts';
 import { DecisionLog } from './decision-log.ts';
 import { outagesOf, type Faults } from './faults.ts';
-import { Meters, type Means, type Sample } from './meters.ts';
+import { Meters, type Means, type Sample } from './utilization.ts';
 import { metrics, type JobRecord } from './metrics.ts';
 import type { Job, Trace } from './trace.ts';
 

@@ -1,4 +1,4 @@
-import { Draw } from './draw.ts';
+import { Draw } from './random-stream.ts';
 
 /** The difference between two samples whose values are paired by seed. */
 export interface PairedDifference {

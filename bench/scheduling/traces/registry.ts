@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import { UserError } from '../../../src/base/user-error.ts';
 import type { Node } from '../../../src/api/types/node.ts';
-import { Draw } from '../statistics/draw.ts';
+import { Draw } from '../statistics/random-stream.ts';
 import type { Job, Trace } from '../replay/trace.ts';
 import { readAlibaba2020 } from './alibaba-2020.ts';
 import { readAzurePacking } from './azure-packing.ts';

@@ -2,7 +2,7 @@ import { must } from '../../../src/base/assert.ts';
 import type { Node, Taint, Toleration } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { listedAmounts } from '../../../src/scheduler/amounts.ts';
-import { Draw } from '../statistics/draw.ts';
+import { Draw } from '../statistics/random-stream.ts';
 import type { Job, Trace } from '../replay/trace.ts';
 
 /** How a made workload is. */

@@ -11,7 +11,7 @@ import type { NodeView } from '../../../../src/scheduler/node-view.ts';
 import { PodViews, type PodView } from '../../../../src/scheduler/pod-view.ts';
 import { expecting } from '../../../../src/scheduler/policies/policy.ts';
 import { typicalPodsOf, type TypicalPod } from '../../../../src/scheduler/typical-pods.ts';
-import { Draw } from '../../statistics/draw.ts';
+import { Draw } from '../../statistics/random-stream.ts';
 import { DecisionLog } from '../../replay/decision-log.ts';
 import { drawArrivals } from './arrivals.ts';
 import { Curve, type Column } from './curves.ts';

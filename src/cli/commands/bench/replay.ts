@@ -69,7 +69,7 @@ Examples:
 async function writeOut(options: RunOptions, { reports, trace }: Runs, withFaults: boolean): Promise<void> {
   if (options.out === undefined) return;
   // Loaded on demand, because most runs write no files.
-  const { writeResults } = await import('../../../../bench/scheduling/report/folder.ts');
+  const { writeResults } = await import('../../../../bench/scheduling/report/results-directory.ts');
   writeResults(
     options.out,
     {
