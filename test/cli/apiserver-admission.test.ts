@@ -43,13 +43,13 @@ it('reads what PodSecurity is told, there or in a file beside', () => {
 it('refuses what it cannot obey', () => {
   const plugin = (text: string) => () =>
     podSecurityOf(`{ kind: AdmissionConfiguration, plugins: [{ ${text} }] }`);
-  expect(plugin('name: EventRateLimit')).toThrow('EventRateLimit cannot be configured here');
+  expect(plugin('name: EventRateLimit')).toThrow('plugin EventRateLimit is not configurable');
   expect(
     plugin(
       'name: PodSecurity, configuration: { kind: PodSecurityConfiguration, defaults: { enforce: some } }',
     ),
   ).toThrow('enforce must be one of privileged, baseline, restricted');
-  expect(() => podSecurityOf('kind: Pod')).toThrow('is no AdmissionConfiguration');
+  expect(() => podSecurityOf('kind: Pod')).toThrow('is not an AdmissionConfiguration');
 });
 
 it('takes the names of all plugins, the old way', () => {

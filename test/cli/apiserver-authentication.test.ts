@@ -37,10 +37,10 @@ describe('the flags --oidc-…', () => {
   });
 
   it.each([
-    [{ 'oidc-client-id': 'cluster' }, 'go together'],
+    [{ 'oidc-client-id': 'cluster' }, 'must be specified together'],
     [{ ...issuer, 'oidc-issuer-url': 'http://issuer' }, 'https'],
     [{ ...issuer, 'oidc-signing-algs': 'HS256' }, 'HS256'],
-    [{ ...issuer, 'authentication-config': 'file' }, 'together'],
+    [{ ...issuer, 'authentication-config': 'file' }, 'mutually exclusive'],
   ])('are refused: %j', (flags, why) => {
     expect(() => read(flags)).toThrow(why);
   });

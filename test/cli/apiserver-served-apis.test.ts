@@ -17,7 +17,7 @@ it('reads which APIs are served', () => {
 });
 
 it('refuses what there is not, and what it cannot do without', () => {
-  expect(() => switchedOff('apps/v1beta1=true')).toThrow('apps/v1beta1 is not served: there are ');
-  expect(() => switchedOff('v1=false')).toThrow('the server itself needs v1');
-  expect(() => switchedOff('apps/v1=maybe')).toThrow('neither true nor false');
+  expect(() => switchedOff('apps/v1beta1=true')).toThrow('unknown API "apps/v1beta1"; expected one of ');
+  expect(() => switchedOff('v1=false')).toThrow('v1 cannot be disabled because the API server depends on it');
+  expect(() => switchedOff('apps/v1=maybe')).toThrow('expected true or false');
 });

@@ -10,5 +10,5 @@ it('--controllers takes what kubeadm says, and runs none of drydock’s own unas
   expect(namesOf('*').join()).not.toMatch(/local-path|serving/);
   expect(namesOf('-job,*')).toEqual(namesOf('*').filter((name) => name !== 'job-controller'));
   expect(namesOf('job-controller,cronjob')).toEqual(['job-controller', 'cronjob-controller']);
-  expect(() => namesOf('jobs')).toThrow('there is no jobs; there are deployment-controller');
+  expect(() => namesOf('jobs')).toThrow('unknown controller "jobs"; expected one of deployment-controller');
 });

@@ -15,8 +15,10 @@ import {
   type EtcdFlags,
 } from '../../src/cli/flags/etcd/flags.ts';
 import { durationMillis } from '../../src/cli/flags/flag-set.ts';
-import { EtcdProcess, findTool, missingTool } from '../e2e/etcd-process.ts';
+import { EtcdProcess } from '../e2e/etcd-process.ts';
 import { call, runDrydock } from '../e2e/etcd-tools.ts';
+import { requires } from '../requirements.ts';
+import { findTool } from '../tools.ts';
 
 /** What a command line of `drydock etcd` comes to. */
 function read(...args: readonly string[]): EtcdFlags {
@@ -103,9 +105,9 @@ describe('flags that etcd has and that mean nothing here', () => {
 
   it('are taken with a warning when nobody is misled', () => {
     expect(warned('--max-wals', '3', '--experimental-compaction-batch-limit=10', '-enable-pprof')).toEqual([
-      '--max-wals has no effect: the log keeps what it needs and removes the rest',
-      '--enable-pprof has no effect: there are no profiles of Go here: start Node with --cpu-prof or --inspect',
-      '--compaction-batch-limit has no effect: a compaction makes way for other work by itself',
+      '--max-wals has no effect: WAL files are removed as soon as they are no longer needed',
+      '--enable-pprof has no effect: Go profiles are not available; start Node with --cpu-prof or --inspect',
+      '--compaction-batch-limit has no effect: compaction yields to other work automatically',
     ]);
     // What is so anyway is no news.
     expect(warned('--pre-vote=true', '--socket-reuse-address', '--logger=zap')).toEqual([]);
@@ -119,15 +121,18 @@ describe('flags that etcd has and that mean nothing here', () => {
 
   it('are refused with a reason when somebody counts on them', () => {
     for (const [args, sentence] of [
-      [['--pre-vote=false'], /^--pre-vote false: it is always on/],
-      [['--discovery', 'http://d'], /^--discovery http:\/\/d: there is no discovery: name all first members/],
-      [['--discovery-srv=example.com'], /there is no discovery/],
+      [['--pre-vote=false'], /^--pre-vote false: pre-vote is always enabled/],
+      [
+        ['--discovery', 'http://d'],
+        /^--discovery http:\/\/d: discovery is not supported; list all initial members/,
+      ],
+      [['--discovery-srv=example.com'], /discovery is not supported/],
       [['--wal-dir', '/wal'], /mount a disk at DATA-DIR\/wal/],
-      [['--socket-reuse-port'], /^--socket-reuse-port true: two members on one port/],
+      [['--socket-reuse-port'], /^--socket-reuse-port true: port sharing is not supported/],
       [['--enable-log-rotation'], /logrotate/],
-      [['--experimental-memory-mlock'], /Node cannot lock pages/],
+      [['--experimental-memory-mlock'], /Node cannot lock memory/],
       [['--feature-gates', 'Bogus=true'], /unrecognized feature gate: Bogus/],
-      [['--feature-gates', 'LeaseCheckpoint=false'], /LeaseCheckpoint is always true here/],
+      [['--feature-gates', 'LeaseCheckpoint=false'], /LeaseCheckpoint is always true in drydock/],
     ] as const) {
       expect(() => read(...args), args.join(' ')).toThrow(sentence);
     }
@@ -136,9 +141,8 @@ describe('flags that etcd has and that mean nothing here', () => {
     });
   });
 
-  it('are all that a real etcd knows, but for those that 3.6 has no more', () => {
-    const etcd = findTool('etcd');
-    if (etcd === undefined) return missingTool('etcd', 'whether it has flags that are not known here');
+  it('are all that a real etcd knows, but for those that 3.6 has no more', requires('etcd'), () => {
+    const etcd = findTool('etcd')!;
     const help = spawnSync(etcd, ['--help'], { encoding: 'utf8' });
     const theirs = [...`${help.stdout}${help.stderr}`.matchAll(/^ {2}--([a-z0-9-]+)/gm)].map(
       ([, name]) => name!,
@@ -200,16 +204,16 @@ self-signed-cert-validity: 1
 
   it('is refused with its name and what is wrong', () => {
     for (const [text, sentence] of [
-      ['nmae: a', /etcd\.conf\.yml: nmae is no flag of etcd 3\.6/],
-      ['- a', /is no table of flags/],
+      ['nmae: a', /etcd\.conf\.yml: "nmae" is not a flag of etcd 3\.6/],
+      ['- a', /expected a mapping of flag names to values/],
       ['name: [', /etcd\.conf\.yml: /],
-      ['initial-cluster-state: maybe', /initial-cluster-state is maybe, and can be new or existing/],
-      ['proxy: on', /proxy is no flag of etcd 3\.6/],
-      ['pre-vote: false', /always on/],
+      ['initial-cluster-state: maybe', /initial-cluster-state is "maybe", expected new or existing/],
+      ['proxy: on', /"proxy" is not a flag of etcd 3\.6/],
+      ['pre-vote: false', /always enabled/],
     ] as const) {
       expect(() => readFile(text), text).toThrow(sentence);
     }
-    expect(() => read('--config-file', join(folder, 'none'))).toThrow(/cannot read .*none/);
+    expect(() => read('--config-file', join(folder, 'none'))).toThrow(/failed to read --config-file .*none/);
     expect(readFile('')).toMatchObject({ name: 'default' });
   });
 });
@@ -221,7 +225,7 @@ describe('the values of flags', () => {
     ]);
     for (const wrong of ['5', '5q', '-1s', 'm', '1s x']) {
       expect(() => durationMillis('corrupt-check-time', wrong)).toThrow(
-        /^--corrupt-check-time .* is no duration/,
+        /^invalid --corrupt-check-time ".*": expected a duration/,
       );
     }
   });
@@ -232,7 +236,9 @@ describe('the values of flags', () => {
       { text: 'https://[::1]:65535', secure: true, address: { host: '::1', port: 65_535 } },
     ]);
     for (const wrong of ['a:1', 'ftp://a:1', 'http://a', 'http://a:65536', 'http://a:1/path', 'unix://a:1']) {
-      expect(() => readUrls('listen-client-urls', wrong)).toThrow(/^--listen-client-urls .* is no URL/);
+      expect(() => readUrls('listen-client-urls', wrong)).toThrow(
+        /^invalid --listen-client-urls ".*": expected http:/,
+      );
     }
   });
 
@@ -242,7 +248,8 @@ describe('the values of flags', () => {
       ['a', ['http://a:1', 'http://a:2']],
       ['b', ['http://b:1']],
     ]);
-    for (const wrong of ['a', '=http://a:1', 'a=b', '']) expect(() => readInitialCluster(wrong)).toThrow();
+    for (const wrong of ['a', '=http://a:1', 'a=b', ''])
+      expect(() => readInitialCluster(wrong)).toThrow(/^invalid --initial-cluster /);
   });
 
   it('are what is kept of the history', () => {
@@ -250,7 +257,7 @@ describe('the values of flags', () => {
     expect(readAutoCompaction('periodic', '2')).toEqual({ mode: 'periodic', retentionMillis: 7_200_000 });
     expect(readAutoCompaction('periodic', '5m')).toEqual({ mode: 'periodic', retentionMillis: 300_000 });
     expect(readAutoCompaction('revision', '1000')).toEqual({ mode: 'revision', retentionRevisions: 1000 });
-    expect(() => readAutoCompaction('revision', '5m')).toThrow(/--auto-compaction-retention 5m/);
+    expect(() => readAutoCompaction('revision', '5m')).toThrow(/invalid --auto-compaction-retention "5m"/);
   });
 });
 
@@ -260,16 +267,22 @@ describe('drydock etcd', () => {
     const data = join(folder, 'data');
     try {
       for (const [args, sentence] of [
-        [['--heartbeat-interval', 'abc'], /--heartbeat-interval abc is not a whole number from 1 to/],
+        [
+          ['--heartbeat-interval', 'abc'],
+          /invalid --heartbeat-interval "abc": expected an integer from 1 to/,
+        ],
         [
           ['-election-timeout=200'],
           /--election-timeout 200 must be at least five times --heartbeat-interval 100/,
         ],
-        [['--initial-cluster', 'b=http://127.0.0.1:1'], /does not name this member \(--name default\)/],
+        [['--initial-cluster', 'b=http://127.0.0.1:1'], /does not include this member \(--name default\)/],
         [['--initial-cluster-state', 'maybe'], /Allowed choices are new, existing/],
-        [['--client-cert-auth=maybe'], /--client-cert-auth maybe is neither true nor false/],
-        [['--listen-client-urls', 'https://127.0.0.1:1'], /https needs --cert-file/],
-        [['--listen-client-urls', 'http://127.0.0.1:1,https://127.0.0.1:2'], /mixes http and https/],
+        [['--client-cert-auth=maybe'], /invalid --client-cert-auth "maybe": expected true or false/],
+        [['--listen-client-urls', 'https://127.0.0.1:1'], /https URLs require --cert-file/],
+        [
+          ['--listen-client-urls', 'http://127.0.0.1:1,https://127.0.0.1:2'],
+          /all URLs must use the same scheme/,
+        ],
         [['--unknown'], /unknown option '--unknown'/],
         [['extra'], /too many arguments/],
       ] as const) {
@@ -290,7 +303,9 @@ describe('drydock etcd', () => {
   it('refuses tokens that make no sense when the member is there already, and lets it go', async () => {
     const member = await EtcdProcess.create({ flavour: 'drydock', flags: ['--auth-token', 'bogus'] });
     try {
-      await expect(member.start()).rejects.toThrow(/drydock: --auth-token: .* bogus is no type of token/);
+      await expect(member.start()).rejects.toThrow(
+        /drydock: invalid --auth-token: .* bogus is no type of token/,
+      );
       expect(member.exitCode).toBe(2);
     } finally {
       await member.close();

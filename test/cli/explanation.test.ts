@@ -41,14 +41,14 @@ const rows = (text: string): readonly string[] => text.split('\n').map((line) =>
 
 it('tells what spoke for a node, and what against the others', () => {
   expect(rows(formatExplanation(record))).toEqual([
-    'default/web: a, decided now by default-scheduler. 2 of 9 nodes suit it, and it has the best score. ' +
-      '2 were not looked at, for enough had been found.',
+    'default/web: a, decided now by default-scheduler. 2 of 9 nodes are feasible, and this one has the best score. ' +
+      '2 were not evaluated, because enough feasible nodes had been found.',
     '',
     'NODE  SCORE  NodeResourcesFit  ALL OTHERS',
     'a     250    50                200',
     'b     220    20                200',
     '',
-    'NODES  WHY NOT           PLUGIN            WHICH',
+    'NODES  REASON            PLUGIN            NAMES',
     '5      Insufficient cpu  NodeResourcesFit  c, d, e, f, … (1 more)',
   ]);
 });
@@ -56,7 +56,7 @@ it('tells what spoke for a node, and what against the others', () => {
 it('tells why a pod has no node', () => {
   const lost = { ...record, nodeCount: 5, node: null, feasibleCount: 0, tieCount: 0, scored: [] };
   expect(rows(formatExplanation(lost))[0]).toBe(
-    'default/web: no node of 5 suits it, decided now by default-scheduler.',
+    'default/web: none of 5 nodes is feasible, decided now by default-scheduler.',
   );
 });
 

@@ -28,8 +28,8 @@ describe("a scheduler's configuration file", () => {
     expect(() => read(`${type}podMaxBackoffSeconds: soon`)).toThrow(
       'config.yaml: podMaxBackoffSeconds: not in valid range',
     );
-    expect(() => read('a: [')).toThrow('config.yaml is no YAML');
-    expect(() => read(type, { policy: 'fgd' })).toThrow('say `policy` in a profile');
+    expect(() => read('a: [')).toThrow('config.yaml is not valid YAML');
+    expect(() => read(type, { policy: 'fgd' })).toThrow('set `policy` in a profile');
   });
 
   it('gives way to flags, and brings in what is in files beside it', () => {
