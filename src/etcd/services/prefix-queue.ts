@@ -20,7 +20,9 @@ import { type Answer, byTable, presentFacts } from './unary-method.ts';
 import { grantLease } from './lease.ts';
 import type { ServiceContext } from './service.ts';
 
-/** Of the lease that Lock and Campaign grant when none is given (Go's concurrency.NewSession). */
+/**
+ * The TTL of the lease that Lock and Campaign grant if the caller gives none (Go's concurrency.NewSession).
+ */
 const sessionTtlSeconds = 60;
 
 /** A key in the queue, and the revision that created it. */
@@ -29,16 +31,16 @@ export interface Place {
   readonly revision: number;
 }
 
-/** What was read, and at which revision. */
+/** The result of reading one key, and the revision at which it was read. */
 export interface Read {
   readonly kv: KeyValue | undefined;
   readonly facts: HeaderFacts;
 }
 
 /**
- * What Lock and Election have in common (Go's client/v3/concurrency): keys under `<name>/`, one per lease, stand in the order of
- * their creation; the first is at the head. Everybody waits for the one before them to go, so that a change wakes one.
- * All of it is reads and writes of the caller's, with the caller's permissions.
+ * The queue behind Lock and Election (Go's client/v3/concurrency). It has one key per lease under `<name>/`,
+ * ordered by create revision. Each waiter watches only its predecessor, so that a deletion wakes one waiter.
+ * All reads and writes use the caller's permissions.
  */
 export class PrefixQueue {
   readonly #context: ServiceContext;
@@ -51,12 +53,12 @@ export class PrefixQueue {
     this.#prefix = `${name}/`;
   }
 
-  /** The key of a lease in this queue: the lease in hexadecimal, as Go prints an int64. */
+  /** Returns the key for a lease: the prefix and the lease ID in hexadecimal, as Go prints an int64. */
   keyOf(lease: LeaseId): Key {
     return this.#prefix + lease.toString(16);
   }
 
-  /** `lease`, or a new one for the caller when that is none. */
+  /** Returns `lease`, or grants a new lease to the caller if it is `noLease`. */
   async session(lease: LeaseId): Promise<LeaseId> {
     if (lease !== noLease) return lease;
     const { body } = await grantLease(
@@ -75,12 +77,12 @@ export class PrefixQueue {
     return { ...response, facts: { revision, raftTerm } };
   }
 
-  /** A key, linearizably. */
+  /** Reads a key linearizably. */
   get(key: Key): Promise<Read> {
     return this.#first({ key });
   }
 
-  /** The first in the queue. */
+  /** Reads the first key in the queue. */
   head(): Promise<Read> {
     return this.#first(this.headRequest());
   }
@@ -90,8 +92,8 @@ export class PrefixQueue {
   }
 
   /**
-   * Resolves when nobody who came before `place` is in the queue any more. Rejects when `signal` aborts. Whoever waits looks at
-   * their own key again afterwards: its lease may have ended meanwhile.
+   * Resolves when no key older than `entry` is left in the queue. Rejects if `signal` aborts. The caller
+   * should then check its own key, because its lease may have expired during the wait.
    */
   async waitFor(place: Place, signal: AbortSignal): Promise<void> {
     if (place.revision <= 1) return;
@@ -108,8 +110,9 @@ export class PrefixQueue {
   }
 
   /**
-   * Resolves when `enough` said so of a change of `range` after `revision`; it is asked of each once, in order. Resolves also when
-   * those changes are compacted: then whoever waits reads again. Rejects when `signal` aborts, or the member stops.
+   * Watches `range` after `revision`, and resolves once `predicate` returns true. It is called once per
+   * event, in order. Also resolves if the events were compacted, in which case the caller must read again.
+   * Rejects if `signal` aborts or the member stops.
    */
   until(
     range: KeyRange,
@@ -144,7 +147,7 @@ export class PrefixQueue {
     });
   }
 
-  /** The keys of all who stand in the queue. */
+  /** Returns the key range of the queue. */
   range(): KeyRange {
     return { key: this.#prefix, rangeEnd: prefixEnd(this.#prefix) };
   }
@@ -168,12 +171,15 @@ export class PrefixQueue {
   }
 }
 
-/** Whose client has gone: nobody hears it. */
+/** Returns the error for a cancelled call. The client has gone and never receives it. */
 function canceledError(): EtcdError {
   return new EtcdError('canceled', 'context canceled');
 }
 
-/** `key` with the lease, if nobody has created it; what stands at the head afterwards is asked for besides. */
+/**
+ * Builds the txn that creates `key` with the lease, or reads it if it exists. `extraOps` follow in both
+ * branches.
+ */
 export function enterQueue(
   key: Key,
   value: Uint8Array,
@@ -187,7 +193,7 @@ export function enterQueue(
   };
 }
 
-/** The place that `enterQueue` gave, or found. */
+/** Returns the entry that the txn of `enterQueue` created or found. */
 export function placeIn(
   key: Key,
   { succeeded, responses, facts }: TxnResponse & { readonly facts: HeaderFacts },
@@ -201,8 +207,8 @@ export function firstOf(response: TxnResponse['responses'][number] | undefined):
 }
 
 /**
- * A method that is a client of the store, as these are in etcd: the client's errors have no status of gRPC's there, and their
- * texts come through as `unknown`.
+ * Builds a method that etcd implements as a client of its own store. There, client errors have no gRPC
+ * status, so they are returned as `unknown` with their original text.
  */
 export function asClient<Q extends object, S extends object>(
   context: ServiceContext,
@@ -219,7 +225,7 @@ export function asClient<Q extends object, S extends object>(
   });
 }
 
-/** Aborts when the client of a unary call has gone. */
+/** Returns a signal that aborts when the client cancels a unary call. */
 export function signalOf(call: ServerCall): AbortSignal {
   const controller = new AbortController();
   if (call.cancelled) controller.abort();

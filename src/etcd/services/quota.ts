@@ -3,13 +3,14 @@ import { EtcdError, noSpaceError } from '../errors.ts';
 import type { EtcdServer } from '../member/etcd-server.ts';
 import type { Request } from '../member/request.ts';
 
-/** What a key and a value cost besides themselves, and what a lease costs (etcd's storage/quota.go). */
+/** The quota cost of a put beyond its key and value, and of a lease (etcd's storage/quota.go). */
 const putOverheadBytes = 256;
 const leaseBytes = 64;
 
 /**
- * etcd's quota check at the door: what would take more than there is is refused, and the alarm raised for all. `undefined` when there is
- * room. Resolves with the refusal once the alarm is in the log: whoever is refused for it finds it, whatever happens next.
+ * Checks the quota before a request is proposed, as etcd does. Returns undefined if the request fits.
+ * Otherwise raises the cluster's NOSPACE alarm, and resolves with the error once the alarm is in the log, so
+ * that the rejected client is sure to find it.
  */
 export function refusalForSpace(member: EtcdServer, request: Request): Promise<EtcdError> | undefined {
   if (member.quotaBytes === 0) return undefined;
@@ -22,7 +23,7 @@ async function raiseNoSpace(member: EtcdServer): Promise<EtcdError> {
   try {
     await member.propose({ type: 'alarm', action: 'activate', alarm: 'nospace', memberId: member.id });
   } catch (error) {
-    // There is no space all the same, and the next who is refused raises it again.
+    // The request is rejected anyway. The next rejected request raises the alarm again.
     if (!(error instanceof EtcdError)) throw error;
   }
   return noSpaceError();

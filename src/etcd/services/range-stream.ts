@@ -6,23 +6,24 @@ import { encodeRangeChunk, encodeRangeRuns, encodeRangeStreamResponse } from '..
 import { decodeCheckedRange, readRuns } from './range.ts';
 import { streamStatusOf, type ServiceContext } from './service.ts';
 
-/** The first chunk has this many keys; then chunks grow and shrink towards half a request's size. */
+/** The number of keys in the first chunk. Later chunks grow or shrink towards half the request size limit. */
 const firstChunkKeys = 10;
 
-/** What is still to be sent. */
+/** The part of the range that has not been sent yet. */
 interface Rest {
   readonly request: RangeCall;
   readonly auth: RequestAuth | undefined;
   key: string;
   limit: number;
   chunkKeys: number;
-  /** Of the whole range, as the first chunk found it. */
+  /** The number of keys in the whole range, known after the first chunk. */
   count: number | undefined;
 }
 
 /**
- * KV.RangeStream (etcd 3.7): a range in chunks, all of one revision; the last message alone carries header, count and more. Chunks
- * are read as the client takes them, so that nothing is held for a slow one.
+ * Implements KV.RangeStream (etcd 3.7): a range in chunks, all at one revision. Only the last message has the
+ * header, `count` and `more`. Chunks are read as the client consumes them, so nothing is buffered for a slow
+ * client.
  */
 export class RangeStream implements CallEvents {
   readonly #context: ServiceContext;
@@ -43,7 +44,7 @@ export class RangeStream implements CallEvents {
   }
 
   halfClosed(): void {
-    // A message without fields may come as no bytes at all.
+    // A message with no fields may arrive as no bytes at all.
     this.message(emptyBytes);
   }
 
@@ -67,7 +68,7 @@ export class RangeStream implements CallEvents {
 
   #begin(request: RangeCall, auth: RequestAuth | undefined): void {
     const { sort, countOnly, limit = 0, revision = 0 } = request;
-    // What is sorted, or only counted, is one chunk.
+    // A range that needs sorting, or is only counted, is sent as one chunk.
     const whole =
       countOnly === true || (sort !== undefined && (sort.target !== 'key' || sort.order !== 'ascend'));
     this.#rest = {

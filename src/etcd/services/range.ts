@@ -12,7 +12,9 @@ import { encodeRangeResponse, encodeRangeRuns } from '../wire/responses.ts';
 import { requireLeader } from './leader.ts';
 import type { ServiceContext } from './service.ts';
 
-/** @throws EtcdError, ProtoError when it cannot be served whatever the store holds */
+/**
+ * Decodes a RangeRequest and makes the checks that do not depend on the store. @throws EtcdError, ProtoError
+ */
 export function decodeCheckedRange(member: EtcdServer, bytes: Uint8Array, call: ServerCall): RangeCall {
   const request = decodeRangeRequest(bytes);
   const refusal = checkRange(request);
@@ -22,7 +24,11 @@ export function decodeCheckedRange(member: EtcdServer, bytes: Uint8Array, call: 
   return request;
 }
 
-/** The answer as a RangeResponse. @throws EtcdError when the caller may not, or the revision is not there */
+/**
+ * Serves a range and encodes the RangeResponse.
+ *
+ * @throws EtcdError if permission is denied or the revision is unavailable
+ */
 export function answerRange(
   { member, header }: ServiceContext,
   auth: RequestAuth | undefined,
@@ -34,7 +40,7 @@ export function answerRange(
   return encodeRangeResponse(header, facts, valueOf(member.store.rangeRecords(request)));
 }
 
-/** @throws EtcdError when the caller may not, or the revision is not there */
+/** Reads a range as encoded runs. @throws EtcdError if permission is denied or the revision is unavailable */
 export function readRuns(member: EtcdServer, auth: RequestAuth | undefined, request: RangeCall): RangeRuns {
   checkAccess(member, auth, request);
   return valueOf(member.store.rangeRuns(request));

@@ -7,12 +7,16 @@ import { reflectionV1, reflectionV1Alpha } from '../proto/reflection.ts';
 import { services } from '../proto/services.ts';
 import { streamStatusOf } from './service.ts';
 
-/** Answers are small, but questions smaller: who does not read them is not served on. */
+/**
+ * The limit on unread responses. Responses are larger than requests, so a client that does not read is cut
+ * off.
+ */
 const queuedBytesMax = 8 * 1024 * 1024;
 
 /**
- * grpc.reflection.v1 and v1alpha: lets tools such as grpcurl call a member without its .proto files. The descriptors are made from the
- * tables when somebody first asks. Anybody may ask: they are no secret.
+ * Returns the methods of grpc.reflection.v1 and v1alpha, which let tools such as grpcurl call a member
+ * without its .proto files. The descriptors are built from the tables on first use. They are public, so no
+ * authentication is needed.
  */
 export function reflectionService(): GrpcMethods {
   let files: DescriptorFiles | undefined;
@@ -50,10 +54,10 @@ class DescriptorFiles {
     return this.#bySymbol.has(symbol);
   }
 
-  /** The file and, after it, all that it imports. */
+  /** Returns the file, followed by everything that it imports. */
   #withDependencies(file: DescriptorFile): readonly Uint8Array[] {
     const found = new Set([file]);
-    // A set is walked in the order of insertion, what is added on the way included.
+    // Iterating a Set also visits the items added during the iteration.
     for (const { dependencies } of found) {
       for (const name of dependencies) found.add(must(this.#byName.get(name)));
     }
@@ -98,7 +102,7 @@ function reflect(version: Version, files: DescriptorFiles, call: ServerCall): Ca
 type Request = NonNullable<Version['ServerReflectionRequest']['value']>;
 type Response = NonNullable<Version['ServerReflectionResponse']['value']>;
 
-/** undefined: a question that is none. */
+/** Returns the response to a request, or undefined if the request has no known field set. */
 function answerTo(request: Request, files: DescriptorFiles): Partial<Response> | undefined {
   const notFound = (errorMessage: string): Partial<Response> => ({
     errorResponse: { errorCode: grpcCode.notFound, errorMessage },

@@ -7,13 +7,18 @@ import type { RequestAuth } from '../member/request.ts';
 import type { HeaderEncoder } from '../wire/header.ts';
 
 /**
- * services/: etcd's gRPC services, one file each. A service decodes and checks what comes in, asks the member, and encodes
- * what it answers. It decides nothing about data: that is mvcc's.
+ * The dependencies of etcd's gRPC services, which this directory has one per file. A service decodes and
+ * validates a request, calls the member, and encodes the response. The data semantics are in mvcc.
  */
 export interface ServiceContext {
   readonly member: EtcdServer;
   readonly header: HeaderEncoder;
-  /** Who calls, by token or certificate; undefined is nobody, or anybody while auth is off. @throws EtcdError */
+  /**
+   * Identifies the caller by token or certificate. Returns undefined if the caller is anonymous or auth is
+   * disabled.
+   *
+   * @throws EtcdError
+   */
   readonly authenticate: (call: ServerCall) => RequestAuth | undefined;
   readonly options: ServiceOptions;
 }
@@ -24,7 +29,10 @@ export interface ServiceOptions {
   readonly progressNotifyMillis: number;
 }
 
-/** The status that a client gets for an error. A call that ends with the status of a bug contains that bug. */
+/**
+ * Converts an error to a gRPC status. For an unexpected error, ending the call with that status contains the
+ * bug.
+ */
 export function statusOf(error: unknown): GrpcStatus {
   if (error instanceof EtcdError) return { code: grpcCodes.indexOf(error.code), message: error.message };
   if (error instanceof ProtoError) {
@@ -33,14 +41,19 @@ export function statusOf(error: unknown): GrpcStatus {
   return unexpectedStatus(error);
 }
 
-/** The same where requests come in a stream: gRPC in Go has another sentence there for one that cannot be read. */
+/**
+ * Like `statusOf`, for streaming requests, where grpc-go reports a malformed message with a different text.
+ */
 export function streamStatusOf(error: unknown): GrpcStatus {
   return error instanceof ProtoError
     ? { code: grpcCode.internal, message: `grpc: failed to unmarshal the received message: ${error.message}` }
     : statusOf(error);
 }
 
-/** A unary method that answers now, later, or by failing. */
+/**
+ * Builds a unary method. `handle` returns the response or a promise of it, throws, or returns nothing and
+ * replies itself.
+ */
 export function unary(
   handle: (request: Uint8Array, call: ServerCall) => Promise<Uint8Array> | Uint8Array | void,
 ): GrpcMethod {

@@ -10,8 +10,9 @@ import { statusOf, streamStatusOf, type ServiceContext } from './service.ts';
 const blobBytes = 32 * 1024;
 
 /**
- * Maintenance.Snapshot: the whole state of this member as a file (etcd/snapshot-file.ts), in blobs, and the SHA-256 of all of them as
- * the last message. It is read from a view as the client takes it, so nothing is held and nobody waits.
+ * Implements Maintenance.Snapshot. Streams the member's whole state as a file (storage/snapshot-file.ts) in
+ * blobs, followed by their SHA-256. The data is read from a view as the client consumes it, so nothing is
+ * buffered and writes are not blocked.
  */
 export class SnapshotStream implements CallEvents {
   readonly #context: ServiceContext;
@@ -61,7 +62,7 @@ export class SnapshotStream implements CallEvents {
     }
   }
 
-  /** Without headers, as etcd sends them. */
+  /** Sends blobs until the stream applies backpressure. As in etcd, the responses have no header. */
   #send(): void {
     while (!this.#over && this.#blobs !== undefined) {
       const next = this.#blobs.next();

@@ -6,13 +6,18 @@ import type { HeaderFacts } from '../wire/responses.ts';
 import { requireLeader } from './leader.ts';
 import { type ServiceContext, unary } from './service.ts';
 
-/** What a method answers: fields of its response but the header, and what that says if it is not the present. */
+/**
+ * A method's result: the response fields other than the header, and the header's values if they are not the
+ * current ones.
+ */
 export interface Answer<T> {
   readonly body?: Partial<T>;
   readonly facts?: HeaderFacts;
 }
 
-/** A unary method whose messages go by their tables, for calls that are not hot. Not served by learners. */
+/**
+ * Builds a unary method that uses the table-driven codecs, for calls off the hot path. Learners reject it.
+ */
 export function byTable<Q extends object, S extends object>(
   context: ServiceContext,
   request: MessageType<Q>,
@@ -26,13 +31,13 @@ export function byTable<Q extends object, S extends object>(
   });
 }
 
-/** @throws EtcdError when this member cannot serve the call */
+/** @throws EtcdError if this member is a learner, or the client requires a leader and there is none */
 export function requireServing({ member }: ServiceContext, call: ServerCall): void {
   if (member.learner) throw notSupportedForLearnerError();
   requireLeader(member, call);
 }
 
-/** The response with its header, which is field 1 of all of them. */
+/** Encodes a response with its header, which is field 1 of every response. */
 export function encodeAnswer<S extends object>(
   { member, header }: ServiceContext,
   response: MessageType<S>,

@@ -26,19 +26,21 @@ import {
 import { wantsLeader } from './leader.ts';
 import { streamStatusOf, type ServiceContext } from './service.ts';
 
-/** Go's names of the codes, as they stand in the reason of a refused watch. */
+/** Go's names for the codes that appear in the cancel reason of a rejected watch. */
 const goCodes: Readonly<Record<string, string>> = {
   'permission-denied': 'PermissionDenied',
   unauthenticated: 'Unauthenticated',
   'invalid-argument': 'InvalidArgument',
 };
 const compactedReason = 'etcdserver: mvcc: required revision has been compacted';
-/** A stream that wants a leader ends after so many election timeouts without one (etcd's maxNoLeaderCnt). */
+/**
+ * A stream that requires a leader ends after this many election timeouts without one (etcd's maxNoLeaderCnt).
+ */
 const leaderlessTimeoutsMax = 3;
-/** What a fragment may have besides its events. */
+/** The allowance for a fragment beyond the request size limit. */
 const fragmentOverheadBytes = 512 * 1024;
 
-/** etcdserverpb.Watch */
+/** Returns the methods of etcdserverpb.Watch. */
 export function watchService(context: ServiceContext): GrpcMethods {
   const shared = new SharedEncoding();
   return new Map([
@@ -46,7 +48,9 @@ export function watchService(context: ServiceContext): GrpcMethods {
   ]);
 }
 
-/** The events of a batch as bytes: a hundred watchers of one prefix get the same batch, and it is encoded for the first. */
+/**
+ * Caches the encoding of the last batch of events, because all watchers of one prefix receive the same batch.
+ */
 class SharedEncoding {
   #events: readonly Event[] = [];
   #encoded: Uint8Array = emptyBytes;
@@ -72,13 +76,16 @@ interface StreamWatch {
   readonly startRevision: number;
   readonly fragment: boolean;
   progressTimer: Timer | undefined;
-  /** Something was sent since the last look of the progress timer. */
+  /** Whether events were sent since the progress timer last fired. */
   busy: boolean;
-  /** Over, but for its id, and the stream has no progress until its client cancels it too (etcd's watchStream). */
+  /**
+   * Whether a compaction ended the watch. Its ID stays in use, and the stream gets no progress notifications,
+   * until the client cancels it (etcd's watchStream).
+   */
   compacted: boolean;
 }
 
-/** One Watch call: any number of watches, one connection's window. */
+/** One Watch call. Its watches share the stream's flow control. */
 class WatchStream implements CallEvents {
   readonly #context: ServiceContext;
   readonly #shared: SharedEncoding;
@@ -126,7 +133,8 @@ class WatchStream implements CallEvents {
   }
 
   halfClosed(): void {
-    // Its client will ask no more, but goes on to listen: the JSON gateway's clients send one request and wait (probed).
+    // The client sends no more requests but keeps reading. JSON gateway clients send one request and wait,
+    // which etcd allows.
   }
 
   cancelled(): void {
@@ -142,7 +150,8 @@ class WatchStream implements CallEvents {
   #create(request: WatchCall & { readonly type: 'create' }): void {
     const { member } = this.#context;
     let auth: RequestAuth | undefined;
-    // Later, as the watches made before it: it does not say whom it is for, so that clients go by the order.
+    // A rejection is deferred like a successful creation. It has no watch ID, so clients rely on the order of
+    // responses.
     const refuse = (cancelReason: string): void =>
       queueMicrotask(() =>
         this.#notify(member.store.revision, { watchId: -1, created: true, canceled: true, cancelReason }),
@@ -151,7 +160,7 @@ class WatchStream implements CallEvents {
       refuse(compactedReason);
       return;
     }
-    // etcd reads an empty key as the least one.
+    // etcd treats an empty key as the smallest key.
     const range = { key: request.key === '' ? '\0' : request.key, rangeEnd: request.rangeEnd };
     try {
       auth = this.#context.authenticate(this.#call);
@@ -251,7 +260,10 @@ class WatchStream implements CallEvents {
     this.#sent(this.#call.send(encodeWatchNotice(header, { revision, raftTerm: member.term }, head)));
   }
 
-  /** Whoever reads slowly gets what it missed from the store later: nothing is held for it. */
+  /**
+   * Pauses all watches on backpressure. A slow client later catches up from the store, so nothing is buffered
+   * for it.
+   */
   #sent(taken: boolean): void {
     if (taken || this.#paused || this.#over) return;
     this.#paused = true;
@@ -259,8 +271,8 @@ class WatchStream implements CallEvents {
   }
 
   /**
-   * One answer for the whole stream, if every watch of it has had everything (etcd's RequestProgressAll); else none. It follows
-   * what is on its way to the watches already (etcd#15220).
+   * Sends one progress response for the whole stream if every watch is synced, and otherwise none (etcd's
+   * RequestProgressAll). It is sent after the events that are already queued (etcd#15220).
    */
   #progressOfAll(): void {
     const { member } = this.#context;
@@ -276,7 +288,7 @@ class WatchStream implements CallEvents {
 
   #scheduleProgress(entry: StreamWatch): void {
     const { member, options } = this.#context;
-    // Up to a tenth longer, so that not all watches speak at once.
+    // Adds up to 10% of jitter, so that watches do not all notify at once.
     const jitter = 1 + member.platform.random.float() / 10;
     entry.progressTimer = member.platform.clock.setTimer(options.progressNotifyMillis * jitter, () => {
       if (!entry.busy) entry.watch.requestProgress();
@@ -307,7 +319,7 @@ class WatchStream implements CallEvents {
   }
 }
 
-/** Runs of events that take at most `bytesMax` as messages, one event at least. */
+/** Splits events into fragments of at most `bytesMax` encoded bytes. Each fragment has at least one event. */
 function divide(events: readonly StoreEvent[], bytesMax: number): StoreEvent[][] {
   const parts: StoreEvent[][] = [];
   let part: StoreEvent[] = [];

@@ -6,7 +6,7 @@ import { compareMembers, memberId, type MemberId, noMember } from '../../raft/ty
 export type AlarmType = 'nospace' | 'corrupt';
 
 export interface Alarm {
-  /** noMember if whoever raised it by hand named nobody. */
+  /** `noMember` if the alarm was raised manually without a member ID. */
   readonly memberId: MemberId;
   readonly alarm: AlarmType;
 }
@@ -26,7 +26,7 @@ export class Alarms {
     }));
   }
 
-  /** By type, then by member. */
+  /** Returns the active alarms, ordered by type and then by member. */
   list(): readonly Alarm[] {
     return this.#raised;
   }

@@ -4,13 +4,15 @@ import { decode, encode } from './codec.ts';
 
 const name = 'applied';
 
-/** Up to where the log is applied, and who was in the cluster then; undefined in a new backend. */
+/** Reads the applied index and the Raft configuration at that index. Returns undefined for a new backend. */
 export function readApplied(backend: BackendReader): SnapshotMetadata | undefined {
   const value = backend.value(name);
   return value && decode<SnapshotMetadata>(value);
 }
 
-/** Becomes durable together with what was applied: the caller commits. */
+/**
+ * Writes the applied index. The caller commits, so that it becomes durable together with the applied changes.
+ */
 export function writeApplied(backend: Backend, applied: SnapshotMetadata): void {
   backend.setValue(name, encode(applied));
 }

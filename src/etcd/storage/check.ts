@@ -13,12 +13,12 @@ import { backendDirectory, recordTypes } from './durable-log.ts';
 import { rejectEtcdDirectory } from './foreign-data.ts';
 import { StateMachine } from './state-machine.ts';
 
-/** What a data directory holds, and what is wrong with it. Plain data: printed as text or as JSON. */
+/** The contents and problems of a data directory. It is plain data that can be printed as text or JSON. */
 export interface DataDirectoryReport {
   readonly directory: string;
-  /** Nothing is wrong. A torn end of the log is not: it was never acknowledged. */
+  /** True if there are no problems. A torn log tail is not a problem, because it was never acknowledged. */
   readonly sound: boolean;
-  /** One sentence each: the thing, the place, the remedy. */
+  /** One message per problem, with its location and remedy. */
   readonly problems: readonly string[];
   readonly identity?: DataIdentity;
   readonly log: LogReport;
@@ -28,18 +28,18 @@ export interface DataDirectoryReport {
 export interface LogReport {
   readonly segments: readonly SegmentReport[];
   readonly records: number;
-  /** Of the entries that are kept; 0 when there is none. */
+  /** The index of the first retained entry, or 0 if there is none. */
   readonly firstIndex: number;
   readonly lastIndex: number;
   readonly commitIndex: number;
-  /** A write was under way when the member died. It is cut off at the next start. */
+  /** Whether a crash interrupted the last write. The partial record is truncated at the next start. */
   readonly torn: boolean;
 }
 
 export interface SegmentReport {
   readonly path: string;
   readonly records: number;
-  /** Without the zeros behind the last record. */
+  /** The size without the zero padding after the last record. */
   readonly bytes: number;
 }
 
@@ -54,17 +54,19 @@ export interface BackendReport {
   readonly records: number;
   readonly liveBytes: number;
   readonly fileBytes: number;
-  /** As HashKV of the running member at `revision`, in hex: members that are equally far must agree. */
+  /**
+   * The HashKV of a running member at `revision`, in hex. It must be equal on members at the same revision.
+   */
   readonly hashKv: string;
 }
 
 const hashStep = 100_000;
 
 /**
- * Reads everything in a data directory and compares it: every record of the log with its checksum and its neighbours, every
- * record of the backend with the key index, the leases and the log. Writes nothing.
+ * Verifies a data directory without modifying it. Checks each log record against its checksum and its
+ * neighbours, and each backend record against the key index, the leases and the log.
  *
- * @throws DataDirectoryError when there is none, or a member runs on it
+ * @throws DataDirectoryError if the directory does not exist or a running member has locked it
  */
 export async function verifyDataDirectory(
   platform: Platform,
@@ -102,7 +104,7 @@ export async function verifyDataDirectory(
   }
 }
 
-/** The report for people. */
+/** Formats the report as text. */
 export function formatReport(report: DataDirectoryReport): string {
   const { directory, identity, log, backend, problems } = report;
   const lines = [`data directory  ${directory}`];
@@ -125,7 +127,7 @@ export function formatReport(report: DataDirectoryReport): string {
   return `${lines.join('\n')}\n`;
 }
 
-/** Up to the first one that is damaged. */
+/** Reads the WAL segments up to the first damaged one. */
 async function readSegments(
   { disk }: Platform,
   directory: string,
@@ -271,7 +273,7 @@ function examineBackend(
     };
   } catch (error) {
     if (error instanceof DiskError) throw error;
-    // Whatever trips over a state that was written by this code is a fault of the state.
+    // This code wrote the state, so any failure to load it means that the state is corrupt.
     problems.push(`${path} contradicts itself: ${String(error)}; replace this member`);
     return undefined;
   }
@@ -286,7 +288,7 @@ function hashKvOf(store: StateMachine['store']): string {
   return toHex([hash >>> 24, (hash >>> 16) & 0xff, (hash >>> 8) & 0xff, hash & 0xff]);
 }
 
-/** What the disk and the log say of themselves; bugs go on. */
+/** Returns the message of a storage error. Rethrows any other error, which is a bug. */
 function problemOf(error: unknown): string {
   if (error instanceof WalError || error instanceof DiskError || error instanceof AssertionError) {
     return error.message;

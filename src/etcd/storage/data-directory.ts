@@ -1,7 +1,9 @@
 import { replaceMemberRemedy } from '../../platform/errors.ts';
 import type { MemberId } from '../../raft/types.ts';
 
-/** Whose data a directory holds; written into every log segment, checked at every start. */
+/**
+ * Identifies the owner of a data directory. It is written to every log segment and checked at every start.
+ */
 export interface DataIdentity {
   readonly clusterId: string;
   readonly memberId: MemberId;
@@ -12,12 +14,15 @@ export interface DataIdentity {
   readonly bootstrappedAlone?: true;
 }
 
-/** A data directory that this member must not or cannot use. One sentence: the place, what is wrong, the remedy. */
+/**
+ * Reports a data directory that this member cannot use. The message gives the path, the problem and the
+ * remedy.
+ */
 export class DataDirectoryError extends Error {
   override readonly name: string = 'DataDirectoryError';
 }
 
-/** This member was removed from its cluster for good: its data are of no use any more. */
+/** Reports that this member was permanently removed from its cluster, so its data can no longer be used. */
 export class MemberRemovedError extends DataDirectoryError {
   override readonly name = 'MemberRemovedError';
 }

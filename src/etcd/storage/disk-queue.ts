@@ -7,17 +7,17 @@ import type { DurableLog } from './durable-log.ts';
 
 export interface DiskQueueOptions {
   readonly log: DurableLog;
-  /** Puts a leader's snapshot in the place of the log and the state. */
+  /** Replaces the log and the state with a leader's snapshot. */
   readonly install: (snapshot: Snapshot, ready: Ready) => Promise<void>;
-  /** A Ready's append is durable: in the order in which they were written. */
+  /** Called when a Ready's append is durable, in the order of the `write` calls. */
   readonly written: (ready: Ready, append: MsgStorageAppend) => void;
-  /** The disk has failed. What was not acknowledged never is: nothing is tried again. */
+  /** Called when the disk has failed. Pending writes are neither retried nor acknowledged. */
   readonly failed: (error: WalError | DiskError) => void;
 }
 
 /**
- * The appends of Raft's Readys on their way to the disk. Entries begin to be written at once, several Readys share a sync, and
- * each is told of in its turn. Only a snapshot holds up what follows it.
+ * Writes the appends of Raft's Readys to disk. Writes start immediately, several Readys can share an fsync,
+ * and completions are reported in order. Only a snapshot blocks the writes after it.
  */
 export class DiskQueue {
   readonly #options: DiskQueueOptions;
@@ -31,7 +31,7 @@ export class DiskQueue {
     this.#options = options;
   }
 
-  /** A snapshot is in the queue: the log is about to be another one. */
+  /** Whether a snapshot is queued or being installed, which will replace the log. */
   get installing(): boolean {
     return this.#installing;
   }
@@ -40,7 +40,7 @@ export class DiskQueue {
     const { log, install, written } = this.#options;
     const { entries, hardState, snapshot, mustSync } = ready;
     if (snapshot === undefined && this.#waiting === 0 && !mustSync) {
-      // Nothing to wait for: a heartbeat's answer does not take a turn of the event loop.
+      // No fsync is needed, so a heartbeat response does not have to wait for the event loop.
       void log.append(entries, hardState, false);
       written(ready, append);
       return;
@@ -56,7 +56,7 @@ export class DiskQueue {
       write = log.append(entries, hardState, mustSync);
     } else {
       const durable = log.append(entries, hardState, mustSync);
-      // Its failure is looked at when it is its turn.
+      // A failure is handled below, once the earlier writes have completed.
       durable.catch(() => {});
       write = this.#last.then(() => durable);
     }
@@ -70,7 +70,7 @@ export class DiskQueue {
     );
   }
 
-  /** Runs `truncate` unless an earlier one is still at it. */
+  /** Runs `truncate` unless an earlier truncation is still in progress. */
   truncate(truncate: () => Promise<void>): void {
     this.#truncating ??= truncate()
       .catch((error: unknown) => this.#fail(error))
@@ -83,18 +83,18 @@ export class DiskQueue {
     return this.#truncating !== undefined;
   }
 
-  /** Nothing is told of any more. */
+  /** Stops reporting completed writes. */
   close(): void {
     this.#closed = true;
   }
 
-  /** Resolves when what was begun has ended. */
+  /** Resolves when the writes and the truncation in progress have finished. */
   async idle(): Promise<void> {
     await this.#last;
     await this.#truncating;
   }
 
-  /** Only the disk may fail; anything else is a bug and stops the process. */
+  /** Reports a disk failure. Any other error is a bug, and is rethrown to stop the process. */
   #fail(error: unknown): void {
     if (!(error instanceof WalError || error instanceof DiskError)) throw error;
     this.#options.failed(error);

@@ -14,7 +14,7 @@ import { decode, encode } from './codec.ts';
 import { checkIdentity, DataDirectoryError, type DataIdentity } from './data-directory.ts';
 import { Membership, type ClusterMember } from '../membership/membership.ts';
 
-/** What the records of the log hold. */
+/** The types of WAL records. */
 export const recordTypes = {
   entry: 1,
   hardState: 2,
@@ -27,44 +27,45 @@ export interface DurableLogOptions {
   readonly directory: string;
   readonly segmentBytes: number;
   readonly identity: DataIdentity;
-  /** The founders, for a new directory of a new cluster; none for a member that joins one. */
+  /** The initial members, for a new directory of a new cluster. Empty for a member that joins a cluster. */
   readonly founders: readonly ClusterMember[];
 }
 
-/** What a data directory holds when a life begins. */
+/** The state recovered from a data directory at startup. */
 export interface OpenedLog {
   readonly log: DurableLog;
   readonly backend: Backend;
-  /** Where the backend's state stands. */
+  /** The applied index, term and configuration of the backend. */
   readonly applied: SnapshotMetadata;
-  /** What a crash had left half written at the end of the log, and nobody had been told of. */
+  /** The size of the torn, unacknowledged write that was truncated from the end of the log. */
   readonly cutBytes: number;
 }
 
 /**
- * What a member keeps on disk: a write-ahead log of entries and hard states, and the backend with everything applied.
+ * A member's on-disk state: a write-ahead log of entries and hard states, and the backend with the applied
+ * state.
  *
- * The backend is always some prefix of the log, applied. `db-0` is the first one; a snapshot of the leader at index i comes
- * as a backend of its own, `db-<i>`, and counts only once the log has a record of it: so a crash between the two leaves
- * the member as it was, and a folder that the next start removes.
+ * The backend always holds the result of applying some prefix of the log. The first backend is `db-0`. A
+ * leader's snapshot at index i is received as a new backend, `db-<i>`, and takes effect only once the log has
+ * a record of it. A crash in between leaves the member unchanged, and the next start removes the directory.
  */
 export class DurableLog {
-  /** What Raft reads: the entries that are kept, and where they begin. */
+  /** The retained entries, as Raft reads them. */
   readonly storage: MemoryStorage;
   readonly #platform: Platform;
   readonly #directory: string;
   readonly #wal: Wal;
   readonly #lock: DiskLock;
-  /** Which `db-…` is in use: at which index its state began. */
+  /** Identifies the `db-*` directory in use: the index of the snapshot that created it. */
   #backendIndex: number;
-  /** The beginning of the records of one term. */
+  /** Caches the encoded term, which prefixes every entry record of that term. */
   #head: { readonly term: Term; readonly bytes: Uint8Array } = {
     term: 0 as Term,
     bytes: encodeTerm(0 as Term),
   };
 
   /**
-   * The identity stored in the directory, or undefined if it has no log yet.
+   * Returns the identity stored in the directory, or undefined if it has no log yet.
    *
    * @throws DataDirectoryError if the directory is locked; WalError, DiskError
    */
@@ -81,7 +82,7 @@ export class DurableLog {
   }
 
   /**
-   * Opens the directory, or makes a new one.
+   * Opens the directory, creating it if necessary.
    *
    * @throws DataDirectoryError, WalError, DiskError
    */
@@ -100,7 +101,8 @@ export class DurableLog {
       }
       const { wal, metadata, records, cutBytes } = await Wal.open(disk, walDirectory, walOptions);
       checkIdentity(directory, decode<DataIdentity>(metadata), identity);
-      // The first start was cut short before its first record: nobody has heard of this member yet.
+      // Without records, the first start crashed before the member contacted anyone, so it is initialized
+      // again.
       const opened =
         records.length === 0
           ? await DurableLog.#begin(platform, backends, options, wal, lock)
@@ -114,7 +116,7 @@ export class DurableLog {
     }
   }
 
-  /** Gives an empty log its first record, behind an empty backend with the founders in it. */
+  /** Creates the first backend with the founders in it, then writes the first record of an empty log. */
   static async #begin(
     platform: Platform,
     backends: Backends,
@@ -159,7 +161,7 @@ export class DurableLog {
     storage.append(entries);
     storage.setConfState(applied.confState);
     if (storage.lastIndex() < applied.index) throw gapError(directory, storage.lastIndex(), applied.index);
-    // The hard state is not written for the commit index alone: what is applied was committed.
+    // The stored commit index may lag, because it is not synced on its own. Everything applied was committed.
     const commit = Math.max(hardState?.commit ?? 0, applied.index) as Index;
     if (commit > storage.lastIndex()) throw gapError(directory, storage.lastIndex(), commit);
     if (hardState !== undefined) storage.setHardState({ ...hardState, commit });
@@ -183,7 +185,7 @@ export class DurableLog {
     this.storage = storage;
   }
 
-  /** The entries that storage can still read, from index `from` on. */
+  /** Returns the retained entries from index `from` on. */
   entries(from = 0): readonly Entry[] {
     const start = Math.max(from, this.storage.firstIndex()) as Index;
     const end = (this.storage.lastIndex() + 1) as Index;
@@ -193,10 +195,11 @@ export class DurableLog {
   }
 
   /**
-   * Makes entries and hard state durable, all or none, and then visible to Raft. Calls may overlap; they take effect in order.
-   * Without entries, and with nothing but a commit index to tell, nobody waits for the disk.
+   * Makes entries and hard state durable atomically, and then visible to Raft. Calls may overlap, and take
+   * effect in order. Without `mustSync`, as for a change of only the commit index, this does not wait for the
+   * disk.
    *
-   * @throws WalError, DiskError; after that the log is of no use
+   * @throws WalError, DiskError; the log is unusable afterwards
    */
   append(entries: readonly Entry[], hardState: HardState | undefined, mustSync: boolean): Promise<void> {
     for (const entry of entries) {
@@ -214,7 +217,10 @@ export class DurableLog {
     if (hardState !== undefined) this.storage.setHardState(hardState);
   }
 
-  /** Makes the leader's snapshot, whose backend is durable, the beginning of the log. @throws WalError, DiskError */
+  /**
+   * Restarts the log at a leader's snapshot, whose backend must already be durable. @throws WalError,
+   * DiskError
+   */
   async install(metadata: SnapshotMetadata, hardState: HardState | undefined): Promise<void> {
     const records = [markRecord(recordTypes.installedSnapshot, metadata, metadata.index)];
     if (hardState !== undefined) records.push(hardStateRecord(hardState));
@@ -232,7 +238,8 @@ export class DurableLog {
   }
 
   /**
-   * The backend is durable up to `metadata.index`: forgets the log well before it.
+   * Discards the log up to `entriesKept` entries before `metadata.index`. The backend must be durable up to
+   * that index.
    *
    * @throws WalError, DiskError
    */
@@ -244,7 +251,7 @@ export class DurableLog {
     if (compactIndex < this.storage.firstIndex()) return;
     this.storage.compact(compactIndex);
     const term = this.storage.term(compactIndex);
-    // Where the kept entries begin: a later life needs the term of the entry before them.
+    // Records where the retained entries start, because recovery needs the term of the entry before them.
     const start = { ...metadata, index: compactIndex, term: must(term.ok ? term.value : undefined) };
     faults.reach('log.compact.before-mark');
     this.#wal.append([markRecord(recordTypes.snapshot, start, this.#backendIndex)]);
@@ -253,7 +260,7 @@ export class DurableLog {
     await this.#wal.release(compactIndex);
   }
 
-  /** Opens the empty backend that a snapshot at `index` is received into. @throws DiskError */
+  /** Opens an empty backend to receive the snapshot at `index`. @throws DiskError */
   async openReceiving(backends: Backends, index: number): Promise<Backend> {
     return await createBackend(this.#platform, backends, backendDirectory(this.#directory, index));
   }
@@ -268,7 +275,7 @@ export function backendDirectory(directory: string, index: number): string {
   return `${directory}/db-${index.toString(16)}`;
 }
 
-/** An empty backend in a folder whose name survives a power loss. */
+/** Creates an empty backend in a directory whose entry survives a power loss. */
 async function createBackend(platform: Platform, backends: Backends, path: string): Promise<Backend> {
   await platform.disk.removeTree(path);
   await makeDurableDirectory(platform.disk, path);
@@ -289,7 +296,7 @@ async function openBackend(
   return await backends.open(path);
 }
 
-/** A snapshot that never counted, or one that has been replaced. */
+/** Removes the backends of snapshots that were never installed or have been replaced. */
 async function removeOtherBackends(platform: Platform, directory: string, index: number): Promise<void> {
   const keep = `db-${index.toString(16)}`;
   for (const name of await platform.disk.list(directory)) {
@@ -306,7 +313,10 @@ async function lockDirectory(platform: Platform, directory: string): Promise<Dis
   }
 }
 
-/** A directory without a log but with a backend was tampered with: starting afresh would forget acknowledged writes. */
+/**
+ * Rejects a directory that has a backend but no log. Files were removed, and a fresh start would lose
+ * acknowledged writes.
+ */
 async function refuseLeftovers(platform: Platform, directory: string): Promise<void> {
   const names = await platform.disk.list(directory);
   if (!names.some((name) => name.startsWith('db-'))) return;
@@ -316,8 +326,8 @@ async function refuseLeftovers(platform: Platform, directory: string): Promise<v
 }
 
 /**
- * The newest hard state, and the entries behind `start`: the last mark that the applied state covers, for entries before the
- * applied ones are kept for slow followers.
+ * Returns the latest hard state and the entries after `start`, which is the last mark at or below the applied
+ * index. This includes applied entries, which are retained for slow followers.
  */
 function replay(
   directory: string,
@@ -341,7 +351,7 @@ function replay(
       case recordTypes.entry:
       case recordTypes.confChange: {
         const entry = decodeEntry(record);
-        // An entry replaces all that stood from its index on, also when it is itself covered by the start.
+        // An entry overwrites all entries from its index on, even if it is itself at or before `start`.
         const at = Math.max(0, entry.index - start.index - 1);
         if (at > entries.length) throw gapError(directory, start.index + entries.length, entry.index);
         entries.length = at;
@@ -354,7 +364,7 @@ function replay(
       case recordTypes.snapshot:
         break;
       case recordTypes.installedSnapshot:
-        // A snapshot from the leader replaces the log: what stood before it may contradict it.
+        // A leader's snapshot replaces the log, because earlier entries may conflict with it.
         entries = [];
         break;
       default:
@@ -374,7 +384,7 @@ function gapError(directory: string, last: number, next: number): DataDirectoryE
 
 const termBytes = 8;
 
-/** The term, then the entry's own bytes. */
+/** Builds an entry's record: the term, followed by the entry's data. */
 function entryRecord(entry: Entry, term: Uint8Array): WalAppend {
   return {
     type: entry.type === 'normal' ? recordTypes.entry : recordTypes.confChange,
@@ -410,11 +420,11 @@ function markRecord(
   metadata: SnapshotMetadata,
   backendIndex: number,
 ): WalRecord {
-  // One more than the snapshot's own index, so that releasing the log up to the snapshot keeps this record.
+  // The record's index is one above the snapshot's, so that releasing the log up to the snapshot retains it.
   return { type, index: metadata.index + 1, payload: encode({ ...metadata, backendIndex }) };
 }
 
-/** A place in the log from which it can be read, and which backend the state is in. */
+/** A point from which the log can be replayed, and the backend that holds the state. */
 interface Mark extends SnapshotMetadata {
   readonly backendIndex: number;
 }

@@ -13,17 +13,22 @@ export const etcdMigrationRemedy =
 const bboltMagic = 0xed0cdaed;
 const bboltMagicOffset = 16;
 
-/** Whether `file` is a bbolt database: a snapshot of etcd, or the `member/snap/db` of its data directory. */
+/**
+ * Reports whether `file` is a bbolt database: a snapshot of etcd, or the `member/snap/db` of its data
+ * directory.
+ */
 export function isEtcdDatabase(file: Uint8Array): boolean {
   if (file.length < bboltMagicOffset + 4) return false;
   const view = new DataView(file.buffer, file.byteOffset + bboltMagicOffset, 4);
   return view.getUint32(0, true) === bboltMagic || view.getUint32(0, false) === bboltMagic;
 }
 
-/** What identifies a data directory of etcd, and its `member` subdirectory, which is easily given instead. */
+/**
+ * Paths that identify etcd's data directory, or its `member` subdirectory, which is easily given by mistake.
+ */
 const etcdPaths = ['member/snap', 'member/wal', 'snap/db'];
 
-/** The path in `directory` that shows it to hold etcd's data, if there is one. */
+/** Returns the path in `directory` that identifies it as etcd's, if there is one. */
 export async function findEtcdData(disk: Disk, directory: string): Promise<string | undefined> {
   for (const path of etcdPaths) {
     try {

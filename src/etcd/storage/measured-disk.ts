@@ -4,7 +4,7 @@ import { Counter, exponentialBounds, type Metrics } from '../../base/metrics.ts'
 
 const millisPerSecond = 1000;
 
-/** A disk whose files' syncs are timed: what a member's log waits for. */
+/** Wraps a disk to record the WAL metrics: the latency of writes and fsyncs, and the bytes written. */
 export function measureDisk(disk: Disk, clock: Clock, metrics: Metrics): Disk {
   const seconds = metrics.histogram(
     'etcd_disk_wal_fsync_duration_seconds',
@@ -17,7 +17,7 @@ export function measureDisk(disk: Disk, clock: Clock, metrics: Metrics): Disk {
     exponentialBounds(0.001, 2, 14),
   );
   const written = new Counter();
-  // A gauge in etcd, too.
+  // Despite its name, this is a gauge in etcd too.
   metrics.gauge(
     'etcd_disk_wal_write_bytes_total',
     'Total number of bytes written in WAL.',

@@ -7,12 +7,12 @@ import { segmentBytesDefault } from '../member/options.ts';
 import { DurableLog } from './durable-log.ts';
 import { restoreSnapshotFile } from './snapshot-file.ts';
 
-/** What belongs to the old cluster and not to what it stored. */
+/** Matches the backend values that describe the old cluster rather than its data. */
 const oldCluster = /^(applied$|member\/|removed\/|cluster\/|alarm\/)/;
 
 /**
- * Makes the data directory of a founder of a new cluster whose state is what `file` holds (etcdutl snapshot restore). Members of
- * the new cluster are who `cluster` names; the old ones, and alarms, are left behind.
+ * Creates the data directory of a founder of a new cluster from a snapshot file (etcdutl snapshot restore).
+ * The new membership comes from `cluster`. The old members and alarms are dropped.
  *
  * @throws SnapshotFileError, DiskError, WalError
  */
@@ -24,7 +24,10 @@ export async function restoreDataDirectory(
     readonly directory: string;
     readonly name: string;
     readonly cluster: ClusterConfig;
-    /** Where revisions go on, given where they were; all before is compacted. Default: where they were. */
+    /**
+     * Maps the snapshot's revision to the one to continue from. Earlier revisions are compacted. Defaults to
+     * no change.
+     */
     readonly bump?: (revision: number) => number;
   },
 ): Promise<{ readonly records: number }> {

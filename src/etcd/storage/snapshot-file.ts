@@ -5,12 +5,15 @@ import type { Change } from '../../mvcc/key-index.ts';
 import { scanSlice, startOf } from '../../mvcc/sliced-scan.ts';
 
 /**
- * The file that `etcdctl snapshot save` writes: the named values and the records of a backend, and then its SHA-256, which the
- * client appends and checks. It is drydock's own format: `drydock etcd snapshot restore` reads it. etcd's is a bbolt file.
+ * The first line of the file that `etcdctl snapshot save` writes. The format is drydock's own, not etcd's
+ * bbolt, and `drydock etcd snapshot restore` reads it:
+ * - this magic line
+ * - the backend's named values and records as protobuf fields: 1 = { name, value }, 2 = { main, sub, record }
+ * - zero padding up to a multiple of 512 bytes
+ * - the SHA-256 of the above, which the client appends and checks
  *
- *   the magic line · fields of a message: 1 = { name, value }, 2 = { main, sub, record } … · zeros up to a multiple of 512
- *
- * etcdctl takes a file for whole only when it is 32 bytes longer than a multiple of 512, as a bbolt file with its hash is.
+ * The padding is needed because etcdctl accepts only a file that is 32 bytes longer than a multiple of 512,
+ * like a bbolt file with its hash.
  */
 const magic = encodeUtf8('drydock snapshot 1\n');
 const alignment = 512;
@@ -18,7 +21,10 @@ const valueField = 1;
 const recordField = 2;
 export const hashBytes = 32;
 
-/** How long the file is without its hash, and its content in blobs of about `blobBytes`. The view must stay open meanwhile. */
+/**
+ * Returns the file's length without its hash, and its content in blobs of about `blobBytes`. The view must
+ * stay open until the blobs have been read.
+ */
 export function readSnapshotFile(
   view: BackendReader,
   blobBytes: number,
@@ -84,12 +90,15 @@ function intLength(value: number): number {
   return value === 0 ? 0 : 1 + varintBytes(value);
 }
 
-/** Why a file is no snapshot. */
+/** Reports a file that is not a valid snapshot. */
 export class SnapshotFileError extends Error {
   override readonly name = 'SnapshotFileError';
 }
 
-/** Puts what `file`, without its hash, holds into an empty backend; values whose name `keep` refuses are left out. */
+/**
+ * Loads `file`, without its hash, into an empty backend. Skips the named values for which `keep` returns
+ * false.
+ */
 export function restoreSnapshotFile(
   file: Uint8Array,
   backend: Backend,

@@ -9,8 +9,8 @@ import { must } from '../../base/assert.ts';
 import { Membership } from '../membership/membership.ts';
 
 /**
- * What the log drives: data, users, members and alarms, all in one backend, and how far it has come. Everything in it is a
- * function of the applied entries, and becomes durable together with their index.
+ * The replicated state: keys, users, members and alarms, all in one backend. It is a function of the applied
+ * entries, and becomes durable atomically with the applied index.
  */
 export class StateMachine {
   readonly backend: Backend;
@@ -20,7 +20,7 @@ export class StateMachine {
   readonly alarms: Alarms;
   #applied: SnapshotMetadata;
 
-  /** The state that `backend` holds. */
+  /** Loads the state from `backend`. */
   constructor(backend: Backend) {
     this.backend = backend;
     this.store = new Store(backend);
@@ -30,18 +30,18 @@ export class StateMachine {
     this.#applied = must(readApplied(backend), 'a state machine starts where a backend was begun');
   }
 
-  /** Up to where the log is applied, and Raft's membership then. */
+  /** The last applied index and term, and the Raft configuration at that index. */
   get applied(): SnapshotMetadata {
     return this.#applied;
   }
 
-  /** `entry` was applied, and these are the members now. Durable with the next `commit`. */
+  /** Records that `entry` was applied, with the resulting configuration. The next `commit` persists it. */
   advance(entry: Entry, confState: ConfState): void {
     assert(entry.index === this.#applied.index + 1, 'entries are applied in order, each once');
     this.#applied = { index: entry.index, term: entry.term, confState };
   }
 
-  /** Ends a batch of applied entries: from here on they are durable together, or not at all. */
+  /** Ends a batch of applied entries, which then become durable atomically. */
   commit(): void {
     writeApplied(this.backend, this.#applied);
     this.backend.commit();

@@ -5,8 +5,8 @@ const revisionTag = 3 * 8;
 const raftTermTag = 4 * 8;
 
 /**
- * etcdserverpb.ResponseHeader as the first field of a response. Cluster and member never change, so their bytes are made once:
- * a header costs two varints.
+ * Encodes etcdserverpb.ResponseHeader as the first field of a response. The cluster and member IDs never
+ * change and are encoded once, so each header costs only two varints.
  */
 export class HeaderEncoder {
   readonly #ids: Uint8Array;
@@ -26,15 +26,15 @@ export class HeaderEncoder {
     this.#ids = ids.subarray(0, at);
   }
 
-  /** How many bytes `write` takes. A revision of 0 is left out. */
+  /** Returns the number of bytes that `write` writes. A revision of 0 is omitted. */
   length(revision: number, raftTerm: number): number {
     return 2 + this.#contentLength(revision, raftTerm);
   }
 
-  /** Writes the field `header` at `at`; returns the place behind it. */
+  /** Writes the `header` field at offset `at`, and returns the offset after it. */
   write(bytes: Uint8Array, at: number, revision: number, raftTerm: number): number {
     bytes[at] = headerTag;
-    // Below 128: two ids and two integers take at most 44 bytes.
+    // The length fits in one byte, because two IDs and two integers take at most 44 bytes.
     bytes[at + 1] = this.#contentLength(revision, raftTerm);
     bytes.set(this.#ids, at + 2);
     let next = at + 2 + this.#ids.length;
@@ -49,7 +49,7 @@ export class HeaderEncoder {
     return next;
   }
 
-  /** A response that is its header alone. */
+  /** Encodes a response that has only a header. */
   alone(revision: number, raftTerm: number): Uint8Array {
     const bytes = new Uint8Array(this.length(revision, raftTerm));
     this.write(bytes, 0, revision, raftTerm);

@@ -1,14 +1,16 @@
 import { memberId, type MemberId } from '../../raft/types.ts';
 
-/** A watch's id, any 64 bits signed: a number where one can hold it. Watches of one id have one value here. */
+/**
+ * A watch ID, which is any int64. It is a number whenever one can hold it, so that equal IDs compare equal.
+ */
 export type WatchId = number | bigint;
 
-/** The 64 bits of an id in lower-case hex. */
+/** Converts a hex ID to its 64-bit value. */
 export function bigOfId(id: string): bigint {
   return BigInt(`0x${id}`);
 }
 
-/** The id of these 64 bits; undefined for 0, which is nobody. */
+/** Converts a 64-bit value to a member ID. Returns undefined for 0, which means no member. */
 export function memberIdOfBig(id: bigint): MemberId | undefined {
   return id === 0n ? undefined : memberId(BigInt.asUintN(64, id).toString(16));
 }
