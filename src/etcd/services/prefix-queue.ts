@@ -203,7 +203,10 @@ export function placeIn(
 }
 
 export function firstOf(response: TxnResponse['responses'][number] | undefined): KeyValue {
-  return must(response?.type === 'range' ? response.response.kvs[0] : undefined, 'the key is there');
+  return must(
+    response?.type === 'range' ? response.response.kvs[0] : undefined,
+    'range response must contain the key',
+  );
 }
 
 /**

@@ -85,7 +85,7 @@ function reflect(version: Version, files: DescriptorFiles, call: ServerCall): Ca
           }),
         );
         if (call.queuedBytes > queuedBytesMax) {
-          call.end({ code: grpcCode.resourceExhausted, message: 'the answers are not read' });
+          call.end({ code: grpcCode.resourceExhausted, message: 'client is not reading responses' });
         }
       } catch (error) {
         call.end(streamStatusOf(error));

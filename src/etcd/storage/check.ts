@@ -75,12 +75,14 @@ export async function verifyDataDirectory(
 ): Promise<DataDirectoryReport> {
   const { disk } = platform;
   if (!(await disk.exists(directory))) {
-    throw new DataDirectoryError(`there is no data directory ${directory}: check the path`);
+    throw new DataDirectoryError(`data directory ${directory} does not exist: check the path`);
   }
   await rejectEtcdDirectory(disk, directory);
   const lock = await disk.lock(directory).catch((error: unknown) => {
     if (!(error instanceof DiskError) || error.code !== 'ELOCKED') throw error;
-    throw new DataDirectoryError(`a member runs on ${directory}: stop it first`, { cause: error });
+    throw new DataDirectoryError(`data directory ${directory} is in use by a running member: stop it first`, {
+      cause: error,
+    });
   });
   try {
     const problems: string[] = [];
@@ -112,11 +114,14 @@ export function formatReport(report: DataDirectoryReport): string {
   lines.push(
     `log             ${log.segments.length} segments, ${log.records} records, entries ${log.firstIndex} to ${log.lastIndex}, committed ${log.commitIndex}`,
   );
-  if (log.torn) lines.push('                its end is torn: never acknowledged, cut off at the next start');
+  if (log.torn)
+    lines.push(
+      '                the tail is torn: it was never acknowledged and is truncated at the next start',
+    );
   if (backend !== undefined) {
     lines.push(
       `backend         applied ${backend.appliedIndex} (term ${backend.appliedTerm}), revision ${backend.revision}, compacted ${backend.compactRevision}`,
-      `                ${backend.keys} keys, ${backend.leases} leases, ${backend.records} records, ${backend.liveBytes} bytes alive of ${backend.fileBytes}`,
+      `                ${backend.keys} keys, ${backend.leases} leases, ${backend.records} records, ${backend.liveBytes} of ${backend.fileBytes} bytes in use`,
       `                HashKV ${backend.hashKv}`,
     );
   }
@@ -142,7 +147,7 @@ async function readSegments(
     problems.push(problemOf(error));
   }
   if (names.length === 0) {
-    problems.push(`there is no log in ${directory}: restore it as it was, or replace this member`);
+    problems.push(`no log found in ${directory}: restore the original, or replace this member`);
   }
   return segments;
 }
@@ -190,7 +195,7 @@ function examineLog(
   const commitIndex = hardState?.commit ?? 0;
   if (commitIndex > lastIndex && problems.length === 0) {
     problems.push(
-      `${directory} knows of commit ${commitIndex}, but its log ends at ${lastIndex}: replace this member`,
+      `${directory} has commit index ${commitIndex}, but its log ends at ${lastIndex}: replace this member`,
     );
   }
   return {
@@ -218,7 +223,7 @@ async function withBackend<T>(
   examine: (backend: Backend) => T,
 ): Promise<T | undefined> {
   if (!(await disk.exists(path))) {
-    problems.push(`${path} is missing: restore it as it was, or replace this member`);
+    problems.push(`${path} is missing: restore the original, or replace this member`);
     return undefined;
   }
   try {
@@ -242,7 +247,7 @@ function examineBackend(
 ): BackendReport | undefined {
   const applied = readApplied(backend);
   if (applied === undefined) {
-    problems.push(`${path} holds no state: replace this member`);
+    problems.push(`${path} contains no state: replace this member`);
     return undefined;
   }
   if (applied.index > log.lastIndex) {
@@ -274,7 +279,7 @@ function examineBackend(
   } catch (error) {
     if (error instanceof DiskError) throw error;
     // This code wrote the state, so any failure to load it means that the state is corrupt.
-    problems.push(`${path} contradicts itself: ${String(error)}; replace this member`);
+    problems.push(`${path} is inconsistent: ${String(error)}; replace this member`);
     return undefined;
   }
 }

@@ -107,8 +107,7 @@ export class DurableLog {
         records.length === 0
           ? await DurableLog.#begin(platform, backends, options, wal, lock)
           : await DurableLog.#resume(platform, backends, directory, wal, records, lock);
-      if (cutBytes > 0)
-        platform.logger.info('cut off the log what a crash had left half written', { cutBytes });
+      if (cutBytes > 0) platform.logger.info('truncated torn write at the end of the log', { cutBytes });
       return { ...opened, cutBytes };
     } catch (error) {
       await lock.release();
@@ -148,12 +147,12 @@ export class DurableLog {
     records: readonly WalRecord[],
     lock: DiskLock,
   ): Promise<Omit<OpenedLog, 'cutBytes'>> {
-    const backendIndex = must(marksOf(records).at(-1), 'a log begins with a mark').backendIndex;
+    const backendIndex = must(marksOf(records).at(-1), 'log must start with a snapshot mark').backendIndex;
     const backend = await openBackend(platform, backends, directory, backendIndex);
     const applied = readApplied(backend);
     if (applied === undefined) {
       throw new DataDirectoryError(
-        `${backendDirectory(directory, backendIndex)} holds no state although the log says so: ${replaceMemberRemedy}`,
+        `${backendDirectory(directory, backendIndex)} contains no state although the log refers to it: ${replaceMemberRemedy}`,
       );
     }
     const { start, entries, hardState } = replay(directory, records, applied);
@@ -191,7 +190,7 @@ export class DurableLog {
     const end = (this.storage.lastIndex() + 1) as Index;
     if (start >= end) return [];
     const read = this.storage.entries(start, end, Infinity);
-    return must(read.ok ? read.value : undefined, 'storage reads its own range');
+    return must(read.ok ? read.value : undefined, 'storage must be able to read its own range');
   }
 
   /**
@@ -290,7 +289,7 @@ async function openBackend(
 ): Promise<Backend> {
   const path = backendDirectory(directory, index);
   if (!(await platform.disk.exists(path))) {
-    throw new DataDirectoryError(`${path} is missing: restore it as it was, or ${replaceMemberRemedy}`);
+    throw new DataDirectoryError(`${path} is missing: restore the original, or ${replaceMemberRemedy}`);
   }
   await removeOtherBackends(platform, directory, index);
   return await backends.open(path);
@@ -321,7 +320,7 @@ async function refuseLeftovers(platform: Platform, directory: string): Promise<v
   const names = await platform.disk.list(directory);
   if (!names.some((name) => name.startsWith('db-'))) return;
   throw new DataDirectoryError(
-    `${directory} has a backend but no write-ahead log: it is incomplete; restore ${directory}/wal as it was, or ${replaceMemberRemedy}`,
+    `${directory} has a backend but no write-ahead log: restore the original ${directory}/wal, or ${replaceMemberRemedy}`,
   );
 }
 
@@ -341,7 +340,7 @@ function replay(
   const start = marksOf(records).findLast(({ index }) => index <= applied.index);
   if (start === undefined) {
     throw new DataDirectoryError(
-      `${directory} has a log that begins after what is applied (index ${applied.index}): ${replaceMemberRemedy}`,
+      `${directory} has a log that starts after the applied index ${applied.index}: ${replaceMemberRemedy}`,
     );
   }
   let entries: Entry[] = [];

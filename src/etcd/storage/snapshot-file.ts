@@ -105,7 +105,7 @@ export function restoreSnapshotFile(
   keep: (name: string) => boolean,
 ): { readonly records: number } {
   if (!magic.every((byte, i) => file[i] === byte)) {
-    throw new SnapshotFileError('it is no snapshot that a drydock member gave');
+    throw new SnapshotFileError('not a drydock snapshot');
   }
   const reader = new ProtoReader(file, undefined, magic.length);
   let records = 0;

@@ -27,7 +27,7 @@ export class StateMachine {
     this.auth = new AuthStore(backend);
     this.membership = new Membership(backend);
     this.alarms = new Alarms(backend);
-    this.#applied = must(readApplied(backend), 'a state machine starts where a backend was begun');
+    this.#applied = must(readApplied(backend), 'backend must have an applied index');
   }
 
   /** The last applied index and term, and the Raft configuration at that index. */
@@ -37,7 +37,7 @@ export class StateMachine {
 
   /** Records that `entry` was applied, with the resulting configuration. The next `commit` persists it. */
   advance(entry: Entry, confState: ConfState): void {
-    assert(entry.index === this.#applied.index + 1, 'entries are applied in order, each once');
+    assert(entry.index === this.#applied.index + 1, 'entries must be applied once each, in order');
     this.#applied = { index: entry.index, term: entry.term, confState };
   }
 
