@@ -172,8 +172,8 @@ export function jsonFor(request: HttpRequest, query: URLSearchParams): Serialize
 }
 
 function wantsPretty({ headers }: HttpRequest, query: URLSearchParams): boolean {
-  const asked = query.get('pretty') ?? /;\s*pretty=([^;,]*)/.exec(headers['accept'] ?? '')?.[1] ?? null;
-  if (asked !== null) return asked === '' || asked === 'true' || asked === '1';
+  const requested = query.get('pretty') ?? /;\s*pretty=([^;,]*)/.exec(headers['accept'] ?? '')?.[1] ?? null;
+  if (requested !== null) return requested === '' || requested === 'true' || requested === '1';
   const agent = headers['user-agent'] ?? '';
   return prettyAgents.some((one) => agent.startsWith(one));
 }

@@ -25,17 +25,17 @@ export interface Fence {
 const fencesPrefix = '/registry/leaseturns/';
 
 /** Parses the token that a client sent in `fencingTokenHeader`. Throws ApiError BadRequest. */
-export function fenceOf(turn: FencingToken): Fence {
-  const [namespace, name, transitions, holder] = turn.split('/');
+export function fenceOf(token: FencingToken): Fence {
+  const [namespace, name, transitions, holder] = token.split('/');
   if (!namespace || !name || !transitions || !holder) {
     throw badRequest(
-      `invalid fencing token ${JSON.stringify(turn)}: expected NAMESPACE/NAME/TRANSITIONS/HOLDER`,
+      `invalid fencing token ${JSON.stringify(token)}: expected NAMESPACE/NAME/TRANSITIONS/HOLDER`,
     );
   }
-  return { key: `${fencesPrefix}${namespace}/${name}`, value: encodeValue(turn), name };
+  return { key: `${fencesPrefix}${namespace}/${name}`, value: encodeValue(token), name };
 }
 
-export function holds({ key, value }: Fence): Compare {
+export function fenceCompare({ key, value }: Fence): Compare {
   return { key, target: 'value', result: 'equal', value };
 }
 
@@ -43,7 +43,7 @@ export function holds({ key, value }: Fence): Compare {
  * Throws ApiError Conflict if the stored token differs from the fence. Call it after a transaction has
  * failed.
  */
-export function checkTurn({ name, value }: Fence, found: KeyValue | undefined): void {
+export function checkFence({ name, value }: Fence, found: KeyValue | undefined): void {
   if (found !== undefined && equalBytes(found.value, value)) return;
   const leases = { group: 'coordination.k8s.io', resource: 'leases' };
   throw conflict(leases, name, 'the write belongs to a leadership term that has ended');
@@ -53,11 +53,11 @@ export function checkTurn({ name, value }: Fence, found: KeyValue | undefined): 
  * Maintains the fencing key of leader election Leases. Node Leases have no `leaseTransitions` and get no key.
  */
 export const leaseHooks: RegistryHooks = {
-  allocate: (object) => Promise.resolve({ object, claims: { set: turnsOf(object) } }),
-  release: (object) => ({ free: turnsOf(object).map(({ key }) => key) }),
+  allocate: (object) => Promise.resolve({ object, claims: { set: fenceClaimsOf(object) } }),
+  release: (object) => ({ free: fenceClaimsOf(object).map(({ key }) => key) }),
 };
 
-function turnsOf(object: ApiObject): readonly Claim[] {
+function fenceClaimsOf(object: ApiObject): readonly Claim[] {
   const lease = object as Lease;
   if (lease.spec?.leaseTransitions === undefined) return [];
   const { namespace, name } = lease.metadata;
@@ -65,6 +65,6 @@ function turnsOf(object: ApiObject): readonly Claim[] {
 }
 
 /** Encodes a token in the same way as the value of a claim. */
-function encodeValue(turn: FencingToken): Uint8Array {
-  return encodeUtf8(JSON.stringify(turn));
+function encodeValue(token: FencingToken): Uint8Array {
+  return encodeUtf8(JSON.stringify(token));
 }

@@ -8,7 +8,7 @@ import type { Clock } from '../../platform/clock.ts';
 const keysMax = 128;
 
 /** The state of a key at the store's `revision`. */
-export interface SeenKey {
+export interface KeyRevision {
   /** The revision of its last change, or 0 if the key does not exist. */
   readonly modRevision: number;
   readonly revision: number;
@@ -16,7 +16,7 @@ export interface SeenKey {
 
 interface Question {
   readonly key: Key;
-  readonly answer: Deferred<SeenKey>;
+  readonly answer: Deferred<KeyRevision>;
 }
 
 /**
@@ -28,7 +28,7 @@ export class RevisionReader {
   readonly #etcd: EtcdClient;
   readonly #clock: Clock;
   #waiting: Question[] = [];
-  #asking = false;
+  #isReading = false;
 
   constructor(etcd: EtcdClient, clock: Clock) {
     this.#etcd = etcd;
@@ -36,49 +36,49 @@ export class RevisionReader {
   }
 
   /** Rejects with EtcdError. */
-  read(key: Key): Promise<SeenKey> {
-    const question = { key, answer: deferred<SeenKey>() };
-    this.#waiting.push(question);
-    if (!this.#asking) {
-      this.#asking = true;
-      this.#clock.setTimer(0, () => void this.#askAll());
+  read(key: Key): Promise<KeyRevision> {
+    const read = { key, answer: deferred<KeyRevision>() };
+    this.#waiting.push(read);
+    if (!this.#isReading) {
+      this.#isReading = true;
+      this.#clock.setTimer(0, () => void this.#readAll());
     }
-    return question.answer.promise;
+    return read.answer.promise;
   }
 
-  async #askAll(): Promise<void> {
+  async #readAll(): Promise<void> {
     while (this.#waiting.length > 0) {
-      const questions = this.#waiting.splice(0, keysMax);
+      const reads = this.#waiting.splice(0, keysMax);
       try {
-        await this.#ask(questions);
+        await this.#readBatch(reads);
       } catch (error) {
         // This includes unexpected exceptions, which each waiting request contains.
-        for (const { answer } of questions) answer.reject(error);
+        for (const { answer } of reads) answer.reject(error);
       }
     }
-    this.#asking = false;
+    this.#isReading = false;
   }
 
-  async #ask(questions: readonly Question[]): Promise<void> {
-    const [first] = questions;
-    if (questions.length === 1 && first !== undefined) {
+  async #readBatch(reads: readonly Question[]): Promise<void> {
+    const [first] = reads;
+    if (reads.length === 1 && first !== undefined) {
       const { kvs, header } = await this.#etcd.range({ key: first.key, keysOnly: true });
-      first.answer.resolve(seen(kvs, header.revision));
+      first.answer.resolve(keyRevisionOf(kvs, header.revision));
       return;
     }
     const { responses, header } = await this.#etcd.txn({
       compare: [],
-      success: questions.map(({ key }) => ({ type: 'range', request: { key, keysOnly: true } })),
+      success: reads.map(({ key }) => ({ type: 'range', request: { key, keysOnly: true } })),
       failure: [],
     });
-    for (const [index, { answer }] of questions.entries()) {
+    for (const [index, { answer }] of reads.entries()) {
       const response = responses[index];
       assert(response?.type === 'range', 'a txn must return one range response per key');
-      answer.resolve(seen(response.response.kvs, header.revision));
+      answer.resolve(keyRevisionOf(response.response.kvs, header.revision));
     }
   }
 }
 
-function seen([kv]: readonly KeyValue[], revision: number): SeenKey {
+function keyRevisionOf([kv]: readonly KeyValue[], revision: number): KeyRevision {
   return { modRevision: kv?.modRevision ?? 0, revision };
 }

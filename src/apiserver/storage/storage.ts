@@ -6,7 +6,7 @@ import { byteStringOf } from '../../base/protobuf.ts';
 import type { Compare, EtcdClient, Key, KeyValue, LeaseId } from '../../etcd/client/client.ts';
 import type { RequestOp, ResponseOp, TxnRequest, TxnResponse } from '../../etcd/client/client.ts';
 import { prefixEnd } from '../../etcd/client/client.ts';
-import { checkTurn, holds } from './fence.ts';
+import { checkFence, fenceCompare } from './fence.ts';
 import type { Fence } from './fence.ts';
 import { EncodedObject } from '../serialization/encoded-object.ts';
 import type { ValueCodec } from './stored-value.ts';
@@ -22,7 +22,7 @@ export type Decision =
   | { readonly type: 'keep' };
 
 /** A decision with its object encoded for the store. */
-type Wish =
+type EncodedDecision =
   | {
       readonly type: 'write' | 'delete';
       readonly written: ReturnType<ValueCodec['write']>;
@@ -66,7 +66,7 @@ export interface Page {
   readonly remaining: number;
 }
 
-interface HowToWrite {
+interface StoreWriteOptions {
   /** Skips the write to the store. */
   readonly dryRun?: boolean;
   /**
@@ -169,7 +169,7 @@ export class Storage {
   async create(
     key: Key,
     object: ApiObject,
-    options: HowToWrite & { readonly claims: Claims },
+    options: StoreWriteOptions & { readonly claims: Claims },
   ): Promise<
     { readonly type: 'created' | 'exists'; readonly object: EncodedObject } | { readonly type: 'claimed' }
   > {
@@ -206,30 +206,30 @@ export class Storage {
   async modify(
     key: Key,
     decide: (current: ApiObject | undefined) => Decision | Promise<Decision>,
-    options: HowToWrite & { readonly known?: EncodedObject | undefined } = {},
+    options: StoreWriteOptions & { readonly known?: EncodedObject | undefined } = {},
   ): Promise<Outcome> {
     const { dryRun = false, known } = options;
-    let mayBeOld = known !== undefined && !dryRun;
-    let current = mayBeOld ? known : (await this.get(key)).object;
+    let mayBeStale = known !== undefined && !dryRun;
+    let current = mayBeStale ? known : (await this.get(key)).object;
     for (let attempt = 0; attempt < updateAttemptsMax; attempt++) {
-      const wish = await this.#wishOf(decide, current);
-      if (mayBeOld && (wish instanceof ApiError || wish.type === 'unchanged')) {
-        mayBeOld = false;
+      const encoded = await this.#decide(decide, current);
+      if (mayBeStale && (encoded instanceof ApiError || encoded.type === 'unchanged')) {
+        mayBeStale = false;
         const present = (await this.get(key)).object;
         if (present?.revision !== current?.revision) {
           current = present;
           continue;
         }
       }
-      if (wish instanceof ApiError) throw wish;
+      if (encoded instanceof ApiError) throw encoded;
       const created = current === undefined;
-      if (wish.type === 'unchanged') {
+      if (encoded.type === 'unchanged') {
         // Check the fence even so, or a deposed leader would mistake its successor's write for its own.
         if (options.fence !== undefined)
-          await this.#writeInTurn(options.fence, { compare: [], success: [], failure: [] });
-        return { type: 'unchanged', object: wish.object, created };
+          await this.#writeFenced(options.fence, { compare: [], success: [], failure: [] });
+        return { type: 'unchanged', object: encoded.object, created };
       }
-      const { type, written, claims } = wish;
+      const { type, written, claims } = encoded;
       const at = (revision: number): Settled => ({
         type: type === 'write' ? 'written' : 'deleted',
         object: this.#encoded(key, written, revision),
@@ -248,16 +248,16 @@ export class Storage {
       const newer = rereadOf(response);
       if (newer?.modRevision === current?.revision) return { type: 'claimed' };
       current = newer && this.decode(newer);
-      mayBeOld = false;
+      mayBeStale = false;
     }
     return { type: 'contended' };
   }
 
   /** Returns an ApiError instead of throwing it, because it may be the result of a stale state. */
-  async #wishOf(
+  async #decide(
     decide: (current: ApiObject | undefined) => Decision | Promise<Decision>,
     current: EncodedObject | undefined,
-  ): Promise<Wish | ApiError> {
+  ): Promise<EncodedDecision | ApiError> {
     let decision: Decision;
     try {
       decision = await decide(current?.object);
@@ -282,16 +282,16 @@ export class Storage {
   }
 
   #write(fence: Fence | undefined, request: TxnRequest): ReturnType<EtcdClient['txn']> {
-    return fence === undefined ? this.#etcd.txn(request) : this.#writeInTurn(fence, request);
+    return fence === undefined ? this.#etcd.txn(request) : this.#writeFenced(fence, request);
   }
 
-  async #writeInTurn(fence: Fence, { compare, success, failure }: TxnRequest): ReturnType<EtcdClient['txn']> {
+  async #writeFenced(fence: Fence, { compare, success, failure }: TxnRequest): ReturnType<EtcdClient['txn']> {
     const response = await this.#etcd.txn({
-      compare: [...compare, holds(fence)],
+      compare: [...compare, fenceCompare(fence)],
       success,
       failure: [...failure, { type: 'range', request: { key: fence.key } }],
     });
-    if (!response.succeeded) checkTurn(fence, rangeOf(response.responses.at(-1)));
+    if (!response.succeeded) checkFence(fence, rangeOf(response.responses.at(-1)));
     return response;
   }
 

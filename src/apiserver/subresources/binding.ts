@@ -7,7 +7,7 @@ import { statusResponse } from '../requests/responses.ts';
 import type { SubresourceHandler } from './handler.ts';
 
 /** Errors name the subresource, not the pod. */
-const refused = { group: '', resource: 'pods/binding' } as const;
+const bindingResource = { group: '', resource: 'pods/binding' } as const;
 
 /**
  * Handles POST pods/NAME/binding, which assigns a pod to a node once. If two schedulers race, the second gets
@@ -36,14 +36,14 @@ export const binding: SubresourceHandler = async (call, { group, version, kind }
       const pod = current as Pod;
       checkUid(call.registry.resource, metadata, pod);
       if (pod.metadata.deletionTimestamp !== undefined) {
-        throw conflict(refused, name, `pod ${name} is being deleted, cannot be assigned to a host`);
+        throw conflict(bindingResource, name, `pod ${name} is being deleted, cannot be assigned to a host`);
       }
       if (pod.spec.nodeName !== undefined && pod.spec.nodeName !== '') {
-        const why = `pod ${name} is already assigned to node "${pod.spec.nodeName}"`;
-        throw conflict(refused, name, why);
+        const message = `pod ${name} is already assigned to node "${pod.spec.nodeName}"`;
+        throw conflict(bindingResource, name, message);
       }
       if ((pod.spec.schedulingGates ?? []).length > 0)
-        throw conflict(refused, name, `pod ${name} has non-empty .spec.schedulingGates`);
+        throw conflict(bindingResource, name, `pod ${name} has non-empty .spec.schedulingGates`);
       return bound(pod, target.name, metadata, nowMillis);
     },
     { ...call.writeOptions, scope: 'raw', subresource: 'binding', owners: 'given', isAdmitted: true },

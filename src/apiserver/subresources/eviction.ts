@@ -53,8 +53,8 @@ async function evict(call: ResourceCall, deletion: DeleteOptions): Promise<HttpR
   const pod = (await registry.get(info.namespace, name)) as Pod;
   // Check before updating the budget, because every attempt would consume a disruption.
   checkPreconditions(registry.resource, pod, deletion);
-  const remove = async (isJudged: boolean): Promise<undefined> => {
-    let { resourceVersion = isJudged ? pod.metadata.resourceVersion : undefined } = deletion;
+  const remove = async (requiresSameVersion: boolean): Promise<undefined> => {
+    let { resourceVersion = requiresSameVersion ? pod.metadata.resourceVersion : undefined } = deletion;
     if (!deletion.dryRun) {
       const marked = await markAsTarget(call, { ...deletion, resourceVersion });
       if (resourceVersion !== undefined) resourceVersion = marked;
@@ -63,15 +63,16 @@ async function evict(call: ResourceCall, deletion: DeleteOptions): Promise<HttpR
     return undefined;
   };
   const { phase } = pod.status ?? {};
-  const isOver = phase === 'Succeeded' || phase === 'Failed' || pod.metadata.deletionTimestamp !== undefined;
-  if (isOver || phase === 'Pending') return remove(!isOver);
+  const isFinished =
+    phase === 'Succeeded' || phase === 'Failed' || pod.metadata.deletionTimestamp !== undefined;
+  if (isFinished || phase === 'Pending') return remove(!isFinished);
   const budgets = parts.registries.find('policy', 'v1', 'poddisruptionbudgets');
   const registryOfBudgets = budgets && parts.registries.of(budgets);
   const matching = registryOfBudgets === undefined ? [] : await budgetsOf(registryOfBudgets, pod);
   if (matching.length > 1) return valueResponse(tooManyBudgets.code, tooManyBudgets, call.serializer);
   const [budget] = matching;
   if (budget === undefined || registryOfBudgets === undefined) return remove(false);
-  if (isMissedByNobody(pod, budget)) return remove(true);
+  if (isEvictableWhileUnready(pod, budget)) return remove(true);
   const nowMillis = parts.platform.clock.wallMillis();
   await registryOfBudgets.update(
     info.namespace,
@@ -131,7 +132,7 @@ async function budgetsOf(registry: Registry, pod: Pod): Promise<readonly ApiObje
  * Reports whether an unready pod may be evicted without using the budget: enough other pods are healthy, or
  * the policy is AlwaysAllow.
  */
-function isMissedByNobody(pod: Pod, budget: ApiObject): boolean {
+function isEvictableWhileUnready(pod: Pod, budget: ApiObject): boolean {
   const { conditions = [] } = pod.status ?? {};
   if (conditions.some(({ type, status }) => type === 'Ready' && status === 'True')) return false;
   const { spec, status } = budget as unknown as JsonMap;
@@ -153,8 +154,8 @@ function withDisruption(budget: ApiObject, podName: string, nowMillis: number): 
   const budgetName = { group: 'policy', resource: 'poddisruptionbudget' };
   if (allowed < 0) throw forbidden(budgetName, name, 'pdb disruptions allowed is negative');
   if (Object.keys(disrupted).length > disruptedPodsMax) {
-    const why = 'DisruptedPods map too big - too many evictions not confirmed by PDB controller';
-    throw forbidden(budgetName, name, why);
+    const message = 'DisruptedPods map too big - too many evictions not confirmed by PDB controller';
+    throw forbidden(budgetName, name, message);
   }
   if (allowed === 0) throw violation(problemOf(name, status), 0);
   const now = formatTime(nowMillis);
@@ -186,12 +187,12 @@ function problemOf(name: string, status: JsonMap): string {
   return `The disruption budget ${name} needs ${Number(desiredHealthy ?? 0)} healthy pods and has ${Number(currentHealthy ?? 0)} currently`;
 }
 
-function violation(why: string, retryAfterSeconds: number): ApiError {
+function violation(message: string, retryAfterSeconds: number): ApiError {
   const { status } = tooManyRequests(
     "Cannot evict pod as it would violate the pod's disruption budget.",
     retryAfterSeconds,
   );
-  const causes = [{ reason: 'DisruptionBudget', message: why }];
+  const causes = [{ reason: 'DisruptionBudget', message }];
   return new ApiError({
     ...status,
     details: { causes, ...(retryAfterSeconds > 0 && { retryAfterSeconds }) },

@@ -15,12 +15,12 @@ export async function nodeOfPod(registries: Registries, pod: Pod): Promise<Node>
 }
 
 /** Returns the requested container, or the pod's default container. Throws ApiError BadRequest. */
-export function containerOf(pod: Pod, asked: string): string {
+export function containerOf(pod: Pod, requested: string): string {
   const names = pod.spec.containers.map(({ name }) => name);
-  if (asked !== '') {
-    if (!allContainers(pod.spec).some(({ name }) => name === asked))
-      throw badRequest(`container ${asked} is not valid for pod ${pod.metadata.name}`);
-    return asked;
+  if (requested !== '') {
+    if (!allContainers(pod.spec).some(({ name }) => name === requested))
+      throw badRequest(`container ${requested} is not valid for pod ${pod.metadata.name}`);
+    return requested;
   }
   const preferred = pod.metadata.annotations?.[defaultContainerAnnotation];
   if (preferred !== undefined && names.includes(preferred)) return preferred;

@@ -4,7 +4,7 @@ import { mediaTypeOf } from '../serialization/negotiation.ts';
 import { relinkedPage } from './html-links.ts';
 
 /** The location of a backend that is unaware of the proxy in front of it. */
-export interface ProxiedPlace {
+export interface ProxiedBackend {
   /** The proxy path of the backend, such as `/api/v1/namespaces/default/pods/web/proxy`. */
   readonly prefix: string;
   readonly address: Address;
@@ -13,13 +13,13 @@ export interface ProxiedPlace {
 }
 
 /** Rewrites a response's `Location`, or else the links of its HTML page, to go through the proxy. */
-export function withProxiedLinks(response: HttpResponse, place: ProxiedPlace): HttpResponse {
+export function withProxiedLinks(response: HttpResponse, backend: ProxiedBackend): HttpResponse {
   const { headers, body } = response;
   // Escape the prefix, because it comes from the client and is inserted into quoted HTML attributes.
-  const prefix = place.prefix
+  const prefix = backend.prefix
     .replaceAll(/\/+/g, '/')
     .replaceAll(/["&'<>\\]/g, (sign) => `%${sign.charCodeAt(0).toString(16)}`);
-  const relink = (link: string): string => proxiedLink(link, { ...place, prefix });
+  const relink = (link: string): string => proxiedLink(link, { ...backend, prefix });
   const { location } = headers;
   if (location !== undefined) return { ...response, headers: { ...headers, location: relink(location) } };
   const isPage = mediaTypeOf(headers['content-type']) === 'text/html' && !('content-encoding' in headers);
@@ -27,7 +27,7 @@ export function withProxiedLinks(response: HttpResponse, place: ProxiedPlace): H
 }
 
 /** Relative links and links to other hosts are left unchanged. */
-function proxiedLink(link: string, { prefix, address, outerHost }: ProxiedPlace): string {
+function proxiedLink(link: string, { prefix, address, outerHost }: ProxiedBackend): string {
   const [origin = '', named] = /^(?:[a-z][-+.a-z\d]*:)?\/\/([^/?#]*)/i.exec(link) ?? [];
   const path = link.slice(origin.length);
   const isOwn = named === undefined || isNameOf(address, named);

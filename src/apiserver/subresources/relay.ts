@@ -77,8 +77,8 @@ export class Relay {
       if (--this.#open === 0) client.socket.close();
     };
     const data = (bytes: Uint8Array): void => {
-      const told = convert?.(bytes) ?? bytes;
-      if (isOutput && told.length > 0 && !client.send(channel, told)) kubelet.pause();
+      const converted = convert?.(bytes) ?? bytes;
+      if (isOutput && converted.length > 0 && !client.send(channel, converted)) kubelet.pause();
     };
     this.#streams.set(channel, kubelet.open(headers, { data, ended: close, broken: close }));
     if (greeting !== undefined) client.send(channel, greeting);

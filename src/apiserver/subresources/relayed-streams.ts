@@ -7,21 +7,23 @@ import type { RelayedStream } from './relay.ts';
 const commandChannels = ['stdin', 'stdout', 'stderr', 'error', 'resize'] as const;
 
 /** Returns the streams for exec and attach. `requested` lists stream names and possibly `tty`. */
-export function commandStreams(asked: readonly string[], protocol: string): readonly RelayedStream[] {
-  const isTerminal = asked.includes('tty');
-  const given = commandChannels.filter((name) => asked.includes(name) && !(isTerminal && name === 'stderr'));
+export function commandStreams(requested: readonly string[], protocol: string): readonly RelayedStream[] {
+  const isTerminal = requested.includes('tty');
+  const given = commandChannels.filter(
+    (name) => requested.includes(name) && !(isTerminal && name === 'stderr'),
+  );
   return ['error' as const, ...given, ...(isTerminal ? ['resize' as const] : [])].map((name) => ({
     channel: commandChannels.indexOf(name),
     headers: { streamtype: name },
     isOutput: name !== 'stdin' && name !== 'resize',
     // Clients expect an initial message on each output, even an empty one.
     ...((name === 'stdout' || name === 'stderr') && { greeting: emptyBytes }),
-    ...(name === 'error' && !protocol.startsWith('v') && { convert: sentenceOf }),
+    ...(name === 'error' && !protocol.startsWith('v') && { convert: statusMessageOf }),
   }));
 }
 
 /** Protocols before v4 send only the message of a Status, and nothing on success. */
-function sentenceOf(status: Uint8Array): Uint8Array {
+function statusMessageOf(status: Uint8Array): Uint8Array {
   const read = readJson(decodeUtf8(status));
   return read.ok ? encodeUtf8(textOf(mapOf(read.value.value)['message'])) : status;
 }
